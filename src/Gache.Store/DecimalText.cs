@@ -1,3 +1,6 @@
+using System.Buffers.Binary;
+using System.Numerics;
+
 namespace Gache.Store;
 
 /// <summary>Reads and writes the decimal numbers of counters: an optional minus sign and digits, within 64 bits.</summary>
@@ -34,13 +37,21 @@ public static class DecimalText
     {
         int at = MaxBytes;
         ulong magnitude = number < 0 ? unchecked((ulong)-number) : (ulong)number;
-        do
-        {
-            (magnitude, ulong digit) = Math.DivRem(magnitude, 10);
-            buffer[--at] = (byte)('0' + digit);
-        }
-        while (magnitude > 0);
+        for (; magnitude >= 100_000_000; magnitude /= 10) buffer[--at] = (byte)('0' + (magnitude % 10));
+        ulong digits = EightDigitsOf((uint)magnitude);
+        BinaryPrimitives.WriteUInt64LittleEndian(buffer[(at - 8)..], digits | 0x3030_3030_3030_3030);
+        at -= 8 - Math.Min(7, BitOperations.TrailingZeroCount(digits) / 8); // without leading zeros
         if (number < 0) buffer[--at] = (byte)'-';
         return buffer[at..MaxBytes];
+    }
+
+    /// <summary>Returns a digit in each byte, the first in the lowest. Each product divides all groups at once, by 100 or by 10.</summary>
+    private static ulong EightDigitsOf(uint number)
+    {
+        ulong fours = (number / 10_000) | ((ulong)(number % 10_000) << 32);
+        ulong hundreds = ((fours * 10_486) >> 20) & 0x0000_007F_0000_007F;
+        ulong twos = hundreds | ((fours - (100 * hundreds)) << 16);
+        ulong tens = ((twos * 103) >> 10) & 0x000F_000F_000F_000F;
+        return tens | ((twos - (10 * tens)) << 8);
     }
 }

@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Store.Changes;
 using Gache.Store.Items;
 using Gache.Store.Slots;
@@ -7,6 +8,7 @@ namespace Gache.Store;
 /// <summary>Reports changes to observers.</summary>
 public sealed partial class KeyValueStore
 {
+    private readonly ByteWriter toldList = new();
     private IChangeObserver[]? observers; // null if there are none
 
     /// <summary>Adds an observer. It is called for every change that later entries make to keys and slots. Call this only on the thread that owns the store.</summary>
@@ -30,6 +32,13 @@ public sealed partial class KeyValueStore
         if (observers is null) return;
         var change = new KeyChange(kind, slot, key, value, Revision) { Collection = collection };
         foreach (IChangeObserver observer in observers) observer.KeyChanged(change);
+    }
+
+    private void TellHead(int slot, ReadOnlySpan<byte> key, in CollectionHead head)
+    {
+        if (head.IsSmallList && PackedItems.TryWriteList(table.Blocks, slot, head, PackedValue.MaxSmallBytes, toldList))
+            Tell(KeyChangeKind.Put, slot, key, toldList.Written);
+        else Tell(KeyChangeKind.Put, slot, key, collection: SizeOf(slot, head));
     }
 
     private void TellTouched(int slot, ReadOnlySpan<byte> key)

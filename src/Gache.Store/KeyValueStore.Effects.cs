@@ -78,6 +78,7 @@ public sealed partial class KeyValueStore
     private void ApplyToItems(int slot, in KeyEffect effect)
     {
         if (effect.Kind == EffectKind.PutItem) PutItem(slot, effect.Key, effect.Value);
+        else if (effect.Kind == EffectKind.EditRun) EditRun(slot, effect.Key, effect.Value);
         else if (effect.Kind == EffectKind.SetItemDue) SetItemDue(slot, effect.Key, effect.Due);
         else if (effect.Kind == EffectKind.DropItems) Drop(slot, effect.Key);
         else Invariant.Holds(RemoveItems(slot, effect.Key, effect.Count) == effect.Count, "an entry removes items that are missing");
@@ -95,7 +96,7 @@ public sealed partial class KeyValueStore
                 break;
             case EffectKind.PutHead:
                 table.Set(slot, effect.Key, ++Revision, effect.Value, effect.Due, isHead: true);
-                Tell(KeyChangeKind.Put, slot, effect.Key, collection: SizeOf(slot, CollectionHead.Parse(effect.Value)));
+                TellHead(slot, effect.Key, CollectionHead.Parse(effect.Value));
                 break;
             case EffectKind.EditHead:
                 Tell(KeyChangeKind.Put, slot, effect.Key, collection: table.Edit(slot, effect.Key, ++Revision, effect.Value, effect.Due));

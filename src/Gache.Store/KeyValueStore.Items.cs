@@ -39,7 +39,7 @@ public sealed partial class KeyValueStore
         }
 
         long bytes = head.Size.IsString ? head.Count : head.Bytes;
-        if (PackedItems.MayFit(head, maxBytes)) PackingWork += head.Items + (Math.Min(bytes, maxBytes) / PackedBytesOfWork);
+        if (PackedItems.MayFit(head, maxBytes)) PackingWork += head.Values + (Math.Min(bytes, maxBytes) / PackedBytesOfWork);
         return PackedItems.Of(table.Blocks, slot, head, maxBytes, PassedIn(slot));
     }
 
@@ -86,6 +86,15 @@ public sealed partial class KeyValueStore
     private void PutItem(int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         table.Set(Trees.ItemsOf(slot), key, ItemKeys.Revision, value);
+        NoteChange(Trees.ItemsOf(slot), key);
+    }
+
+    [SkipLocalsInit]
+    private void EditRun(int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> edits)
+    {
+        Unsafe.SkipInit(out BlockPath path);
+        table.Blocks.Seek(Trees.ItemsOf(slot), key, ref path);
+        table.EditRun(ref path, key, edits);
         NoteChange(Trees.ItemsOf(slot), key);
     }
 

@@ -15,13 +15,14 @@ public sealed partial class KeyValueStore
         int tree = Trees.ItemsOf(slot);
         while (TryFindDropped(slot, out BlockRecord mark)) table.Remove(tree, mark.Key.ToArray()); // its items may be missing
 
-        Dictionary<ulong, (long Items, long Bytes)> unclaimed = [];
+        Dictionary<ulong, (long Items, long Bytes, long Values)> unclaimed = [];
         var cursor = default(BlockCursor);
         for (cursor.SeekBehind(table.Blocks, tree, default); !cursor.IsAtEnd; cursor.MoveNext())
         {
             BlockRecord item = cursor.Record;
-            ref (long Items, long Bytes) sum = ref CollectionsMarshal.GetValueRefOrAddDefault(unclaimed, ItemKeys.IdOf(item.Key), out _);
-            sum = (sum.Items + 1, sum.Bytes + CollectionHead.BytesOfItem(item.Key.Length, item.Value.Length));
+            ref (long Items, long Bytes, long Values) sum =
+                ref CollectionsMarshal.GetValueRefOrAddDefault(unclaimed, ItemKeys.IdOf(item.Key), out _);
+            sum = (sum.Items + 1, sum.Bytes + CollectionHead.BytesOfItem(item.Key.Length, item.Value.Length), sum.Values + item.Elements);
         }
 
         List<byte[]> torn = [];
@@ -30,7 +31,7 @@ public sealed partial class KeyValueStore
             if (!cursor.Record.IsHead || CollectionHead.IsCompactIn(cursor.Record.Value)) continue;
             var head = CollectionHead.Parse(cursor.Record.Value);
             bool hasItsDues = table.DueFields.DuesOf(tree, head) == FieldDues.Of(cursor.Record);
-            if (hasItsDues && unclaimed.GetValueOrDefault(head.Id) == (head.Items, head.Bytes)) unclaimed.Remove(head.Id);
+            if (hasItsDues && unclaimed.GetValueOrDefault(head.Id) == (head.Items, head.Bytes, head.Values)) unclaimed.Remove(head.Id);
             else torn.Add(cursor.Record.Key.ToArray());
         }
 

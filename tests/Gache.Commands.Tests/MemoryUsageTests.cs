@@ -16,6 +16,7 @@ public sealed class MemoryUsageTests
     [InlineData(2_050, 1, "SET K 1")]
     [InlineData(5_000, 1, "SET K V EX 100")]
     [InlineData(1_500, 8, "RPUSH K V")]
+    [InlineData(10, 40, "RPUSH K N N N N")]
     [InlineData(10, 5, "SADD K N")]
     [InlineData(10, 2, "ZADD K N V")]
     [InlineData(10, 1, "XADD K * a N")]

@@ -29,6 +29,8 @@ public sealed class FormBorderTests
         new("HSET", 36, static i => Text(i, 100)) { EndsCompact = true }, // 4 KiB
         new("RPUSH", 128, static i => $"{i}"),
         new("RPUSH", 39, static i => Text(i, 100)),
+        new("RPUSH", 128, static i => Text(i, i % 9 == 0 ? 65 : 8)), // runs between other items
+        new("RPUSH", 32, static i => $"{i}") { EndsCompact = true },
     ];
 
     [Fact]

@@ -15,6 +15,16 @@ public sealed class CounterTests
         Gen.Long[-3, 3], Gen.Long[long.MinValue, long.MinValue + 3], Gen.Long[long.MaxValue - 3, long.MaxValue], Gen.Long);
 
     [Fact]
+    public void Numbers_of_each_length_are_written_as_the_class_library_writes_them()
+    {
+        var random = new Random(1);
+        long[] numbers = [long.MinValue, long.MaxValue, 100_000_000, .. Enumerable.Range(0, 10_000).Select(static n => n * 10_001L)];
+        IEnumerable<long> others = Enumerable.Range(0, 10_000).Select(i => random.NextInt64(long.MinValue, long.MaxValue) >> i);
+        foreach (long number in numbers.Concat(others))
+            Assert.Equal($"{number}", System.Text.Encoding.ASCII.GetString(DecimalText.Format(number, new byte[DecimalText.MaxBytes])));
+    }
+
+    [Fact]
     public void Numbers_have_the_usual_decimal_form() => Numbers.Sample(number =>
     {
         Span<byte> buffer = stackalloc byte[DecimalText.MaxBytes];

@@ -1,5 +1,6 @@
 using Gache.Store;
 using Gache.Store.Effects;
+using Gache.Store.Items;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.KeyCommands;
 
@@ -36,8 +37,11 @@ internal static class ObjectCommands
         else if (!key.Exists) context.Reply.Null();
         else if (isOfAccess) context.Reply.Error(new(ErrorKind.Unsupported, "ERR access time and frequency are not tracked for each key"));
         else if (args.Is(1, "REFCOUNT"u8)) context.Reply.Number(1);
-        else context.Reply.Bulk(EncodingOf(context.KindOf(key), isPacked: key.Head is null or { IsCompact: true }));
+        else context.Reply.Bulk(EncodingOf(context.KindOf(key), IsPacked(key.Head)));
     }
+
+    private static bool IsPacked(CollectionHead? head) =>
+        head is null or { IsCompact: true } or { IsSmallList: true, Bytes: <= PackedValue.MaxSmallBytes };
 
     /// <summary>Returns the name of the form that Redis has for such a value.</summary>
     private static ReadOnlySpan<byte> EncodingOf(ValueKind kind, bool isPacked) => kind switch

@@ -12,7 +12,7 @@ internal sealed unsafe partial class BlockForest
         if (path.RootLevel < 0) return PlantRoot(in path, draft);
         if (!path.IsFound)
         {
-            CountOnPath(in path, 1);
+            if (IsCounted(in path)) CountOnPath(in path, 1, draft.Elements);
             return Insert(ref path, 0, path.IndexAt(0), draft, path.Fingerprint);
         }
 
@@ -20,6 +20,7 @@ internal sealed unsafe partial class BlockForest
         int i = path.IndexAt(0);
         int length = draft.LengthIn(path.Slot, 0);
         int grown = length - leaf[i].Length;
+        if (IsCounted(in path) && draft.Elements - leaf[i].Elements is not 0 and int more) CountOnPath(in path, 0, more);
         LongKeys.Discard(leaf[i]);
         if (leaf.Used + grown > BlockSizes.MaxBytes)
         {
@@ -105,7 +106,7 @@ internal sealed unsafe partial class BlockForest
         }
 
         Recount(path.BlockAt(above)[path.IndexAt(above)]);
-        Insert(ref path, above, path.IndexAt(above) + 1, EntryFor(separator, right, stackalloc long[1]), 0);
+        Insert(ref path, above, path.IndexAt(above) + 1, EntryFor(separator, right, stackalloc long[2]), 0);
     }
 
     /// <summary>
@@ -149,14 +150,14 @@ internal sealed unsafe partial class BlockForest
     private void ClearFirstSeparator(Block inner)
     {
         LongKeys.Discard(inner.First);
-        RecordDraft entry = EntryFor(default, new Block(inner.First.Child), stackalloc long[1]);
+        RecordDraft entry = EntryFor(default, new Block(inner.First.Child), stackalloc long[2]);
         inner.Resize(0, entry.LengthIn(inner.Slot, inner.Level)).Write(entry, LongKeys);
     }
 
     private void GrowRoot(int slot, Block left, Block right, ReadOnlySpan<byte> separator)
     {
-        RecordDraft first = EntryFor(default, left, stackalloc long[1]);
-        RecordDraft second = EntryFor(separator, right, stackalloc long[1]);
+        RecordDraft first = EntryFor(default, left, stackalloc long[2]);
+        RecordDraft second = EntryFor(separator, right, stackalloc long[2]);
         int level = left.Level + 1;
         (int firstBytes, int secondBytes) = (first.LengthIn(slot, level), second.LengthIn(slot, level));
         Block root = blocks.Allocate(slot, level, Block.HeadBytes + (2 * Block.IndexBytes) + firstBytes + secondBytes);

@@ -32,7 +32,7 @@ internal sealed unsafe partial class BlockForest
 
         path.Set(0, last, last.Count - 1);
         Span<byte> separator = TakeSeparator(last, leaf, stackalloc byte[MaxKeyBytes]);
-        CountOnPath(in path, leaf.Count, fromLevel: 2);
+        if (IsCounted(in path)) CountOnPath(in path, leaf.Count, CountBefore(leaf, leaf.Count).Elements, fromLevel: 2);
         AddSibling(ref path, last, leaf, separator);
         Settle();
     }

@@ -3,7 +3,7 @@ using Gache.Store.Slots;
 
 namespace Gache.Store.Blocks;
 
-/// <summary>Counts the records below each child in item trees. So a rank and the record at a rank cost O(log n).</summary>
+/// <summary>Counts the records and the elements below each child in item trees. So ranks and indexes cost O(log n).</summary>
 /// <remarks>The counts are derived, and in no format.</remarks>
 internal sealed unsafe partial class BlockForest
 {
@@ -41,14 +41,55 @@ internal sealed unsafe partial class BlockForest
         path.Set(0, block, (int)rank);
     }
 
-    /// <summary>Changes the counts on a path, before a record is added to its leaf or removed.</summary>
-    private static void CountOnPath(in BlockPath path, int change, int fromLevel = 1)
+    /// <summary>Returns the elements in those records of an item tree whose keys are less than the given one.</summary>
+    public long ElementsBefore(int tree, ReadOnlySpan<byte> key)
     {
-        if (!Trees.IsOfItems(path.Slot)) return;
+        var block = new Block((byte*)roots[tree]);
+        if (block.IsNone) return 0;
+        long elements = 0;
+        while (block.Level > 0)
+        {
+            int child = BlockSearch.ChildFor(block, key);
+            elements += CountBefore(block, child).Elements;
+            block = new Block(block[child].Child);
+        }
+
+        return elements + CountBefore(block, BlockSearch.LowerBound(block, key)).Elements;
+    }
+
+    /// <summary>Finds the element of an item tree that has this many elements before it. It must exist.</summary>
+    /// <returns>Its record, the rank of that record, and the number of elements before it in the record.</returns>
+    public (BlockRecord Record, long Rank, int Offset) FindElement(int tree, long index)
+    {
+        var block = new Block((byte*)roots[tree]);
+        Primitives.Invariant.Holds(!block.IsNone && index >= 0, "an index is outside its tree");
+        long rank = 0;
+        while (block.Level > 0)
+        {
+            BlockRecords entries = block.Records;
+            BlockRecord entry = entries[0];
+            for (int next = 1; next < block.Count && index >= entry.ElementsBelow; entry = entries[next++])
+                (index, rank) = (index - entry.ElementsBelow, rank + entry.Below);
+
+            block = new Block(entry.Child);
+        }
+
+        int i = 0;
+        for (; i < block.Count && index >= block[i].Elements; i++) index -= block[i].Elements;
+        Primitives.Invariant.Holds(i < block.Count, "an index is outside its tree");
+        return (block[i], rank + i, (int)index);
+    }
+
+    private static bool IsCounted(in BlockPath path) => Trees.IsOfItems(path.Slot) && path.RootLevel > 0;
+
+    /// <summary>Changes the counts on a path, before a record of its leaf is added, replaced or removed.</summary>
+    private static void CountOnPath(in BlockPath path, int records, long elements, int fromLevel = 1)
+    {
         for (int level = fromLevel; level <= path.RootLevel; level++)
         {
             BlockRecord entry = path.BlockAt(level)[path.IndexAt(level)];
-            entry.Below += change;
+            entry.Below += records;
+            entry.ElementsBelow += elements;
         }
     }
 
@@ -56,25 +97,33 @@ internal sealed unsafe partial class BlockForest
     private static void Recount(BlockRecord entry)
     {
         var child = new Block(entry.Child);
-        if (Trees.IsOfItems(child.Slot)) entry.Below = RecordsOf(child);
+        if (Trees.IsOfItems(child.Slot)) (entry.ElementsBelow, entry.Below) = CountBefore(child, child.Count);
     }
 
     /// <summary>Returns the entry for a child in its parent: all keys from the separator on are below it.</summary>
     /// <param name="separator">The key of the entry.</param>
     /// <param name="child">The child.</param>
-    /// <param name="count">The space for the child's count, until the entry is written.</param>
+    /// <param name="count">The space for the child's two counts, until the entry is written.</param>
     private static RecordDraft EntryFor(ReadOnlySpan<byte> separator, Block child, Span<long> count)
     {
         bool isCounted = Trees.IsOfItems(child.Slot);
-        if (isCounted) count[0] = RecordsOf(child);
+        if (isCounted) (count[0], count[1]) = CountBefore(child, child.Count);
         return new RecordDraft(separator, 0, (ulong)child.Address, isCounted ? MemoryMarshal.AsBytes(count) : default);
     }
 
-    private static long RecordsOf(Block block)
+    /// <summary>Counts everything in or below the first entries of a block.</summary>
+    private static (long Elements, long Records) CountBefore(Block block, int end)
     {
-        if (block.Level == 0) return block.Count;
-        long records = 0;
-        for (int i = 0; i < block.Count; i++) records += block[i].Below;
-        return records;
+        (long elements, long records) = (0, 0);
+        BlockRecords entries = block.Records;
+        bool isLeaf = block.Level == 0;
+        for (int i = 0; i < end; i++)
+        {
+            BlockRecord entry = entries[i];
+            elements += isLeaf ? entry.Elements : entry.ElementsBelow;
+            records += isLeaf ? 1 : entry.Below;
+        }
+
+        return (elements, records);
     }
 }

@@ -11,7 +11,7 @@ internal sealed unsafe partial class BlockForest
     /// <param name="mayReturn">True if the record will probably be put back soon. Its leaf then keeps its size.</param>
     public void Remove(ref BlockPath path, bool mayReturn = false)
     {
-        CountOnPath(in path, -1);
+        if (IsCounted(in path)) CountOnPath(in path, -1, -path.Record.Elements);
         LongKeys.Discard(path.Record);
         path.Leaf.Remove(path.IndexAt(0));
         Shrunk(ref path, 0, keepsSize: mayReturn);
@@ -76,7 +76,7 @@ internal sealed unsafe partial class BlockForest
         if (level > 0)
         {
             // The first child of the right block is not the first one any more, so it needs its separator again.
-            RecordDraft restored = EntryFor(separator, new Block(merged[seam].Child), stackalloc long[1]);
+            RecordDraft restored = EntryFor(separator, new Block(merged[seam].Child), stackalloc long[2]);
             merged.Resize(seam, restored.LengthIn(path.Slot, level)).Write(restored, LongKeys);
         }
 

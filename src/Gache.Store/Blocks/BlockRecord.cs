@@ -10,7 +10,7 @@ namespace Gache.Store.Blocks;
 /// One record in a block: key length and flags (2 bytes), revision (8), key, expiry time if its flag is set (8), then the value or the address of a large value.
 /// </summary>
 /// <remarks>
-/// In an inner block the child's address takes the place of the revision, and the value is empty or <see cref="Below"/>.
+/// In an inner block the child's address takes the place of the revision, and the value is empty or the counts of that child.
 /// A key above <see cref="BlockForest.MaxKeyBytes"/> has a mark in place of its length. The record holds its first 8 bytes, and the address
 /// of its copy in <see cref="LongKeys"/>.
 /// All items have one revision, so their leaves leave it out. A record is valid until <see cref="BlockForest.Settle"/>.
@@ -45,6 +45,7 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     public const ushort ExpiresFlag = 0x2000;
 
     /// <summary>The value is a <see cref="Items.CollectionHead"/>. A mark in the value would let clients forge one (P13).</summary>
+    /// <remarks>The value of an item with this flag is a <see cref="Items.ListRun"/>.</remarks>
     public const ushort HeadFlag = 0x1000;
 
     private const ushort KeyLengthMask = 0x0FFF;
@@ -129,6 +130,16 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
         get => Unsafe.ReadUnaligned<long>(at + length - sizeof(long));
         set => Unsafe.WriteUnaligned(at + length - sizeof(long), value);
     }
+
+    /// <summary>In an inner block of an item tree: the sum of all <see cref="Elements"/> below the child.</summary>
+    public long ElementsBelow
+    {
+        get => Unsafe.ReadUnaligned<long>(at + length - (2 * sizeof(long)));
+        set => Unsafe.WriteUnaligned(at + length - (2 * sizeof(long)), value);
+    }
+
+    /// <summary>In a leaf of an item tree: the elements of a run, and 1 for any other record.</summary>
+    public int Elements => IsHead ? Items.CompactFormat.PartsIn(Tail) : 1;
 
     private bool HasRevision => headBytes == HeadBytes;
 

@@ -257,6 +257,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>Sets an item, given its key in the tree. Returns true if it is new.</summary>
     internal virtual bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => TryChange(collection);
 
+    /// <summary>Adds or changes a run, given its key in the tree.</summary>
+    internal virtual void EditRun(Collection list, ReadOnlySpan<byte> key, ReadOnlySpan<byte> edits) => TryChange(list);
+
     /// <summary>Sets the expiry of an item that exists, given its key in the tree.</summary>
     internal virtual void SetItemExpiry(Collection collection, ReadOnlySpan<byte> key, Expiry expiry) => TryChange(collection);
 

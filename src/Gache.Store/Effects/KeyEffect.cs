@@ -38,6 +38,9 @@ internal enum EffectKind : byte
 
     /// <summary>Changes a compact head, with a new revision, from level 5 on. Its value is one <see cref="CompactEdit"/> or more.</summary>
     EditHead = 11,
+
+    /// <summary>Adds or changes a <see cref="ListRun"/>, from level 5 on. Its value is one <see cref="CompactEdit"/> or more.</summary>
+    EditRun = 12,
 }
 
 /// <summary>One physical change.</summary>
@@ -68,8 +71,8 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 
     private bool HasDue => IsOfKey ? Kind != EffectKind.Remove : Kind == EffectKind.SetItemDue;
 
-    private bool HasValue =>
-        Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish or EffectKind.PutItem or EffectKind.Flush;
+    private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish
+        or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush;
 
     private bool IsValid => Key.IsEmpty == (Kind == EffectKind.Flush) && Slot < Slots.Slot.Count
         && Value.Length <= StoreLimits.MaxStoredBytes && FitsItsKind;
@@ -81,6 +84,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         EffectKind.EditHead => Key.Length <= StoreLimits.MaxLongKeyBytes && CompactEdit.AreSome(Value),
         EffectKind.Publish => Key.Length <= StoreLimits.MaxTopicBytes,
         EffectKind.PutItem or EffectKind.SetItemDue => ItemKeys.IsOfItem(Key),
+        EffectKind.EditRun => ItemKeys.IsOfItem(Key) && CompactEdit.AreSome(Value),
         EffectKind.RemoveItems => ItemKeys.IsOfItem(Key) && Count > 0,
         EffectKind.DropItems => ItemKeys.IsPrefix(Key),
         EffectKind.Flush => DatabaseFlush.Parse(Value) is not null,

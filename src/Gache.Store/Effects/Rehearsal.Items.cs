@@ -14,12 +14,17 @@ public sealed partial class Rehearsal
     /// <summary>The undo log copies a removed record. This work for each of its bytes bounds that memory, too.</summary>
     private const int WorkOfKeptByte = 6;
 
+    /// <summary>A few bytes in the edits of a run stand for an element that was encoded, or for a move of the run's bytes.</summary>
+    private const int WorkOfEditByte = 32;
+
     /// <summary>The most bytes of the effect that puts an item, beside the item's key and value (see <see cref="KeyEffect"/>).</summary>
     private const int MaxItemEffectBytes = 9 + ItemKeys.MaxPrefixBytes;
 
     private const int SpareBytes = 64 * 1024;
 
     private readonly Dictionary<ReadOnlyMemory<byte>, Collection> open = new(ByteKeys.Instance); // by the present command
+    private readonly byte[]?[] compactBuffers = new byte[4][]; // for the first compact collections that a command opens
+    private int usedCompactBuffers;
 
     /// <inheritdoc/>
     public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
@@ -32,7 +37,8 @@ public sealed partial class Rehearsal
         if (opened is { Compact: { } compact })
         {
             Spend(compact.Bytes.Length);
-            compact.BeginEdits();
+            bool hasBuffer = usedCompactBuffers < compactBuffers.Length;
+            compact.BeginEdits(hasBuffer ? compactBuffers[usedCompactBuffers++] ??= new byte[CompactFormat.MaxBytes] : null);
         }
 
         return opened;
@@ -77,7 +83,7 @@ public sealed partial class Rehearsal
         if (from.Compact is { } compact) to.CopyCompact(compact);
         else if (takesItems) (to.Id, to.Items, to.Bytes, to.MayExpire) = (from.Id, from.Items, from.Bytes, from.MayExpire);
         else to.PutAll(from, 0, from.Items);
-        to.StaysExpanded = from.StaysExpanded;
+        (to.StaysExpanded, to.IsSmallList) = (from.StaysExpanded, from.IsSmallList);
 
         if (removesSource && !isSame) Remove(source);
     }
@@ -119,6 +125,22 @@ public sealed partial class Rehearsal
         stores = true;
         CheckEntrySize();
         return old is null;
+    }
+
+    /// <inheritdoc/>
+    [SkipLocalsInit]
+    internal override void EditRun(Collection list, ReadOnlySpan<byte> key, ReadOnlySpan<byte> edits)
+    {
+        Spend(WorkOfChange + (WorkOfEditByte * edits.Length));
+        if (!TryChange(list)) return;
+        Write(new KeyEffect(EffectKind.EditRun, key) { Slot = list.Slot, Value = edits });
+        Unsafe.SkipInit(out BlockPath path);
+        table.Blocks.Seek(list.Tree, key, ref path);
+        int? oldLength = undo.Keep(list.Tree, key, path.IsFound ? path.Record : null)?.Value.Length;
+        int length = table.EditRun(ref path, key, edits);
+        Note(list, oldLength is null ? 1 : 0, length - oldLength ?? CollectionHead.BytesOfItem(key.Length, length));
+        stores = true;
+        CheckEntrySize();
     }
 
     /// <inheritdoc/>

@@ -62,12 +62,13 @@ public sealed partial class Rehearsal
     [SkipLocalsInit]
     private void RedoOnItems(int tree, in KeyEffect effect)
     {
-        if (effect.Kind == EffectKind.PutItem)
+        if (effect.Kind is EffectKind.PutItem or EffectKind.EditRun)
         {
             Unsafe.SkipInit(out BlockPath path);
             table.Blocks.Seek(tree, effect.Key, ref path);
             undo.Keep(tree, effect.Key, path.IsFound ? path.Record : null);
-            table.Set(ref path, effect.Key, ItemKeys.Revision, effect.Value);
+            if (effect.Kind == EffectKind.EditRun) table.EditRun(ref path, effect.Key, effect.Value);
+            else table.Set(ref path, effect.Key, ItemKeys.Revision, effect.Value);
         }
         else if (effect.Kind == EffectKind.SetItemDue)
         {

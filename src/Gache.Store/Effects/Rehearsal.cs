@@ -102,6 +102,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public override void BeginCommand(int slot, SlotSet? outdated)
     {
         base.BeginCommand(slot, outdated);
+        usedCompactBuffers = 0;
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
     }

@@ -27,9 +27,9 @@ public static class BulkChanges
                 continue;
             }
 
-            if (item.Value.Length >= BatchBytes)
+            if (item.IsRun || item.Value.Length >= BatchBytes)
             {
-                target.Put(item.Key, item.Value);
+                target.PutCopy(item.Key, item.Value, item.IsRun);
                 continue;
             }
 

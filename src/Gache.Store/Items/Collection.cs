@@ -45,7 +45,7 @@ public sealed partial class Collection
         var head = CollectionHead.Parse(stored.Value);
         (_, Id, count, Items, Bytes) = head;
         (Due, IsNew, MayExpire) = (stored.Due, false, head.HasExpiringFields);
-        StaysExpanded = head.StaysExpanded;
+        (StaysExpanded, IsSmallList) = (head.StaysExpanded, head.IsSmallList);
         if (head.IsCompact) (Compact, Items) = (new CompactItems(stored), head.Count);
         else state = head.StateIn(stored.Value).ToArray();
     }
@@ -110,7 +110,7 @@ public sealed partial class Collection
     /// <summary>True if the key has been given another content since.</summary>
     internal bool IsClosed { get; set; }
 
-    internal CollectionHead Head => new(Kind, Id, count, Items, Bytes) { StaysExpanded = StaysExpanded };
+    internal CollectionHead Head => new(Kind, Id, count, Items, Bytes) { StaysExpanded = StaysExpanded, IsSmallList = IsSmallList };
 
     internal int Tree => Trees.ItemsOf(Slot);
 
@@ -198,7 +198,7 @@ public sealed partial class Collection
     [SkipLocalsInit]
     public bool Put(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
-        if (!Exists) (Id, firstRank, StaysExpanded) = (ItemKeys.NewId(table.Blocks, Slot), (-1, 0), MayBeCompact);
+        if (!Exists) TakeNewId();
         return keys.PutItem(this, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), value);
     }
 
@@ -273,6 +273,8 @@ public sealed partial class Collection
         behind[ItemKeys.Prefix(Id, behind).Length..].Fill(byte.MaxValue);
         return cursor.TrySeekBefore(table.Blocks, Tree, behind);
     }
+
+    private void TakeNewId() => (Id, firstRank, StaysExpanded) = (ItemKeys.NewId(table.Blocks, Slot), (-1, 0), MayBeCompact);
 
     private Span<byte> Stored(scoped ReadOnlySpan<byte> key, Span<byte> buffer)
     {

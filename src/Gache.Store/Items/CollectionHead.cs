@@ -6,13 +6,13 @@ namespace Gache.Store.Items;
 /// <summary>The record of a collection under its key. It exists as long as the collection has an item.</summary>
 /// <remarks>
 /// Format, little-endian: type (1 byte), id, count, items, bytes (8 each), then the type's own state. From feature level 4 on, the type of
-/// a hash may have its top bit set. Then <see cref="FieldDues"/> follow. From level 5 on, the type may have the flag of
-/// <see cref="StaysExpanded"/>, and a head may have the <see cref="CompactFormat"/> instead.
+/// a hash may have its top bit set. Then <see cref="FieldDues"/> follow. From level 5 on, the type may have the flags of
+/// <see cref="StaysExpanded"/> and <see cref="IsSmallList"/>, and a head may have the <see cref="CompactFormat"/> instead.
 /// </remarks>
 /// <param name="Kind">The type.</param>
 /// <param name="Id">The number with which the keys of its items begin. No other items of the slot have it.</param>
 /// <param name="Count">The number of elements, as clients count them; the bytes of a string.</param>
-/// <param name="Items">The number of its records. An element may have several.</param>
+/// <param name="Items">The number of its records. An element may have several, or share one with others.</param>
 /// <param name="Bytes">The length of these records, each with a revision. See <see cref="ItemBytes"/> for their memory.</param>
 public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Count, long Items, long Bytes)
 {
@@ -29,12 +29,16 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     internal const byte ExpiringFlag = 0x80;
 
     private const byte ExpandedFlag = 0x20;
+    private const byte SmallListFlag = 0x10;
 
     /// <summary>True if the head holds the items itself. It then has no id and no records, and <see cref="Bytes"/> is its length.</summary>
     public bool IsCompact { get; init; }
 
     /// <summary>True if the collection got its records at feature level 5, because it did not fit the compact form.</summary>
     public bool StaysExpanded { get; init; }
+
+    /// <summary>True for a list that has runs only to save memory. Watches get its value, as if it were packed.</summary>
+    public bool IsSmallList { get; init; }
 
     /// <summary>True for a hash with fields that expire. Its counts include expired ones until they are deleted.</summary>
     public bool HasExpiringFields { get; init; }
@@ -45,11 +49,15 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>The memory of the items' records, in bytes.</summary>
     public long ItemBytes => IsCompact ? 0 : Bytes - (Items * sizeof(ulong));
 
+    /// <summary>The number of values that a reader of all items gets.</summary>
+    internal long Values => Kind == ValueKind.List ? Count : Items;
+
     /// <summary>Returns true if a value has the form of a head.</summary>
     internal static bool IsOne(ReadOnlySpan<byte> value)
     {
         if (IsCompactIn(value)) return CompactFormat.IsOne(value);
         if (value.Length < FixedBytes || Parse(value) is not { Size.IsValid: true, Id: > 0, Items: > 0, Bytes: > 0 } head) return false;
+        if (head.IsSmallList && head.Kind != ValueKind.List) return false;
         if (!head.HasExpiringFields) return value.Length <= FixedBytes + MaxStateBytes;
         return head.Kind == ValueKind.Hash && head.Count == head.Items && value.Length is >= FixedBytes + FieldDues.Bytes and <= MaxBytes
             && FieldDues.Parse(value[^FieldDues.Bytes..]).AreValid;
@@ -64,7 +72,7 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
             return new(CompactFormat.KindOf(value), Id: 0, CompactFormat.CountOf(value), Items: 0, value.Length) { IsCompact = true };
 
         return new(
-            (ValueKind)(value[0] & ~(ExpiringFlag | ExpandedFlag)),
+            (ValueKind)(value[0] & ~(ExpiringFlag | ExpandedFlag | SmallListFlag)),
             BinaryPrimitives.ReadUInt64LittleEndian(value[1..]),
             BinaryPrimitives.ReadInt64LittleEndian(value[9..]),
             BinaryPrimitives.ReadInt64LittleEndian(value[17..]),
@@ -72,6 +80,7 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
         {
             HasExpiringFields = (value[0] & ExpiringFlag) != 0,
             StaysExpanded = (value[0] & ExpandedFlag) != 0,
+            IsSmallList = (value[0] & SmallListFlag) != 0,
         };
     }
 
@@ -83,7 +92,7 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>Writes the head, and returns the written part of the buffer.</summary>
     internal Span<byte> Write(ReadOnlySpan<byte> state, FieldDues dues, Span<byte> buffer)
     {
-        buffer[0] = (byte)((byte)Kind | (StaysExpanded ? ExpandedFlag : 0));
+        buffer[0] = (byte)((byte)Kind | (StaysExpanded ? ExpandedFlag : 0) | (IsSmallList ? SmallListFlag : 0));
         BinaryPrimitives.WriteUInt64LittleEndian(buffer[1..], Id);
         BinaryPrimitives.WriteInt64LittleEndian(buffer[9..], Count);
         BinaryPrimitives.WriteInt64LittleEndian(buffer[17..], Items);

@@ -2,7 +2,7 @@ using Gache.Primitives;
 
 namespace Gache.Store.Items;
 
-/// <summary>Replaces parts of a compact collection. The log gets these in place of the whole collection.</summary>
+/// <summary>Replaces parts of a compact collection or of a run. The log gets these in place of all its bytes.</summary>
 /// <remarks>
 /// Format (P5), little-endian: the first part and the number of removed parts (2 bytes each), the number of new parts (1), their tags, and
 /// their bytes. <see cref="CompactFormat"/> explains parts and tags.
@@ -27,14 +27,16 @@ internal readonly ref struct CompactEdit(int first, int removed, ReadOnlySpan<by
         return areValid && reader.IsValid;
     }
 
-    /// <summary>Writes a collection after these edits into a buffer of <see cref="CompactFormat.MaxBytes"/>, and returns it.</summary>
+    /// <summary>Writes a collection or a run after these edits into a buffer of its greatest length, and returns it.</summary>
     public static Span<byte> Apply(scoped ReadOnlySpan<byte> old, scoped ReadOnlySpan<byte> edits, Span<byte> buffer)
     {
         old.CopyTo(buffer);
         int length = old.Length;
         for (var reader = new ByteReader(edits); reader.Remaining > 0;) length = CompactFormat.Change(buffer, length, Read(ref reader));
-        Invariant.Holds(CompactFormat.IsOne(buffer[..length]), "edits do not fit their collection");
-        return buffer[..length];
+        Span<byte> result = buffer[..length];
+        bool isWhole = CompactFormat.KindOf(old) == ValueKind.List ? ListRun.IsOne(result) : CompactFormat.IsOne(result);
+        Invariant.Holds(isWhole, "edits do not fit their collection");
+        return result;
     }
 
     public void WriteTo(ByteWriter writer)

@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 using Gache.Primitives;
 
 namespace Gache.Store.Items;
@@ -43,32 +45,43 @@ public static class CompactFormat
 
     internal static int CountOf(ReadOnlySpan<byte> bytes) => PartsIn(bytes) / PartsOfItem(KindOf(bytes));
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal static int PartsIn(ReadOnlySpan<byte> bytes) => BinaryPrimitives.ReadUInt16LittleEndian(bytes[1..]);
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal static ReadOnlySpan<byte> TagsIn(ReadOnlySpan<byte> bytes) => bytes.Slice(HeadBytes, PartsIn(bytes));
 
     /// <summary>Returns true if bytes have this format, and at least one item.</summary>
     internal static bool IsOne(ReadOnlySpan<byte> bytes)
     {
         if (bytes.Length is <= HeadBytes or > MaxBytes || MaxItemsOf(KindOf(bytes)) == 0) return false;
-        int parts = PartsIn(bytes);
-        if (parts > bytes.Length - HeadBytes || parts % PartsOfItem(KindOf(bytes)) != 0) return false;
-        return AreTags(TagsIn(bytes)) && bytes.Length == HeadBytes + parts + LengthOf(TagsIn(bytes));
+        return PartsIn(bytes) % PartsOfItem(KindOf(bytes)) == 0 && HasWholeParts(bytes);
     }
+
+    /// <summary>Returns true if the tags are valid, and describe all bytes behind them.</summary>
+    internal static bool HasWholeParts(ReadOnlySpan<byte> bytes) => PartsIn(bytes) <= bytes.Length - HeadBytes
+        && AreTags(TagsIn(bytes)) && bytes.Length == HeadBytes + PartsIn(bytes) + LengthOf(TagsIn(bytes));
 
     internal static bool AreTags(ReadOnlySpan<byte> tags) =>
         !tags.Contains(NumberFlag) && !tags.ContainsAnyInRange((byte)(NumberFlag + sizeof(long) + 1), byte.MaxValue);
 
     /// <summary>Returns the length of the parts that have these tags.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal static int LengthOf(ReadOnlySpan<byte> tags)
     {
-        const ulong EvenLengths = 0x007F_007F_007F_007F;
         int length = 0;
-        for (; tags.Length >= sizeof(ulong); tags = tags[sizeof(ulong)..])
+        if (tags.Length >= Vector128<byte>.Count)
         {
-            // The product adds four sums of two lengths in its top bits.
-            ulong eight = BinaryPrimitives.ReadUInt64LittleEndian(tags);
-            length += (int)((((eight & EvenLengths) + ((eight >> 8) & EvenLengths)) * 0x0001_0001_0001_0001) >> 48);
+            Vector128<uint> sums = default;
+            for (; tags.Length >= Vector128<byte>.Count; tags = tags[Vector128<byte>.Count..])
+            {
+                // Four lengths have a sum of nine bits, so the last addition needs the wider lanes.
+                Vector128<uint> fours = Vector128.Create(tags).AsUInt32() & Vector128.Create(0x7F7F_7F7Fu);
+                Vector128<uint> twos = fours + (fours << 16);
+                sums += (twos >> 24) + ((twos << 8) >> 24);
+            }
+
+            length = (int)Vector128.Sum(sums);
         }
 
         foreach (byte tag in tags) length += LengthOf(tag);
@@ -90,10 +103,12 @@ public static class CompactFormat
         return (byte)(NumberFlag | BytesOf(number));
     }
 
-    /// <summary>Returns the number that a part stands for; null if the part is its text.</summary>
-    internal static long? NumberOf(byte tag, ReadOnlySpan<byte> part)
+    internal static bool IsOfNumber(byte tag) => tag >= NumberFlag;
+
+    /// <summary>Reads a part whose tag is that of a number.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal static long NumberOf(ReadOnlySpan<byte> part)
     {
-        if (tag < NumberFlag) return null;
         long number = (sbyte)part[^1];
         for (int i = part.Length - 2; i >= 0; i--) number = (number << 8) | part[i];
         return number;

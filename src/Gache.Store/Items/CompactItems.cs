@@ -6,25 +6,31 @@ namespace Gache.Store.Items;
 
 /// <summary>The items of a compact collection, in the order that their type chooses. Each has a name, and perhaps a value.</summary>
 /// <remarks><see cref="Collection"/> changes them. Bytes that were read are valid until then.</remarks>
-public sealed class CompactItems
+public sealed unsafe class CompactItems
 {
     /// <summary>A copy has space for an ordinary item more.</summary>
     private const int SpareBytes = 48;
 
     private const int MaxDigitsBytes = 4_096;
 
-    private readonly BlockRecord stored;
+    private readonly byte* stored;
     private readonly int width; // the parts of an item
     private byte[]? own; // null while the bytes are those of the record
     private int length;
     private ByteWriter? edits;
     private bool notesEdits;
     private (int Part, int Offset) cursor;
+    private (int Part, int Offset) found; // a change often searches its name twice
     private byte[] digits = [];
     private int usedDigits;
 
     /// <summary>Reads the items of a head in place. The store must not change before <see cref="BeginEdits"/>.</summary>
-    internal CompactItems(BlockRecord head) => (stored, width) = (head, CompactFormat.PartsOfItem(CompactFormat.KindOf(head.Value)));
+    internal CompactItems(BlockRecord head)
+    {
+        ReadOnlySpan<byte> bytes = head.Value;
+        fixed (byte* native = bytes) stored = native;
+        (length, width) = (bytes.Length, CompactFormat.PartsOfItem(CompactFormat.KindOf(bytes)));
+    }
 
     /// <summary>Copies bytes of the <see cref="CompactFormat"/>.</summary>
     internal CompactItems(ReadOnlySpan<byte> bytes)
@@ -37,7 +43,11 @@ public sealed class CompactItems
     public int Count => CompactFormat.PartsIn(Bytes) / width;
 
     /// <summary>The value of the head.</summary>
-    internal ReadOnlySpan<byte> Bytes => own is null ? stored.Value : own.AsSpan(0, length);
+    internal ReadOnlySpan<byte> Bytes
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => own is null ? new ReadOnlySpan<byte>(stored, length) : own.AsSpan(0, length);
+    }
 
     /// <summary>All changes since <see cref="BeginEdits"/>; empty if they are unknown, or longer than their result.</summary>
     internal ReadOnlySpan<byte> Edits => edits is not null && edits.Length < length ? edits.Written : default;
@@ -47,23 +57,26 @@ public sealed class CompactItems
     [SkipLocalsInit]
     public int RankOf(scoped ReadOnlySpan<byte> name)
     {
-        const int Skipped = 16; // whole items of any type
         if (name.Length > CompactFormat.MaxPartBytes) return -1;
         Span<byte> wanted = stackalloc byte[CompactFormat.MaxPartBytes];
         byte tag = CompactFormat.Write(name, wanted);
         wanted = wanted[..CompactFormat.LengthOf(tag)];
         ReadOnlySpan<byte> tags = CompactFormat.TagsIn(Bytes), parts = Bytes[(CompactFormat.HeadBytes + tags.Length)..];
+        if (found.Part < tags.Length && tags[found.Part] == tag && parts[found.Offset..].StartsWith(wanted)) return found.Part / width;
         for (int part = 0, offset = 0; part < tags.Length && parts[offset..].IndexOf(wanted) is >= 0 and int distance;)
         {
             int match = offset + distance;
-            while (part + Skipped <= tags.Length && offset + CompactFormat.LengthOf(tags.Slice(part, Skipped)) is var end && end < match)
-                (part, offset) = (part + Skipped, end);
-
-            for (; part < tags.Length && offset <= match; part += width)
+            for (int some = 128; some >= 16; some /= 8)
             {
-                cursor = (part, offset);
-                if (offset == match && tags[part] == tag) return part / width;
-                offset += CompactFormat.LengthOf(tags.Slice(part, width));
+                while (part + some <= tags.Length && offset + CompactFormat.LengthOf(tags.Slice(part, some)) is var end && end < match)
+                    (part, offset) = (part + some, end);
+            }
+
+            for (; part < tags.Length && offset <= match; offset += CompactFormat.LengthOf(tags[part++]))
+            {
+                if (offset != match || tags[part] != tag || part % width != 0) continue;
+                found = cursor = (part, offset);
+                return part / width;
             }
         }
 
@@ -93,9 +106,10 @@ public sealed class CompactItems
     internal static CompactItems Empty(ValueKind kind) => new([(byte)((byte)kind | CompactFormat.Flag), 0, 0]);
 
     /// <summary>Copies the bytes out of the store, and notes all changes from here on.</summary>
-    internal void BeginEdits()
+    /// <param name="buffer">Takes the copy, and has <see cref="CompactFormat.MaxBytes"/>; null for a new array.</param>
+    internal void BeginEdits(byte[]? buffer)
     {
-        Own(Bytes, SpareBytes);
+        Own(Bytes, SpareBytes, buffer);
         notesEdits = true;
     }
 
@@ -117,14 +131,14 @@ public sealed class CompactItems
     {
         int most = edit.Tags.Length + edit.Bytes.Length;
         if (own is null || length + most > own.Length) Own(Bytes, most + (Bytes.Length / 2) + SpareBytes);
-        (length, cursor) = (CompactFormat.Change(own, length, edit), default);
+        (length, cursor, found) = (CompactFormat.Change(own, length, edit), default, default);
         if (notesEdits) edit.WriteTo(edits ??= new ByteWriter(SpareBytes));
         if (edits is { Length: > CompactFormat.MaxBytes }) (edits, notesEdits) = (null, false);
     }
 
-    private void Own(ReadOnlySpan<byte> bytes, int spareBytes)
+    private void Own(ReadOnlySpan<byte> bytes, int spareBytes, byte[]? buffer = null)
     {
-        byte[] copy = GC.AllocateUninitializedArray<byte>(bytes.Length + spareBytes);
+        byte[] copy = buffer ?? GC.AllocateUninitializedArray<byte>(bytes.Length + spareBytes);
         bytes.CopyTo(copy);
         (own, length) = (copy, bytes.Length);
     }
@@ -132,13 +146,15 @@ public sealed class CompactItems
     private ReadOnlySpan<byte> PartAt(int part)
     {
         ReadOnlySpan<byte> all = Bytes, tags = CompactFormat.TagsIn(all);
-        int offset = part >= cursor.Part
-            ? cursor.Offset + CompactFormat.LengthOf(tags[cursor.Part..part])
-            : cursor.Offset - CompactFormat.LengthOf(tags[part..cursor.Part]);
-        cursor = (part, offset);
+        int offset = part == cursor.Part ? cursor.Offset : OffsetOf(part, tags);
         ReadOnlySpan<byte> bytes = all.Slice(CompactFormat.HeadBytes + tags.Length + offset, CompactFormat.LengthOf(tags[part]));
-        return CompactFormat.NumberOf(tags[part], bytes) is { } number ? TextOf(number) : bytes;
+        cursor = (part + 1, offset + bytes.Length);
+        return CompactFormat.IsOfNumber(tags[part]) ? TextOf(CompactFormat.NumberOf(bytes)) : bytes;
     }
+
+    private int OffsetOf(int part, ReadOnlySpan<byte> tags) => part > cursor.Part
+        ? cursor.Offset + CompactFormat.LengthOf(tags[cursor.Part..part])
+        : cursor.Offset - CompactFormat.LengthOf(tags[part..cursor.Part]);
 
     /// <summary>Never writes twice to one place, because callers may hold earlier texts.</summary>
     [SkipLocalsInit]

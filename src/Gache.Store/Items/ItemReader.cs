@@ -69,7 +69,7 @@ public readonly ref struct Item
     {
         Key = record.Key[(1 + record.Key[0])..];
         Value = record.Value;
-        (Rank, Due) = (rank, record.Due);
+        (Rank, Due, IsRun) = (rank, record.Due, record.IsHead);
     }
 
     internal Item(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, long rank)
@@ -81,6 +81,12 @@ public readonly ref struct Item
 
     /// <summary>True if it is one of <see cref="CompactItems"/>. Its key is the plain name then.</summary>
     public bool IsCompact { get; }
+
+    /// <summary>True if the value is a <see cref="ListRun"/>.</summary>
+    public bool IsRun { get; }
+
+    /// <summary>The number of elements that the item of a list holds.</summary>
+    public int Elements => IsRun ? CompactFormat.PartsIn(Value) : 1;
 
     /// <summary>The item's key.</summary>
     public ReadOnlySpan<byte> Key { get; }

@@ -7,7 +7,7 @@ using Gache.Store.Time;
 namespace Gache.Store.Items;
 
 /// <summary>Joins the items of a string, or makes a <see cref="PackedValue"/> of those of a hash or list, for HTTP clients.</summary>
-/// <remarks>A transaction reads at apply, so the result is a format (P5). The items of a list are its values, in their order.</remarks>
+/// <remarks>A transaction reads at apply, so the result is a format (P5).</remarks>
 internal static class PackedItems
 {
     /// <summary>A collection with more items is not packed. These take about 30 ms (P10).</summary>
@@ -15,7 +15,7 @@ internal static class PackedItems
 
     /// <summary>Returns false if the head alone shows that <see cref="Of"/> has no result.</summary>
     public static bool MayFit(in CollectionHead head, int maxBytes) =>
-        head.Size.IsString ? head.Count <= maxBytes : head.Size.HasPackedForm && head.Items <= Math.Min(MaxItems, maxBytes / sizeof(int));
+        head.Size.IsString ? head.Count <= maxBytes : head.Size.HasPackedForm && head.Values <= Math.Min(MaxItems, maxBytes / sizeof(int));
 
     /// <summary>Returns null if the result would exceed the limit, or if the collection has another type.</summary>
     public static byte[]? Of(BlockForest blocks, int slot, in CollectionHead head, int maxBytes, PassedTime now)
@@ -23,6 +23,7 @@ internal static class PackedItems
         if (!MayFit(head, maxBytes)) return null;
         if (head.Size.IsString) return OfString(blocks, slot, head);
         var packed = new ByteWriter();
+        if (head.Kind == ValueKind.List) return TryWriteList(blocks, slot, head, maxBytes, packed) ? packed.Written.ToArray() : null;
         PackedValue.WriteHead(packed, head.Kind);
         List<ulong> numbers = [];
         List<Range> fields = [];
@@ -33,18 +34,12 @@ internal static class PackedItems
         {
             if (now.Ends(cursor.Record.Due)) continue;
             int from = packed.Length;
-            ReadOnlySpan<byte> value = cursor.Record.Value;
-            if (head.Kind == ValueKind.Hash)
-            {
-                var item = new HashItem(cursor.Record.Key[prefix.Length..], value);
-                value = item.Value;
-                packed.WriteBlob(item.Field);
-                numbers.Add(item.Number);
-                fields.Add(from..(packed.Length + PackedValue.ItemHeadBytes + value.Length));
-            }
-
-            if (packed.Length + PackedValue.ItemHeadBytes + value.Length > maxBytes) return null;
-            packed.WriteBlob(value);
+            var item = new HashItem(cursor.Record.Key[prefix.Length..], cursor.Record.Value);
+            packed.WriteBlob(item.Field);
+            if (packed.Length + PackedValue.ItemHeadBytes + item.Value.Length > maxBytes) return null;
+            packed.WriteBlob(item.Value);
+            numbers.Add(item.Number);
+            fields.Add(from..packed.Length);
         }
 
         byte[] bytes = packed.Written.ToArray();
@@ -73,6 +68,29 @@ internal static class PackedItems
         }
 
         return packed.Length <= maxBytes ? packed.Written.ToArray() : null;
+    }
+
+    /// <summary>Fills a writer with a packed list. Returns false if that exceeds the limit.</summary>
+    public static bool TryWriteList(BlockForest blocks, int slot, in CollectionHead head, int maxBytes, ByteWriter packed)
+    {
+        packed.Clear();
+        PackedValue.WriteHead(packed, ValueKind.List);
+        Span<byte> prefix = ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        Span<byte> digits = stackalloc byte[DecimalText.MaxBytes];
+        var cursor = default(BlockCursor);
+        for (cursor.SeekFrom(blocks, Trees.ItemsOf(slot), prefix); cursor.IsAtPrefix(prefix); cursor.MoveNext())
+        {
+            ReadOnlySpan<byte> value = cursor.Record.Value;
+            if (cursor.Record.IsHead)
+            {
+                for (var run = new ListRun(value, skipped: 0, digits); run.HasNext;) packed.WriteBlob(run.Next());
+                if (packed.Length > maxBytes) return false;
+            }
+            else if (packed.Length + PackedValue.ItemHeadBytes + value.Length > maxBytes) return false;
+            else packed.WriteBlob(value);
+        }
+
+        return true;
     }
 
     private static byte[] OfString(BlockForest blocks, int slot, in CollectionHead head)

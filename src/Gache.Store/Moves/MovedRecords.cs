@@ -68,6 +68,7 @@ internal static class MovedRecords
             IdempotencyFlag => IdempotencyRecord.IsKey(key) && (isRemoved || IdempotencyRecord.IsOne(key, value)),
             ItemFlag => ItemKeys.IsOne(key) && (isRemoved || record.Revision == ItemKeys.Revision),
             ItemFlag | ExpiresFlag => ItemKeys.IsOfItem(key) && !isRemoved && record.Revision == ItemKeys.Revision,
+            ItemFlag | HeadFlag => ItemKeys.IsOfItem(key) && record.Revision == ItemKeys.Revision && ListRun.IsOne(value),
             0 => Slot.Of(key) == slot && (isRemoved || record.Revision > 0),
             ExpiresFlag or HeadFlag or (ExpiresFlag | HeadFlag) =>
                 Slot.Of(key) == slot && !isRemoved && record.Revision > 0 && (!record.IsHead || CollectionHead.IsOne(value)),

@@ -193,6 +193,16 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         return CollectionHead.Parse(head).Size;
     }
 
+    /// <summary>Applies edits to the run at a place, or to a new one. Returns the length of its value.</summary>
+    [SkipLocalsInit]
+    public int EditRun(ref BlockPath path, ReadOnlySpan<byte> key, ReadOnlySpan<byte> edits)
+    {
+        Invariant.Holds(!path.IsFound || path.Record.IsHead, "edits meet an item that is no run");
+        Span<byte> run = CompactEdit.Apply(path.IsFound ? path.Record.Value : ListRun.Empty, edits, stackalloc byte[ListRun.MaxBytes]);
+        Set(ref path, key, ItemKeys.Revision, run, isHead: true);
+        return run.Length;
+    }
+
     /// <summary>Removes a key.</summary>
     /// <param name="slot">Its tree.</param>
     /// <param name="key">The key.</param>

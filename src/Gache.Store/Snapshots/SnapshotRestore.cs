@@ -73,7 +73,8 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
         ReadOnlySpan<byte> key = reader.ReadBytes(keyLength);
         if (!reader.IsValid) throw Damaged("a record is cut off");
         bool mayExpire = due != 0 && (Trees.IsOfKeys(slot) || (Trees.IsOfItems(slot) && ItemKeys.IsOfItem(key)));
-        int known = (Trees.IsOfKeys(slot) ? ChunkFormat.HeadFlag : 0) | (mayExpire ? ChunkFormat.ExpiresFlag : 0);
+        bool mayBeRun = due == 0 && Trees.IsOfItems(slot) && ItemKeys.IsOfItem(key);
+        int known = (Trees.IsOfKeys(slot) || mayBeRun ? ChunkFormat.HeadFlag : 0) | (mayExpire ? ChunkFormat.ExpiresFlag : 0);
         if ((flags & ~known) != 0) throw Damaged($"a record has the unknown flags {flags:x4}");
         if (keyLength is 0 or > StoreLimits.MaxLongKeyBytes || slot >= Trees.Count || (Trees.IsOfKeys(slot) && Slot.Of(key) != slot))
             throw Damaged($"a key of {keyLength} bytes is not one of slot {slot}");
@@ -110,7 +111,9 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
             throw Damaged("an idempotency record cannot be one");
 
         if (Trees.IsOfItems(lastSlot) && !ItemKeys.IsOne(LastKey)) throw Damaged("an item has no collection");
-        if (lastFlags != 0 && !CollectionHead.IsOne(value)) throw Damaged("the head of a collection cannot be one");
+        if (lastFlags == 0) return;
+        if (Trees.IsOfItems(lastSlot) && !ListRun.IsOne(value)) throw Damaged("the run of a list cannot be one");
+        if (Trees.IsOfKeys(lastSlot) && !CollectionHead.IsOne(value)) throw Damaged("the head of a collection cannot be one");
     }
 
     private void ContinueValue(ReadOnlySpan<byte> bytes)

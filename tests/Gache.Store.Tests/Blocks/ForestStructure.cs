@@ -24,6 +24,9 @@ internal static unsafe class ForestStructure
         return blocks;
     }
 
+    private static long ElementsIn(Block block) =>
+        Enumerable.Range(0, block.Count).Sum(i => block.Level == 0 ? block[i].Elements : block[i].ElementsBelow);
+
     /// <summary>Returns the number of records below the block.</summary>
     private static long Check(Block block, int slot, int level, byte[]? from, byte[]? to, ref long blocks, ref long bytes)
     {
@@ -54,7 +57,9 @@ internal static unsafe class ForestStructure
                 else if (i > 1) Assert.True(before.AsSpan().SequenceCompareTo(key) < 0, "separators are out of order");
                 byte[]? childTo = i + 1 < block.Count ? block[i + 1].Key.ToArray() : to;
                 long below = Check(new Block(block[i].Child), slot, level - 1, i == 0 ? from : key, childTo, ref blocks, ref bytes);
-                if (Trees.IsOfItems(slot)) Assert.Equal(below, block[i].Below);
+                if (Trees.IsOfItems(slot))
+                    Assert.Equal((below, ElementsIn(new Block(block[i].Child))), (block[i].Below, block[i].ElementsBelow));
+
                 records += below;
             }
 

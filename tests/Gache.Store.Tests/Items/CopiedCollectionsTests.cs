@@ -124,6 +124,55 @@ public sealed class CopiedCollectionsTests : IDisposable
         Assert.InRange(ForestStructure.Check(restored.Table.Blocks), 150, 300);
     }
 
+    [Fact]
+    public void Runs_in_a_tree_of_many_levels_keep_their_indexes_through_a_move_and_a_snapshot()
+    {
+        var random = new Random(1);
+        Assert.True(move.Leave() && move.BeginImport(2));
+        using SlotExport export = Source.BeginExport(Number);
+        ulong chunk = 0;
+        for (int round = 0; round < 10; round++)
+        {
+            Source.Run(Key(round % 2), keys =>
+            {
+                Collection list = keys.Open(Key(round % 2), ValueKind.List)!;
+                for (int i = 0; i < 600; i++) list.AddToRun([.. new byte[600], (byte)random.Next(256)], new byte[random.Next(65)]);
+                list.RemoveRange(random.Next(100), random.Next(100));
+                list.Recount();
+            });
+            Source.TrimMemory();
+            chunk = move.Stream(export, 2, 1, chunk);
+        }
+
+        using KeyValueStore restored = ThroughSnapshot(Source);
+        foreach (KeyValueStore store in (KeyValueStore[])[Source, restored, move.Target]) ForestStructure.Check(store.Table.Blocks);
+        Assert.Equal(Source.Table.ChecksumOf(Number), move.Target.Table.ChecksumOf(Number));
+        restored.Run(Key(1), keys =>
+        {
+            (Collection list, long index) = (keys.Open(Key(1), ValueKind.List)!, 0);
+            foreach (Item item in list.Read())
+                for (int i = 0; i < item.Elements; i++) Assert.Equal((item.Rank, i), (list.FindElement(index++, out int at).Rank, at));
+
+            Assert.InRange(index, 2 * list.Items, 3_000);
+        });
+    }
+
+    [Theory]
+    [InlineData("420000")] // no element
+    [InlineData("4301000161")] // a set
+    [InlineData("4201000261")] // too few bytes
+    [InlineData("42010080")] // a number without bytes
+    public void A_damaged_run_is_refused_by_an_import_and_by_a_restore(string bytes)
+    {
+        (int tree, byte[] value, var records) = (Trees.ItemsOf(Number), Convert.FromHexString(bytes), new ByteWriter());
+        MovedRecords.TryAppend(records, new MovedRecord(tree, [1, 1]) { IsHead = true, Value = value, Revision = ItemKeys.Revision }, 0);
+        Assert.True(move.BeginImport(2));
+        Assert.False(move.Import(2, 1, 0, records.Written.ToArray()));
+        Source.Table.Set(tree, [1, 1], ItemKeys.Revision, value, isHead: true);
+        SnapshotCapture capture = Source.BeginSnapshot();
+        Assert.Throws<SnapshotDamagedException>(() => move.Target.Restore(capture.Head, capture.Drain()));
+    }
+
     [Theory]
     [MemberData(nameof(Damages))]
     public void A_damaged_record_is_refused_by_an_import_and_by_a_restore(string damage)

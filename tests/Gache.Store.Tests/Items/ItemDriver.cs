@@ -39,6 +39,22 @@ internal static class ItemDriver
         for (int i = 0; i < items; i++) list.Put(Encoding.ASCII.GetBytes($"{list.Count++:d6}"), value);
     }
 
+    /// <summary>Adds an element to a run if it fits. A missing run is created.</summary>
+    public static void AddToRun(this Collection list, byte[] key, ReadOnlySpan<byte> element)
+    {
+        byte[] buffer = new byte[RunDraft.BufferBytes];
+        RunDraft draft = list.TryGet(key, out _) ? new(buffer, list.At(list.RankOf(key)), first: 0) : new(buffer);
+        if (draft.TryAdd(element)) list.PutRun(key, draft);
+    }
+
+    /// <summary>Sets the count of a list to that of its elements.</summary>
+    public static void Recount(this Collection list)
+    {
+        long elements = 0;
+        foreach (Item item in list.Read()) elements += item.Elements;
+        list.Count = elements;
+    }
+
     /// <summary>Returns the number of items that a reader finds under a key.</summary>
     public static int ItemsOf(this KeyValueStore store, byte[] key)
     {

@@ -3,6 +3,7 @@ using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
+using Gache.Store.Tests.Items;
 using Gache.Store.Time;
 using Gache.Store.Transactions;
 
@@ -76,8 +77,11 @@ internal sealed class RandomCommands(Random dice)
     {
         if ((rehearsal.Open(key, ValueKind.List) ?? rehearsal.Create(key, ValueKind.List, expiry)) is not { } list) return;
         for (int items = dice.Next(Chance(3) ? 40 : 4); items > 0; items--) list.Put([(byte)dice.Next(100)], NextValue());
+        for (int runs = rehearsal.TakesCompactItems ? dice.Next(6) : 0; runs > 0; runs--)
+            list.AddToRun([(byte)dice.Next(100, 110)], "300"u8);
+
         if (Chance(3)) list.RemoveRange(0, dice.NextInt64(list.Items + 1));
-        list.Count = list.Items;
+        list.Recount();
         if (Chance(3)) rehearsal.Copy(key, NextKey(Pick(Tags)), expiry, removesSource: Chance(2));
     }
 

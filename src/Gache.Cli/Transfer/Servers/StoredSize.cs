@@ -31,6 +31,7 @@ internal sealed class StoredSize(SourceKey key)
     private long packedBytes = PackedValue.HeadBytes;
     private long compactBytes = CompactFormat.HeadBytes;
     private long itemBytes;
+    private int freeRunBytes; // in the last run of a list
     private bool mayBeCompact = key.Type is KeyType.Set or KeyType.SortedSet or KeyType.Hash;
     private bool hasExpiringFields;
     private byte[][]? firstEntry;
@@ -42,10 +43,13 @@ internal sealed class StoredSize(SourceKey key)
 
     /// <summary>The length of the key's value; null if its items are records of their own.</summary>
     private long? OneValueBytes => key.Type == KeyType.String ? itemBytes
-        : hasExpiringFields ? null
+        : hasExpiringFields || IsBetterAsRuns ? null
         : mayBePacked && count <= PackedValue.MaxSmallElements && packedBytes <= PackedValue.MaxSmallBytes ? packedBytes
         : mayBeCompact && count <= MaxCompactItems && compactBytes <= CompactFormat.MaxBytes ? compactBytes
         : null;
+
+    private bool IsBetterAsRuns => key.Type == KeyType.List && count >= ListRun.SmallListStep
+        && ListRun.SavesMuch(compactBytes - CompactFormat.HeadBytes, packedBytes);
 
     private int MaxCompactItems => CompactFormat.MaxItemsOf(key.Type == KeyType.SortedSet ? ValueKind.SortedSet : ValueKind.Set);
 
@@ -63,7 +67,7 @@ internal sealed class StoredSize(SourceKey key)
         itemBytes += key.Type switch
         {
             KeyType.String => bytes,
-            KeyType.List => Record(PlaceBytes + bytes),
+            KeyType.List => AddElement(values[0]),
             KeyType.Set => Record(ItemName.ScatterBytes + bytes),
             KeyType.Hash => Record(ItemName.ScatterBytes + sizeof(ulong) + bytes)
                 + (item.ExpiresAt is null ? 0 : Record(ItemName.ScatterBytes + (2 * sizeof(ulong)) + values[0].Length)),
@@ -81,6 +85,21 @@ internal sealed class StoredSize(SourceKey key)
     private static int ScoreBytes(byte[] text) => Utf8Parser.TryParse(text, out double score, out _)
         ? sizeof(double) - ((int)ulong.TrailingZeroCount(BitConverter.DoubleToUInt64Bits(score)) / 8)
         : sizeof(double);
+
+    /// <summary>Returns the bytes by which the items of a list grow.</summary>
+    private long AddElement(byte[] element)
+    {
+        if (element.Length > ListRun.MaxElementBytes)
+        {
+            freeRunBytes = 0;
+            return Record(PlaceBytes + element.Length);
+        }
+
+        int bytes = CompactFormat.BytesOf(element);
+        bool fits = bytes <= freeRunBytes;
+        freeRunBytes = (fits ? freeRunBytes : ListRun.MaxBytes - CompactFormat.HeadBytes) - bytes;
+        return fits ? bytes : Record(PlaceBytes + CompactFormat.HeadBytes + bytes);
+    }
 
     /// <summary>Leaves out the id, which comes first, and the fields if they repeat those of the first entry.</summary>
     private int EntryBytes(byte[][] entry)

@@ -33,7 +33,7 @@ public static class DumpedValue
             (_, null) => Unpack(context.Keys, new PackedValue(found.Value)),
             (ValueKind.String, _) => new(RdbKind.Bytes, PiecesOf(items)),
             (ValueKind.Hash, _) => new(RdbKind.Hash, FieldsOf(context, items)),
-            (ValueKind.List, _) => new(RdbKind.List, Read(items, 0, items.Items, static item => new RdbElement(item.Value.ToArray()))),
+            (ValueKind.List, _) => new(RdbKind.List, Read(items, 0, items.Items, ElementsOf).SelectMany(static some => some)),
             (ValueKind.Set, _) => new(RdbKind.Set, Read(items, 0, items.Items, static one => new RdbElement([.. SetItems.MemberOf(one)]))),
             (ValueKind.SortedSet, _) => new(RdbKind.SortedSet, Read(items, 0, items.Count, MemberOf)),
             _ => new(RdbKind.Stream, ItemsOf(new StoredStream(items, context.Keys))),
@@ -88,6 +88,15 @@ public static class DumpedValue
             HashItem field = HashItems.Read(item);
             return new RdbField(field.Field.ToArray(), field.Value.ToArray(), DateOf(hash.ExpiryOf(item), context.Keys.Date));
         });
+
+    private static RdbElement[] ElementsOf(Item item)
+    {
+        if (!item.IsRun) return [new RdbElement(item.Value.ToArray())];
+        var elements = new RdbElement[item.Elements];
+        var run = new ListRun(item.Value, skipped: 0, stackalloc byte[DecimalText.MaxBytes]);
+        for (int i = 0; i < elements.Length; i++) elements[i] = new RdbElement(run.Next().ToArray());
+        return elements;
+    }
 
     private static RdbMember MemberOf(Item item) => new(new ScoredMember(item).Name.ToArray(), new ScoredMember(item).Score);
 

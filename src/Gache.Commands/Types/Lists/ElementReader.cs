@@ -10,14 +10,26 @@ internal ref struct ElementReader
     private const int WorkOfPacked = 32;
 
     private readonly bool isPacked;
+    private readonly bool isBackwards;
     private readonly DatabaseKeys keys;
     private readonly int[]? positions; // of packed elements that are read backwards
     private ItemReader items;
     private PackedValue packed;
-    private int left;
+    private ListRun run;
+    private byte[]? digits;
+    private int? firstOffset; // of the first element in its item, unless the whole item is read
+    private long left;
 
-    /// <summary>Reads a list in its large form.</summary>
-    public ElementReader(ItemReader items) => this.items = items;
+    /// <summary>Reads a list with items, from an index on in either direction. No key may change meanwhile.</summary>
+    public ElementReader(DatabaseKeys keys, Collection list, long index, long count, bool isBackwards)
+    {
+        (this.keys, this.isBackwards, left) = (keys, isBackwards, count);
+        if (count == 0 || keys.IsRefused) return;
+        long rank = index;
+        if (index == (isBackwards ? list.Count - 1 : 0)) rank = isBackwards ? list.Items - 1 : 0;
+        else if (list.Count > list.Items) (rank, firstOffset) = (list.FindElement(index, out int offset).Rank, offset);
+        items = isBackwards ? list.ReadBackwards(rank) : list.Read(rank);
+    }
 
     /// <summary>Reads a range of a packed list.</summary>
     public ElementReader(DatabaseKeys keys, PackedValue list, int first, int count, bool isBackwards)
@@ -31,7 +43,7 @@ internal ref struct ElementReader
         for (int i = 0; i < count; i++, packed.Next()) positions[i] = packed.Position;
     }
 
-    /// <summary>The present element.</summary>
+    /// <summary>The present element. It is valid until the next move.</summary>
     public ReadOnlySpan<byte> Current { get; private set; }
 
     /// <summary>Returns this reader.</summary>
@@ -40,18 +52,29 @@ internal ref struct ElementReader
     /// <summary>Moves to the next element. Returns false if there is none.</summary>
     public bool MoveNext()
     {
-        if (!isPacked)
-        {
-            if (!items.MoveNext()) return false;
-            Current = items.Current.Value;
-            return true;
-        }
-
         if (left == 0 || keys.IsRefused) return false;
         left--;
+        if (!isPacked) return MoveInItems();
         if (positions is not null) packed.Position = positions[left];
         Current = packed.Next();
         keys.Spend(Current.Length);
+        return true;
+    }
+
+    private bool MoveInItems()
+    {
+        if (!(isBackwards ? run.HasPrevious : run.HasNext))
+        {
+            if (!items.MoveNext()) return false;
+            (int? offset, firstOffset) = (firstOffset, null);
+            Current = items.Current.Value;
+            if (!items.Current.IsRun) return true;
+            digits ??= new byte[DecimalText.MaxBytes];
+            run = new ListRun(Current, isBackwards ? offset + 1 ?? items.Current.Elements : offset ?? 0, digits);
+            keys.Spend(Math.Min(left + 1, items.Current.Elements) * 2 * WorkOfPacked);
+        }
+
+        Current = isBackwards ? run.Previous() : run.Next();
         return true;
     }
 }

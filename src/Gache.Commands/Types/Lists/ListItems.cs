@@ -3,7 +3,7 @@ using Gache.Store.Items;
 
 namespace Gache.Commands.Types.Lists;
 
-/// <summary>Adds elements to a large list. An item's key is a place (<see cref="ListPlaces"/>), and its value is the element.</summary>
+/// <summary>Adds items inside a list. A key is a place (<see cref="ListPlaces"/>), and a value is an element or a run.</summary>
 internal static class ListItems
 {
     /// <summary>The work of computing a place with a fraction (see <see cref="DatabaseKeys.Spend"/>).</summary>
@@ -17,35 +17,28 @@ internal static class ListItems
 
     private const int CheapBytes = 1 << 20;
 
-    /// <summary>Adds elements at one end, one after the other.</summary>
-    public static void Push(Collection items, ListEnd end, Elements elements)
-    {
-        int step = end == ListEnd.Left ? -1 : 1;
-        long whole = items.Exists ? ListPlaces.WholeOf(items.At(end == ListEnd.Left ? 0 : items.Items - 1).Key) : 0;
-        Span<byte> place = stackalloc byte[ListPlaces.MaxWholeBytes];
-        for (int i = 0; i < elements.Count; i++)
-            if (!items.Put(ListPlaces.Write(whole += step, place), elements[i])) break; // only a refused item is not new
-    }
-
-    /// <summary>Adds an element between two items, so that it gets this rank.</summary>
-    public static void Insert(DatabaseKeys keys, Collection items, long rank, ReadOnlySpan<byte> element)
+    /// <summary>Adds an item behind another one, so that it gets this rank.</summary>
+    public static void Insert(DatabaseKeys keys, Collection items, long rank, ReadOnlySpan<byte> value, bool isRun)
     {
         keys.Spend(WorkOfPlace);
-        if (ListPlaces.Between(items.At(rank - 1).Key, items.At(rank).Key) is { } place) items.Put(place, element);
-        else Spread(keys, items, rank, element);
+        ReadOnlySpan<byte> before = items.At(rank - 1).Key;
+        if (rank == items.Items)
+            items.PutCopy(ListPlaces.Write(ListPlaces.WholeOf(before) + 1, stackalloc byte[ListPlaces.MaxWholeBytes]), value, isRun);
+        else if (ListPlaces.Between(before, items.At(rank).Key) is { } place) items.PutCopy(place, value, isRun);
+        else Spread(keys, items, rank, new Moved(value.ToArray(), isRun));
     }
 
-    /// <summary>Adds an element where no place is free. Its neighbours get new places at equal distances.</summary>
-    private static void Spread(DatabaseKeys keys, Collection items, long rank, ReadOnlySpan<byte> element)
+    /// <summary>Adds an item where no place is free. Its neighbours get new places at equal distances.</summary>
+    private static void Spread(DatabaseKeys keys, Collection items, long rank, Moved added)
     {
-        List<byte[]> moved = [element.ToArray()];
+        List<Moved> moved = [added];
         (long first, long end, long bytes) = (rank, rank, 0);
         while (!keys.IsRefused)
         {
             int more = moved.Count;
             keys.Spend(2L * more * WorkOfPlace);
-            List<byte[]> before = Copy(items.Read(Math.Max(0, first - more), Math.Min(more, first)), ref bytes);
-            List<byte[]> after = Copy(items.Read(end, more), ref bytes);
+            List<Moved> before = Copy(items.Read(Math.Max(0, first - more), Math.Min(more, first)), ref bytes);
+            List<Moved> after = Copy(items.Read(end, more), ref bytes);
             (moved, first, end) = ([.. before, .. moved, .. after], first - before.Count, end + after.Count);
 
             (BigInteger low, BigInteger high) = BoundsOf(items, first, end, moved.Count);
@@ -55,7 +48,9 @@ internal static class ListItems
 
             items.RemoveRange(first, end - first);
             BigInteger step = (low >> stepBits) + 1; // multiples of a power of two are the shortest places
-            for (int i = 0; i < moved.Count && !keys.IsRefused; i++) items.Put(ListPlaces.Of((step + i) << stepBits), moved[i]);
+            for (int i = 0; i < moved.Count && !keys.IsRefused; i++)
+                items.PutCopy(ListPlaces.Of((step + i) << stepBits), moved[i].Value, moved[i].IsRun);
+
             return;
         }
     }
@@ -70,15 +65,17 @@ internal static class ListItems
         return (low.Value, high ?? low.Value + width);
     }
 
-    private static List<byte[]> Copy(ItemReader items, ref long bytes)
+    private static List<Moved> Copy(ItemReader items, ref long bytes)
     {
-        List<byte[]> elements = [];
+        List<Moved> elements = [];
         foreach (Item item in items)
         {
             bytes += item.Value.Length;
-            elements.Add(item.Value.ToArray());
+            elements.Add(new Moved(item.Value.ToArray(), item.IsRun));
         }
 
         return elements;
     }
+
+    private readonly record struct Moved(byte[] Value, bool IsRun);
 }

@@ -6,7 +6,7 @@ using Gache.Store.Items;
 
 namespace Gache.Commands.Types.Lists;
 
-/// <summary>A list in either form: a <see cref="PackedValue"/>, or <see cref="ListItems"/>. A missing key has an empty one.</summary>
+/// <summary>A list in either form: a <see cref="PackedValue"/>, or an <see cref="ItemList"/>. A missing key has an empty one.</summary>
 /// <remarks>It is valid until any key changes, so it takes one change. A change that returns false has written its error.</remarks>
 internal readonly ref struct StoredList
 {
@@ -31,7 +31,9 @@ internal readonly ref struct StoredList
     }
 
     /// <summary>The number of elements.</summary>
-    public long Count => items?.Items ?? packed.Count;
+    public long Count => items?.Count ?? packed.Count;
+
+    private ItemList WithItems => new(context.Keys, items!);
 
     /// <summary>Opens a list. Returns false if the command is refused, or after the error for another type.</summary>
     public static bool TryOpen(CommandContext context, ReadOnlyMemory<byte> key, out StoredList list)
@@ -49,9 +51,10 @@ internal readonly ref struct StoredList
         if (context.Stored.HoldsItems && !context.IsSmall(count, (int)Math.Min(bytes, StoreLimits.ReleasedMaxValueBytes)))
         {
             if (context.Keys.Create(key, ValueKind.List, Expiry.Never) is not { } created) return false;
-            Span<byte> place = stackalloc byte[ListPlaces.MaxWholeBytes];
-            for (int i = 0; i < count && !context.Keys.IsRefused; i++) created.Put(ListPlaces.Write(i, place), elementAt(i));
-            return Recount(created);
+            var writer = new ListWriter(context.Keys, created, ListEnd.Right, stackalloc byte[RunDraft.BufferBytes]);
+            for (int i = 0; i < count && !context.Keys.IsRefused; i++) writer.Add(elementAt(i));
+            writer.Flush();
+            return true;
         }
 
         if (bytes > StoreLimits.ReleasedMaxValueBytes) context.Stored.Refuse(CommandEnd.TooLarge);
@@ -64,13 +67,14 @@ internal readonly ref struct StoredList
     /// <summary>Returns the element with an index that exists. It is empty if the command is refused.</summary>
     public ReadOnlySpan<byte> At(long index)
     {
+        if (items is not null) return WithItems.At(index);
         ElementReader reader = Read(ListEnd.Left, index, 1);
         return reader.MoveNext() ? reader.Current : default;
     }
 
     /// <summary>Lists elements that exist, from one end towards the other.</summary>
     public ElementReader Read(ListEnd from, long skipped, long count) =>
-        items is not null ? new(from == ListEnd.Left ? items.Read(skipped, count) : items.ReadBackwards(Count - 1 - skipped, count))
+        items is not null ? new(context.Keys, items, from == ListEnd.Left ? skipped : Count - 1 - skipped, count, from == ListEnd.Right)
         : new(context.Keys, packed, (int)(from == ListEnd.Left ? skipped : Count - skipped - count), (int)count, from == ListEnd.Right);
 
     /// <summary>Writes the elements that <see cref="Read"/> lists as the reply.</summary>
@@ -116,8 +120,8 @@ internal readonly ref struct StoredList
         }
 
         if (target is null) return TrySplice(end == ListEnd.Left ? 0 : Count, 0, elements, isReversed: end == ListEnd.Left);
-        ListItems.Push(target, end, elements);
-        return Recount(target);
+        new ItemList(context.Keys, target).Push(end, elements);
+        return true;
     }
 
     /// <summary>Adds an element, so that it gets this index.</summary>
@@ -125,15 +129,15 @@ internal readonly ref struct StoredList
     {
         if (index == 0 || index == Count) return TryPush(index == 0 ? ListEnd.Left : ListEnd.Right, new Elements(element));
         if (items is null) return TrySplice(index, 0, new Elements(element));
-        ListItems.Insert(context.Keys, items, index, element);
-        return Recount(items);
+        WithItems.Insert(index, element);
+        return true;
     }
 
     /// <summary>Replaces the element with an index that exists.</summary>
     public bool TrySet(long index, ReadOnlySpan<byte> element)
     {
         if (items is null) return TrySplice(index, 1, new Elements(element));
-        items.Put(items.At(index).Key, element);
+        WithItems.Set(index, element);
         return true;
     }
 
@@ -144,7 +148,7 @@ internal readonly ref struct StoredList
     {
         if (items is not null)
         {
-            ListItems.Push(items, to, new Elements(element));
+            WithItems.Push(to, new Elements(element));
             Remove(to == ListEnd.Left ? ListEnd.Right : ListEnd.Left, 1);
             return;
         }
@@ -165,11 +169,7 @@ internal readonly ref struct StoredList
     public void Trim(long first, long count)
     {
         if (items is null) TrimPacked(first, count);
-        else if (!context.Keys.IsRefused)
-        {
-            items.Trim(first, count);
-            Recount(items);
-        }
+        else WithItems.Trim(first, count);
     }
 
     /// <summary>Removes up to a number of equal elements, beginning at one end. Returns their number.</summary>
@@ -186,17 +186,9 @@ internal readonly ref struct StoredList
 
         if (count == 0 || context.Keys.IsRefused) return 0;
         if (items is null) RemovePackedEqual(element.Span, first, end, count);
-        else
-        {
-            if (end - first == count) items.RemoveRange(first, count);
-            else items.RemoveWhere(first, end, count, EqualTo(element));
-            Recount(items);
-        }
-
+        else WithItems.RemoveEqual(element, first, end, count);
         return count;
     }
-
-    private static ItemFilter EqualTo(ReadOnlyMemory<byte> element) => item => item.Value.SequenceEqual(element.Span);
 
     private void RemovePackedEqual(ReadOnlySpan<byte> element, long first, long end, long count)
     {
@@ -217,12 +209,6 @@ internal readonly ref struct StoredList
         Take(ref rest, first);
         draft.WriteBytes(first + count == Count ? rest.Items[rest.Position..] : Take(ref rest, count));
         if (count < Count) TryStore(draft, count, Expiry.Keep);
-    }
-
-    private static bool Recount(Collection items)
-    {
-        items.Count = items.Items;
-        return true;
     }
 
     private static ByteWriter BeginPacked()
@@ -264,6 +250,7 @@ internal readonly ref struct StoredList
         bool fits = true;
         if (count == 0) context.Keys.Remove(key);
         else if (ShouldConvert(count, bytes)) Convert(new PackedValue(draft.Written), expiry);
+        else if (IsBetterAsRuns(draft, count)) Convert(new PackedValue(draft.Written), expiry)?.IsSmallList = true;
         else if (fits = draft.Length <= maxBytes || bytes <= packed.Items.Length) context.Keys.Put(key, draft.Written, expiry);
         else context.Keys.Spend(2L * bytes); // the value was copied all the same
         if (fits) return true;
@@ -280,12 +267,23 @@ internal readonly ref struct StoredList
     private bool ShouldConvert(long count, int bytes) => !context.IsSmall(count, bytes) && context.Stored.HoldsItems
         && (context.IsSmall(packed.Count, packed.Items.Length) || context.Stored.CanConvert(count, bytes));
 
+    /// <summary>Returns true if a small list has grown, and runs would save much of its memory.</summary>
+    private bool IsBetterAsRuns(ByteWriter draft, long count)
+    {
+        if (count / ListRun.SmallListStep <= packed.Count / ListRun.SmallListStep || !context.Stored.TakesCompactItems) return false;
+        if (!context.IsSmall(count, draft.Length - PackedValue.HeadBytes)) return false;
+        context.Keys.Spend(2 * count * WorkOfPassing);
+        long bytes = 0;
+        for (var rest = new PackedValue(draft.Written); !rest.IsAtEnd;) bytes += CompactFormat.BytesOf(rest.Next());
+        return ListRun.SavesMuch(bytes, draft.Length);
+    }
+
     private Collection? Convert(PackedValue elements, Expiry expiry)
     {
         if (context.Keys.Create(key, ValueKind.List, expiry) is not { } created) return null;
-        Span<byte> place = stackalloc byte[ListPlaces.MaxWholeBytes];
-        for (long i = 0; !elements.IsAtEnd && !context.Keys.IsRefused; i++) created.Put(ListPlaces.Write(i, place), elements.Next());
-        Recount(created);
+        var writer = new ListWriter(context.Keys, created, ListEnd.Right, stackalloc byte[RunDraft.BufferBytes]);
+        while (!elements.IsAtEnd && !context.Keys.IsRefused) writer.Add(elements.Next());
+        writer.Flush();
         return created;
     }
 }

@@ -84,7 +84,10 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
 
     /// <summary>Returns the score of a member; null if the set does not have it.</summary>
     [SkipLocalsInit]
-    public double? ScoreOf(ReadOnlySpan<byte> name) => Find(name, stackalloc byte[KeyBytes]).Score;
+    public double? ScoreOf(ReadOnlySpan<byte> name) =>
+        items.Compact is not { } compact ? Find(name, stackalloc byte[KeyBytes]).Score
+        : items.FindCompact(name) is >= 0 and int rank ? Scores.Unpack(compact.ValueAt(rank))
+        : null;
 
     /// <summary>Looks for a member. The result needs the buffer of <see cref="KeyBytes"/>, so a long name is hashed only once.</summary>
     public MemberPlace Find(ReadOnlySpan<byte> name, Span<byte> buffer)
