@@ -119,7 +119,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         // The request counts for the budget, too. A reply that can never fit beside it must not be told to try again.
         long freeBytes = Math.Max(SmallBytes, Math.Min(budget.LimitBytes, MaxLongBytes) - body.Length);
         int maxReplyBytes = kind == CallKind.LongCommands ? (int)freeBytes : RequestWire.MaxCallBytes;
-        ForwardedCalls? forwarded = RequestWire.ReadRequest(body, parts.Scripts, maxReplyBytes);
+        ForwardedCalls? forwarded = RequestWire.ReadRequest(body, parts.Scripts, maxReplyBytes, isReleased: !tellsKinds);
         if (own is null || forwarded is null || router.Cluster is { IsComparing: true })
         {
             answer(RequestWire.Encode(own is null ? Starting : forwarded is null ? Unreadable : ManyHandler.Comparing));

@@ -136,7 +136,9 @@ internal static class RequestWire
     /// <param name="bytes">The request. The arguments of the calls are parts of it.</param>
     /// <param name="cache">Has scripts, and takes those of the request.</param>
     /// <param name="maxLongReplyBytes">The largest reply that this node sends for a long request.</param>
-    public static ForwardedCalls? ReadRequest(ReadOnlyMemory<byte> bytes, ScriptCache cache, int maxLongReplyBytes = MaxCallBytes)
+    /// <param name="isReleased">True if a released node has sent the request, and has checked the rights.</param>
+    public static ForwardedCalls? ReadRequest(
+        ReadOnlyMemory<byte> bytes, ScriptCache cache, int maxLongReplyBytes = MaxCallBytes, bool isReleased = false)
     {
         var reader = new ByteReader(bytes.Span);
         ulong term = reader.ReadUInt64();
@@ -148,7 +150,7 @@ internal static class RequestWire
         var calls = new CommandCall[count];
         for (int i = 0; i < count; i++)
         {
-            if (ReadCall(ref reader, bytes, scripts, isLong ? maxLongReplyBytes : int.MaxValue) is not { } call) return null;
+            if (ReadCall(ref reader, bytes, scripts, isLong ? maxLongReplyBytes : int.MaxValue, isReleased) is not { } call) return null;
             calls[i] = call;
         }
 
@@ -292,7 +294,8 @@ internal static class RequestWire
 
     private static bool IsKey(int length) => length is > 0 and <= StoreLimits.MaxLongKeyBytes;
 
-    private static CommandCall? ReadCall(ref ByteReader reader, ReadOnlyMemory<byte> bytes, in KnownScripts scripts, int maxReplyBytes)
+    private static CommandCall? ReadCall(
+        ref ByteReader reader, ReadOnlyMemory<byte> bytes, in KnownScripts scripts, int maxReplyBytes, bool isReleased)
     {
         byte flags = reader.ReadByte();
         int maxValueBytes = (int)Math.Min(reader.ReadUInt32(), StoreLimits.MaxValueBytes);
@@ -312,6 +315,7 @@ internal static class RequestWire
         for (int i = 0; i < commands.Length; i++)
         {
             if (ReadCommand(ref reader, bytes) is not { } command) return null;
+            if (isReleased) command = command with { Row = ReleasedCommands.RowOf(command.Row, command.Args) };
             commands[i] = command.Row.Script switch
             {
                 ScriptArgument.None => command,
