@@ -94,6 +94,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
         if (result.Grant is { } grant)
         {
             LogInAs(grant);
+            if (Password != PasswordLine.None) login = Grant.OfPassword; // as in Redis, a connection outlives its password
             logins.Required?.CountUse(grant);
         }
 
@@ -107,12 +108,8 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
         };
     }
 
-    /// <summary>Takes a login that was checked already.</summary>
-    public void LogInAs(Grant grant)
-    {
-        accepted = grant;
-        login = Password == PasswordLine.None ? grant : Grant.OfPassword; // as in Redis, a connection outlives its password
-    }
+    /// <summary>Takes a login that was checked already. It ends with its token or password.</summary>
+    public void LogInAs(Grant grant) => login = accepted = grant;
 
     /// <summary>Forgets the login.</summary>
     public void LogOut() => login = accepted = null;

@@ -125,6 +125,20 @@ public sealed class RestTests
     }
 
     [Fact]
+    public async Task A_waiting_request_ends_with_its_password()
+    {
+        var passwords = new RequiredPasswords(PasswordOptionTests.ReadFile("new\nold", out _)!);
+        await using TestNode node = await TestNode.StartRealAsync(all => all with { RequiredPasswords = passwords });
+        Task<string> waiting = PostAsync(node, "/blpop/jobs/0", headers: "Authorization: Bearer old\r\n");
+        await Polling.UntilAsync(() => Task.FromResult(passwords.SecondUses > 0), "the request has arrived");
+        node.Login = "Authorization: Bearer new\r\n";
+        await InfoShowsAsync(node, "blocked_clients:1");
+        passwords.Replace(PasswordOptionTests.ReadFile("new", out _)!);
+        await PostAsync(node, "/lpush/jobs/secret");
+        Assert.Matches("^400 .*NO(AUTH|PERM)", await waiting);
+    }
+
+    [Fact]
     public async Task A_client_that_has_left_gets_no_item_and_leaves_no_session()
     {
         await using TestNode node = await TestNode.StartRealAsync();
