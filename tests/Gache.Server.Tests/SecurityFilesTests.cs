@@ -42,7 +42,12 @@ public sealed class SecurityFilesTests : IDisposable
         Assert.Equal(AlarmCode.PasswordFile, Assert.Single(files.Alarms).Code);
         Assert.Equal(["old"], files.Required!.Current.All);
 
+        Write("n"); // the writer has only begun
+        files.Look();
+        Assert.Equal(["old"], files.Required.Current.All);
+
         Write("\uFEFFnew\r\nold\r\n");
+        files.Look();
         files.Look();
         Assert.Empty(files.Alarms);
         Assert.Equal(["new", "old"], files.Required.Current.All);

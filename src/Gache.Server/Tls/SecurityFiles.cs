@@ -25,14 +25,19 @@ internal sealed partial class SecurityFiles : IDisposable
     /// <summary>Takes the place of <see cref="Interval"/> at a node without a key. Its only file costs little to read.</summary>
     private static readonly TimeSpan PasswordInterval = TimeSpan.FromSeconds(1);
 
+    /// <summary>A half-written file of passwords looks valid. So a change counts only if it is still the same after this time.</summary>
+    private static readonly TimeSpan ConfirmAfter = TimeSpan.FromMilliseconds(250);
+
     private readonly ServerOptions options;
     private readonly ApiSecurity? security;
     private readonly ILogger log;
     private readonly TimeProvider clock;
     private readonly ITimer? timer;
+    private readonly TimeSpan interval;
     private readonly string[] pipes;
     private readonly Lock reading = new();
     private volatile Alarm[] alarms = [];
+    private Passwords? unconfirmed;
 
     /// <summary>Starts to read the files.</summary>
     public SecurityFiles(ServerOptions options, ApiSecurity? security, ILogger log, TimeProvider clock)
@@ -42,7 +47,7 @@ internal sealed partial class SecurityFiles : IDisposable
         string?[] files = [options.ClusterKeyFile, options.ApiCertificateFile, options.PasswordFile];
         pipes = [.. files.OfType<string>().Where(file => !UserFile.IsPlain(file))];
         Look();
-        TimeSpan interval = security is null ? PasswordInterval : Interval;
+        interval = security is null ? PasswordInterval : Interval;
         if (security is not null || options.PasswordFile is not null) timer = clock.CreateTimer(_ => Poll(), null, interval, interval);
     }
 
@@ -81,6 +86,8 @@ internal sealed partial class SecurityFiles : IDisposable
 
     private static Alarm AlarmOf(string subject, string text) => new(AlarmCode.Certificate, text) { Subject = subject };
 
+    private static bool AreSame(Passwords one, Passwords? other) => one.IsOptional == other?.IsOptional && one.All.SequenceEqual(other.All);
+
     /// <summary>A file system that hangs must hold only one thread.</summary>
     private void Poll()
     {
@@ -88,6 +95,7 @@ internal sealed partial class SecurityFiles : IDisposable
         try
         {
             Look();
+            if (unconfirmed is not null) timer?.Change(ConfirmAfter, interval);
         }
         catch (Exception gone) when (gone is IOException or UnauthorizedAccessException)
         {
@@ -102,11 +110,18 @@ internal sealed partial class SecurityFiles : IDisposable
     private string? LookAtPasswords()
     {
         if (Required is null || options.PasswordFile is not { } file || pipes.Contains(file)) return null;
+        (Passwords? before, unconfirmed) = (unconfirmed, null);
         if (ReadPasswords(file, security is not null, out Passwords? read) is { } fault)
             return $"{fault.TrimEnd('.')}. This node keeps the passwords that it has, but it would not start again: repair the file";
-        if (read!.IsOptional == Required.Current.IsOptional && read.All.SequenceEqual(Required.Current.All)) return null;
-        Required.Replace(read);
-        LogPasswords(log, read.All.Count);
+        if (AreSame(read!, Required.Current)) return null;
+        if (!AreSame(read!, before))
+        {
+            unconfirmed = read;
+            return null;
+        }
+
+        Required.Replace(read!);
+        LogPasswords(log, read!.All.Count);
         return null;
     }
 
