@@ -19,6 +19,9 @@ public sealed class LiveSettings(SettingValues given)
     /// <summary>The highest limit of the store that this node's memory can hold, in bytes; null if it takes any limit.</summary>
     public long? StoreCapacityBytes { get; init; }
 
+    /// <summary>When the process started. It does not know which limit of the store it had before.</summary>
+    public DateTimeOffset StartedAt { get; init; }
+
     /// <summary>The options that this node takes from its cluster. Set them before the first <see cref="Merge"/>.</summary>
     public IReadOnlyList<ClusterOption> Taken { get; set; } = [];
 
@@ -96,9 +99,12 @@ public sealed class LiveSettings(SettingValues given)
     }
 
     /// <summary>A limit that is too high leaves the present one. Going back to a lower option instead would evict keys.</summary>
+    /// <remarks>After a restart that limit is unknown, so the node holds all it can. Both values fit, so clocks may differ.</remarks>
     private long? StoreLimitOf(ClusterSettings cluster) => cluster.ValueOf(SettingId.MaxStoreBytes) switch
     {
         <= 0 => StoreCapacityBytes,
-        var wanted => wanted > StoreCapacityBytes ? values.MaxStoreBytes : wanted,
+        var wanted when wanted > StoreCapacityBytes =>
+            cluster.IsOlderThan(SettingId.MaxStoreBytes, StartedAt) ? StoreCapacityBytes : values.MaxStoreBytes,
+        var wanted => wanted,
     };
 }

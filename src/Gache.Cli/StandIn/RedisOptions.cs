@@ -3,6 +3,7 @@ using Gache.Node.Channels;
 using Gache.Primitives;
 using Gache.Server.Options;
 using Gache.Store;
+using Gache.Store.Eviction;
 using Gache.Store.Settings;
 
 namespace Gache.Cli.StandIn;
@@ -65,10 +66,8 @@ internal static class RedisOptions
 
     private static void SetEviction(OptionsDraft draft, Directive line)
     {
-        string policy = line.OneOf("noeviction", "volatile-lru", "allkeys-lru");
-        string all = string.Join(',', Enumerable.Range(0, Databases.Count).Select(static number => $"db{number}"));
-        if (policy == "noeviction") draft.Evict = null;
-        else line.Check(OptionValues.Evict(draft, policy == "allkeys-lru" ? all : policy));
+        string policy = line.OneOf(CacheKeys.NoPolicy, CacheKeys.VolatileLru, CacheKeys.AllKeysLru);
+        line.Check(OptionValues.Evict(draft, CacheKeys.ListOfPolicy(policy)!));
     }
 
     private static void SetEvents(OptionsDraft draft, Directive line)

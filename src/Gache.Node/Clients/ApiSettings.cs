@@ -184,6 +184,9 @@ internal sealed record ApiSettings
     /// <summary>True if the data goes with the process.</summary>
     public bool IsTemporary { get; init; }
 
+    /// <summary>The path of the Unix socket; null if there is none.</summary>
+    public string? UnixSocket { get; init; }
+
     /// <summary>The program's version.</summary>
     public string Version { get; init; } = "0";
 

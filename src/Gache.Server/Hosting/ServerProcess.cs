@@ -124,12 +124,14 @@ internal sealed partial class ServerProcess(
             Memory = new ByteBudget(memory.RequestBytes),
             Shutdown = Shutdown,
             IsTemporary = options.IsTemporary,
+            UnixSocket = options.UnixSocket,
             BufferBytes = memory.BufferBytes,
             LargeCommandMemory = (memory.Replica.MaxStoreBytes, memory.LargeCommandHeapBytes),
             RequiredPasswords = files.Required,
             Live = new LiveSettings(options.Defaults)
             {
                 Taken = options.Taken,
+                StartedAt = TimeProvider.System.GetUtcNow(),
                 StoreCapacityBytes = ClusterPart.RoutesOnly(options) ? null : memory.FindStoreCapacity(),
             },
             UpgradedValueBytes = options.MaxValueBytes is null ? memory.MaxValueBytes : null,

@@ -24,6 +24,9 @@ internal sealed class ConfigChange(RedisSession session)
     private static readonly RespError NeedsUpgrade = new(
         ErrorKind.FeatureLevel, "ERR a shard cannot store this setting yet. When all nodes run this version, run gache cluster upgrade");
 
+    private static readonly RespError UnknownPolicy = new(
+        ErrorKind.UnsupportedSetting, "ERR gache never evicts by this policy: use noeviction, volatile-lru or allkeys-lru");
+
     private readonly SettingsExchange exchange = session.Server.SettingsExchange;
     private ClusterSettings changes = ClusterSettings.None;
 
@@ -84,8 +87,9 @@ internal sealed class ConfigChange(RedisSession session)
         CacheKeys? cache = live.Options.With(live.Known.Cluster.WithAll(changes, date: 0)).Evict;
         var list = new ConfigRow(ConfigTable.Policy, Value: "", SettingId.Evict);
         return policy == (cache?.Policy ?? CacheKeys.NoPolicy) ? null
-            : policy == CacheKeys.NoPolicy ? Add(list, ClusterOption.Evict.Default)
-            : policy == "default" || (policy == CacheKeys.VolatileLru && cache is null) ? Add(list, policy)
+            : policy == "default" ? Add(list, policy)
+            : CacheKeys.ListOfPolicy(policy) is not { } keys ? UnknownPolicy
+            : policy == CacheKeys.NoPolicy || cache is null or { NamesAllKeys: true } ? Add(list, keys)
             : new RespError(
                 ErrorKind.UnsupportedSetting,
                 "ERR gache never evicts keys that you have not named: send CONFIG SET evict with the prefixes or databases of the cache, "

@@ -48,13 +48,14 @@ internal static class ConfigTable
         yield return new("slave-read-only", isCluster);
         yield return new("timeout", Text(values.IdleSeconds), SettingId.IdleSeconds);
         yield return new("save", "");
-        yield return new("appendonly", "yes");
-        yield return new("appendfsync", "always");
+        yield return new("appendonly", server.Settings.IsTemporary ? "no" : "yes");
+        yield return new("appendfsync", server.Settings.IsTemporary ? "no" : "always");
         yield return new("port", server.AdvertisedPort);
         yield return new("cluster-enabled", isCluster);
         yield return new("maxclients", Text(server.MaxClients));
         if (grant.For(Rights.Observe) is not null)
         {
+            yield return new("unixsocket", server.Settings.UnixSocket ?? "");
             yield return new("maxmemory", Text(values.MaxStoreBytes ?? server.Shard?.Status.MaxStoreBytes ?? 0), SettingId.MaxStoreBytes);
             yield return new("evict", ClusterOption.Evict.Write(values), SettingId.Evict);
         }

@@ -156,7 +156,7 @@ internal sealed class InfoText
         Line("rdb_bgsave_in_progress", 0);
         Line("rdb_last_save_time", server.Live.Values.LastBackupSeconds);
         Line("rdb_last_bgsave_status", "ok"); // a backup that fails leaves the time of the last one
-        Line("aof_enabled", 1);
+        Line("aof_enabled", server.Settings.IsTemporary ? 0 : 1);
         Line("aof_rewrite_in_progress", 0);
         Line("aof_last_write_status", "ok"); // a failed write ends the process (P3)
     }

@@ -16,12 +16,16 @@ public sealed class CacheKeys
     /// <summary>The <see cref="Policy"/> under which any key with an expiry may go.</summary>
     public const string VolatileLru = "volatile-lru";
 
+    /// <summary>The <see cref="Policy"/> under which any key of database 0 may go.</summary>
+    public const string AllKeysLru = "allkeys-lru";
+
     private readonly string text;
 
     private CacheKeys((int Database, string Prefix)[] parts, bool needExpiry)
     {
         NeedExpiry = needExpiry;
-        Policy = needExpiry && (parts.Length == 0 || parts.Contains((0, ""))) ? VolatileLru : NoPolicy;
+        Policy = parts.Length > 0 && !parts.Contains((0, "")) ? NoPolicy : needExpiry ? VolatileLru : AllKeysLru;
+        NamesAllKeys = parts.Length == 0 || parts.Count(static part => part.Prefix.Length == 0) == Databases.Count;
         Prefixes = parts.Length == 0 ? [[], [.. ReservedKeys.Prefix]] :
             [.. parts.Select(static part => (byte[])[.. Databases.PrefixOf(part.Database), .. Encoding.UTF8.GetBytes(part.Prefix)])];
         IEnumerable<string> items = parts.Select(static part => $"db{part.Database}/{part.Prefix}*").Order(StringComparer.Ordinal);
@@ -31,11 +35,23 @@ public sealed class CacheKeys
     /// <summary>The <c>maxmemory-policy</c> that clients see. Job queues check it, so it tells whether their locks may go.</summary>
     public string Policy { get; }
 
+    /// <summary>True if the list spares no key by its name or its database, like a policy of Redis.</summary>
+    public bool NamesAllKeys { get; }
+
     /// <summary>True if only keys with an expiry may go.</summary>
     internal bool NeedExpiry { get; }
 
     /// <summary>The prefixes of the stored keys. That of database 0 is empty.</summary>
     internal byte[][] Prefixes { get; }
+
+    /// <summary>Returns the list that means the same as a policy of Redis; null if there is none.</summary>
+    public static string? ListOfPolicy(string policy) => policy switch
+    {
+        NoPolicy => "none",
+        VolatileLru => VolatileLru,
+        AllKeysLru => string.Join(',', Enumerable.Range(0, Databases.Count).Select(static number => $"db{number}")),
+        _ => null,
+    };
 
     /// <summary>Reads a list of the forms <c>cache:</c>, <c>db2</c> and <c>db2/cache:</c>. A prefix may end with a star.</summary>
     /// <param name="texts">The items. <c>volatile-lru</c> narrows the others to keys with an expiry; alone it names all such keys.</param>

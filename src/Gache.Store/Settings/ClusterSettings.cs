@@ -60,6 +60,10 @@ public sealed class ClusterSettings
     public string? TextOf(SettingId id) =>
         all.TryGetValue(id, out Setting one) && one.Value.Length > 0 ? Encoding.UTF8.GetString(one.Value) : null;
 
+    /// <summary>Returns true if a setting was last changed before a date, by the clock of the node that changed it.</summary>
+    public bool IsOlderThan(SettingId id, DateTimeOffset date) =>
+        all.GetValueOrDefault(id).Version < (ulong)Math.Max(0, date.ToUnixTimeMilliseconds());
+
     /// <summary>Returns a copy with a new version of one number.</summary>
     /// <param name="id">The setting.</param>
     /// <param name="value">A value in its <see cref="SettingValues.RangeOf"/>; null to go back to the option.</param>

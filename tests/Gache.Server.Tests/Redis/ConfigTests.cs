@@ -38,6 +38,7 @@ public sealed class ConfigTests
     [InlineData("timeout", "300", "300")]
     [InlineData("evict", "cache:, DB2", "db0/cache:*,db2/*")]
     [InlineData("maxmemory-policy", "Volatile-LRU", "volatile-lru")]
+    [InlineData("maxmemory-policy", "allkeys-lru", "allkeys-lru")]
     [InlineData("list-max-ziplist-size", "-5", "-5")]
     [InlineData("client-output-buffer-limit", "replica 256mb 64mb 60  PUBSUB 1kb 1k 9", "normal 0 0 0 slave 0 0 0 pubsub 1024 1000 9")]
     public async Task Settings_are_read_changed_and_put_back(string name, string value, string shown)
@@ -64,6 +65,45 @@ public sealed class ConfigTests
         live.Merge(live.Known.Cluster.With(SettingId.MaxStoreBytes, 1 << 30, date: 0)); // as from a larger node
         Assert.Equal(64 << 20, live.Values.MaxStoreBytes);
         Assert.Equal(["maxmemory", "subscribers"], node.Host.Parts.Alarms.Read().Select(static alarm => alarm.Subject));
+    }
+
+    [Fact]
+    public void A_node_that_starts_under_too_high_a_limit_holds_as_much_as_it_can()
+    {
+        var live = new LiveSettings(new()) { StoreCapacityBytes = 64 << 20, StartedAt = DateTimeOffset.FromUnixTimeMilliseconds(10) };
+        live.Merge(ClusterSettings.None.With(SettingId.MaxStoreBytes, 65 << 20, date: 9));
+        Assert.Equal(64 << 20, live.Values.MaxStoreBytes);
+
+        live.Merge(ClusterSettings.None.With(SettingId.MaxStoreBytes, 32 << 20, date: 11));
+        live.Merge(ClusterSettings.None.With(SettingId.MaxStoreBytes, 65 << 20, date: 12));
+        Assert.Equal(32 << 20, live.Values.MaxStoreBytes);
+    }
+
+    [Fact]
+    public async Task A_policy_replaces_another_one_but_never_widens_a_list()
+    {
+        await using TestNode node = await TestNode.StartRealAsync(all => all with { Live = new(new()) });
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        foreach (string policy in (string[])["volatile-lru", "allkeys-lru", "volatile-lru", "allkeys-lru", "noeviction"])
+        {
+            Assert.Equal("OK", await client.AskLineAsync($"CONFIG SET maxmemory-policy {policy}"));
+            Assert.Contains($"maxmemory_policy:{policy}", await client.AskLineAsync("INFO memory"), StringComparison.Ordinal);
+        }
+
+        Assert.Null(node.Host.Parts.Live.Values.Evict);
+        Assert.Equal("OK", await client.AskLineAsync("CONFIG SET evict db2"));
+        Assert.Contains("never evicts", await client.AskLineAsync("CONFIG SET maxmemory-policy allkeys-lru"), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_temporary_node_does_not_claim_to_keep_its_data()
+    {
+        await using TestNode node = await TestNode.StartRealAsync(all => all with { IsTemporary = true, UnixSocket = "/run/s" });
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        string shown = await client.AskLineAsync("CONFIG GET append* unixsocket");
+        Assert.Equal("""["appendonly" "no" "appendfsync" "no" "unixsocket" "/run/s"]""", shown);
+        Assert.Contains("aof_enabled:0", await client.AskLineAsync("INFO persistence"), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR", await client.AskLineAsync("CONFIG SET appendonly yes"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -256,7 +256,7 @@ public sealed class ProtocolTests
 
     [Theory]
     [InlineData("JSON.GET k", "no modules")]
-    [InlineData("CONFIG SET maxmemory-policy allkeys-lru", "never evicts")]
+    [InlineData("CONFIG SET maxmemory-policy allkeys-lfu", "allkeys-lru")]
     [InlineData("PSYNC ? -1", "gache cannot be the primary")]
     [InlineData("VSIM points ELE a", "gache loads no modules")]
     [InlineData("REPLICAOF NO ONE", "nodes find each other")]

@@ -42,7 +42,7 @@ public sealed partial class RefusalTests
             ("command-too-large", ["RPUSH" + string.Concat(Enumerable.Repeat(" k", 400_000))]),
             ("transaction-too-large", ["MULTI", .. Enumerable.Repeat($"ECHO {new string('x', 1 << 20)}", 6), "EXEC"]),
             ("too-many-watched-keys", [$"WATCH {string.Join(' ', Enumerable.Range(0, 20_000))}", "UNWATCH"]),
-            ("unsupported-setting", ["CONFIG SET maxmemory-policy allkeys-lru"]),
+            ("unsupported-setting", ["CONFIG SET maxmemory-policy allkeys-lfu"]),
             ("unsupported-setting", ["MULTI", "CONFIG SET hz 1", "EXEC"]),
             ("unsupported-setting", ["MULTI", "CONFIG SET hz 1", "SELECT 99", "EXEC"]),
             ("unsupported-command", ["swapdb 0 1"]),
