@@ -36,8 +36,12 @@ public sealed partial class KeyValueStore
 
     private void TellHead(int slot, ReadOnlySpan<byte> key, in CollectionHead head)
     {
-        if (head.IsSmallList && PackedItems.TryWriteList(table.Blocks, slot, head, PackedValue.MaxSmallBytes, toldList))
-            Tell(KeyChangeKind.Put, slot, key, toldList.Written);
+        if (observers is null) return;
+        if (head.IsSmallList && ListCopy.TryWrite(table.Blocks, slot, head, toldList))
+        {
+            var change = new KeyChange(KeyChangeKind.Put, slot, key, value: default, Revision) { CopiedList = toldList.Written };
+            foreach (IChangeObserver observer in observers) observer.KeyChanged(change);
+        }
         else Tell(KeyChangeKind.Put, slot, key, collection: SizeOf(slot, head));
     }
 

@@ -132,6 +132,8 @@ public sealed class ListRunTests : IDisposable
         latest.Store.Observe(told);
         foreach (string number in Numbers(100)) AskBoth("RPUSH", "a", number);
         AskBoth("COPY", "a", "k");
+        foreach (string element in OddElements) AskBoth("LINSERT", "a", "BEFORE", "1000050", element);
+        AskBoth("RPUSH", "a", new string('z', PackedValue.MaxSmallBytes));
         foreach (string number in Numbers(30)) AskBoth("LPUSH", "k", number);
         AskBoth("LTRIM", "k", "0", "9");
         Assert.Equal(expected, told);

@@ -138,6 +138,8 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         if (change.Slot < latest.First || change.Slot > latest.Last) latest = coverage.Find(change.Slot) ?? NoRun;
         BeginChange();
         if (change.Collection is { } size) AppendCollection(change, size);
+        else if (!change.CopiedList.IsEmpty)
+            AppendRecord(HistoryChunk.ListPut, change.Slot, latest.Epoch, change.Revision, change.Key, change.CopiedList);
         else AppendRecord((byte)change.Kind, change.Slot, latest.Epoch, change.Revision, change.Key, change.Value);
         EndChange();
     }

@@ -22,6 +22,9 @@ internal sealed class HistoryChunk
     /// <summary>The kind of a change of only the expiry. It has the revision of the change before it, and watches skip it.</summary>
     public const byte Touch = 0x12;
 
+    /// <summary>The kind of a put whose value is a <see cref="Store.Items.ListCopy"/>. Watches get it as an ordinary put.</summary>
+    public const byte ListPut = 0x13;
+
     private const int Freed = int.MinValue;
 
     private readonly HistorySpace space;

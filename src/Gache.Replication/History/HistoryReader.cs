@@ -145,7 +145,7 @@ public static class HistoryReader
         HistoryChunk[] list = look.Chunks.List;
         int first = 0;
         while (first + 1 < list.Length && list[first + 1].Before <= from) first++;
-        ByteWriter? found = null;
+        ByteWriter? found = null, packedList = null;
         ulong reached = from;
         long offset = look.End;
         int looked = 0;
@@ -172,16 +172,19 @@ public static class HistoryReader
                         bool isWanted = filter.Includes(record.Slot) && filter.Matches(record.Key) && IsNew(pieces, record)
                             && record.Revision <= last
                             && (record.Kind == (byte)KeyChangeKind.Message) == filter.IsForMessages;
-                        bool isFull = looked > MaxLookedBytes || (isWanted && found is not null && found.Length + record.Bytes > maxBytes);
+                        HistoryRecord sent = isWanted && record.Kind == HistoryChunk.ListPut
+                            ? record with { Kind = (byte)KeyChangeKind.Put, Value = ListCopy.Pack(record.Value, packedList ??= new()) }
+                            : record;
+                        bool isFull = looked > MaxLookedBytes || (isWanted && found is not null && found.Length + sent.Bytes > maxBytes);
                         if (isFull)
                         {
                             (isCut, offset) = (true, chunk.Start + at);
                             break;
                         }
 
-                        if (isWanted) WatchedChange.Write(found ??= new ByteWriter(Math.Min(4_096, record.Bytes + 256)), record);
+                        if (isWanted) WatchedChange.Write(found ??= new ByteWriter(Math.Min(4_096, sent.Bytes + 256)), sent);
                         reached = record.Revision;
-                        looked += record.Bytes;
+                        looked += sent.Bytes;
                     }
 
                     at += record.Bytes;

@@ -71,9 +71,8 @@ internal static class PackedItems
     }
 
     /// <summary>Fills a writer with a packed list. Returns false if that exceeds the limit.</summary>
-    public static bool TryWriteList(BlockForest blocks, int slot, in CollectionHead head, int maxBytes, ByteWriter packed)
+    private static bool TryWriteList(BlockForest blocks, int slot, in CollectionHead head, int maxBytes, ByteWriter packed)
     {
-        packed.Clear();
         PackedValue.WriteHead(packed, ValueKind.List);
         Span<byte> prefix = ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
         Span<byte> digits = stackalloc byte[DecimalText.MaxBytes];

@@ -9,6 +9,8 @@ using Gache.Simulation.Files;
 using Gache.Store;
 using Gache.Store.Changes;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
+using Gache.Store.Items;
 using Gache.Store.Moves;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
@@ -477,6 +479,36 @@ public sealed class ChangeHistoryTests : IDisposable
 
         to.Apply(new SlotCommand(CommandKind.TakeOver, slot, epoch + 1, A, epoch, from.Store.Revision, from.Store.SlotChecksum(slot), from.Store.SlotTime(slot)).Encode());
         from.Apply(new SlotCommand(CommandKind.Release, slot, epoch + 1, Number: 1_000).Encode());
+    }
+
+    [Fact]
+    public void A_small_list_is_kept_as_its_runs_and_read_as_the_packed_value_of_each_revision()
+    {
+        Shard shard = NewShard();
+        shard.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
+        var reader = new Reader(Everything);
+        reader.Begin(shard);
+        var packed = new ByteWriter();
+        PackedValue.WriteHead(packed, ValueKind.List);
+        List<string> expected = [];
+        var keys = new Rehearsal(shard.Store, 1 << 20);
+        for (byte place = 0; place < 4; place++)
+        {
+            keys.Begin(default);
+            keys.BeginCommand(Slot.Of("k"u8), outdated: null);
+            Collection list = keys.Open("k"u8.ToArray(), ValueKind.List)!;
+            var run = new RunDraft(new byte[RunDraft.BufferBytes]);
+            while (run.Count < 30 && run.TryAdd("1000000"u8)) packed.WriteBlob("1000000"u8);
+            list.PutRun([place], run);
+            (list.Count, list.IsSmallList) = (list.Count + run.Count, true);
+            keys.EndCommand(out _);
+            shard.Apply(Assert.Single(keys.End()));
+            expected.Add($"Put k={Encoding.UTF8.GetString(packed.Written)} @{shard.Store.Revision}");
+        }
+
+        reader.ReadAll(shard, maxBytes: 1_500);
+        Assert.Equal(expected, reader.Told);
+        Assert.InRange(shard.History.End, 1, 1_500); // the packed values have 3,336 bytes
     }
 
     private Shard NewShard(long maxBytes = 1 << 20, SlotSet? owned = null, long memoryBytes = long.MaxValue, Stores stores = Stores.None)
