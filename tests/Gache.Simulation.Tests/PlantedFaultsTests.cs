@@ -89,17 +89,17 @@ public class PlantedFaultsTests
     /// </summary>
     private static ulong LikelySeed(PlantedFault fault) => fault switch
     {
-        PlantedFault.WaitMissesEarlierPush => 2,
+        PlantedFault.WaitMissesEarlierPush => 11,
         PlantedFault.NotAppliedOnTruncation => 25,
         PlantedFault.ReadConfirmedByEarlierRound => 2,
         PlantedFault.ChangeDuringReadMissed => 2,
-        PlantedFault.EventOvertakesDerived => 3,
+        PlantedFault.EventOvertakesDerived => 9,
         PlantedFault.HandedToLostStays => 2,
         PlantedFault.RightsFromBeforePause => 49,
         PlantedFault.RecoveredSlotsTaken => 2,
         PlantedFault.ImportDropsItems => 69,
         PlantedFault.MissingReceiptTrusted => 2,
-        PlantedFault.RenamedHeadDropped => 3,
+        PlantedFault.RenamedHeadDropped or PlantedFault.UncommittedEntryVoidsGroup => 2,
         PlantedFault.LateReleaseErases => 17,
         PlantedFault.RehearsedBeforeApplied => 4,
         PlantedFault.RequestRunInLaterTerm => 7,
