@@ -32,7 +32,7 @@ public sealed class ResourceLimitTests
                 Assert.True(answer.Status == 200, $"write {n}: {answer}\n{node.Process.Log}");
             }
 
-            Assert.Single(node.Process.Log.Lines, line => line.Contains("clients are connected", StringComparison.Ordinal));
+            Assert.Single(node.Process.Log.Lines, line => line.Contains("Its limit of open files is", StringComparison.Ordinal));
         }
 
         using var next = new Client();

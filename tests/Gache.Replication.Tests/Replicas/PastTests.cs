@@ -69,7 +69,8 @@ public sealed class PastTests : IDisposable
     [Fact]
     public void The_past_goes_before_a_write_is_refused()
     {
-        Start(1, Ample);
+        room = Room.With(1, Room.ReplicaSizes with { Past = Ample, HistoryBytes = 4_096 }); // a history's file would free the space instead
+        AwaitLeader();
         for (int round = 0; round < 4; round++) WriteAndRest();
         Seat seat = room.Leader;
         (long free, long kept) = (seat.Disk.FreeBytes(Seat.Folder), seat.Replica.Status.PastBytes);

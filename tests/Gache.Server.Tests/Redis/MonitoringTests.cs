@@ -84,8 +84,9 @@ public sealed partial class MonitoringTests
     {
         await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        long empty = await FigureAsync("used_memory");
         await client.AskAsync("SET", "k", new string('x', 900_000));
-        await Polling.UntilAsync(async () => (await client.AskAsync("INFO")).Contains("db0:keys=1", StringComparison.Ordinal));
+        await Polling.UntilAsync(async () => await FigureAsync("used_memory") >= empty + 900_000);
         long full = await FigureAsync("used_memory"), written = 0;
         await client.AskLineAsync("DEL k");
         await Polling.UntilAsync(async () => await FigureAsync("used_memory") < full);
