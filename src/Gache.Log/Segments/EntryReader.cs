@@ -6,7 +6,8 @@ namespace Gache.Log.Segments;
 /// <summary>Reads entries from disk. Any number of threads may read at once, while the writer continues.</summary>
 internal sealed class EntryReader(EntryIndex index, SegmentChain chain)
 {
-    private const int WindowBytes = 128 << 10;
+    // Twice this size would be a large object. The first one then costs a new node a full collection, which is a fifth of its start.
+    private const int WindowBytes = 64 << 10;
 
     public bool TryRead(ulong first, ulong last, int maxBytes, List<Entry> into)
     {
