@@ -316,7 +316,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         Replica? toRead;
         lock (gate)
         {
-            if (status.Node != gossipsAs) BeginAnew(status);
+            if (status.Node != gossipsAs && !TryBeginAnew(status)) return;
             toRead = own.Publish(status, gossip);
             if (HasPassed(RedialEveryTicks)) gossip.Seek([.. UnknownMembers(status), .. Hints]);
             gossip.Tick();
@@ -526,11 +526,22 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         }
     }
 
-    private void BeginAnew(ReplicaStatus status)
+    /// <summary>Begins to gossip under the node's new id. Ends the node, and returns false, if its generation cannot be saved.</summary>
+    private bool TryBeginAnew(ReplicaStatus status)
     {
-        (gossipsAs, hasComparedAsVoter) = (status.Node, false);
+        hasComparedAsVoter = false;
         own.Forget();
-        gossip = CreateGossip(status);
+        try
+        {
+            gossip = CreateGossip(status);
+            gossipsAs = status.Node;
+            return true;
+        }
+        catch (IOException failure)
+        {
+            options.Fail(failure);
+            return false;
+        }
     }
 
     private void TellSlots()

@@ -76,6 +76,9 @@ public sealed record ClusterNodeOptions
     /// <summary>Ends the node, because it must not join the cluster that it has found. It gets the reason, and must not block.</summary>
     public Action<string> Refuse { get; init; } = static _ => { };
 
+    /// <summary>Ends the node, because its disk has failed (P3). It must not block.</summary>
+    public Action<IOException> Fail { get; init; } = static _ => { };
+
     /// <summary>The advertised API address.</summary>
     public required string ApiAddress { get; init; }
 

@@ -238,6 +238,7 @@ internal sealed partial class ClusterLink : ICallHandler
             Traits = options.Traits,
             Options = () => shared,
             Refuse = why => node.Fail(new NodeMisconfiguredException(why)),
+            Fail = node.Fail,
             ApiAddress = NodeOptions.ApiAddress,
             RaftAddress = NodeOptions.RaftAddress ?? "",
             ClusterAddress = options.Address,

@@ -40,6 +40,12 @@ internal sealed class TwoNodes
     /// <summary>The lost shards that the second node's shard has also replaced, as it has heard.</summary>
     public List<ShardId> HeardSucceeded { get; } = [];
 
+    /// <summary>The fault of both disks; null while they work.</summary>
+    public IOException? DiskFault { get; set; }
+
+    /// <summary>The faults with which a node has asked to be ended.</summary>
+    public List<IOException> Failures { get; } = [];
+
     public ClusterNode Member { get; }
 
     public ClusterNode Router { get; }
@@ -66,7 +72,8 @@ internal sealed class TwoNodes
             IsFolderEmpty = () => false,
             Calls = calls,
             Requests = new Nothing(),
-            Gossip = (first, wake) => new Gossiper(
+            Fail = Failures.Add,
+            Gossip = (first, wake) => DiskFault is { } fault ? throw fault : new Gossiper(
                 first, new GossipOptions { Node = first.Node, ProcessNonce = 1, Seeds = [seed], Wake = wake }, calls, clock, new Random(1), new NoPeers()),
             Succeeds = () => address == "member:9001" ? succeeds : HeardSucceeded,
             HeardSucceeded = HeardSucceeded.Add,
