@@ -47,8 +47,10 @@ internal sealed class Deaths(World world, SeededRandom random)
 
     /// <summary>Returns true for a new node whose whole <c>--raft-join</c> died before it was accepted.</summary>
     private static bool AsksOnlyTheDead(Machine joiner) =>
-        joiner is { Folder: null, Run.JoinList: { Count: > 0 } list }
-        && !joiner.Shard.Machines.Exists(machine => machine != joiner && list.Contains(machine.ApiAddress));
+        joiner is { Folder: null, Run.JoinList.Count: > 0 } && !ListsTheLiving(joiner);
+
+    private static bool ListsTheLiving(Machine joiner) =>
+        joiner.Shard.Machines.Exists(machine => machine != joiner && joiner.Run!.JoinList.Contains(machine.ApiAddress));
 
     private static void Hold(SimulatedShard shard, TimeSpan time)
     {
@@ -132,7 +134,8 @@ internal sealed class Deaths(World world, SeededRandom random)
                 machine.Start(); // with the present addresses
             }
 
-            if (machine.Run?.Core?.Configuration is not { Members.Length: > 0 } known || known.Members.Any(IsMember)) continue;
+            if (machine.Run?.Core?.Configuration is not { } known || known.Members.Any(IsMember)) continue;
+            if (known.Members.Length == 0 && ListsTheLiving(machine)) continue; // it died before its first entry, and must find back itself
             if (machine.Folder is null || present.Find(machine.Folder.Node) is not null) continue; // it is catching up
             machine.LosePower();
             machine.Wipe();
