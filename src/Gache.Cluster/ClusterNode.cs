@@ -40,6 +40,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     private readonly RecentAlarms ofGossip = new();
     private volatile Gossiper gossip;
     private NodeId gossipsAs;
+    private bool hasDiskFailed; // the node is ending, and no tick may repeat the write (P3)
     private readonly ContestedSlots contested = new();
     private bool hasWoken;
     private long tick;
@@ -308,6 +309,19 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     /// <param name="passed">How many times <see cref="ClusterTimes.Tick"/> has passed: one, or up to <see cref="QuietTicks"/>.</param>
     public void Tick(int passed = 1)
     {
+        try
+        {
+            if (!hasDiskFailed) Advance(passed);
+        }
+        catch (IOException failure)
+        {
+            hasDiskFailed = true;
+            options.Fail(failure);
+        }
+    }
+
+    private void Advance(int passed)
+    {
         isRoused = false;
         Interlocked.MemoryBarrier(); // the end of this tick sees every call of `Rouse` from here on, whatever was read before
         long before = tick;
@@ -316,7 +330,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         Replica? toRead;
         lock (gate)
         {
-            if (status.Node != gossipsAs && !TryBeginAnew(status)) return;
+            if (status.Node != gossipsAs) BeginAnew(status);
             toRead = own.Publish(status, gossip);
             if (HasPassed(RedialEveryTicks)) gossip.Seek([.. UnknownMembers(status), .. Hints]);
             gossip.Tick();
@@ -526,22 +540,11 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         }
     }
 
-    /// <summary>Begins to gossip under the node's new id. Ends the node, and returns false, if its generation cannot be saved.</summary>
-    private bool TryBeginAnew(ReplicaStatus status)
+    private void BeginAnew(ReplicaStatus status)
     {
-        hasComparedAsVoter = false;
+        (gossipsAs, hasComparedAsVoter) = (status.Node, false);
         own.Forget();
-        try
-        {
-            gossip = CreateGossip(status);
-            gossipsAs = status.Node;
-            return true;
-        }
-        catch (IOException failure)
-        {
-            options.Fail(failure);
-            return false;
-        }
+        gossip = CreateGossip(status);
     }
 
     private void TellSlots()

@@ -13,6 +13,7 @@ public sealed class GossipDiskTests
         nodes.MemberStatus = nodes.MemberStatus with { Node = new NodeId(99) };
 
         nodes.Member.Tick();
+        nodes.Member.Tick();
 
         Assert.Same(nodes.DiskFault, Assert.Single(nodes.Failures));
     }
