@@ -134,8 +134,8 @@ internal sealed class Deaths(World world, SeededRandom random)
                 machine.Start(); // with the present addresses
             }
 
-            if (machine.Run?.Core?.Configuration is not { } known || known.Members.Any(IsMember)) continue;
-            if (known.Members.Length == 0 && ListsTheLiving(machine)) continue; // it died before its first entry, and must find back itself
+            if (machine.Run?.Core?.Configuration is not { } known || known.Members.Any(IsLivingMember)) continue;
+            if (ListsTheLiving(machine) && (known.Members.Length == 0 || known.Members.Any(IsMember))) continue; // it must find back itself
             if (machine.Folder is null || present.Find(machine.Folder.Node) is not null) continue; // it is catching up
             machine.LosePower();
             machine.Wipe();
@@ -143,5 +143,7 @@ internal sealed class Deaths(World world, SeededRandom random)
         }
 
         bool IsMember(Member member) => present.Find(member.Id) is not null;
+
+        bool IsLivingMember(Member member) => IsMember(member) && shard.Machines.Exists(machine => machine.Folder?.Node == member.Id);
     }
 }
