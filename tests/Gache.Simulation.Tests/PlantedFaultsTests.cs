@@ -89,7 +89,7 @@ public class PlantedFaultsTests
     /// </summary>
     private static ulong LikelySeed(PlantedFault fault) => fault switch
     {
-        PlantedFault.WaitMissesEarlierPush => 11,
+        PlantedFault.WaitMissesEarlierPush => 7,
         PlantedFault.NotAppliedOnTruncation => 25,
         PlantedFault.ReadConfirmedByEarlierRound => 2,
         PlantedFault.ChangeDuringReadMissed => 2,

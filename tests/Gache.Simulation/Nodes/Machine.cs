@@ -126,6 +126,9 @@ internal sealed class Machine : IEndpoint
     /// </summary>
     public uint KnownLevel { get; private set; }
 
+    /// <summary>When the machine last started again, as after an upgrade; null if it never has.</summary>
+    public TimeSpan? RestartedAt { get; private set; }
+
     /// <summary>The feature level of a shard that is founded here. Half of the shards are founded as by an earlier version.</summary>
     public uint FoundsAt => random.Chance(0.5) && MayBeEarlier ? FeatureLevels.First : KnownLevel;
 
@@ -155,7 +158,7 @@ internal sealed class Machine : IEndpoint
     public void Start()
     {
         if (IsUp || IsGone) return;
-        if (starts++ > 0) KnownLevel = FeatureLevels.Latest;
+        if (starts++ > 0) (KnownLevel, RestartedAt) = (FeatureLevels.Latest, world.Scheduler.Now);
         else if (KnownLevel < FeatureLevels.Latest) UpgradeSoon();
         var process = new SimulatedProcess(world.Scheduler, $"{Name}.{starts}", random.NextUInt64()) { Order = (ulong)starts };
         world.Trace?.Add(process.Name, "starts");

@@ -109,7 +109,9 @@ internal sealed class RedisWorld : IServerPart, IDisposable
 
     /// <summary>Returns true if no fault excuses a delay of a request that was sent at <paramref name="began"/>.</summary>
     public bool IsUndisturbed(Machine asked, TimeSpan began) =>
-        began >= World.CalmSince || plot == RedisPlot.CalmQueues || losses?.HasSpared(asked, began) is true;
+        began >= World.CalmSince
+        || (plot == RedisPlot.CalmQueues && World.Machines.Count(one => !one.IsUp || one.RestartedAt > began) < 2) // upgrades may overlap
+        || losses?.HasSpared(asked, began) is true;
 
     /// <summary>Returns the tag of a random slot. In a cluster it is one of those that move.</summary>
     public string NewTag() => World.IsCluster ? random.Pick(Keys) : $"{{r{random.Next(10_000)}}}";
