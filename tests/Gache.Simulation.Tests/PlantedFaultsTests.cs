@@ -97,7 +97,7 @@ public class PlantedFaultsTests
         PlantedFault.HandedToLostStays => 2,
         PlantedFault.RightsFromBeforePause => 49,
         PlantedFault.RecoveredSlotsTaken => 2,
-        PlantedFault.ImportDropsItems => 69,
+        PlantedFault.ImportDropsItems => 17,
         PlantedFault.MissingReceiptTrusted => 2,
         PlantedFault.RenamedHeadDropped or PlantedFault.UncommittedEntryVoidsGroup => 2,
         PlantedFault.LateReleaseErases => 17,
