@@ -48,7 +48,8 @@ internal sealed class FolderLock : IDisposable
         {
             taken?.Dispose();
             return IsHeld(folder)
-                ? $"the data folder {folder} is in use by {HolderOf(holder)}; a folder belongs to one node: stop that one, or choose another folder with {option}"
+                ? $"the data folder {folder} is in use by {HolderOf(holder)}; a folder belongs to one node: "
+                    + $"stop that one, or choose another folder with {option}"
                 : $"the data folder {folder} cannot be used: {failure.Message}";
         }
     }

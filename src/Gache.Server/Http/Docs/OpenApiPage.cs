@@ -140,7 +140,9 @@ internal sealed class OpenApiPage(ApiSettings settings)
     private static string IdOf(ApiOperation operation) => string.Concat(
         operation.Method.ToLowerInvariant(),
         operation.Path == "/" ? "Help" : string.Concat(
-            operation.Path.Split('/', '.', '-').Where(part => part is not ("" or "{key}")).Select(part => part.Trim('{', '}')).Select(part => char.ToUpperInvariant(part[0]) + part[1..])));
+            operation.Path.Split('/', '.', '-').Where(part => part is not ("" or "{key}"))
+                .Select(part => part.Trim('{', '}'))
+                .Select(part => char.ToUpperInvariant(part[0]) + part[1..])));
 
     private static void WriteParameters(Utf8JsonWriter json, IReadOnlyList<Parameter> parameters)
     {
