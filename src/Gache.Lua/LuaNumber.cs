@@ -19,7 +19,8 @@ public static class LuaNumber
     {
         if (IsShortInteger(number, digits) && ((long)number).TryFormat(target, out int length, default, CultureInfo.InvariantCulture))
             return length;
-        return FormatGeneral(number, target, digits, keepsZeros: false);
+        length = ShortDecimal.Format(number, target, digits);
+        return length > 0 ? length : FormatGeneral(number, target, digits, keepsZeros: false);
     }
 
     /// <summary>Returns the units of work that <see cref="Format"/> takes at most.</summary>
@@ -29,6 +30,8 @@ public static class LuaNumber
     /// <summary>Reads a number like <c>tonumber</c>: decimal or hexadecimal, with white space around it.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out double number)
     {
+        if (ShortDecimal.ParsePrefix(text, out number) == text.Length) return !text.IsEmpty;
+
         // C ends a string at its first zero.
         if (text.IndexOf((byte)0) is >= 0 and int zero) text = text[..zero];
         text = text.Trim(Spaces);
@@ -48,7 +51,9 @@ public static class LuaNumber
     /// <summary>A number with an exponent or with many digits may need arithmetic with long integers, for up to 800 digits.</summary>
     public static long WorkToParse(ReadOnlySpan<byte> text) => text.Length > 19 || text.ContainsAny((byte)'e', (byte)'E')
         ? 2500 + (Math.Min(text.Length, 800) * 60) + ((long)text.Length * Cost.ScannedByte * 2)
-        : 150 + (text.Length * 25);
+        : WorkToParseShort(text.Length);
+
+    internal static int WorkToParseShort(int length) => 150 + (length * 25);
 
     /// <summary>Converts as a cast does in C on x64, where a number out of range gives the smallest integer.</summary>
     internal static long ToInt64(double number) => Math.Abs(number) < 9223372036854775808.0 ? (long)number : long.MinValue;
@@ -104,7 +109,8 @@ public static class LuaNumber
     }
 
     private static bool IsShortInteger(double number, int digits) =>
-        digits >= Digits && Math.Abs(number) < 1e14 && number == (long)number && (number != 0 || !double.IsNegative(number));
+        digits >= Digits && Math.Abs(number) < 1e14 && number == double.ConvertToIntegerNative<long>(number)
+        && (number != 0 || !double.IsNegative(number));
 
     private static int FormatByRuntime(double number, Span<byte> target, char style, int decimals)
     {
@@ -126,18 +132,13 @@ public static class LuaNumber
 
     private static int ParseUnsigned(ReadOnlySpan<byte> text, out double number)
     {
+        if (text is not [(byte)'-', ..] && ShortDecimal.ParsePrefix(text, out number) is > 0 and int length) return length;
         if (text is [(byte)'0', (byte)'x' or (byte)'X', ..] && ParseHexadecimal(text[2..], out number) is > 0 and int hex) return hex + 2;
         int whole = CountDigits(text), end = whole;
         if (end < text.Length && text[end] == '.') end += 1 + CountDigits(text[(end + 1)..]);
         if (whole == 0 && end <= 1) return ParseName(text, out number);
         end += ExponentLength(text[end..], 'e');
-        if (end == whole && whole <= 15)
-        {
-            long integer = 0;
-            foreach (byte digit in text[..whole]) integer = (integer * 10) + digit - '0';
-            number = integer;
-        }
-        else number = double.Parse(text[..end], NumberStyles.Float, CultureInfo.InvariantCulture);
+        number = double.Parse(text[..end], NumberStyles.Float, CultureInfo.InvariantCulture);
         return end;
     }
 

@@ -102,6 +102,14 @@ public sealed class LuaRun
         return new LuaString(bytes.ToArray());
     }
 
+    /// <summary>Makes a string that shares bytes, and charges as for a copy. Do not change them while the string is in use.</summary>
+    public LuaString ShareString(ReadOnlyMemory<byte> bytes)
+    {
+        Budget.Allocate(Cost.StringBytes + (long)bytes.Length);
+        Budget.Charge(Cost.Object);
+        return new LuaString(bytes);
+    }
+
     /// <summary>Makes a table, and charges for it with space for so many items and other keys.</summary>
     public LuaTable NewTable(int items = 0, int fields = 0)
     {

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
 
@@ -37,12 +38,19 @@ public sealed class LuaString
     /// <summary>Gets the bytes, for a caller that keeps them.</summary>
     public ReadOnlyMemory<byte> Memory => new(array, start, Length);
 
-    internal int Hash => hash != 0 ? hash : hash = HashOf(Bytes);
+    internal int Hash
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => hash != 0 ? hash : ComputeHash();
+    }
 
     /// <summary>Returns the bytes read as UTF-8.</summary>
     public override string ToString() => Encoding.UTF8.GetString(Bytes);
 
     internal LuaString Slice(int offset, int length) => new(array, start + offset, length);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal bool HasSameBytes(LuaString? other) => this == other || (other is not null && Bytes.SequenceEqual(other.Bytes));
 
     internal bool EndsAt(byte[] buffer, int end) => array == buffer && start + Length == end;
 
@@ -55,4 +63,7 @@ public sealed class LuaString
         int pairs = string.GetHashCode(MemoryMarshal.Cast<byte, char>(bytes));
         return bytes.Length % 2 == 0 ? pairs : HashCode.Combine(pairs, bytes[^1]);
     }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private int ComputeHash() => hash = HashOf(Bytes);
 }

@@ -62,6 +62,7 @@ public sealed class LuaTable
     /// <param name="position">0 for the first pair. It grows by the number of slots that the call has read.</param>
     /// <param name="key">The pair's key.</param>
     /// <param name="value">The pair's value.</param>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool Next(ref int position, out LuaValue key, out LuaValue value)
     {
         while (position < array.Length)
@@ -82,11 +83,14 @@ public sealed class LuaTable
         return false;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal static bool IsKey(LuaValue key) => !key.IsNil && !(key.IsNumber && double.IsNaN(key.Number));
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal static long BytesFor(int items, int fields) =>
         (items == 0 ? 0 : Cost.ArrayBytes + ((long)items * Cost.ValueBytes)) + OrderedHash.BytesFor(fields);
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal bool Next(ref int position, out LuaValue key, out LuaValue value, LuaBudget budget)
     {
         int before = position;
@@ -105,12 +109,20 @@ public sealed class LuaTable
 
     internal LuaValue Get(LuaValue key, LuaBudget? budget)
     {
+        if (key.Text is { } name) return Find(name, budget) is >= 0 and int field ? hash[field].Value : default;
         if (ArrayIndex(key, budget) is >= 0 and int index) return array[index];
         return Find(key, budget) is >= 0 and int entry ? hash[entry].Value : default;
     }
 
     /// <summary>Sets a key. The caller has checked the key, and that the table is not frozen.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal void Set(LuaValue key, LuaValue value, LuaBudget? budget)
+    {
+        if (key.Text is { } name) SetField(name, value, budget);
+        else SetOther(key, value, budget);
+    }
+
+    private void SetOther(LuaValue key, LuaValue value, LuaBudget? budget)
     {
         if (ArrayIndex(key, budget) is >= 0 and int index) array[index] = value;
         else if (Find(key, budget) is >= 0 and int entry) hash[entry].Value = value;
@@ -122,12 +134,30 @@ public sealed class LuaTable
         }
     }
 
+    /// <summary>Does what <see cref="Set"/> does, for a key that is a string.</summary>
+    internal void SetField(LuaString name, LuaValue value, LuaBudget? budget)
+    {
+        if (Find(name, budget) is >= 0 and int entry) hash[entry].Value = value;
+        else if (!value.IsNil)
+        {
+            if (hash.IsFull) Rebuild(name, budget);
+            budget?.Charge(Cost.Lookup);
+            hash.Add(name, value, name.Hash);
+        }
+    }
+
+    /// <summary>Shrinks the hash part to the size that it would have if it had grown key by key.</summary>
+    internal void TrimFields(LuaBudget budget)
+    {
+        if (hash.Used <= hash.Capacity / 2) Resize(array.Length, hash.Used, budget);
+    }
+
     /// <summary>Stores the items of a constructor behind the first <paramref name="start"/> ones.</summary>
     internal void SetItems(int start, ReadOnlySpan<LuaValue> items, LuaBudget budget)
     {
         if (start + items.Length > array.Length) Resize(start + items.Length, hash.Capacity, budget);
         budget.Charge((long)items.Length * Cost.CopiedValue);
-        items.CopyTo(array.AsSpan(start));
+        foreach (LuaValue item in items) array[start++] = item;
     }
 
     /// <summary>Copies items to other keys at once, if all are in the array part.</summary>
@@ -164,6 +194,7 @@ public sealed class LuaTable
     }
 
     /// <summary>Returns n if the key is an integer above 2^(n-1) and at most 2^n, and 31 if no array can hold it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static int SizeClass(LuaValue key)
     {
         int index = double.ConvertToIntegerNative<int>(key.Number);
@@ -188,11 +219,21 @@ public sealed class LuaTable
 
     private int Find(LuaValue key, LuaBudget? budget)
     {
-        long keyWork = key.Text is { } text ? (long)text.Length * Cost.HashedByte : Cost.Lookup;
-        int cacheMisses = hash.Used <= CachedSlots ? 0 : hash.Used <= 8 * CachedSlots ? 1 : 2;
-        budget?.Charge(Cost.Lookup + keyWork + (cacheMisses * Cost.CacheMiss));
+        if (key.Text is { } name) return Find(name, budget);
+        budget?.Charge(WorkToFind(Cost.Lookup));
         return hash.Used == 0 ? -1 : hash.Find(key);
     }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private int Find(LuaString name, LuaBudget? budget)
+    {
+        budget?.Charge(WorkToFind((long)name.Length * Cost.HashedByte));
+        return hash.Find(name);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private long WorkToFind(long keyWork) =>
+        Cost.Lookup + keyWork + (hash.Used <= CachedSlots ? 0 : hash.Used <= 8 * CachedSlots ? Cost.CacheMiss : 2 * Cost.CacheMiss);
 
     private void Add(LuaValue key, LuaValue value)
     {
@@ -214,12 +255,12 @@ public sealed class LuaTable
         budget?.Charge((long)array.Length * Cost.CopiedValue);
         Span<int> counts = stackalloc int[32];
         counts[SizeClass(newKey)]++;
-        for (int position = 0; Next(ref position, out LuaValue key, out _);) counts[SizeClass(key)]++;
-        int total = 0, items = 0, inArray = 0;
-        for (int power = 0; power < counts.Length; power++)
+        int total = 1, items = 0, inArray = 0;
+        for (int position = 0; Next(ref position, out LuaValue key, out _); total++) counts[SizeClass(key)]++;
+        for (int power = 0, below = 0; (1 << power) / 2 < total - counts[^1]; power++)
         {
-            total += counts[power];
-            if (power < 31 && total > (1 << power) / 2) (items, inArray) = (1 << power, total);
+            below += counts[power];
+            if (below > (1 << power) / 2) (items, inArray) = (1 << power, below);
         }
 
         // A table that loses keys gets spare entries. Otherwise each new key could rebuild it.
@@ -231,7 +272,7 @@ public sealed class LuaTable
     {
         budget?.Allocate(BytesFor(items == array.Length ? 0 : items, fields));
         (LuaValue[] oldArray, OrderedHash oldHash) = (array, hash);
-        Array.Resize(ref array, items);
+        if (items != array.Length) Array.Resize(ref array, items);
         hash = new OrderedHash(fields);
         for (int index = items; index < oldArray.Length; index++)
         {

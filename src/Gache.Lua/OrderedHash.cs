@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Gache.Lua;
 
@@ -18,17 +19,29 @@ internal struct OrderedHash(int capacity)
 
     public readonly ref Entry this[int index] => ref entries[index];
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static long BytesFor(int capacity) =>
         capacity == 0 ? 0 : Cost.ArrayBytes + ((long)BitOperations.RoundUpToPowerOf2((uint)capacity) * EntryBytes);
 
     public readonly int Find(LuaValue key)
     {
-        int hash = key.Text?.Hash ?? key.GetHashCode();
+        int hash = key.GetHashCode();
         int index = entries[hash & (entries.Length - 1)].First - 1;
         while (index >= 0 && (entries[index].Hash != hash || entries[index].Key != key)) index = entries[index].Next - 1;
         return index;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public readonly int Find(LuaString key)
+    {
+        if (Used == 0) return -1;
+        Entry[] all = entries;
+        int hash = key.Hash, index = all[hash & (all.Length - 1)].First - 1;
+        while (index >= 0 && (all[index].Hash != hash || !key.HasSameBytes(all[index].Key.Text))) index = all[index].Next - 1;
+        return index;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Add(LuaValue key, LuaValue value, int hash)
     {
         ref int first = ref entries[hash & (entries.Length - 1)].First;

@@ -1,5 +1,3 @@
-using System.Globalization;
-
 namespace Gache.Commands.Scripts;
 
 /// <summary>The commands that a script may call: those on keys and channels, and a few that a client's node answers otherwise.</summary>
@@ -41,8 +39,9 @@ public static class CallableCommands
     {
         ulong time = context.ScriptTime ??= context.Stored.NextMicrosecond();
         context.Reply.Array(2);
-        context.Reply.Bulk((time / 1_000_000).ToString(CultureInfo.InvariantCulture));
-        context.Reply.Bulk((time % 1_000_000).ToString(CultureInfo.InvariantCulture));
+        Span<byte> digits = stackalloc byte[Numbers.MaxRealBytes];
+        context.Reply.Bulk(digits[..Numbers.Format(time / 1_000_000, digits)]);
+        context.Reply.Bulk(digits[..Numbers.Format(time % 1_000_000, digits)]);
     }
 
     private static void Describe(CommandContext context, in RespArgs args)

@@ -9,6 +9,7 @@ internal static class ScriptReplies
     private const int WorkOfValue = 96;
     private const int WorkOfTable = 512;
 
+    private static readonly LuaString Ok = new("OK");
     private static readonly LuaString RealField = new("double");
     private static readonly LuaString MapField = new("map");
     private static readonly LuaString SetField = new("set");
@@ -32,13 +33,14 @@ internal static class ScriptReplies
     public static LuaValue Read(LuaRun run, scoped ref ReadOnlySpan<byte> replies)
     {
         run.Budget.Charge(WorkOfValue);
-        ReadOnlySpan<byte> line = replies[1..replies.IndexOf((byte)'\r')];
+        ReadOnlySpan<byte> all = replies;
         char kind = (char)replies[0];
         long number = Replies.TakeHead(ref replies);
+        ReadOnlySpan<byte> line = all[1..^(replies.Length + 2)];
         switch (kind)
         {
             case ':': return number;
-            case '+': return Wrap(run, StatusField, run.NewString(line));
+            case '+': return Wrap(run, StatusField, line.SequenceEqual("OK"u8) ? Ok : run.NewString(line));
             case '-': return Wrap(run, ScriptErrors.Field, run.NewString(line));
             case ',': return Wrap(run, RealField, LuaNumber.TryParse(line, out double real) ? real : double.NaN);
             case '#': return line[0] == 't';

@@ -123,8 +123,9 @@ internal sealed class ScriptRun
         else if (context.ReadByScripts is { } read)
             foreach (int i in row.Keys.In(args)) read.Add(Databases.KeyOf(context.Keys.Database, args[i]).Span);
 
-        reportedWork += workBefore - context.Stored.WorkLeft;
-        lua.Budget.Charge(workBefore - context.Stored.WorkLeft);
+        long work = workBefore - context.Stored.WorkLeft;
+        reportedWork += work;
+        lua.Budget.Charge(work);
 
         ReadOnlySpan<byte> reply = context.Replies.Written.Span[from..];
         isError = reply[0] == '-';
@@ -176,7 +177,7 @@ internal sealed class ScriptRun
     private LuaTable TableOf(in RespArgs args, int first, int end)
     {
         LuaTable table = lua.NewTable(end - first);
-        for (int i = first; i < end; i++) table[i - first + 1] = lua.NewString(args.Span(i));
+        for (int i = first; i < end; i++) table[i - first + 1] = lua.ShareString(args[i]);
         return table;
     }
 

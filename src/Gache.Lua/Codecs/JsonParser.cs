@@ -1,17 +1,27 @@
 using System.Globalization;
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Text;
+using Gache.Lua.Execution;
 using Gache.Lua.Libraries;
 
 namespace Gache.Lua.Codecs;
 
 /// <summary><c>cjson.decode</c>. It accepts what cjson accepts beyond JSON: any bytes in strings, and all numbers of C.</summary>
-internal sealed class JsonParser(LuaRun run, JsonSettings settings, LuaString source)
+internal ref struct JsonParser(LuaRun run, JsonSettings settings, LuaString source)
 {
     /// <summary>The token of a string, a number, a boolean or null. Other tokens are their character, and the end is 0.</summary>
     private const int Scalar = -1;
     private const int Invalid = -2;
 
+    /// <summary>So many keys and values wait on the run's stack, so that a small table is made once, in its final size.</summary>
+    private const int MaxPendingValues = 64;
+    private const int MaxRecentKeyBytes = 32;
+
+    private readonly ReadOnlySpan<byte> bytes = source.Bytes;
+    private readonly LuaBudget budget = run.Budget;
+    private RecentKeys recentKeys;
+    private TextBuilder? unescaped;
     private int position;
     private int depth;
     private int token;
@@ -19,7 +29,7 @@ internal sealed class JsonParser(LuaRun run, JsonSettings settings, LuaString so
     private LuaValue scalar;
     private string? fault;
 
-    private ReadOnlySpan<byte> Rest => source.Bytes[position..];
+    private readonly ReadOnlySpan<byte> Rest => bytes[position..];
 
     public LuaValue Decode()
     {
@@ -42,13 +52,15 @@ internal sealed class JsonParser(LuaRun run, JsonSettings settings, LuaString so
         text is [(byte)'\\', (byte)'u', _, _, _, not 0, ..]
         && ushort.TryParse(text[2..6], NumberStyles.AllowHexSpecifier, CultureInfo.InvariantCulture, out ushort unit) ? unit : -1;
 
-    private LuaErrorException Error(string message)
+    private readonly LuaErrorException Error(string message)
     {
-        run.Budget.Charge((long)depth * Cost.UnwoundCall);
+        budget.Charge((long)depth * Cost.UnwoundCall);
         return run.Error(message);
     }
 
-    private LuaErrorException Unexpected(string expected)
+    private readonly LuaErrorException TooDeep() => Error($"Found too many nested data structures ({depth}) at character {position}");
+
+    private readonly LuaErrorException Unexpected(string expected)
     {
         string? found = token switch
         {
@@ -65,62 +77,132 @@ internal sealed class JsonParser(LuaRun run, JsonSettings settings, LuaString so
         return Error($"Expected {expected} but found {found} at character {(token == Invalid ? position : tokenStart) + 1}");
     }
 
-    private LuaValue ParseValue()
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private LuaValue ParseValue() => token == Scalar ? scalar : ParseTable();
+
+    private LuaTable ParseTable()
     {
-        if (token == Scalar) return scalar;
         if (token is not ('{' or '[')) throw Unexpected("value");
         if (++depth > Math.Min(settings.DecodeDepth, JsonSettings.MaxDepth) || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
-            throw Error($"Found too many nested data structures ({depth}) at character {position}");
-        LuaTable table = run.NewTable();
-        char closing = token == '{' ? '}' : ']';
-        bool hasMore = Advance() != closing;
-        for (int index = 1; hasMore; index++)
+            throw TooDeep();
+        ValueStack stack = run.Stack;
+        int first = stack.Top;
+        bool isObject = token == '{', hasMore = Advance() != (isObject ? '}' : ']');
+        for (; hasMore && stack.Top - first < MaxPendingValues; hasMore = SkipComma(isObject))
         {
-            table.Set(closing == '}' ? ParseKey() : index, ParseValue(), run.Budget);
-            hasMore = Advance() != closing;
-            if (hasMore && token != ',') throw Unexpected(closing == '}' ? "comma or object end" : "comma or array end");
-            if (hasMore) Advance();
+            if (isObject) stack.Push(ParseKey());
+            stack.Push(ParseValue());
         }
+
+        LuaTable table = TableOf(stack.Values.AsSpan(first, stack.Top - first), isObject);
+        stack.Top = first;
+        for (int index = MaxPendingValues + 1; hasMore; hasMore = SkipComma(isObject))
+            table.Set(isObject ? ParseKey() : (LuaValue)index++, ParseValue(), budget);
 
         depth--;
         return table;
     }
 
-    private LuaValue ParseKey()
+    /// <summary>Gives a table the sizes that growth would give it, because <c>#</c> depends on them once the table has holes.</summary>
+    private readonly LuaTable TableOf(ReadOnlySpan<LuaValue> values, bool isObject)
+    {
+        if (!isObject || values.IsEmpty)
+        {
+            LuaTable items = run.NewTable((int)BitOperations.RoundUpToPowerOf2((uint)values.Length));
+            items.SetItems(0, values, budget);
+            return items;
+        }
+
+        LuaTable fields = run.NewTable(0, values.Length / 2);
+        for (int i = 0; i < values.Length; i += 2) fields.SetField(values[i].Text!, values[i + 1], budget);
+        fields.TrimFields(budget); // a key may have come twice
+        return fields;
+    }
+
+    /// <summary>Advances to the next element. Returns false at the end of the table.</summary>
+    private bool SkipComma(bool isObject)
+    {
+        if (!TrySkip(','))
+        {
+            if (Advance() == (isObject ? '}' : ']')) return false;
+            if (token != ',') throw Unexpected(isObject ? "comma or object end" : "comma or array end");
+        }
+
+        Advance();
+        return true;
+    }
+
+    private LuaString ParseKey()
     {
         LuaString key = token == Scalar && scalar.Text is { } text ? text : throw Unexpected("object key string");
-        if (Advance() != ':') throw Unexpected("colon");
+        if (!TrySkip(':') && Advance() != ':') throw Unexpected("colon");
         Advance();
         return key;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool TrySkip(char separator)
+    {
+        if (ByteAt(position) != separator) return false;
+        budget.Charge(Cost.CodecValue / 2);
+        position++;
+        return true;
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private readonly int ByteAt(int index) => (uint)index < (uint)bytes.Length ? bytes[index] : 0;
+
     private int Advance()
     {
-        int spaces = Rest.IndexOfAnyExcept(" \t\n\r"u8) is >= 0 and int count ? count : Rest.Length;
-        run.Budget.Charge((Cost.CodecValue / 2) + spaces);
+        int spaces = ByteAt(position) > ' ' ? 0 : CountSpaces();
+        budget.Charge((Cost.CodecValue / 2) + spaces);
         tokenStart = position += spaces;
-        int c = Rest.IsEmpty ? 0 : Rest[0];
+        int c = ByteAt(position);
+        if (c == '"') return token = TokenOf(ReadText());
         if (c is '{' or '}' or '[' or ']' or ':' or ',') position++;
-        else if (c != 0) return token = (fault = c == '"' ? ReadText() : ReadWord()) is null ? Scalar : Invalid;
+        else if (c != 0) return token = TokenOf(ReadWord());
         return token = c;
+    }
+
+    private readonly int CountSpaces() => Rest is [(byte)' ', > (byte)' ', ..] ? 1
+        : Rest.IndexOfAnyExcept(" \t\n\r"u8) is >= 0 and int count ? count : Rest.Length;
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private int TokenOf(string? wrong)
+    {
+        if (wrong is null) return Scalar;
+        fault = wrong;
+        return Invalid;
     }
 
     /// <summary>Reads a scalar that is no string. Returns what is wrong with it, or null.</summary>
     private string? ReadWord()
     {
-        if (Skip("true"u8, true) || Skip("false"u8, false) || Skip("null"u8, LuaValue.Null)) return null;
+        if (settings.DecodesInvalidNumbers != 0 && ShortDecimal.ParsePrefix(Rest, out double number) is > 0 and int length)
+        {
+            budget.Charge(LuaNumber.WorkToParseShort(length));
+            (scalar, position) = (number, position + length);
+            return null;
+        }
+
+        return Skip("true"u8, true) || Skip("false"u8, false) || Skip("null"u8, LuaValue.Null) ? null : ReadNumber();
+    }
+
+    private string? ReadNumber()
+    {
         bool isBeyondJson = IsBeyondJson(Rest), isForbidden = isBeyondJson && settings.DecodesInvalidNumbers == 0;
         if (Rest[0] != '-' && !char.IsAsciiDigit((char)Rest[0]) && (isForbidden || !isBeyondJson)) return "invalid token";
 
         // A number ends at the latest where its value ends, so that is the length to charge.
         int most = Rest.IndexOfAny(",]} "u8) is >= 0 and int end ? end : Rest.Length;
-        run.Budget.Charge(LuaNumber.WorkToParse(Rest[..most]));
+        budget.Charge(LuaNumber.WorkToParse(Rest[..most]));
         int length = LuaNumber.ParsePrefix(Rest[..most], out double number);
         if (isForbidden || length == 0) return "invalid number";
         (scalar, position) = (number, position + length);
         return null;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool Skip(ReadOnlySpan<byte> word, LuaValue value)
     {
         if (!Rest.StartsWith(word)) return false;
@@ -131,41 +213,76 @@ internal sealed class JsonParser(LuaRun run, JsonSettings settings, LuaString so
     /// <summary>Reads a string. Returns what is wrong with it, or null.</summary>
     private string? ReadText()
     {
-        TextBuilder? text = null;
-        for (position++; ;)
+        int start = ++position, length = SkipPlain().Length;
+        if (ByteAt(position) != '"') return ReadEscapedText(bytes.Slice(start, length));
+        bool isKey = ByteAt(++position) == ':';
+        scalar = isKey && length <= MaxRecentKeyBytes ? KeyAt(start, length) : run.Slice(source, start, length);
+        return null;
+    }
+
+    /// <summary>Shares one string among the records that repeat a key, so that the key is allocated and hashed once.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private LuaString KeyAt(int start, int length)
+    {
+        ReadOnlySpan<byte> name = bytes.Slice(start, length);
+        int place = (bytes[start] * 5) + (bytes[start + (length / 2)] * 3) + bytes[start + length - 1] + (length * 11);
+        ref LuaString? recent = ref recentKeys[place & (RecentKeys.Count - 1)];
+        return recent is not null && name.SequenceEqual(recent.Bytes) ? recent : recent = run.Slice(source, start, length);
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private ReadOnlySpan<byte> SkipPlain()
+    {
+        ReadOnlySpan<byte> rest = Rest;
+        int length = rest.IndexOfAny((byte)'"', (byte)'\\', (byte)0) is >= 0 and int end ? end : rest.Length;
+        budget.Charge(Cost.Lookup + length);
+        position += length;
+        return rest[..length];
+    }
+
+    private string? ReadEscapedText(ReadOnlySpan<byte> plain)
+    {
+        for (TextBuilder text = unescaped ??= new TextBuilder(budget); ByteAt(position) != 0; plain = SkipPlain())
         {
-            int start = position, plain = Rest.IndexOfAny((byte)'"', (byte)'\\', (byte)0) is >= 0 and int end ? end : Rest.Length;
-            run.Budget.Charge(Cost.Lookup + plain);
-            position += plain;
-            if (Rest is [] or [0, ..]) return "unexpected end of string";
-            if (Rest[0] == '\\') text ??= new TextBuilder(run.Budget);
-            text?.Append(source.Bytes[start..position]);
-            if (Rest[0] == '"')
+            text.Append(plain);
+            if (ByteAt(position) == '"')
             {
-                (scalar, position) = (text?.ToText() ?? run.Slice(source, start, plain), position + 1);
+                (scalar, position) = (text.Take(run), position + 1);
                 return null;
             }
 
-            if (ReadEscape(text!) is { } wrong) return wrong;
+            if (ReadEscape(text) is { } wrong) return wrong;
         }
+
+        return "unexpected end of string";
     }
 
     private string? ReadEscape(TextBuilder text)
     {
-        if (Rest is not [_, (byte)'u', ..])
+        if (ByteAt(position + 1) is not 'u' and int c)
         {
-            if (Rest.Length < 2 || "\"\\/btnfr"u8.IndexOf(Rest[1]) is not (>= 0 and int index)) return "invalid escape code";
-            text.Append("\"\\/\b\t\n\f\r"u8[index]);
+            int meant = c switch { '"' or '\\' or '/' => c, 'b' => '\b', 't' => '\t', 'n' => '\n', 'f' => '\f', 'r' => '\r', _ => 0 };
+            if (meant == 0) return "invalid escape code";
+            text.Append(meant);
             position += 2;
             return null;
         }
 
-        run.Budget.Charge(Cost.CodecValue);
+        budget.Charge(Cost.CodecValue);
         int unit = CodeUnit(Rest);
         if (!Rune.TryCreate(unit, out Rune rune) && (unit < 0 || !Rune.TryCreate((char)unit, (char)CodeUnit(Rest[6..]), out rune)))
             return "invalid unicode escape code";
         rune.EncodeToUtf8(text.Extend(rune.Utf8SequenceLength));
         position += 6 * rune.Utf16SequenceLength;
         return null;
+    }
+
+    /// <summary>A key replaces the one in its place. So keys that collide only lose the sharing, and the places need no secret.</summary>
+    [InlineArray(Count)]
+    private struct RecentKeys
+    {
+        public const int Count = 64;
+
+        private LuaString? first;
     }
 }

@@ -25,6 +25,8 @@ internal sealed class JsonWriter(LuaRun run, JsonSettings settings)
         return run.Error(message);
     }
 
+    private LuaErrorException TooDeep() => Error($"Cannot serialise, excessive nesting ({depth})");
+
     private void Write(LuaValue value)
     {
         run.Budget.Charge(Cost.CodecValue);
@@ -45,14 +47,30 @@ internal sealed class JsonWriter(LuaRun run, JsonSettings settings)
 
     private void WriteText(ReadOnlySpan<byte> bytes)
     {
+        if (bytes.IndexOfAny(Escaped) is >= 0 and int plain)
+        {
+            WriteEscaped(bytes, plain);
+            return;
+        }
+
+        Span<byte> quoted = text.Extend(bytes.Length + 2L);
+        quoted[0] = quoted[^1] = (byte)'"';
+        bytes.CopyTo(quoted[1..]);
+    }
+
+    private void WriteEscaped(ReadOnlySpan<byte> bytes, int plain)
+    {
         text.Append('"');
-        for (; bytes.IndexOfAny(Escaped) is >= 0 and int plain; bytes = bytes[(plain + 1)..])
+        for (; plain >= 0; plain = bytes.IndexOfAny(Escaped))
         {
             run.Budget.Charge(Cost.Lookup);
-            text.Append(bytes[..plain]);
-            byte c = bytes[plain];
-            if ("\"\\/\b\t\n\f\r"u8.IndexOf(c) is >= 0 and int index) text.Append([(byte)'\\', "\"\\/btnfr"u8[index]]);
-            else text.Append([(byte)'\\', (byte)'u', (byte)'0', (byte)'0', (byte)('0' + (c >> 4)), "0123456789abcdef"u8[c & 15]]);
+            char c = (char)bytes[plain];
+            char letter = c switch { '"' or '\\' or '/' => c, '\b' => 'b', '\t' => 't', '\n' => 'n', '\f' => 'f', '\r' => 'r', _ => 'u' };
+            Span<byte> part = text.Extend(plain + 2L);
+            bytes[..plain].CopyTo(part);
+            (part[^2], part[^1]) = ((byte)'\\', (byte)letter);
+            if (letter == 'u') text.Append([(byte)'0', (byte)'0', (byte)('0' + (c >> 4)), "0123456789abcdef"u8[c & 15]]);
+            bytes = bytes[(plain + 1)..];
         }
 
         text.Append(bytes);
@@ -62,7 +80,7 @@ internal sealed class JsonWriter(LuaRun run, JsonSettings settings)
     private void WriteTable(LuaTable table)
     {
         if (++depth > Math.Min(settings.EncodeDepth, JsonSettings.MaxDepth) || !RuntimeHelpers.TryEnsureSufficientExecutionStack())
-            throw Error($"Cannot serialise, excessive nesting ({depth})");
+            throw TooDeep();
         int length = ArrayLength(table);
         text.Append(length > 0 ? '[' : '{');
         for (long index = 1; index <= length; index++)
@@ -83,18 +101,20 @@ internal sealed class JsonWriter(LuaRun run, JsonSettings settings)
         depth--;
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void WriteKey(LuaValue key)
     {
         if (key.Text is { } name) WriteText(name.Bytes);
-        else if (!key.IsNumber) throw Error($"Cannot serialise {key.TypeName}: table key must be a number or string");
-        else
-        {
-            text.Append('"');
-            WriteNumber(key.Number);
-            text.Append('"');
-        }
-
+        else WriteOtherKey(key);
         text.Append(':');
+    }
+
+    private void WriteOtherKey(LuaValue key)
+    {
+        if (!key.IsNumber) throw Error($"Cannot serialise {key.TypeName}: table key must be a number or string");
+        text.Append('"');
+        WriteNumber(key.Number);
+        text.Append('"');
     }
 
     /// <summary>Returns the largest key if all keys are indexes, and 0 if the table is written as an object.</summary>
@@ -104,8 +124,9 @@ internal sealed class JsonWriter(LuaRun run, JsonSettings settings)
         long items = 0;
         for (int position = 0; table.Next(ref position, out LuaValue key, out _, run.Budget); items++)
         {
-            if (key.Number is not (>= 1 and <= int.MaxValue) || !double.IsInteger(key.Number)) return 0;
-            length = Math.Max(length, (int)key.Number);
+            int index = double.ConvertToIntegerNative<int>(key.Number);
+            if (index < 1 || index != key.Number) return 0;
+            length = Math.Max(length, index);
         }
 
         if (settings.SparseRatio == 0 || length <= items * settings.SparseRatio || length <= settings.SparseSafeLength) return length;

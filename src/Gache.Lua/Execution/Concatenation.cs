@@ -4,6 +4,7 @@ namespace Gache.Lua.Execution;
 internal sealed class Concatenation(LuaRun run, ValueStack stack, LuaBudget budget)
 {
     private const int MinGrowingBytes = 256;
+    private const int ShortBytes = 128;
 
     // The array of the last long result. No string includes the bytes behind the used ones.
     private byte[] growing = [];
@@ -35,8 +36,27 @@ internal sealed class Concatenation(LuaRun run, ValueStack stack, LuaBudget budg
         return handler.IsNil ? throw run.Errors.NotJoinable(IsText(left) ? slot + 1 : slot) : run.Calls.Call(handler, left, right);
     }
 
+    /// <summary>Joins a short result without a string for each of its numbers. Returns null if the result may be longer.</summary>
+    private LuaString? JoinShort(ReadOnlySpan<LuaValue> parts)
+    {
+        long most = 0;
+        foreach (LuaValue part in parts) most += part.Text?.Length ?? LuaNumber.MaxLength;
+        if (most > ShortBytes) return null;
+        Span<byte> joined = stackalloc byte[ShortBytes];
+        int length = 0;
+        foreach (LuaValue part in parts)
+        {
+            budget.Charge(Cost.Lookup + (part.IsNumber ? LuaNumber.WorkToFormat(part.Number) : 0));
+            part.Text?.Bytes.CopyTo(joined[length..]);
+            length += part.Text?.Length ?? LuaNumber.Format(part.Number, joined[length..]);
+        }
+
+        return run.NewString(joined[..length]);
+    }
+
     private LuaString JoinTexts(Span<LuaValue> parts)
     {
+        if (JoinShort(parts) is { } joined) return joined;
         long length = 0;
         foreach (ref LuaValue part in parts)
         {

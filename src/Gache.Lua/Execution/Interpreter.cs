@@ -5,7 +5,7 @@ namespace Gache.Lua.Execution;
 /// <summary>Executes instructions, and charges for each.</summary>
 internal sealed class Interpreter(LuaRun run, ValueStack stack, LuaBudget budget, Calls calls, Operators operators)
 {
-    /// <summary>Runs the current frame up to and including an instruction that may change the frames or move the stack.</summary>
+    /// <summary>Runs the current frame until it calls a script's function, returns, or has run a rarer instruction.</summary>
     public void Continue()
     {
         ref CallFrame frame = ref stack.Current;
@@ -37,6 +37,14 @@ internal sealed class Interpreter(LuaRun run, ValueStack stack, LuaBudget budget
                     continue;
                 case OpCode.SetIndex when Read(registers, constants, i.A).Table is { Metatable: null } table:
                     operators.SetRaw(table, Read(registers, constants, i.B), Read(registers, constants, i.C));
+                    continue;
+                case OpCode.NewTable:
+                    budget.Charge(Cost.GeneralInstruction);
+                    registers[i.A] = run.NewTable(i.B, i.C);
+                    continue;
+                case OpCode.SetItems:
+                    budget.Charge(Cost.GeneralInstruction);
+                    registers[i.A].Table!.SetItems(i.C, registers.Slice(i.A + 1, Count(i.B, frame.Base + i.A + 1)), budget);
                     continue;
                 case OpCode.Add or OpCode.Subtract or OpCode.Multiply or OpCode.Divide or OpCode.Modulo or OpCode.Negate:
                     // A value that is no number reads as NaN. So only a result of NaN needs a look at the types.
@@ -86,8 +94,14 @@ internal sealed class Interpreter(LuaRun run, ValueStack stack, LuaBudget budget
                     stack.Detach(frame.Base + i.A);
                     continue;
                 case OpCode.Call:
+                    int depth = stack.Depth;
                     calls.Begin(frame.Base + i.A, Count(i.B, frame.Base + i.A + 1), i.C);
-                    return;
+                    if (stack.Depth != depth) return;
+
+                    // A host function has returned already. It may have moved the frames and the stack.
+                    frame = ref stack.Current;
+                    registers = stack.Values.AsSpan(frame.Base);
+                    continue;
                 case OpCode.Return:
                     stack.Detach(frame.Base);
                     stack.PopFrame(frame.Base + i.A, Count(i.B, frame.Base + i.A));
@@ -117,12 +131,6 @@ internal sealed class Interpreter(LuaRun run, ValueStack stack, LuaBudget budget
             case OpCode.SetGlobal: throw run.Errors.ReadOnly();
             case OpCode.SetIndex:
                 operators.Set(Read(registers, constants, i.A), Read(registers, constants, i.B), Read(registers, constants, i.C));
-                break;
-            case OpCode.NewTable:
-                registers[i.A] = run.NewTable(i.B, i.C);
-                break;
-            case OpCode.SetItems:
-                registers[i.A].Table!.SetItems(i.C, registers.Slice(i.A + 1, Count(i.B, slot + 1)), budget);
                 break;
             case OpCode.Concat:
                 Store(slot, run.Concatenation.Join(slot - i.A + i.B, slot - i.A + i.C));

@@ -75,6 +75,7 @@ internal sealed class Operators(LuaRun run, LuaBudget budget, Calls calls)
     }
 
     /// <summary>Sets a key without metamethods. Every write of a script to an existing table comes here.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void SetRaw(LuaTable table, LuaValue key, LuaValue value)
     {
         if (table.IsFrozen) throw run.Errors.ReadOnly();
