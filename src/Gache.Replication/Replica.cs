@@ -803,7 +803,9 @@ public sealed class Replica : ITransportEvents
         if (!state.IsLoading) state.Evictor?.Report();
         if (!state.IsLoading) links.Report();
         snapshots.Look(isNeededNow: supply.NeedSnapshotNow());
-        if (now / DiskEveryTicks != before / DiskEveryTicks) LookAtTheDisk();
+        bool isDiskDue = now / DiskEveryTicks != before / DiskEveryTicks;
+        if (isDiskDue) LookAtTheDisk();
+        if (isDiskDue && !state.IsLoading) History.StoreUnlessBusy();
         outgoing.Report = new MemberReport(
             state.AppliedIndex, comparison.Latest.Index, comparison.Latest.Checksum, space.ReportedLimitBytes, space.IsOwnLow)
         {

@@ -19,6 +19,12 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
 
     private const int FirstChunkBytes = 16 * 1024;
 
+    /// <summary>A history that grows by this share of its size in half a second is replaced in half a minute. No disk needs it.</summary>
+    private const int BusyShare = 64;
+
+    /// <summary>At most this share goes to the file in half a second, because snapshots and followers need the same thread.</summary>
+    private const int StoredShare = 16;
+
     private static readonly OpenRun NoRun = new(-1, -1, 0, 0, false);
 
     private readonly KeyValueStore store;
@@ -44,6 +50,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     private long bound; // the limit in force on the bytes in memory
     private long largest; // the largest change so far, in bytes
     private long signalled;
+    private long earlierEnd; // half a second ago
     private int changing; // odd while the owner changes what Look reads
 
     /// <summary>
@@ -221,11 +228,20 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     /// <summary>Takes a new limit on the store's memory, in bytes. Called by the store's owner, before <see cref="Fit"/>.</summary>
     internal void Limit(long storeBytes) => (memoryBytes, maxBytes) = (storeBytes, Math.Min(capacityBytes, storeBytes / ShareOfMemory));
 
+    /// <summary>Passes older changes to the file, unless they will be trimmed soon. Call this every half second.</summary>
+    internal void StoreUnlessBusy()
+    {
+        bool isBusy = end - earlierEnd >= maxBytes / BusyShare;
+        earlierEnd = end;
+        if (isBusy || current is null) return;
+        Store(keptBytes: Math.Max(kept - (maxBytes / StoredShare), LeastBytes + current.Capacity), syncs: true);
+    }
+
     /// <summary>Passes all but the very latest changes to the file. The store's owner calls this while there are few changes.</summary>
     internal void TrimMemory()
     {
         // Near the memory's limit the freed bytes would admit writes, and the history would then need them again.
-        if (bound == maxBytes && current is not null) Store(keptBytes: Math.Max(2 * largest, 2L * current.Capacity));
+        if (bound == maxBytes && current is not null) Store(keptBytes: Math.Max(2 * largest, 2L * current.Capacity), syncs: true);
     }
 
     /// <summary>Closes the file. Its changes can no longer be read.</summary>
@@ -296,7 +312,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
             return;
         }
 
-        Store(LeastBytes);
+        if (bound < maxBytes) Store(LeastBytes, syncs: false); // the store needs the memory, however slow the disk is
         current = new HistoryChunk(space, size, end, top);
         list.Add(current);
         kept += size;
@@ -305,12 +321,12 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     }
 
     /// <summary>Passes chunks to the file that need not stay in memory.</summary>
-    private void Store(long keptBytes)
+    private void Store(long keptBytes, bool syncs)
     {
         for (; IsStoring && kept > keptBytes && handed < list.Count; handed++)
         {
             kept -= list[handed].Capacity;
-            space.File!.Store(list[handed]);
+            space.File!.Store(list[handed], syncs);
         }
     }
 

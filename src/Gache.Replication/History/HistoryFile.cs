@@ -5,7 +5,7 @@ namespace Gache.Replication.History;
 
 /// <summary>Holds the older part of a history in a row of files without names. No start reads them.</summary>
 /// <remarks>
-/// Nothing is synced, and nothing depends on the files. Chunks that cannot be written stay in memory. A chunk that reads back differently
+/// Nothing depends on the files. Chunks that cannot be written stay in memory. A chunk that reads back differently
 /// counts as trimmed. DESIGN.md says why there are several files.
 /// </remarks>
 /// <param name="create">Creates a file.</param>
@@ -28,7 +28,9 @@ internal sealed class HistoryFile(Func<IFile> create, IBackground background, lo
     public long Length => Interlocked.Read(ref length);
 
     /// <summary>Writes a chunk that is complete, and frees its memory.</summary>
-    public void Store(HistoryChunk chunk) => background.Run(() =>
+    /// <param name="chunk">The chunk.</param>
+    /// <param name="syncs">True to send it to the disk now. The system would write many chunks at once, and the log would wait.</param>
+    public void Store(HistoryChunk chunk, bool syncs) => background.Run(() =>
     {
         if (isOver || !chunk.TryLease(out HistoryLease lease)) return;
         try
@@ -40,6 +42,7 @@ internal sealed class HistoryFile(Func<IFile> create, IBackground background, lo
             parts[number] = part with { LastChunk = chunk, Bytes = part.Bytes + lease.Bytes.Length };
             Interlocked.Add(ref length, lease.Bytes.Length);
             chunk.Stored(lease.Bytes);
+            if (syncs) part.File.Sync();
         }
         catch (FileFailedException e)
         {

@@ -99,6 +99,35 @@ public sealed class ChangeHistoryTests : IDisposable
         Assert.Equal(shard.Applied.Skip(first).Select(change => change.Words), reader.Told);
     }
 
+    [Theory]
+    [InlineData(long.MaxValue, false)]
+    [InlineData(8 << 20, true)]
+    public void A_busy_history_uses_the_disk_only_if_memory_is_short_and_a_calm_one_in_small_steps(long memoryBytes, bool usesDisk)
+    {
+        const int Bytes = 16 << 20;
+        Shard shard = NewShard(Bytes, memoryBytes: memoryBytes, stores: Stores.AtOnce);
+        var reader = new Reader(Everything);
+        reader.Begin(shard);
+        shard.IsBusy = true;
+        for (int i = 1; i <= 1_200; i++)
+        {
+            shard.Set("k", new string('v', 10_000));
+            if (i % 30 == 0) shard.History.StoreUnlessBusy();
+        }
+
+        Assert.Equal(usesDisk, shard.CreatedFiles > 0);
+        for (int halves = 0; halves < 16; halves++)
+        {
+            long before = shard.History.Bytes;
+            shard.History.StoreUnlessBusy();
+            Assert.InRange(before - shard.History.Bytes, 0, Bytes / 12);
+        }
+
+        Assert.InRange(shard.History.Bytes, 1, Bytes / 6);
+        reader.ReadAll(shard, 1 << 20);
+        Assert.Equal((1_200, false), (reader.Told.Count, reader.IsCompacted));
+    }
+
     [Fact]
     public void No_place_in_a_file_is_used_twice_and_old_files_go()
     {
@@ -596,7 +625,14 @@ public sealed class ChangeHistoryTests : IDisposable
 
         public void Delete(string key) => Store.Apply(Store.AppliedIndex + 1, Command.EncodeDelete(Encoding.UTF8.GetBytes(key)));
 
-        public void Apply(byte[] command) => Assert.Equal(ApplyStatus.Done, Store.Apply(Store.AppliedIndex + 1, command).Status);
+        /// <summary>False if a second passes after each command.</summary>
+        public bool IsBusy { get; set; }
+
+        public void Apply(byte[] command)
+        {
+            Assert.Equal(ApplyStatus.Done, Store.Apply(Store.AppliedIndex + 1, command).Status);
+            for (int halves = 0; !IsBusy && halves < 2; halves++) History.StoreUnlessBusy();
+        }
 
         public void KeyChanged(in KeyChange change)
         {
