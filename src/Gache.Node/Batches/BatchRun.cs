@@ -132,9 +132,11 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
     /// <param name="ends">Their results.</param>
     /// <param name="mayGoElsewhere">True if another node can be asked.</param>
     /// <returns>The reason why some lines are still open; null if none is, or if they only wait for their turn.</returns>
-    public static Declined? Settle(IReadOnlyList<ShardOperation> lines, ShardResult[] ends, bool mayGoElsewhere)
+    public static Declined? Settle(IReadOnlyList<ShardOperation> lines, ReadOnlySpan<ShardResult> ends, bool mayGoElsewhere)
     {
         Declined? refused = null;
+        int firstRefused = 0; // only such a line can be overtaken
+        while (firstRefused < lines.Count && ends[firstRefused].Answer.Refusal is null) firstRefused++;
 
         // Go backwards from the last line. A refused line may be tried again only if no line that must follow it was, or may have been,
         // carried out. A slot that this shard does not serve has no order with the other slots here.
@@ -142,7 +144,7 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
         HashSet<int>? slots = null;
         for (int i = lines.Count - 1; i >= 0; i--)
         {
-            ShardResult end = ends[i];
+            ref readonly ShardResult end = ref ends[i];
             bool isOvertaken = !lines[i].KeepsOrderInShard ? keys?.Contains(lines[i].Key) is true
                 : end.Answer.Refusal is { Code: RefusalCode.NotServed } ? slots?.Contains(lines[i].Slot) is true
                 : slots is not null;
@@ -155,7 +157,7 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
 
             lines[i].End(end);
             bool surelyNot = end.Answer.Refusal is { } told && ProblemTable.Of(told.Code).Outcome == Outcomes.NotApplied;
-            if (surelyNot || i == 0) continue;
+            if (surelyNot || i <= firstRefused) continue;
             if (lines[i].KeepsOrderInShard) (slots ??= []).Add(lines[i].Slot);
             else (keys ??= new(ByteKeys.Instance)).Add(lines[i].Key);
         }

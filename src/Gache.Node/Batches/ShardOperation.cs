@@ -111,7 +111,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
     public void BeginTry() => (Write, wasTried) = (wasTried ? Write?.ToArray() : Write, true);
 
     /// <summary>Ends the operation with a result, in place of any earlier result or failure.</summary>
-    public void End(ShardResult result) => (Result, failure, IsDone) = (result, null, true);
+    public void End(in ShardResult result) => (Result, failure, IsDone) = (result, null, true);
 
     /// <summary>Ends the operation with an error of this node.</summary>
     public void Fail(Declined why) => (failure, IsDone) = (why, true);

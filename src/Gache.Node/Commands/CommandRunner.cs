@@ -4,11 +4,13 @@ using Gache.Commands;
 using Gache.Node.Batches;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Commands.Compat;
+using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 
 namespace Gache.Node.Commands;
@@ -23,6 +25,7 @@ internal sealed class CommandRunner
     private readonly TimeSpan timeout;
     private readonly BatchRun batch;
     private readonly ComputedRun computed;
+    private readonly SharedRequests shared;
     private readonly CommandParts parts;
 
     /// <summary>Creates the runner.</summary>
@@ -35,6 +38,7 @@ internal sealed class CommandRunner
         (this.router, this.timeout, Replies, this.parts) = (router, timeout, replies, parts);
         batch = new BatchRun(RunAtLeaderAsync, router, followsLeader: true);
         computed = new ComputedRun(router, timeout, this);
+        shared = new SharedRequests(router, timeout);
         Blocking = new BlockingRun(this, router, parts);
     }
 
@@ -91,6 +95,26 @@ internal sealed class CommandRunner
         }
     }
 
+    /// <summary>Sends a few open operations to this follower's leader, in one request with those of other connections.</summary>
+    /// <remarks>It tries once. Operations that stay open need <see cref="RunAsync"/>.</remarks>
+    /// <returns>A task that completes on a thread that must not block.</returns>
+    public async ValueTask TryOwnLeaderAsync(IShard own, List<CommandOperation> operations)
+    {
+        if (own.Status is not { Role: not ReplicaRole.Leader, FeatureLevel: >= FeatureLevels.Fifth }) return;
+        if (operations.Count > ManyLimits.LinesAtOnce || Replies.Taken > Replies.LimitBytes) return;
+        await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false);
+        long bytes = 0;
+        foreach (CommandOperation operation in operations)
+        {
+            if (operation.IsDone || operation.MustRunLong || router.RouteOf(operation.Slot).Kind != RouteKind.Here) return;
+            operation.MakeCall();
+            if ((bytes += operation.Bytes) > SharedRequests.MaxBytes) return;
+            if (SplitCall.ByLeader(router, own, operation.Call!) is not null) return;
+        }
+
+        Settle(operations, (await shared.SendAsync(own, operations, (int)bytes).ConfigureAwait(false)).Span);
+    }
+
     /// <summary>Runs calls at this node's replica. The task completes on a thread that must not block.</summary>
     public async ValueTask<ShardResult[]> RunHereAsync(
         IShard own, Permit permit, IReadOnlyList<CommandCall> calls, ReadLevel level, bool isLong, CancellationToken gone)
@@ -99,6 +123,20 @@ internal sealed class CommandRunner
         var request = new ShardRequest(calls, share, level, term: 0, isLong, gone) { Outdated = router.Cluster?.Outdated, Parts = parts };
         await request.RunAsync(own, permit).ConfigureAwait(false);
         return request.End();
+    }
+
+    /// <summary>Ends operations with the results of a shared request. A call that the leader has handed back stays open.</summary>
+    private static void Settle(List<CommandOperation> operations, Span<ShardResult> ends)
+    {
+        for (int i = 0; i < ends.Length; i++)
+        {
+            if (ends[i].Kind == ShardResultKind.Replied) continue;
+            operations[i].MustRunLong = ends[i].Kind == ShardResultKind.MustRunLong;
+            ends[i] = ends[i].IsHandedBack || ends[i].NeedsCompat ? default : operations[i].Deadline?.RenewIfBusy(ends[i]) ?? ends[i];
+        }
+
+        if (BatchRun.Settle(operations, ends, mayGoElsewhere: true) is not Declined why) return;
+        foreach (CommandOperation operation in operations) operation.WaitsBecause = why;
     }
 
     /// <summary>Runs the first operations, as many as make one request. The others are deferred.</summary>

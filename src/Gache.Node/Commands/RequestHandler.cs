@@ -36,6 +36,9 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     private static readonly Refusal Starting = new(RefusalCode.NotServing, "the node is starting");
     private static readonly Refusal Unreadable = new(RefusalCode.MemberTooOld, "the leader runs a version that does not know this command");
 
+    /// <summary>The only result of a request whose scripts the leader cannot compile at the moment.</summary>
+    public static ShardResult NotCompiled { get; } = ShardResult.Error(ScriptCache.Busy);
+
     /// <summary>Sends calls to a leader. If its answer does not come, the log of its shard tells their outcome.</summary>
     /// <remarks>Scripts go as their hashes. If the leader lacks one, the calls go again with the texts.</remarks>
     public static async Task<ShardResult[]> CallAsync(
@@ -73,7 +76,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
             if (isLong && result.Outcome == CallOutcome.Unknown) calls[0].LostLeaders++;
             if (result.Outcome == CallOutcome.Answered && result.Body.Span.SequenceEqual(RequestWire.ScriptsWanted.Span))
             {
-                if (texts.Count > 0) return [ShardResult.Error(ScriptCache.Busy)];
+                if (texts.Count > 0) return [NotCompiled];
                 await router.Yield(); // the texts may be large
                 calls = TakeWithTexts(calls, texts, isLong ? MaxLongBytes : RequestWire.MaxCallBytes);
                 if (calls.Count > 0) return await SendAsync(ticket, until).ConfigureAwait(false);

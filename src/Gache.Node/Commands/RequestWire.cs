@@ -24,7 +24,7 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
     public bool TellsSplit { get; init; }
 
     /// <summary>True if the leader does not know a script. The calls cannot run then.</summary>
-    public bool LacksScripts => Calls.Any(static call => call.Commands.Any(static one => one.Script?.Error is not null));
+    public bool LacksScripts { get; init; }
 }
 
 /// <summary>Encodes the body of <see cref="CallKind.Commands"/>, its answer, and its receipt in the log.</summary>
@@ -108,16 +108,18 @@ internal static class RequestWire
             }
 
             WriteCount(writer, call.Watched.Count);
-            foreach ((ReadOnlyMemory<byte> key, KeyVersion version) in call.Watched)
+            for (int at = 0; at < call.Watched.Count; at++)
             {
+                (ReadOnlyMemory<byte> key, KeyVersion version) = call.Watched[at];
                 writer.WriteBlob(key.Span);
                 writer.WriteUInt64(version.Revision);
                 writer.WriteUInt64(version.Due);
             }
 
             WriteCount(writer, call.Commands.Count);
-            foreach (Invocation command in call.Commands)
+            for (int at = 0, count = call.Commands.Count; at < count; at++)
             {
+                Invocation command = call.Commands[at];
                 RespArgs args = command.Args;
                 writer.WriteByte((byte)command.Database);
                 writer.WriteUInt32((uint)args.Count);
@@ -156,7 +158,7 @@ internal static class RequestWire
 
         if (isLong && reader.Remaining > 0) calls[0].Client = reader.ReadText();
         if (!reader.IsValid || reader.Remaining > 0) return null;
-        return new ForwardedCalls(calls, term, receipt.Number == 0 ? null : receipt) { IsLong = isLong };
+        return new ForwardedCalls(calls, term, receipt.Number == 0 ? null : receipt) { IsLong = isLong, LacksScripts = scripts.IsAnyMissing };
     }
 
     /// <summary>Returns the size of a receipt that has no replies.</summary>
@@ -180,17 +182,19 @@ internal static class RequestWire
     private static ReadOnlyMemory<byte> Encode(
         ShardResult[] ends, int capacity, int capacityOfReads, bool tellsKinds, IReadOnlyList<CommandCall> timed)
     {
-        var writer = new ByteWriter(Math.Min(ends.Sum(SizeOf), capacityOfReads) + (timed.Count * sizeof(uint)));
+        int size = 0, lastChange = -1;
+        for (int i = 0; i < ends.Length; i++) (size, lastChange) = (size + SizeOf(ends[i]), ends[i].HasChanged ? i : lastChange);
+        var writer = new ByteWriter(Math.Min(size, capacityOfReads) + (timed.Count * sizeof(uint)));
         int free = capacity - LeastBytesOfEnds(ends.Length);
-        int lastChange = Array.FindLastIndex(ends, static end => end.HasChanged);
         for (int i = 0; i < ends.Length; i++)
         {
-            ShardResult whole = ends[i].Kind == ShardResultKind.MustQueue ? Queued : ends[i];
+            ref readonly ShardResult whole = ref ends[i].Kind == ShardResultKind.MustQueue ? ref Queued : ref ends[i];
             int bytes = SizeOf(whole) - BytesOfEnd;
             bool fits = bytes <= free && (i <= lastChange || bytes <= capacityOfReads);
             if (fits) free -= bytes;
             if (!whole.HasChanged) capacityOfReads = fits ? capacityOfReads - bytes : -1;
-            ShardResult end = fits || whole.Kind != ShardResultKind.Replied ? whole : whole.HasChanged ? ReplyLost : NoEffect;
+            ref readonly ShardResult substitute = ref whole.HasChanged ? ref ReplyLost : ref NoEffect;
+            ref readonly ShardResult end = ref fits || whole.Kind != ShardResultKind.Replied ? ref whole : ref substitute;
             writer.WriteByte((byte)end.Kind);
             if (end.Answer.Refusal is { } refusal)
             {
@@ -212,8 +216,8 @@ internal static class RequestWire
         for (int i = 0; i < timed.Count; i++) writer.WriteUInt32((uint)Math.Min(timed[i].RunMicroseconds, uint.MaxValue));
         return writer.WrittenMemory;
 
-        static int SizeOf(ShardResult end) => BytesOfEnd + end.Value.Length + (end.Kinds?.Bytes ?? 0)
-            + System.Text.Encoding.UTF8.GetByteCount(end.Answer.Refusal?.Detail ?? "");
+        static int SizeOf(in ShardResult end) => BytesOfEnd + end.Value.Length + (end.Kinds?.Bytes ?? 0)
+            + (end.Answer.Refusal is { } refusal ? System.Text.Encoding.UTF8.GetByteCount(refusal.Detail) : 0);
     }
 
     /// <summary>Encodes the refusal of a whole request, whose calls are not known.</summary>
@@ -295,7 +299,7 @@ internal static class RequestWire
     private static bool IsKey(int length) => length is > 0 and <= StoreLimits.MaxLongKeyBytes;
 
     private static CommandCall? ReadCall(
-        ref ByteReader reader, ReadOnlyMemory<byte> bytes, in KnownScripts scripts, int maxReplyBytes, bool isReleased)
+        ref ByteReader reader, ReadOnlyMemory<byte> bytes, KnownScripts scripts, int maxReplyBytes, bool isReleased)
     {
         byte flags = reader.ReadByte();
         int maxValueBytes = (int)Math.Min(reader.ReadUInt32(), StoreLimits.MaxValueBytes);
@@ -352,7 +356,7 @@ internal static class RequestWire
     }
 
     /// <summary>The scripts of one request. It holds those that came as texts, because the cache may have no memory for them.</summary>
-    private readonly struct KnownScripts
+    private sealed class KnownScripts
     {
         private readonly ScriptCache cache;
         private readonly Dictionary<byte[], Script>? sent;
@@ -367,7 +371,13 @@ internal static class RequestWire
             }
         }
 
-        public Script Find(ReadOnlySpan<byte> hash, bool isLibrary) =>
-            sent?.GetValueOrDefault(hash.ToArray()) ?? cache.Find(hash, isLibrary) ?? Script.Missing;
+        public bool IsAnyMissing { get; private set; }
+
+        public Script Find(ReadOnlySpan<byte> hash, bool isLibrary)
+        {
+            Script script = sent?.GetValueOrDefault(hash.ToArray()) ?? cache.Find(hash, isLibrary) ?? Script.Missing;
+            IsAnyMissing |= script.Error is not null;
+            return script;
+        }
     }
 }

@@ -15,7 +15,7 @@ using Gache.Store.Slots;
 
 namespace Gache.Node.Commands;
 
-/// <summary>The calls that one connection has for one shard. The replica runs them in its step, in their order (P14).</summary>
+/// <summary>The calls that go to one shard together. The replica runs them in its step, in their order (P14).</summary>
 internal sealed class ShardRequest : StoreRequest
 {
     /// <summary>No further call begins once the replies have this many bytes. The client must read them first.</summary>
@@ -125,6 +125,7 @@ internal sealed class ShardRequest : StoreRequest
         {
             // A read cannot run again after a later write (P14). So the write waits for the next request, unless the receipt has the read.
             if (receipts is not null && bytesOfReads > RequestWire.MaxReceiptBytesOfReads && !calls[count].IsReadOnly) break;
+            if (count % KeyValueStore.MaxExpected == 0 && calls.Count - count > 1) ExpectCalls(keys, count);
             KeyReport? report =
                 calls[count].Options.ReportsKeys ? new(keys.Revision, context.ReadByScripts = new(), keys.Changed = new()) : null;
             ends[count] = Execute(calls[count], keys, context, replies, noSpace);
@@ -155,6 +156,15 @@ internal sealed class ShardRequest : StoreRequest
             receipts.AddReceipt(Receipt!.Value, RequestWire.EncodeReceipt(ends, receipts.ReceiptCapacity, TellsKinds).Span);
 
         return ends[0].Kind != ShardResultKind.Deferred;
+    }
+
+    /// <summary>Tells the store the slots of the next calls, so that it waits for memory once for all of them.</summary>
+    private void ExpectCalls(AppliedKeys keys, int first)
+    {
+        Span<int> slots = stackalloc int[KeyValueStore.MaxExpected];
+        int count = Math.Min(slots.Length, calls.Count - first);
+        for (int i = 0; i < count; i++) slots[i] = Math.Max(0, calls[first + i].Slot);
+        keys.Expect(slots[..count]);
     }
 
     /// <summary>Executes a call. The number in the answer of a reply is its position in the buffer.</summary>

@@ -82,6 +82,9 @@ internal sealed class Router
     /// <summary>How long a request waits for a slot without owner or leader.</summary>
     public TimeSpan LeaderTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>Continues after <see cref="Gather"/> if there is no socket loop; null to do so as after <see cref="Yield"/>.</summary>
+    public Action<Action>? AfterOthers { get; init; }
+
     /// <summary>This node's part in the cluster, or null for a node without a cluster port, which knows only its own shard.</summary>
     public ClusterNode? Cluster { get; private set; }
 
@@ -200,6 +203,10 @@ internal sealed class Router
 
     /// <summary>Leaves the caller's thread, which has other requests to answer.</summary>
     public HandOver Yield() => new(handOver);
+
+    /// <summary>Lets other requests arrive. A socket loop goes on when it has read all its sockets.</summary>
+    /// <param name="caller">The calling thread; null unless it is a socket loop.</param>
+    public HandOver Gather(CallerThread? caller) => new(caller is null ? AfterOthers ?? handOver : caller.Defer);
 
     /// <summary>Calls the leader of a slot. The caller does not continue on the thread that delivers answers.</summary>
     /// <param name="peer">The leader.</param>

@@ -27,6 +27,9 @@ internal sealed class CommandDeadline(SessionHost host, IClientConnection connec
     /// <summary>The time in which something may still start. It is a little more than the wait for a leader.</summary>
     public TimeSpan LeftToStart => Left(host.Settings.RedisTimeout * 13 / 16);
 
+    /// <summary>True if a call that begins now ends in time by its own timeout, without <see cref="LimitCalls"/>.</summary>
+    public bool IsFresh => Left(host.Settings.RedisTimeout / 32) > TimeSpan.Zero;
+
     /// <summary>The address of the client, for the log.</summary>
     public string Client => connection.Address;
 

@@ -192,10 +192,12 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
                     (open, hasWrites) = ([open[0]], false);
                 }
 
-                if (session.LevelOf(own, onlyReads: !hasWrites) is { } level)
-                    await ArmIfWaiting(host.Runner.TryOwnReplicaAsync(own, open, level)).ConfigureAwait(false);
+                ReadLevel? level = session.LevelOf(own, onlyReads: !hasWrites);
+                if (level is not null) await ArmIfWaiting(host.Runner.TryOwnReplicaAsync(own, open, level.Value)).ConfigureAwait(false);
+                else if (hasWrites && MayGoOn()) await ArmIfWaiting(host.Runner.TryOwnLeaderAsync(own, open)).ConfigureAwait(false);
 
-                if (!open[0].IsDone) await ArmIfWaiting(RunAtLeadersAsync(own, open)).ConfigureAwait(false);
+                bool needsRunner = level is null ? open.Exists(static one => !one.IsDone) : !open[0].IsDone;
+                if (needsRunner) await ArmIfWaiting(RunAtLeadersAsync(own, open)).ConfigureAwait(false);
                 HoldReplies(open);
             }
 

@@ -108,6 +108,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         meter.Begin();
     }
 
+    /// <inheritdoc cref="KeyValueStore.ExpectChanges"/>
+    public void Expect(ReadOnlySpan<int> slots) => store.ExpectChanges(slots);
+
     /// <summary>Begins a command. All its changes stay, or none.</summary>
     /// <param name="slot">The slot that chose this shard for the command.</param>
     /// <param name="outdated">Slots that this shard must not serve, although its log says so (P9); null for none.</param>

@@ -6,6 +6,7 @@ using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Store.Commands;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Gache.Server.Tests.Redis;
@@ -45,6 +46,7 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
             Role = ReplicaRole.Follower,
             Shard = leader.Status.Shard,
             Term = leader.Status.Term,
+            FeatureLevel = leader is MemoryShard { IsOld: false } ? FeatureLevels.Latest : leader.Status.FeatureLevel,
             Leader = new NodeId(9),
             LeaderApi = "leader:8001",
             Members = [new MemberStatus(new NodeId(9), "leader:7001", "leader:8001", "leader", 0, true)],

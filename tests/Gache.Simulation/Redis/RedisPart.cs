@@ -93,7 +93,11 @@ internal sealed class RedisPart : SessionHost, ICallHandler
         var lasting = new ByteBudget(8 << 20); // for what stays when no command runs
         var faults = new FaultLog(world);
         var settings = new ApiSettings { AdvertisedApi = "", MaxValueBytes = Options.MaxValueBytes, Memory = new(64 << 20) };
-        var router = new Router(node.Time, node.Run, RequestTimeout) { LeaderTimeout = Router.LeaderTimeoutFor(RequestTimeout) };
+        var router = new Router(node.Time, node.Run, RequestTimeout)
+        {
+            LeaderTimeout = Router.LeaderTimeoutFor(RequestTimeout),
+            AfterOthers = next => node.Process.After(TimeSpan.FromMilliseconds(random.Next(5)), next), // few clients share requests, too
+        };
         var parts = new CommandParts(lasting, faults) { Random = random, AllowsLongStrings = true };
         return new RedisPart(node, settings, router, parts, lasting, faults) { Channels = { Events = world.KeyEvents } };
     }

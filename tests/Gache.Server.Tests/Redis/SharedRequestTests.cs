@@ -1,0 +1,99 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using Gache.Commands;
+using Gache.Commands.Scripts;
+using Gache.Node.Commands;
+using Gache.Node.Requests;
+using Gache.Primitives;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>Checks that connections which share a follower's request get their own replies, in their own order (P10, P14).</summary>
+public sealed class SharedRequestTests
+{
+    [Fact]
+    public async Task Several_connections_need_one_call()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
+        List<CommandOperation>[] pipelines = [Pipeline("INCR a", "INCR a"), Pipeline("LPUSH a x"), Pipeline("SET b x", "GET b")];
+
+        await TryTogetherAsync(node, pipelines);
+
+        Assert.Equal([":1 :2", "-WRONGTYPE", "+OK $1"], pipelines.Select(RepliesOf));
+        Assert.Equal(1, node.Leader!.Count);
+    }
+
+    [Fact]
+    public async Task A_full_request_parts_no_pipeline()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
+        string value = new('v', 1_000);
+        List<CommandOperation>[] pipelines = [.. "abcde".Select(key => Pipeline($"SET {key} {value}", $"APPEND {key} {value}"))];
+
+        await TryTogetherAsync(node, pipelines);
+
+        Assert.All(pipelines, static pipeline => Assert.Equal("+OK :2000", RepliesOf(pipeline)));
+        Assert.Equal(3, node.Leader!.Count);
+    }
+
+    [Fact]
+    public async Task Calls_behind_a_large_reply_run_once_later_and_no_other_connection_holds_that_reply()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
+        await node.Shards[0].SetAsync("large"u8.ToArray(), new byte[600_000]);
+        List<CommandOperation>[] pipelines = [Pipeline("INCR a"), Pipeline("GETDEL large", "INCR a"), Pipeline("INCR a")];
+
+        CommandRunner runner = await TryTogetherAsync(node, pipelines);
+
+        Assert.Equal([":1", "$600000 open", "open"], pipelines.Select(RepliesOf));
+        Assert.True(MemoryMarshal.TryGetArray(pipelines[0][0].Result.Value, out ArraySegment<byte> held));
+        Assert.InRange(held.Array!.Length, 1, 100);
+        foreach (List<CommandOperation> pipeline in pipelines)
+            await runner.RunAsync(node.Node.Shard, pipeline, null, TestContext.Current.CancellationToken);
+
+        Assert.Equal([":1", "$600000 :2", ":3"], pipelines.Select(RepliesOf));
+    }
+
+    [Fact]
+    public async Task No_connection_gets_the_error_for_the_script_of_another()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
+        node.Leader!.ChangeAnswer = static _ => RequestWire.ScriptsWanted;
+        List<CommandOperation>[] pipelines = [Pipeline("GET a"), Pipeline("EVAL return 1 a")];
+
+        await TryTogetherAsync(node, pipelines);
+
+        Assert.Equal(["open", "open"], pipelines.Select(RepliesOf));
+        Assert.Equal(2, node.Leader.Count);
+    }
+
+    private static async Task<CommandRunner> TryTogetherAsync(RedisNode node, List<CommandOperation>[] pipelines)
+    {
+        List<Action> sends = [];
+        var router = new Router(TimeProvider.System, Router.ToThreadPool, TimeSpan.FromMinutes(1)) { AfterOthers = sends.Add };
+        router.Attach(null, node.Leader, () => node.Node.Shard.Status);
+        var memory = new ByteBudget(1 << 30);
+        var runner = new CommandRunner(router, router.CallTimeout, memory, new CommandParts(memory, NullLogger.Instance));
+        Task[] tries = [.. pipelines.Select(pipeline => runner.TryOwnLeaderAsync(node.Node.Shard, pipeline).AsTask())];
+        sends.ForEach(static send => send());
+        await Task.WhenAll(tries);
+        return runner;
+    }
+
+    private static List<CommandOperation> Pipeline(params string[] lines) => [.. lines.Select(OperationOf)];
+
+    private static CommandOperation OperationOf(string line)
+    {
+        RespArgs args = RespArgs.Of([.. line.Split(' ').Select(Encoding.UTF8.GetBytes)]);
+        CommandRow row = CommandTable.Find(args.Span(0))!;
+        var scripts = new ScriptCache(new ByteBudget(1 << 20), new ByteBudget(1 << 20));
+        var command = new Invocation(row, args) { Script = row.Script == ScriptArgument.None ? null : scripts.Load(args.Span(1)) };
+        return new CommandOperation().Begin(TestNode.Free, command, new CallOptions(false, 1 << 20, 1 << 20));
+    }
+
+    /// <summary>Returns the first word of each reply.</summary>
+    private static string RepliesOf(List<CommandOperation> pipeline) => string.Join(' ', pipeline.Select(static operation =>
+        operation.IsDone ? Encoding.UTF8.GetString(operation.Result.Value.Span).Split(' ', '\r')[0] : "open"));
+}
