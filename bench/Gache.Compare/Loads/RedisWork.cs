@@ -23,6 +23,10 @@ internal sealed record RedisWork(string Name, string Title, params string[] Comm
     /// <summary>The argument that stands for the hash of <see cref="Limiter"/>.</summary>
     public const string LimiterHash = "HASH";
 
+    private const string Json = "local t = {} for i = 1, 200 do "
+        + "t[i] = {id = i, name = 'user' .. i, price = i * 1.25 + 0.99, active = i % 2 == 0, tags = {'a', 'b'}} end "
+        + "return #cjson.decode(cjson.encode(t))";
+
     // redis-benchmark replaces this by twelve random digits.
     private const string Number = "__rand_int__";
 
@@ -41,6 +45,7 @@ internal sealed record RedisWork(string Name, string Title, params string[] Comm
         new("zadd", "`ZADD` on one key", "ZADD", HotKey, Number, $"item{Number}"),
         new("xadd", "`XADD` on one key", "XADD", HotKey, "*", "field", Value),
         new("script", "a rate limiter's script on one key", "EVALSHA", LimiterHash, "1", HotKey, "60000", "100"),
+        new("json", "a script that encodes and decodes 200 records as JSON", "EVAL", Json, "1", HotKey),
     ];
 
     /// <summary>The number of commands that a client sends at once.</summary>

@@ -68,6 +68,7 @@ internal static class DeployedMode
     private static RedisWork[] WorksWith(string script) =>
     [
         .. RedisWork.All.Where(static work => work.Name is "set" or "get" or "get16"),
+        new("hset16", "`HSET` on many keys, 16 in a pipeline", "HSET", "hash:__rand_int__", "field", "__rand_int__") { Pipeline = 16 },
         new("zrange", "`ZRANGE` of 100 with scores", "ZRANGE", "board", "0", "99", "WITHSCORES"),
         new("hgetall", "`HGETALL` of 500 fields, 16 clients", "HGETALL", "fields") { Clients = 16 },
         new("getlarge", "`GET` of 50 kB, 16 clients", "GET", "large") { Clients = 16 },
