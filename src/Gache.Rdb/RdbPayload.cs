@@ -11,6 +11,11 @@ public static class RdbPayload
     /// <summary>The length of the version and the checksum.</summary>
     internal const int FootBytes = sizeof(ushort) + sizeof(ulong);
 
+    private const int MaxSpareBytes = 16 * 1024;
+
+    [ThreadStatic]
+    private static (RdbOutput Head, RdbOutput Body)? spareOutputs;
+
     /// <summary>Returns true if a payload has a known version and the right checksum. Call it before reading one.</summary>
     /// <remarks>A checksum of 0 stands for none, as in Redis 8. Redis 8.10 sends such payloads to its replicas.</remarks>
     public static bool IsIntact(ReadOnlySpan<byte> payload) => payload.Length >= FootBytes
@@ -58,7 +63,10 @@ public static class RdbPayload
     public static byte[] Write(RdbValue value)
     {
         long? earliest = value.Kind == RdbKind.Hash ? value.Items.Min(static item => ((RdbField)item).ExpiresAt) : null;
-        RdbOutput head = new(), body = new();
+        (RdbOutput head, RdbOutput body) = spareOutputs ?? (new(), new());
+        spareOutputs = null;
+        head.Clear();
+        body.Clear();
         var encoder = new ValueEncoder(value.Kind, body, earliest);
         foreach (RdbItem item in value.Items) encoder.Add(item);
         RdbCode code = encoder.Finish(keepsCounters: true);
@@ -67,6 +75,7 @@ public static class RdbPayload
         int version = code == RdbCode.HashWithDates ? RdbVersions.WithFieldExpiry
             : code == RdbCode.StreamWithCounters ? RdbVersions.WithFunctions
             : RdbVersions.Common;
+        if (body.Written.Length <= MaxSpareBytes) spareOutputs = (head, body);
         return Seal(head.Written, body.Written, version);
     }
 

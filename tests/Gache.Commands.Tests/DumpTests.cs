@@ -21,6 +21,8 @@ public sealed class DumpTests : IDisposable
     [InlineData(3, "HSET k f# #", "HGETALL k")]
     [InlineData(700, "HSET k f# #", "HGETALL k", "HLEN k")]
     [InlineData(3, "HSET k f# # g# # | HPEXPIRE k #000 FIELDS 1 f#", "HGETALL k", "HPTTL k FIELDS 3 f1 f3 g1")]
+    [InlineData(300, "HSET k f# # g# # | HPEXPIRE k #000 FIELDS 1 f#", "HGETALL k", "HPTTL k FIELDS 3 f1 f300 g1")]
+    [InlineData(3, "ZADD k -#.5 m# 1 #", "ZRANGE k 0 -1 WITHSCORES", "ZCARD k")]
     [InlineData(3, "LPUSH k #", "LRANGE k 0 -1")]
     [InlineData(700, "LPUSH k # a", "LRANGE k 0 -1")]
     [InlineData(300, "SADD k #", "SMEMBERS k", "SCARD k")]

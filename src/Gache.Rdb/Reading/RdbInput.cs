@@ -109,6 +109,13 @@ internal sealed class RdbInput
     /// <summary>Reads a string in any encoding.</summary>
     public byte[] ReadString()
     {
+        if (next < end && buffer[next] is < 0x40 and byte count && count < end - next) // most strings are short, and in the buffer
+        {
+            Use(count);
+            next += 1 + count;
+            return buffer.AsSpan(next - count, count).ToArray();
+        }
+
         if (BeginString(out long length, out Lzf? lzf) is { } whole) return whole;
         if (length > MaxStringBytes) throw Fault($"an item claims {length} bytes, and at most {MaxStringBytes} are read");
         if (stream is null) return ReadPiece((int)length, lzf);

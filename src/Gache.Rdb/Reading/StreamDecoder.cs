@@ -44,7 +44,12 @@ internal sealed class StreamDecoder(RdbInput input, RdbCode code)
             bool hasOwnNames = (flags & HasFieldsOfNode) == 0;
             long count = hasOwnNames ? node.ReadInteger() : names.Count;
             fields.Clear();
-            for (int i = 0; i < count; i++) fields.AddRange(hasOwnNames ? node.ReadBytes() : names[i], node.ReadBytes());
+            for (int i = 0; i < count; i++)
+            {
+                fields.Add(hasOwnNames ? node.ReadBytes() : names[i]);
+                fields.Add(node.ReadBytes());
+            }
+
             node.ReadInteger(); // the number of the entry's values, to walk backwards
             if ((flags & IsDeleted) != 0) continue;
             if (id <= lastId || count <= 0) throw Damaged();

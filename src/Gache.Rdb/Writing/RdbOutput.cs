@@ -17,7 +17,7 @@ internal sealed class RdbOutput
     /// <summary>Appends bytes, which the caller must fill.</summary>
     public Span<byte> Reserve(int count)
     {
-        if (count > buffer.Length - length) Array.Resize(ref buffer, checked(length + Math.Max(count, length / 2) + 96));
+        if (count > buffer.Length - length) Array.Resize(ref buffer, checked(length + Math.Max(count, length / 2) + 160));
         length += count;
         return buffer.AsSpan(length - count, count);
     }

@@ -28,7 +28,7 @@ internal static class CheckedPayload
         {
             RdbValue value = RdbPayload.Read(payload, MayUse);
             if (value.OtherType is { } type) return Fail(context, $"{BadFormat}: gache does not have the type {type}");
-            List<RdbItem> kept = [];
+            List<RdbItem> kept = new(8);
             foreach (RdbItem item in value.Items)
             {
                 bool fits = value.Kind == RdbKind.Bytes ? Fits(context, ((RdbElement)item).Bytes, ref stringBytes) : Fits(context, item);

@@ -14,8 +14,8 @@ namespace Gache.Commands.Types.Dumps;
 /// <summary>Builds a key from the items of a payload. Only the code of each type writes heads and items, as for its own commands.</summary>
 internal static class RestoredValue
 {
-    private const int MaxBatchValues = 1_024;
-    private const int MaxBatchBytes = 64 * 1024;
+    /// <summary>Sorting so few members of a sorted set costs more than it saves.</summary>
+    private const int FewMembers = 16;
 
     /// <summary>Creates a missing key from a <see cref="CheckedPayload"/>. A name that comes twice refuses the command.</summary>
     /// <returns>False if all its fields have expired, or if the command is refused.</returns>
@@ -57,55 +57,71 @@ internal static class RestoredValue
     private static bool TryStoreHash(CommandContext context, ReadOnlyMemory<byte> key, IEnumerable<RdbItem> fields, out bool hasFields)
     {
         hasFields = false;
-        long now = (long)context.Keys.Date;
-        foreach ((List<RdbItem> batch, RespArgs args) in InBatches(fields.Where(item => !(((RdbField)item).ExpiresAt <= now))))
+        using ItemBatch batch = ItemBatch.Rent();
+        List<(int Index, long Date)>? dates = null;
+        foreach (RdbItem item in fields)
         {
+            var field = (RdbField)item;
+            if (field.ExpiresAt <= (long)context.Keys.Date) continue;
+            if (batch.IsFull && !TrySet()) return false;
+            if (field.ExpiresAt is { } date) (dates ??= []).Add((ItemBatch.First + batch.Count, date));
+            batch.Add(field.Name);
+            batch.Add(field.Value);
             hasFields = true;
-            if (!Hash.TryOpen(context, key, out Hash hash) || !hash.TrySet(args, out int added) || added < batch.Count) return false;
-            for (int i = 0; i < batch.Count && !context.Keys.IsRefused; i++)
-            {
-                if (batch[i] is RdbField { ExpiresAt: { } date } && Hash.TryOpen(context, key, out Hash changed))
-                    changed.SetExpiry(args, 2 + (2 * i), new Expiry(ExpiryKind.AtDate, (ulong)date));
-            }
         }
 
-        return true;
+        return !hasFields || TrySet();
+
+        bool TrySet()
+        {
+            (int count, RespArgs args) = (batch.Count / 2, batch.Take());
+            if (!Hash.TryOpen(context, key, out Hash hash) || !hash.TrySet(args, out int added) || added < count) return false;
+            for (int i = 0; i < dates?.Count && !context.Keys.IsRefused; i++)
+            {
+                if (Hash.TryOpen(context, key, out Hash changed))
+                    changed.SetExpiry(args, dates[i].Index, new Expiry(ExpiryKind.AtDate, (ulong)dates[i].Date));
+            }
+
+            dates?.Clear();
+            return true;
+        }
     }
 
     private static bool TryStoreList(CommandContext context, ReadOnlyMemory<byte> key, IEnumerable<RdbItem> elements)
     {
-        foreach ((_, RespArgs args) in InBatches(elements))
-            if (!StoredList.TryOpen(context, key, out StoredList list) || !list.TryPush(ListEnd.Right, new Elements(args, 2))) return false;
-
-        return true;
-    }
-
-    /// <summary>Returns fields or elements as the arguments of <c>HSET</c> or <c>RPUSH</c>. Name and key are left empty.</summary>
-    private static IEnumerable<(List<RdbItem> Items, RespArgs Args)> InBatches(IEnumerable<RdbItem> items)
-    {
-        using IEnumerator<RdbItem> source = items.GetEnumerator();
-        for (bool hasMore = source.MoveNext(); hasMore;)
+        using ItemBatch batch = ItemBatch.Rent();
+        foreach (RdbItem element in elements)
         {
-            List<RdbItem> batch = [];
-            List<ReadOnlyMemory<byte>> values = new(16) { default, default };
-            for (int bytes = 0; hasMore && bytes < MaxBatchBytes && values.Count < MaxBatchValues; hasMore = source.MoveNext())
-            {
-                batch.Add(source.Current);
-                var field = source.Current as RdbField;
-                if (field is not null) values.Add(field.Name);
-                values.Add(field?.Value ?? ((RdbElement)source.Current).Bytes);
-                bytes += values[^1].Length + (field?.Name.Length ?? 0);
-            }
-
-            yield return (batch, RespArgs.Of([.. values]));
+            if (batch.IsFull && !TryPush()) return false;
+            batch.Add(((RdbElement)element).Bytes);
         }
+
+        return TryPush();
+
+        bool TryPush() => StoredList.TryOpen(context, key, out StoredList list)
+            && list.TryPush(ListEnd.Right, new Elements(batch.Take(), ItemBatch.First));
     }
 
     private static bool TryFill(Collection set, IEnumerable<RdbItem> members) =>
         members.All(member => SetItems.Add(set, ((RdbElement)member).Bytes));
 
+    private static bool TryStoreFewMembers(CommandContext context, ReadOnlyMemory<byte> key, List<RdbItem> members)
+    {
+        if (!SortedSetItems.TryCreate(context, key, members.Count, out SortedSetItems set)) return false;
+        Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
+        foreach (RdbItem item in members)
+        {
+            (byte[] name, double score) = (RdbMember)item;
+            if (context.Keys.IsRefused || set.Find(name, buffer) is not { Score: null } place) return false;
+            set.Put(place, score);
+        }
+
+        return true;
+    }
+
     private static bool TryStoreSortedSet(CommandContext context, ReadOnlyMemory<byte> key, IEnumerable<RdbItem> members)
     {
+        if (members is List<RdbItem> { Count: <= FewMembers } few) return TryStoreFewMembers(context, key, few);
         var names = new CopiedValues(context.Stored);
         var scores = new ChunkedList<double>();
         foreach (RdbMember member in members.Cast<RdbMember>())
@@ -126,6 +142,7 @@ internal static class RestoredValue
     private static bool TryFill(StoredStream stream, IEnumerable<RdbItem> items)
     {
         (ConsumerGroup? group, ulong owner) = (null, 0);
+        using ItemBatch batch = ItemBatch.Rent();
         stream.Create();
         foreach (RdbItem item in items)
         {
@@ -133,7 +150,8 @@ internal static class RestoredValue
             switch (item)
             {
                 case RdbEntry entry:
-                    stream.Append(entry.Id, stream.Pack(RespArgs.Of([.. entry.Fields]), from: 0));
+                    foreach (byte[] value in entry.Fields) batch.Add(value);
+                    stream.Append(entry.Id, stream.Pack(batch.Take(), ItemBatch.First));
                     break;
                 case RdbCounters(var lastId, var added, var maxDeletedId):
                     stream.State = stream.State with { LastId = lastId, Added = added, MaxDeletedId = maxDeletedId };
