@@ -11,7 +11,8 @@ internal static class ReadAhead
     /// <summary>Returns the items in batches. At most three batches exist at a time: one is read, one waits, and one is used.</summary>
     /// <param name="source">The items. If it throws, the items before that are still returned.</param>
     /// <param name="bytesOf">Returns the size of an item.</param>
-    public static IEnumerable<List<T>> InBatches<T>(IEnumerable<T> source, Func<T, long> bytesOf)
+    /// <param name="onIdle">Called on the caller's thread after a batch if no other is ready, and so always after the last one.</param>
+    public static IEnumerable<List<T>> InBatches<T>(IEnumerable<T> source, Func<T, long> bytesOf, Action? onIdle = null)
     {
         using var batches = new BlockingCollection<List<T>>(boundedCapacity: 1);
         using var stop = new CancellationTokenSource();
@@ -19,7 +20,12 @@ internal static class ReadAhead
         Task reading = Task.Factory.StartNew(Read, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         try
         {
-            foreach (List<T> batch in batches.GetConsumingEnumerable(CancellationToken.None)) yield return batch;
+            foreach (List<T> batch in batches.GetConsumingEnumerable(CancellationToken.None))
+            {
+                yield return batch;
+                if (batches.Count == 0) onIdle?.Invoke();
+            }
+
             reading.GetAwaiter().GetResult();
         }
         finally

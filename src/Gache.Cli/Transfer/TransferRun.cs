@@ -157,7 +157,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
             foreach (IGrouping<int, KeyDigest> ofDatabase in batch.GroupBy(static digest => digest.Key.Database))
             {
                 List<byte[]> changed = mirror.FindChanged(ofDatabase.Key, [.. ofDatabase]);
-                if (changed.Count > 0) Write(writer, reader.Read(ofDatabase.Key, changed).OfType<SourceKey>().Select(limits.Check));
+                if (changed.Count > 0) Write([writer], reader.Read(ofDatabase.Key, changed).OfType<SourceKey>().Select(limits.Check));
             }
         }
 
@@ -166,8 +166,8 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
 
     private void Deliver(IEnumerable<SourceKey> keys, RespSession? source, RespSession target)
     {
-        keys = keys.Where(IsAlive)
-            .Select(key => key.WithoutExpiredFields(clock.GetUtcNow().ToUnixTimeMilliseconds(), () => report.Count(KeyOutcome.Expired)));
+        Action countExpired = () => report.Count(KeyOutcome.Expired);
+        keys = keys.Where(IsAlive).Select(key => key.WithoutExpiredFields(clock.GetUtcNow().ToUnixTimeMilliseconds(), countExpired));
         if (target.IsGache) keys = keys.Select(LimitsOf(target).Check);
         if (mode == TransferMode.Verify)
         {
@@ -179,19 +179,33 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
             return;
         }
 
-        Write(new KeyWriter(target, clock, report, overwrites, runId: Guid.NewGuid().ToString("N")), keys);
+        using RespSession second = target.Duplicate();
+        RespSession[] sessions = target.IsGache ? [target, second] : [target];
+        Write([.. sessions.Select(one => new KeyWriter(one, clock, report, overwrites, runId: Guid.NewGuid().ToString("N")))], keys);
     }
 
-    private void Write(KeyWriter writer, IEnumerable<SourceKey> keys)
+    /// <summary>The writers take turns, so that the server always has work. A name has one writer, which keeps its order.</summary>
+    private void Write(KeyWriter[] writers, IEnumerable<SourceKey> keys)
     {
-        IEnumerable<KeyPart> parts = keys.SelectMany(key => KeyPart.Split(key, Fail)).Select(writer.Prepare);
-        foreach (List<KeyPart> batch in ReadAhead.InBatches(parts, static part => part.Bytes))
+        foreach (List<(KeyWriter Writer, KeyPart Part)> batch in ReadAhead.InBatches(Assign(), static one => one.Part.Bytes, Finish))
         {
-            if (mode == TransferMode.DryRun) writer.Rehearse(batch);
-            else writer.Write(batch);
+            if (mode == TransferMode.DryRun) writers[0].Rehearse(batch.ConvertAll(static one => one.Part));
+            else foreach (KeyWriter writer in writers) writer.Write(batch.Where(one => one.Writer == writer).Select(one => one.Part));
         }
 
-        writer.DropDraft();
+        foreach (KeyWriter writer in writers) writer.DropDraft();
+
+        void Finish() => Array.ForEach(writers, static writer => writer.Finish());
+
+        IEnumerable<(KeyWriter Writer, KeyPart Part)> Assign()
+        {
+            Action<SourceKey, string> fail = Fail;
+            foreach (SourceKey key in keys)
+            {
+                KeyWriter writer = writers[key.HashOfName % writers.Length];
+                foreach (KeyPart part in KeyPart.Split(key, fail)) yield return (writer, writer.Prepare(part));
+            }
+        }
     }
 
     private bool IsAlive(SourceKey key)

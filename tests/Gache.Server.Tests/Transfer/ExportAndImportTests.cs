@@ -140,6 +140,39 @@ public sealed class ExportAndImportTests
     }
 
     [Fact]
+    public async Task Keys_that_were_sent_ahead_count_as_copied_if_their_replies_are_lost()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        using var proxy = new ReplyLosingProxy(rig.Port, "key:1001", "key:1502", "key:2003");
+        (string Type, string Value)[] kinds =
+            [("list", """["a","a"]"""), ("zset", """[["a",-3],["b",0.1]]"""), ("hash", """[["f","v",4000000000000],["g","1"]]""")];
+        string file = string.Join('\n', Enumerable.Range(0, 2_100).Select(i =>
+            $$"""{"key":"key:{{i}}","type":"{{kinds[i % 3].Type}}","value":{{kinds[i % 3].Value}}}"""));
+
+        TransferResult import = await TransferRig.RunAsync(Encoding.UTF8.GetBytes(file), "import", "-", "--json", "--at", proxy.Address);
+
+        Assert.Equal("copied=2100", import.Counts);
+        Assert.Empty(proxy.UnusedMarks);
+        Assert.Equal("equal=2100", (await rig.ImportAsync(file, "--verify")).Counts);
+    }
+
+    [Fact]
+    public async Task A_name_that_comes_twice_keeps_its_first_value_or_with_overwrite_its_last()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        string file = string.Join('\n', Enumerable.Range(0, 20).Select(static i => $$"""
+            {"key":"{{i}}","value":"first"}
+            {"key":"{{i}}","type":"set","value":["last"]}
+            """));
+        string[] types = [.. Enumerable.Range(0, 20).Select(static i => $"TYPE {i}")];
+
+        Assert.Equal("copied=20 skipped=20", (await rig.ImportAsync(file)).Counts);
+        Assert.Equal(["string"], (await rig.Client.AskLinesAsync(types)).Distinct());
+        Assert.Equal("replaced=40", (await rig.ImportAsync(file, "--overwrite")).Counts);
+        Assert.Equal(["set"], (await rig.Client.AskLinesAsync(types)).Distinct());
+    }
+
+    [Fact]
     public async Task A_break_inside_a_large_key_leaves_no_half_that_the_next_run_would_skip()
     {
         await using TransferRig rig = await TransferRig.StartAsync();

@@ -1,3 +1,4 @@
+using System.Buffers.Text;
 using System.Globalization;
 using System.Text;
 
@@ -59,7 +60,8 @@ internal readonly record struct KeyItem(KeyItemKind Kind, params byte[][] Values
     /// <summary>Returns a member of a sorted set. The score must not be NaN.</summary>
     public static KeyItem Scored(byte[] member, double score)
     {
-        string text = score == 0 ? "0" : double.IsFinite(score) ? score.ToString(CultureInfo.InvariantCulture) : score > 0 ? "inf" : "-inf";
+        if (score == (int)score) return new KeyItem(KeyItemKind.Plain, member, Digits((int)score));
+        string text = double.IsFinite(score) ? score.ToString(CultureInfo.InvariantCulture) : score > 0 ? "inf" : "-inf";
         return new KeyItem(KeyItemKind.Plain, member, Encoding.ASCII.GetBytes(text));
     }
 
@@ -79,6 +81,12 @@ internal static class EntryId
             : throw new BadKeyException("an id of the stream is not valid: write it as in \"1700000000000-0\"");
 
     /// <summary>Returns the text of an id.</summary>
-    public static byte[] Format(UInt128 id) =>
-        Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"{(ulong)(id >> 64)}-{(ulong)id}"));
+    public static byte[] Format(UInt128 id)
+    {
+        Span<byte> text = stackalloc byte[41];
+        Utf8Formatter.TryFormat((ulong)(id >> 64), text, out int dash);
+        text[dash] = (byte)'-';
+        Utf8Formatter.TryFormat((ulong)id, text[(dash + 1)..], out int rest);
+        return text[..(dash + 1 + rest)].ToArray();
+    }
 }

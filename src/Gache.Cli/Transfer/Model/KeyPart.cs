@@ -1,11 +1,12 @@
+using Gache.Rdb;
 using Gache.Store;
 
 namespace Gache.Cli.Transfer.Model;
 
 /// <summary>As many items of a key as one line of a file or one command holds. Most keys have one part.</summary>
-/// <param name="Key">The key.</param>
+/// <param name="Key">The key, without its items.</param>
 /// <param name="Index">The number of parts before this one.</param>
-/// <param name="Items">The items; at least one. A string has one in each part.</param>
+/// <param name="Items">The items; at least one, except after <see cref="Pack"/>. A string has one in each part.</param>
 /// <param name="IsLast">True if no part follows. A key whose last part never comes must not be written.</param>
 internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bool IsLast)
 {
@@ -19,7 +20,7 @@ internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bo
     public long Bytes { get; private init; }
 
     /// <summary>The whole key as <c>RESTORE</c> takes it; null if it is written in another way.</summary>
-    public byte[]? Payload { get; init; }
+    public byte[]? Payload { get; private init; }
 
     /// <summary>True if the part is the whole key.</summary>
     public bool IsWhole => Index == 0 && IsLast;
@@ -31,7 +32,8 @@ internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bo
     {
         bool isString = key.Type == KeyType.String;
         using IEnumerator<KeyItem> source = (isString ? PiecesOf(key.Items) : key.Items).GetEnumerator();
-        List<KeyItem> items = [];
+        key = key with { Items = [] }; // a part that waits must not keep the readers of its items alive
+        List<KeyItem> items = new(isString ? 1 : 8);
         (int index, long bytes) = (0, 0);
         while (true)
         {
@@ -58,6 +60,16 @@ internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bo
 
         if (items.Count > 0) yield return new KeyPart(key, index, items, IsLast: true) { Bytes = bytes + key.Name.Length };
     }
+
+    /// <summary>Returns a whole key with a payload in place of its items. The collector would copy them while the part waits.</summary>
+    /// <param name="now">The present date, in milliseconds since 1970.</param>
+    /// <remarks>A stream keeps its items, because a payload adds the counters that the source has left out.</remarks>
+    public KeyPart Pack(long now) =>
+        this with { Payload = RdbPayload.Write(RdbItems.ToValue(Key.Type, Items, now)), Items = Key.Type == KeyType.Stream ? Items : [] };
+
+    /// <summary>Returns the part as it was before <see cref="Pack"/>.</summary>
+    public KeyPart Unpack() =>
+        this with { Payload = null, Items = Items is [] ? [.. RdbPayload.Read(Payload).Items.Select(RdbItems.ToKeyItem)] : Items };
 
     /// <summary>Cuts a string that no <c>SET</c> can carry.</summary>
     private static IEnumerable<KeyItem> PiecesOf(IEnumerable<KeyItem> items)

@@ -21,7 +21,8 @@ internal static class RdbItems
     public static RdbValue ToValue(KeyType type, IEnumerable<KeyItem> items, long now) =>
         new(Kinds[(int)type], items.Select(item => ToRdbItem(type, item, now)));
 
-    private static KeyItem ToKeyItem(RdbItem item) => item switch
+    /// <summary>Returns an item of RDB as one of a transfer.</summary>
+    public static KeyItem ToKeyItem(RdbItem item) => item switch
     {
         RdbElement one => new(KeyItemKind.Plain, one.Bytes),
         RdbField one => new(KeyItemKind.Plain, one.Name, one.Value) { ExpiresAt = one.ExpiresAt },

@@ -1,3 +1,5 @@
+using Gache.Primitives;
+
 namespace Gache.Cli.Transfer.Model;
 
 /// <summary>The types of keys that can be moved.</summary>
@@ -44,6 +46,9 @@ internal sealed record SourceKey(int Database, byte[] Name, KeyType Type, long? 
 
     /// <summary>The date that <see cref="WithoutExpiredFields"/> got, in milliseconds since 1970; else 0.</summary>
     public long ReadAt { get; init; }
+
+    /// <summary>A number that is the same for equal names.</summary>
+    public uint HashOfName => Crc32C.Compute(Name);
 
     /// <summary>Returns a hash without the fields that have expired, and any other key as it is.</summary>
     /// <param name="now">The present date, in milliseconds since 1970.</param>

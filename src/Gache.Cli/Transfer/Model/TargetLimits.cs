@@ -44,7 +44,7 @@ internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
         {
             if (item.Values.Length / 2 > MaxEntryFields) throw new BadKeyException($"an entry has more than {MaxEntryFields} fields");
             long bytes = 0;
-            if (item.Kind == KeyItemKind.Entry) bytes = item.Values.Skip(1).Sum(static value => (long)value.Length);
+            if (item.Kind == KeyItemKind.Entry) foreach (byte[] value in item.Values.AsSpan(1)) bytes += value.Length;
             else foreach (byte[] value in item.Values) bytes = Math.Max(bytes, value.Length);
             bool isFirst = stringBytes == 0;
             if (isString) bytes = stringBytes += bytes;

@@ -29,6 +29,7 @@ internal sealed class RespSession : IDisposable
     private readonly Dictionary<RespCommand, HostPort> asked = []; // commands that a moving slot has sent to another node
     private HostPort[]? owners; // by slot; only for a Redis Cluster
     private int current; // the address that is used without a cluster
+    private int sentAhead; // the commands that Send has written, and whose replies are unread
     private bool servesAllShards;
     private string lastFault = "";
     private volatile bool isDisposed;
@@ -73,6 +74,10 @@ internal sealed class RespSession : IDisposable
         }
     }
 
+    /// <summary>Returns another session with this server. It connects at its first command.</summary>
+    public RespSession Duplicate() =>
+        new(endpoint, clock) { IsGache = IsGache, Mode = Mode, owners = owners, current = current, servesAllShards = servesAllShards };
+
     /// <summary>Returns one slot of each shard of a Redis Cluster. Other servers count as one shard.</summary>
     public int[] FindShards()
     {
@@ -93,6 +98,22 @@ internal sealed class RespSession : IDisposable
     {
         Run([command]);
         return command.Reply;
+    }
+
+    /// <summary>Sends the first commands that need no round trip before them. The next call must run the same list.</summary>
+    public void Send(IReadOnlyList<RespCommand> commands)
+    {
+        HostPort address = endpoint.Addresses[current];
+        if (owners is not null || !links.TryGetValue(address, out RespLink? link)) return;
+        try
+        {
+            SendOfDatabase(link, commands, ref sentAhead);
+        }
+        catch (IOException failure)
+        {
+            Drop(address, failure);
+            while (sentAhead > 0) commands[--sentAhead].HadUnknownOutcome = true;
+        }
     }
 
     /// <summary>Runs commands, and sets their replies.</summary>
@@ -183,7 +204,7 @@ internal sealed class RespSession : IDisposable
     /// <summary>Sends commands to one node. Adds those to <paramref name="open"/> that must be sent again.</summary>
     private void Exchange(HostPort address, IReadOnlyList<RespCommand> commands, List<RespCommand> open)
     {
-        (int answered, int sent) = (0, 0);
+        (int answered, int sent, sentAhead) = (0, sentAhead, 0);
         try
         {
             RespLink link = LinkTo(address);
@@ -199,13 +220,7 @@ internal sealed class RespSession : IDisposable
                 }
 
                 link.Database = database;
-                while (sent < commands.Count && commands[sent].Database == database)
-                {
-                    if (asked.ContainsKey(commands[sent])) link.Write("ASKING");
-                    link.Write(commands[sent++].Arguments);
-                }
-
-                link.Flush();
+                SendOfDatabase(link, commands, ref sent);
                 for (; answered < sent; answered++)
                 {
                     if (asked.Remove(commands[answered])) link.Read();
@@ -225,6 +240,17 @@ internal sealed class RespSession : IDisposable
         }
 
         static RespValue NoDatabase(int database, string error) => new($"{RespErrors.NoDatabase} {database} cannot be selected: {error}");
+    }
+
+    private void SendOfDatabase(RespLink link, IReadOnlyList<RespCommand> commands, ref int sent)
+    {
+        while (sent < commands.Count && commands[sent].Database == link.Database)
+        {
+            if (asked.ContainsKey(commands[sent])) link.Write("ASKING");
+            link.Write(commands[sent++].Arguments);
+        }
+
+        link.Flush();
     }
 
     private void Settle(HostPort address, RespCommand command, RespValue reply, List<RespCommand> open)

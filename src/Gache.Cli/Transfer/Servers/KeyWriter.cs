@@ -1,6 +1,5 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
-using Gache.Rdb;
 
 namespace Gache.Cli.Transfer.Servers;
 
@@ -18,18 +17,20 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private readonly KeyReader reader = new(session, clock);
     private KeyDraft? draft; // of the large key whose parts are being written
     private long drafts;
+    private (KeyPart[] Parts, RespCommand[] Commands)? unanswered;
     private List<KeyItem>? skippedItems; // of the large key that exists, if it is compared
     private byte[]? scriptHash; // null until the server has stored the script
     private volatile bool restores = session.IsGache && !overwrites; // RESTORE does not tell whether it has replaced a key
 
     /// <summary>Gives a small collection its payload, which is faster than a script. Another thread may call this.</summary>
-    public KeyPart Prepare(KeyPart part) => restores && part is { IsWhole: true, Key.Type: not KeyType.String }
-        ? part with { Payload = RdbPayload.Write(RdbItems.ToValue(part.Key.Type, part.Items, clock.GetUtcNow().ToUnixTimeMilliseconds())) }
-        : part;
+    public KeyPart Prepare(KeyPart part) =>
+        restores && part is { IsWhole: true, Key.Type: not KeyType.String } ? part.Pack(clock.GetUtcNow().ToUnixTimeMilliseconds()) : part;
 
-    /// <summary>Writes the next parts. The parts of one key come in their order.</summary>
-    public void Write(List<KeyPart> parts)
+    /// <summary>Begins to write the next parts. The parts of one key come in their order.</summary>
+    /// <remarks>Nobody else may use the session until <see cref="Finish"/>.</remarks>
+    public void Write(IEnumerable<KeyPart> parts)
     {
+        Finish();
         List<KeyPart> whole = [];
         foreach (KeyPart part in parts)
         {
@@ -40,12 +41,13 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
                 continue;
             }
 
-            WriteWhole(whole);
+            SendWhole(whole);
+            Finish();
             whole.Clear();
             WritePart(part);
         }
 
-        WriteWhole(whole);
+        SendWhole(whole);
     }
 
     /// <summary>Counts what <see cref="Write"/> would do, and writes nothing.</summary>
@@ -68,10 +70,11 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
         draft = null;
     }
 
-    private void WriteWhole(List<KeyPart> unordered)
+    /// <summary>Waits for the keys that were sent, repeats their commands if necessary, and counts them.</summary>
+    public void Finish()
     {
-        KeyPart[] parts = [.. unordered.OrderBy(static part => part.Key.Database)]; // each change of the database costs a round trip
-        RespCommand[] commands = [.. parts.Select(part => PartCommands.WriteWhole(part, overwrites, scriptHash))];
+        if (unanswered is not var (parts, commands)) return;
+        unanswered = null;
         session.Run(commands);
         ResendWithScript(parts, commands);
         List<(SourceKey, bool)> existing = [];
@@ -79,10 +82,23 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
         {
             bool isCompared = command.HadUnknownOutcome || report.SkippedDifferent is not null;
             if (!isCompared || OutcomeOf(command.Reply) != KeyOutcome.Skipped) Count(part.Key, command.Reply);
-            else existing.Add((part.Key with { Items = part.Items }, command.HadUnknownOutcome));
+            else existing.Add((part.Key with { Items = part.Unpack().Items }, command.HadUnknownOutcome));
         }
 
         CountExisting(existing);
+    }
+
+    private void SendWhole(List<KeyPart> unordered)
+    {
+        // Each change of the database costs a round trip, and a node is faster if keys of one type follow each other.
+        // A name that comes twice must keep its order, so the type of its first key counts.
+        // Strings come last: at the start of a pipeline they would get a sync of their own.
+        var types = new Dictionary<uint, KeyType>(unordered.Count);
+        foreach (KeyPart part in unordered) types.TryAdd(part.Key.HashOfName, part.Key.Type);
+        KeyPart[] parts = [.. unordered.OrderBy(part => ((long)part.Key.Database << 8) - (int)types[part.Key.HashOfName])];
+        RespCommand[] commands = [.. parts.Select(part => PartCommands.WriteWhole(part, overwrites, scriptHash))];
+        unanswered = (parts, commands);
+        session.Send(commands);
     }
 
     /// <summary>Compares keys that were skipped. The key that a repeated command has met may be the work of its first try.</summary>
@@ -111,7 +127,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
             if (parts[i].Payload is not null && RespErrors.CodeOf(error) == "ERR") restores = false;
             else if (RespErrors.CodeOf(error) != "NOSCRIPT") continue;
             bool hadUnknownOutcome = commands[i].HadUnknownOutcome;
-            again.Add(commands[i] = PartCommands.WriteWhole(parts[i] with { Payload = null }, overwrites, scriptHash: null));
+            again.Add(commands[i] = PartCommands.WriteWhole(parts[i].Unpack(), overwrites, scriptHash: null));
             commands[i].HadUnknownOutcome = hadUnknownOutcome;
         }
 

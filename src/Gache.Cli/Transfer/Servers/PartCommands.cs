@@ -71,6 +71,8 @@ internal static class PartCommands
         return 1 + exists
         """;
 
+    private static readonly RespArgument Restore = "RESTORE", NoExpiry = 0;
+
     /// <summary>Returns the command that writes a key of one part. Its reply is null or <see cref="Skipped"/> if the key stays.</summary>
     /// <param name="part">The key.</param>
     /// <param name="overwrites">True if an existing key is replaced.</param>
@@ -84,7 +86,13 @@ internal static class PartCommands
             return RespCommand.On(key.Database, "SET", key.Name, [part.Items[0].Values[0], "NX", .. expiry]);
         }
 
-        if (part.Payload is { } payload) return RespCommand.On(key.Database, "RESTORE", key.Name, key.ExpiresAt ?? 0, payload, "ABSTTL");
+        if (part.Payload is { } payload)
+        {
+            RespArgument[] restore =
+                key.ExpiresAt is { } at ? [Restore, key.Name, at, payload, "ABSTTL"] : [Restore, key.Name, NoExpiry, payload];
+            return new RespCommand(key.Name, restore) { Database = key.Database };
+        }
+
         List<RespArgument> arguments = scriptHash is null ? ["EVAL", WholeScript] : ["EVALSHA", scriptHash];
         arguments.AddRange("1", key.Name, overwrites ? "1" : "0");
         AddItems(arguments, part);
