@@ -26,13 +26,21 @@ public sealed class RdbLoadMeasures
 
     private static readonly TimeSpan Limit = TimeSpan.FromMinutes(30);
 
+    private static readonly int Keys =
+        int.Parse(Environment.GetEnvironmentVariable("GACHE_RDB_KEYS") ?? "1000000", CultureInfo.InvariantCulture);
+
     [Fact(Explicit = true)]
-    public async Task A_file_loads_in_ten_times_the_time_of_Valkey_and_ten_times_the_keys_in_twelve_times_that()
+    public async Task A_file_loads_in_ten_times_the_time_of_Valkey()
     {
-        int keys = int.Parse(Environment.GetEnvironmentVariable("GACHE_RDB_KEYS") ?? "1000000", CultureInfo.InvariantCulture);
-        Load small = await MeasureAsync(keys), large = await MeasureAsync(10 * keys);
+        Load load = await MeasureAsync(Keys);
+        Assert.InRange(load.Gache / load.Valkey, 0, 10);
+    }
+
+    [Fact(Explicit = true)]
+    public async Task Ten_times_the_keys_take_at_most_twelve_times_as_long_and_little_memory()
+    {
+        Load small = await MeasureAsync(Keys), large = await MeasureAsync(10 * Keys);
         Assert.Multiple(
-            () => Assert.InRange(small.Gache / small.Valkey, 0, 10),
             () => Assert.InRange(large.Gache / small.Gache, 0, 12),
             () => Assert.InRange(Math.Max(small.ToolBytes, large.ToolBytes), 1, 200_000_000));
     }
