@@ -45,6 +45,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         Router router, IShard own, ClusterPeer peer, List<CommandCall> calls, bool isLong, TimeSpan timeout, CancellationToken gone)
     {
         HashSet<Script> texts = [];
+        (long began, TimeSpan left) = (router.Time.GetTimestamp(), timeout);
         bool isRead = calls.TrueForAll(static call => call.IsReadOnly);
         if (isRead) return await SendAsync(null, gone).ConfigureAwait(false);
         (ShardResult[] ends, Receipt logged) = await router.WriteInTermAsync(own, peer, SendAsync, timeout, gone).ConfigureAwait(false);
@@ -58,7 +59,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         async Task<ShardResult[]> SendAsync(TermTicket? ticket, CancellationToken until)
         {
             Task<CallResult> CallAsAsync(CallKind kind, ReadOnlyMemory<byte> body) =>
-                router.CallAsync(peer, calls[0].Slot, kind, body, isRead || ticket is { IsForeign: true }, until, timeout);
+                router.CallAsync(peer, calls[0].Slot, kind, body, isRead || ticket is { IsForeign: true }, until, left);
 
             bool tellsSplit = calls.Exists(static call => call is { IsOnOneSlot: false, Commands: [{ Row.Merge: ReplyMerge.Ok }] })
                 && LevelOf(router, own.Status, peer) >= FeatureLevels.Fifth;
@@ -78,6 +79,8 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
             {
                 if (texts.Count > 0) return [NotCompiled];
                 await router.Yield(); // the texts may be large
+                left = timeout - router.Time.GetElapsedTime(began);
+                if (left <= TimeSpan.Zero) return [new ShardResult(ShardResultKind.Deferred)];
                 calls = TakeWithTexts(calls, texts, isLong ? MaxLongBytes : RequestWire.MaxCallBytes);
                 if (calls.Count > 0) return await SendAsync(ticket, until).ConfigureAwait(false);
                 return [isLong ? ShardResult.Error(ScriptsTooLarge) : new ShardResult(ShardResultKind.MustRunLong)];

@@ -5,6 +5,7 @@ using Gache.Commands.Scripts;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
+using Gache.Replication;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -29,12 +30,12 @@ public sealed class SharedRequestTests
     public async Task A_full_request_parts_no_pipeline()
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
-        string value = new('v', 1_000);
+        string value = new('v', 2_000);
         List<CommandOperation>[] pipelines = [.. "abcde".Select(key => Pipeline($"SET {key} {value}", $"APPEND {key} {value}"))];
 
         await TryTogetherAsync(node, pipelines);
 
-        Assert.All(pipelines, static pipeline => Assert.Equal("+OK :2000", RepliesOf(pipeline)));
+        Assert.All(pipelines, static pipeline => Assert.Equal("+OK :4000", RepliesOf(pipeline)));
         Assert.Equal(3, node.Leader!.Count);
     }
 
@@ -67,6 +68,20 @@ public sealed class SharedRequestTests
 
         Assert.Equal(["open", "open"], pipelines.Select(RepliesOf));
         Assert.Equal(2, node.Leader.Count);
+    }
+
+    [Fact]
+    public async Task A_full_queue_refuses_a_connection_only_if_it_came_alone()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
+        node.Leader!.ChangeAnswer = static _ => RequestWire.Encode(new Refusal(RefusalCode.Overloaded, "the queue is full"));
+        List<CommandOperation>[] pipelines = [Pipeline("PEXPIRE lock 1000"), Pipeline($"SET bulk {new string('v', 5_000)}")];
+
+        await TryTogetherAsync(node, pipelines);
+        Assert.Equal(["open", "open"], pipelines.Select(RepliesOf));
+
+        await TryTogetherAsync(node, pipelines[1..]);
+        Assert.True(pipelines[1][0].IsRefusedForNow);
     }
 
     private static async Task<CommandRunner> TryTogetherAsync(RedisNode node, List<CommandOperation>[] pipelines)
