@@ -576,7 +576,10 @@ public sealed class Replica : ITransportEvents
         (ReplicaOptions options, PeerIdentity identity) = (parts.Options, parts.Identity);
         long bytes = Math.Min(options.HistoryBytes, options.MaxStoreBytes / ChangeHistory.ShareOfMemory);
         HistoryFile? file = parts.CreateHistoryFile is { } create ? new HistoryFile(create, parts.Background, bytes, e => parts.Logger.HistoryFileFailed(e.Message)) : null;
-        return new ChangeHistory(parts.Store, identity.Node, identity.Nonce, bytes, options.MaxStoreBytes, file);
+        return new ChangeHistory(parts.Store, identity.Node, identity.Nonce, bytes, options.MaxStoreBytes, file)
+        {
+            BusyBytes = options.BusyHistoryBytes,
+        };
     }
 
     private ValueTask<WriteAnswer> Write(byte[] command, bool outlastsLeadership, ulong term, CancellationToken abandoned)

@@ -77,6 +77,9 @@ public sealed record ReplicaOptions
     /// <summary>The bytes of changes that are kept for watches. An eighth of them is in memory, the rest in a file.</summary>
     public long HistoryBytes { get; init; } = ChangeHistory.DefaultBytes;
 
+    /// <summary>The bytes of the history that a busy replica may keep in memory, so that they need not go to the disk.</summary>
+    public long BusyHistoryBytes { get; init; } = ChangeHistory.DefaultBytes;
+
     /// <summary>The most answers that are kept for repeats. Above that, keyed writes are refused, and no answer is forgotten early.</summary>
     public long MaxIdempotencyRecords { get; init; } = 1_000_000;
 

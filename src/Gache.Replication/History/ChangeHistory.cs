@@ -22,8 +22,8 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     /// <summary>A history that grows by this share of its size in half a second is replaced in half a minute. No disk needs it.</summary>
     private const int BusyShare = 64;
 
-    /// <summary>At most this share goes to the file in half a second, because snapshots and followers need the same thread.</summary>
-    private const int StoredShare = 16;
+    /// <summary>At most this share goes to the file at a time, because snapshots and followers need the same thread.</summary>
+    private const int StoredShare = 8;
 
     private static readonly OpenRun NoRun = new(-1, -1, 0, 0, false);
 
@@ -63,7 +63,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     /// <param name="memoryBytes">
     /// The limit on the store's memory and the history together. The history shrinks if needed, down to <see cref="LeastBytes"/>.
     /// </param>
-    /// <param name="file">Holds what exceeds <see cref="LeastBytes"/>. If null, the whole history stays in memory.</param>
+    /// <param name="file">Holds older changes. If null, the whole history stays in memory.</param>
     internal ChangeHistory(KeyValueStore store, NodeId node, ulong nonce, long maxBytes, long memoryBytes, HistoryFile? file)
     {
         (space, capacityBytes) = (new HistorySpace(file), maxBytes);
@@ -75,10 +75,13 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     }
 
     /// <summary>
-    /// The smallest size of the history, in bytes. With a file, it is also the part that stays in memory. Watchers must be able to read the
+    /// The smallest size of the history, in bytes. A calm replica keeps only this part in memory. Watchers must be able to read the
     /// latest changes, even if these are the largest change so far and the one before it.
     /// </summary>
     public long LeastBytes => Math.Min(Math.Max(2 * largest, maxBytes / 8), maxBytes);
+
+    /// <inheritdoc cref="ReplicaOptions.BusyHistoryBytes"/>
+    internal long BusyBytes { get; init; } = DefaultBytes;
 
     /// <summary>The memory that the history takes, in bytes.</summary>
     public long Bytes => space.InMemory;
@@ -233,15 +236,14 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     {
         bool isBusy = end - earlierEnd >= maxBytes / BusyShare;
         earlierEnd = end;
-        if (isBusy || current is null) return;
-        Store(keptBytes: Math.Max(kept - (maxBytes / StoredShare), LeastBytes + current.Capacity), syncs: true);
+        if (!isBusy && current is not null) StoreSome(keptBytes: LeastBytes + current.Capacity);
     }
 
     /// <summary>Passes all but the very latest changes to the file. The store's owner calls this while there are few changes.</summary>
     internal void TrimMemory()
     {
         // Near the memory's limit the freed bytes would admit writes, and the history would then need them again.
-        if (bound == maxBytes && current is not null) Store(keptBytes: Math.Max(2 * largest, 2L * current.Capacity), syncs: true);
+        if (bound == maxBytes && current is not null) StoreSome(keptBytes: Math.Max(2 * largest, 2L * current.Capacity));
     }
 
     /// <summary>Closes the file. Its changes can no longer be read.</summary>
@@ -312,12 +314,19 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
             return;
         }
 
-        if (bound < maxBytes) Store(LeastBytes, syncs: false); // the store needs the memory, however slow the disk is
+        // Memory that others need must be freed however slow the disk is. It goes twice as fast as it comes, and not all at once.
+        long allowed = bound < maxBytes ? LeastBytes : Math.Max(LeastBytes, BusyBytes);
+        Store(Math.Max(allowed, kept - (2L * size)), syncs: false);
         current = new HistoryChunk(space, size, end, top);
         list.Add(current);
         kept += size;
         Volatile.Write(ref bytes, bytes + size);
         Publish();
+    }
+
+    private void StoreSome(long keptBytes)
+    {
+        if (space.File is { IsIdle: true }) Store(Math.Max(keptBytes, kept - (maxBytes / StoredShare)), syncs: true);
     }
 
     /// <summary>Passes chunks to the file that need not stay in memory.</summary>

@@ -15,45 +15,31 @@ namespace Gache.Replication.History;
 internal sealed class HistoryFile(Func<IFile> create, IBackground background, long bytes, Action<FileFailedException> failed) : IDisposable
 {
     private const int PartCount = 8;
+    private const long SyncEveryBytes = 1 << 20;
 
     private readonly ConcurrentDictionary<long, Part> parts = new(); // by number; a chunk lies whole in the part where it starts
     private readonly long partBytes = Math.Max(1, bytes / PartCount);
     private volatile bool isOver;
     private long length;
+    private int queued;
 
     /// <summary>True if more may be stored.</summary>
     public bool IsUsable => !isOver;
+
+    /// <summary>True if no chunk waits for the background thread.</summary>
+    public bool IsIdle => Volatile.Read(ref queued) == 0;
 
     /// <summary>The current length of all files in bytes, approximately.</summary>
     public long Length => Interlocked.Read(ref length);
 
     /// <summary>Writes a chunk that is complete, and frees its memory.</summary>
     /// <param name="chunk">The chunk.</param>
-    /// <param name="syncs">True to send it to the disk now. The system would write many chunks at once, and the log would wait.</param>
-    public void Store(HistoryChunk chunk, bool syncs) => background.Run(() =>
+    /// <param name="syncs">True to sync after each MiB. The system would write the whole file at once, and the log would wait.</param>
+    public void Store(HistoryChunk chunk, bool syncs)
     {
-        if (isOver || !chunk.TryLease(out HistoryLease lease)) return;
-        try
-        {
-            CloseParts(static part => part.LastChunk.IsGone);
-            (long number, long offset) = Math.DivRem(chunk.Start, partBytes);
-            if (!parts.TryGetValue(number, out Part? part)) parts[number] = part = new Part(create(), chunk, Bytes: 0);
-            part.File.Write(offset, lease.Bytes);
-            parts[number] = part with { LastChunk = chunk, Bytes = part.Bytes + lease.Bytes.Length };
-            Interlocked.Add(ref length, lease.Bytes.Length);
-            chunk.Stored(lease.Bytes);
-            if (syncs) part.File.Sync();
-        }
-        catch (FileFailedException e)
-        {
-            isOver = true;
-            failed(e);
-        }
-        finally
-        {
-            lease.Dispose();
-        }
-    });
+        Interlocked.Increment(ref queued);
+        background.Run(() => Write(chunk, syncs));
+    }
 
     /// <summary>Reads the chunk that starts at a place of the history. If that chunk is gone, the bytes may be another one's.</summary>
     /// <returns>False if it cannot be read.</returns>
@@ -78,6 +64,32 @@ internal sealed class HistoryFile(Func<IFile> create, IBackground background, lo
     {
         isOver = true;
         CloseParts(static _ => true);
+    }
+
+    private void Write(HistoryChunk chunk, bool syncs)
+    {
+        Interlocked.Decrement(ref queued);
+        if (isOver || !chunk.TryLease(out HistoryLease lease)) return;
+        try
+        {
+            CloseParts(static part => part.LastChunk.IsGone);
+            (long number, long offset) = Math.DivRem(chunk.Start, partBytes);
+            if (!parts.TryGetValue(number, out Part? part)) parts[number] = part = new Part(create(), chunk, Bytes: 0);
+            part.File.Write(offset, lease.Bytes);
+            parts[number] = part with { LastChunk = chunk, Bytes = part.Bytes + lease.Bytes.Length };
+            Interlocked.Add(ref length, lease.Bytes.Length);
+            chunk.Stored(lease.Bytes);
+            if (syncs && (offset + lease.Bytes.Length) / SyncEveryBytes > offset / SyncEveryBytes) part.File.Sync();
+        }
+        catch (FileFailedException e)
+        {
+            isOver = true;
+            failed(e);
+        }
+        finally
+        {
+            lease.Dispose();
+        }
     }
 
     private void CloseParts(Func<Part, bool> isUnneeded)

@@ -68,6 +68,7 @@ internal sealed class MemoryPlan
         {
             MaxStoreBytes = storeBytes,
             MaxPreimageBytes = preimageBytes,
+            BusyHistoryBytes = Within(heap / 16, 0, replica.BusyHistoryBytes), // a part of the store's limit, but in the heap
             MaxQueuedBytes = Within(heap / 12, Math.Max(5 * MiB, 2 * commandBytes), replica.MaxQueuedBytes),
             MaxWaitingBytes = Within(heap / 64, commandBytes, replica.MaxWaitingBytes),
             MaxBlockedBytes = isLarge

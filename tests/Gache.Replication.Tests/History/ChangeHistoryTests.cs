@@ -120,7 +120,7 @@ public sealed class ChangeHistoryTests : IDisposable
         {
             long before = shard.History.Bytes;
             shard.History.StoreUnlessBusy();
-            Assert.InRange(before - shard.History.Bytes, 0, Bytes / 12);
+            Assert.InRange(before - shard.History.Bytes, 0, Bytes / 7);
         }
 
         Assert.InRange(shard.History.Bytes, 1, Bytes / 6);

@@ -51,6 +51,7 @@ internal static class NodeSizes
         ChecksumEvery = 16, // so that snapshots also have states from the middle of a batch
         MaxReceiptBytes = 512, // so that members often cannot tell the outcome
         HistoryBytes = 192 << 10,
+        BusyHistoryBytes = 48 << 10,
         CheckFilesEvery = TimeSpan.FromMinutes(1),
     };
 }
