@@ -22,6 +22,9 @@ public abstract class CallerThread
     /// <summary>This many answers are given at once. Waking their callers' threads would take longer.</summary>
     private const int FewAnswers = 4;
 
+    /// <summary>The answer to more commands is always handed back, so that the next rehearsal runs while its replies are written.</summary>
+    private const int FewCommands = 64;
+
     [ThreadStatic]
     private static CallerThread? current;
 
@@ -103,7 +106,8 @@ public abstract class CallerThread
         for (int i = 0, count = batch.Count; i < count; i++)
         {
             IAnswered request = batch[i];
-            if (count <= FewAnswers || request.Caller is not { } caller || caller == own)
+            bool isQuick = count <= FewAnswers && request is not RequestOperation { Count: > FewCommands };
+            if (isQuick || request.Caller is not { } caller || caller == own)
             {
                 request.Complete();
                 continue;
