@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Effects;
 
@@ -64,6 +65,23 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
     /// <inheritdoc/>
     public Span<byte> GetSpan(int sizeHint = 0) =>
         State == ReplyState.Complete && sizeHint < bytes.Length - Length ? bytes.AsSpan(Length) : GetMemory(sizeHint).Span;
+
+    /// <summary>Writes a bulk string below 100 bytes if there surely is space. Returns the written bytes, or 0.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    internal int TryAddShortBulk(ReadOnlySpan<byte> text)
+    {
+        const int MostBytes = 99 + 7;
+        if (text.Length > 99 || State != ReplyState.Complete || Math.Min(limit, bytes.Length) - Length < MostBytes) return 0;
+        Span<byte> to = bytes.AsSpan(Length, MostBytes);
+        (uint tens, uint ones) = Math.DivRem((uint)text.Length, 10);
+        int from = tens == 0 ? 4 : 5, end = from + text.Length;
+        (to[0], to[1]) = ((byte)'$', (byte)('0' + tens));
+        (to[from - 3], to[from - 2], to[from - 1]) = ((byte)('0' + ones), (byte)'\r', (byte)'\n');
+        (to[end], to[end + 1]) = ((byte)'\r', (byte)'\n');
+        Length += end + 2;
+        text.CopyTo(to[from..]);
+        return end + 2;
+    }
 
     private void Grow(int needed)
     {

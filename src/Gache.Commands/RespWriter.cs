@@ -1,6 +1,8 @@
 using System.Buffers;
 using System.Buffers.Text;
+using System.Runtime.CompilerServices;
 using System.Text;
+using Gache.Store;
 
 namespace Gache.Commands;
 
@@ -110,22 +112,8 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     /// <summary>Writes bytes.</summary>
     public void Bulk(ReadOnlySpan<byte> bytes)
     {
-        int most = bytes.Length + LongestNumber + 2;
-        if (bytes.Length <= Short)
-        {
-            Span<byte> to = Reserve(most);
-            int at = HeadTo(to, (byte)'$', bytes.Length);
-            bytes.CopyTo(to[at..]);
-            at += bytes.Length;
-            to[at++] = (byte)'\r';
-            to[at++] = (byte)'\n';
-            Advance(at);
-            return;
-        }
-
-        Head((byte)'$', bytes.Length);
-        Raw(bytes);
-        Raw("\r\n"u8);
+        if (output is ReplyBuffer buffer && buffer.TryAddShortBulk(bytes) is > 0 and int added) Unflushed += added;
+        else AnyBulk(bytes);
     }
 
     /// <summary>Writes text as bytes.</summary>
@@ -154,18 +142,22 @@ public sealed class RespWriter(IBufferWriter<byte> output)
         Line(IsVersion3 ? (byte)'#' : (byte)':', IsVersion3 ? value ? "t"u8 : "f"u8 : value ? "1"u8 : "0"u8);
 
     /// <summary>Writes a floating-point number. In version 2 it is text.</summary>
+    [SkipLocalsInit]
     public void Real(double number)
     {
         Span<byte> text = stackalloc byte[Numbers.MaxRealBytes];
-        Real(text[..Numbers.Format(number, text)]);
+        long whole = double.ConvertToIntegerNative<long>(number);
+        bool isCounter = whole is > 0 and < 1L << 53 && whole == number;
+        Real(isCounter ? DecimalText.Format(whole, text) : text[..Numbers.Format(number, text)]);
     }
 
     /// <summary>Writes a floating-point number that is formatted already.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Real(ReadOnlySpan<byte> text)
     {
         if (!IsVersion3) Bulk(text);
         else if (text.Length <= Numbers.MaxRealBytes) Line((byte)',', text);
-        else Raw([(byte)',', .. text, .. "\r\n"u8]); // a long double may have more digits than a line
+        else LongReal(text);
     }
 
     /// <summary>Writes the digits of an integer of any size. In version 2 they are text.</summary>
@@ -204,6 +196,26 @@ public sealed class RespWriter(IBufferWriter<byte> output)
         Unflushed += bytes.Length;
     }
 
+    private void AnyBulk(ReadOnlySpan<byte> bytes)
+    {
+        int most = bytes.Length + LongestNumber + 2;
+        if (bytes.Length <= Short)
+        {
+            Span<byte> to = Reserve(most);
+            int at = HeadTo(to, (byte)'$', bytes.Length);
+            bytes.CopyTo(to[at..]);
+            at += bytes.Length;
+            to[at++] = (byte)'\r';
+            to[at++] = (byte)'\n';
+            Advance(at);
+            return;
+        }
+
+        Head((byte)'$', bytes.Length);
+        Raw(bytes);
+        Raw("\r\n"u8);
+    }
+
     /// <summary>Writes a reply of one line. The text may be a client's, so its line ends become blanks.</summary>
     private void Line(byte kind, ReadOnlySpan<byte> text)
     {
@@ -216,6 +228,9 @@ public sealed class RespWriter(IBufferWriter<byte> output)
         to[text.Length + 2] = (byte)'\n';
         Advance(text.Length + 3);
     }
+
+    /// <summary>A long double may have more digits than a line.</summary>
+    private void LongReal(ReadOnlySpan<byte> text) => Raw([(byte)',', .. text, .. "\r\n"u8]);
 
     private void Head(byte kind, long number) => Advance(HeadTo(Reserve(LongestNumber), kind, number));
 

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Gache.Store;
 
@@ -9,6 +10,8 @@ public static class DecimalText
 {
     /// <summary>The longest number, in bytes.</summary>
     public const int MaxBytes = 20;
+
+    private const ulong Zeros = 0x3030_3030_3030_3030;
 
     /// <summary>Reads a number. Returns false if the bytes are not a number or if it needs more than 64 bits.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out long number)
@@ -37,15 +40,23 @@ public static class DecimalText
     {
         int at = MaxBytes;
         ulong magnitude = number < 0 ? unchecked((ulong)-number) : (ulong)number;
+        if (magnitude >= 100_000_000)
+        {
+            (magnitude, ulong low) = Math.DivRem(magnitude, 100_000_000);
+            at -= 8;
+            BinaryPrimitives.WriteUInt64LittleEndian(buffer[at..], EightDigitsOf((uint)low) | Zeros);
+        }
+
         for (; magnitude >= 100_000_000; magnitude /= 10) buffer[--at] = (byte)('0' + (magnitude % 10));
         ulong digits = EightDigitsOf((uint)magnitude);
-        BinaryPrimitives.WriteUInt64LittleEndian(buffer[(at - 8)..], digits | 0x3030_3030_3030_3030);
+        BinaryPrimitives.WriteUInt64LittleEndian(buffer[(at - 8)..], digits | Zeros);
         at -= 8 - Math.Min(7, BitOperations.TrailingZeroCount(digits) / 8); // without leading zeros
         if (number < 0) buffer[--at] = (byte)'-';
         return buffer[at..MaxBytes];
     }
 
     /// <summary>Returns a digit in each byte, the first in the lowest. Each product divides all groups at once, by 100 or by 10.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private static ulong EightDigitsOf(uint number)
     {
         ulong fours = (number / 10_000) | ((ulong)(number % 10_000) << 32);

@@ -1,5 +1,4 @@
 using System.Runtime.CompilerServices;
-using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
@@ -51,10 +50,12 @@ public sealed partial class KeyValueStore
     private Span<int> ExpectEffects(scoped EffectsEntry entry, Span<int> slots)
     {
         int count = 0;
-        while (count < slots.Length && entry.TryReadEffect(out KeyEffect effect))
+        while (count < slots.Length && entry.HasEffects)
+        {
+            KeyEffect effect = entry.ReadCheckedEffect();
             slots[count++] = effect.IsOfKey ? Slot.Of(effect.Key) : effect.Slot;
+        }
 
-        Invariant.Holds(count > 0, $"entry {AppliedIndex} has an effect that cannot be read");
         ExpectChanges(slots[..count]);
         return slots[..count];
     }

@@ -34,12 +34,16 @@ public sealed partial class KeyValueStore
         foreach (IChangeObserver observer in observers) observer.KeyChanged(change);
     }
 
-    private void TellHead(int slot, ReadOnlySpan<byte> key, in CollectionHead head)
+    private void TellHead(int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
     {
         if (observers is null) return;
-        if (head.IsSmallList && ListCopy.TryWrite(table.Blocks, slot, head, toldList))
+        var head = CollectionHead.Parse(value);
+        ReadOnlySpan<byte> copy = head.IsSmallHash ? value
+            : head.IsSmallList && ListCopy.TryWrite(table.Blocks, slot, head, toldList) ? toldList.Written
+            : default;
+        if (!copy.IsEmpty)
         {
-            var change = new KeyChange(KeyChangeKind.Put, slot, key, value: default, Revision) { CopiedList = toldList.Written };
+            var change = new KeyChange(KeyChangeKind.Put, slot, key, value: default, Revision) { CopiedList = copy };
             foreach (IChangeObserver observer in observers) observer.KeyChanged(change);
         }
         else Tell(KeyChangeKind.Put, slot, key, collection: SizeOf(slot, head));

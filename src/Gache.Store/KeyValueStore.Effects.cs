@@ -1,7 +1,6 @@
 using Gache.Primitives;
 using Gache.Store.Changes;
 using Gache.Store.Effects;
-using Gache.Store.Items;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 
@@ -32,13 +31,7 @@ public sealed partial class KeyValueStore
         isInsideGroup = EffectsEntry.FollowingOf(command) > 0;
         Span<int> slots = stackalloc int[MaxExpected];
         while (entry.HasEffects)
-        {
-            foreach (int slot in ExpectEffects(entry, slots))
-            {
-                entry.TryReadEffect(out KeyEffect effect);
-                ApplyEffect(slot, effect);
-            }
-        }
+            foreach (int slot in ExpectEffects(entry, slots)) ApplyEffect(slot, entry.ReadCheckedEffect());
 
         return new ApplyResult(ApplyStatus.Done, Revision, false);
     }
@@ -96,10 +89,10 @@ public sealed partial class KeyValueStore
                 break;
             case EffectKind.PutHead:
                 table.Set(slot, effect.Key, ++Revision, effect.Value, effect.Due, isHead: true);
-                TellHead(slot, effect.Key, CollectionHead.Parse(effect.Value));
+                TellHead(slot, effect.Key, effect.Value);
                 break;
             case EffectKind.EditHead:
-                Tell(KeyChangeKind.Put, slot, effect.Key, collection: table.Edit(slot, effect.Key, ++Revision, effect.Value, effect.Due));
+                TellHead(slot, effect.Key, table.Edit(slot, effect.Key, ++Revision, effect.Value, effect.Due));
                 break;
             case EffectKind.Remove when table.Remove(slot, effect.Key):
                 Revision++;

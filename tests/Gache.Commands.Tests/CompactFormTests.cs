@@ -73,8 +73,9 @@ public sealed class CompactFormTests : IDisposable
     }
 
     [Theory]
-    [InlineData("SADD k", "{0}", 20, 80)]
-    [InlineData("SADD k", "{0}", 512, 1_600)]
+    [InlineData("SADD k", "{0}", 20, 60)]
+    [InlineData("SADD k", "{0}", 512, 1_050)]
+    [InlineData("HSET k", "field{0} value{0}", 10, 160)]
     [InlineData("ZADD k", "1700000{0:000} member{0:00}", 20, 340)]
     [InlineData("HSET k", "field{0:000} value{0:000}", 300, 5_500)]
     public void A_small_collection_is_one_record(string command, string element, int count, int maxBytes)
@@ -188,11 +189,61 @@ public sealed class CompactFormTests : IDisposable
         Assert.Equal(0, latest.Store.ContentBytes);
     }
 
-    [Fact]
-    public void HTTP_gets_a_compact_hash_in_the_released_bytes()
+    [Theory]
+    [InlineData("{0}", "70000")]
+    [InlineData("{0}", "")]
+    [InlineData("{0}", "\u0001\u0001")]
+    [InlineData("m{0:000}m", "mm001")]
+    [InlineData("member-of-15{0:000}", "7")]
+    public void A_set_whose_members_have_one_length_takes_any_other_member(string member, string other)
     {
         Upgrade();
-        foreach (TestKeys keys in (TestKeys[])[released, latest]) keys.Ask($"HSET k {Many("f{0} {0}", 300)}");
+        foreach (int count in (int[])[1, 9, 300, 511])
+        {
+            string all = Many(member, count), read = $"SMISMEMBER k {other} {Many(member, 600)}";
+            AssertSameReplies("DEL k", $"SADD k {all}", read, $"SREM k {Many(member, 1)}", read, $"SADD k {all}", $"SADD k {other}", read);
+            AssertSameReplies("SMEMBERS k", $"SREM k {all}", $"SADD k {all}", read);
+        }
+    }
+
+    [Fact]
+    public void Watches_get_each_value_of_a_small_hash_in_all_its_forms()
+    {
+        Upgrade();
+        (ToldValues expected, ToldValues told) = (new(), new());
+        released.Store.Observe(expected);
+        latest.Store.Observe(told);
+        string longText = new('x', 128);
+        for (int i = 0; i < OddNames.Length; i++) AssertSameReplies($"HSET k {OddNames[i]} {OddNames[^(i + 1)]}", "EXPIRE k 100");
+        foreach (string change in (string[])[$"HSET k m {longText}", "HSET k m 1", $"HINCRBY k {longText} 1", $"HDEL k {longText}"])
+        {
+            AssertSameReplies(change, "HINCRBY k n 100", "HGETALL k", "HKEYS k", "HVALS k", "TTL k");
+            Assert.True(latest.Store.TryGet("k"u8, out ValueRef value));
+            Assert.Equal(!latest.Ask("HGETALL k").Contains(longText, StringComparison.Ordinal), value.IsHead);
+        }
+
+        AssertSameReplies($"HSET new {Many("f{0} {0}", 128)}", "HSET new one more");
+        Assert.Equal(expected, told);
+    }
+
+    [Fact]
+    public void A_large_hash_has_short_numbers_unless_it_is_from_an_earlier_level()
+    {
+        AssertSameReplies($"HSET old {Many("f{0} {0}", 600)}");
+        Upgrade();
+        AssertSameReplies($"HSET k {Many("f{0} {0}", 600)}");
+        Assert.InRange(released.Store.RecordBytesOf(Slot.Of("k"u8)) - latest.Store.RecordBytesOf(Slot.Of("k"u8)), 6 * 600, 7 * 600);
+        foreach (string key in (string[])["old", "k"])
+            AssertSameReplies($"HSET {key} f1 a g b", $"COPY {key} copy REPLACE", "HSET copy f2 c h d", "HGETALL copy", $"HGETALL {key}");
+    }
+
+    [Theory]
+    [InlineData(300)]
+    [InlineData(600)]
+    public void HTTP_gets_a_hash_in_the_released_bytes(int fields)
+    {
+        Upgrade();
+        foreach (TestKeys keys in (TestKeys[])[released, latest]) keys.Ask($"HSET k {Many("f{0} {0}", fields)}");
         Assert.Equal(Pack(released, 1 << 20), Pack(latest, 1 << 20));
         Assert.Null(Pack(latest, 1_000));
 
@@ -268,6 +319,11 @@ public sealed class CompactFormTests : IDisposable
 
     private string[] Padded(TestKeys keys, string[] line) =>
         [.. line.Select(word => keys == latest && word.StartsWith('{') ? word.Insert(3, padding) : word)];
+
+    private void AssertSameReplies(params string[] lines)
+    {
+        foreach (string line in lines) Assert.Equal(Ask(released, line.Split(' ')), Ask(latest, line.Split(' ')));
+    }
 
     private void Upgrade() => latest.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
 

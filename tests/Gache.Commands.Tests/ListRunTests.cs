@@ -1,5 +1,4 @@
 using Gache.Store;
-using Gache.Store.Changes;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
@@ -172,13 +171,4 @@ public sealed class ListRunTests : IDisposable
     private void AskBoth(params string[] words) => Assert.Equal(released.Ask(words), latest.Ask(words));
 
     private void Upgrade() => latest.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
-
-    private sealed class ToldValues : List<string>, IChangeObserver
-    {
-        public void KeyChanged(in KeyChange change) => Add($"{change.Kind} {change.Collection} {Convert.ToHexString(change.Value)}");
-
-        public void SlotChanged(int slot, in SlotState before, in SlotState after) => Add("slot");
-
-        public void StateReplaced() => Add("replaced");
-    }
 }

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 
 namespace Gache.Store.Blocks;
 
@@ -42,14 +43,12 @@ internal unsafe struct BlockCursor
         if (!isAtEnd && path.IndexAt(0) == path.Leaf.Count) NextLeaf();
     }
 
-    /// <summary>Moves to the last record before a key. Returns false if it is not in the leaf that the key belongs to.</summary>
-    public bool TrySeekBefore(BlockForest forest, int tree, ReadOnlySpan<byte> key)
+    /// <summary>Moves to the last record before a key. It must exist.</summary>
+    public void SeekBefore(BlockForest forest, int tree, ReadOnlySpan<byte> key)
     {
-        Block leaf = forest.SeekLeaf(tree, key, ref path);
-        if (leaf.IsNone) return false;
-        path.Set(0, leaf, BlockSearch.LowerBound(leaf, key));
+        forest.Seek(tree, key, ref path);
         isAtEnd = false;
-        return TryMoveBackInLeaf();
+        MoveBack();
     }
 
     /// <summary>Moves to the record of an item tree that has this many records before it. It must exist.</summary>
@@ -59,14 +58,21 @@ internal unsafe struct BlockCursor
         isAtEnd = false;
     }
 
-    /// <summary>Moves back by one record. Returns false, and does not move, at the first record of a leaf.</summary>
-    public bool TryMoveBackInLeaf()
+    /// <summary>Moves to the record before the current one. It must exist.</summary>
+    public void MoveBack()
     {
-        if (path.IndexAt(0) == 0) return false;
-        path.Set(0, path.Leaf, path.IndexAt(0) - 1);
-        return true;
+        int level = 0;
+        while (level <= path.RootLevel && path.IndexAt(level) == 0) level++;
+        Primitives.Invariant.Holds(level <= path.RootLevel, "a cursor moves before the first record");
+        path.Set(level, path.BlockAt(level), path.IndexAt(level) - 1);
+        for (; level > 0; level--)
+        {
+            var child = new Block(path.BlockAt(level)[path.IndexAt(level)].Child);
+            path.Set(level - 1, child, child.Count - 1);
+        }
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void MoveNext()
     {
         int next = path.IndexAt(0) + 1;

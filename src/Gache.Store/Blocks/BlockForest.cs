@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Memory;
 using Gache.Store.Slots;
@@ -17,6 +18,7 @@ internal sealed unsafe partial class BlockForest(NativeLedger ledger)
 
     private readonly nint[] roots = new nint[Trees.Count];
     private readonly BlockAllocator blocks = new(ledger);
+    private RecentRoutes? routes;
 
     /// <summary>The keys that no block can hold.</summary>
     public LongKeys LongKeys { get; } = new(ledger);
@@ -42,12 +44,27 @@ internal sealed unsafe partial class BlockForest(NativeLedger ledger)
         return true;
     }
 
+    /// <summary>Finds the record of an item that may be changed next. The search of that change is short then.</summary>
+    [SkipLocalsInit]
+    public bool TryFindToChange(int tree, ReadOnlySpan<byte> key, out BlockRecord record)
+    {
+        Unsafe.SkipInit(out BlockPath path);
+        Seek(tree, key, ref path);
+        record = path.IsFound ? path.Record : default;
+        return path.IsFound;
+    }
+
     /// <summary>Finds the place where a key is or would be inserted.</summary>
     public void Seek(int slot, ReadOnlySpan<byte> key, ref BlockPath path)
     {
+        uint hash = Crc32C.Compute(key);
+        path.Fingerprint = (byte)hash;
+        var root = new Block((byte*)roots[slot]);
+        bool hasRoutes = Trees.IsOfItems(slot) && !root.IsNone && root.Level is > 0 and <= RecentRoutes.MaxLevel;
+        if (hasRoutes && (routes ??= new()).TrySeek(root, key, hash, ref path)) return;
         Block leaf = SeekLeaf(slot, key, ref path);
-        path.Fingerprint = Fingerprint(key);
         if (leaf.IsNone) return;
+        if (hasRoutes) routes!.Note(hash, in path);
 
         // An existing key is found by its fingerprint, without a look at the other records.
         int found = BlockSearch.Find(leaf, key, path.Fingerprint);

@@ -1,5 +1,6 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
+using System.Numerics;
 using System.Runtime.CompilerServices;
 using Gache.Store.Memory;
 using Gache.Store.Slots;
@@ -175,6 +176,19 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
         if (HasLongKey) Unsafe.WriteUnaligned(ref image[HeadBytes], XxHash128.HashToUInt128(Key));
         Unsafe.WriteUnaligned(ref image[end - sizeof(ulong)], Large.Checksum);
         return XxHash128.HashToUInt128(image[..(end + sizeof(ulong))], slot);
+    }
+
+    /// <summary>Returns a cheaper checksum that holds only in this process. It covers the address of a large value.</summary>
+    public ulong LocalChecksumIn(int slot)
+    {
+        if (length < 2 * sizeof(ulong)) return Primitives.Crc32C.Compute(new ReadOnlySpan<byte>(at, length), (uint)slot);
+        if (HasLongKey) return (ulong)ChecksumIn(slot); // the key gets another address with each change
+        (uint even, uint odd) = ((uint)slot, (uint)length);
+        byte* last = at + length - (2 * sizeof(ulong));
+        for (byte* next = at; next < last; next += 2 * sizeof(ulong)) (even, odd) = (Add(even, next), Add(odd, next + sizeof(ulong)));
+        return ((ulong)Add(even, last) << 32) | Add(odd, last + sizeof(ulong));
+
+        static uint Add(uint sum, byte* word) => BitOperations.Crc32C(sum, Unsafe.ReadUnaligned<ulong>(word));
     }
 
     /// <summary>Returns the bytes that a key of this length takes in a record.</summary>

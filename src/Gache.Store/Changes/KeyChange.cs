@@ -37,7 +37,7 @@ public readonly ref struct KeyChange(KeyChangeKind kind, int slot, ReadOnlySpan<
     /// <remarks>With a <see cref="CopiedList"/> each call builds it anew.</remarks>
     public ReadOnlySpan<byte> Value { get => CopiedList.IsEmpty ? field : Items.ListCopy.Pack(CopiedList, new()); } = value;
 
-    /// <summary>The <see cref="Items.ListCopy"/> of a small list with runs; otherwise empty. It is valid only during the call.</summary>
+    /// <summary>The <see cref="Items.ListCopy"/> of a small list or hash with a head, or empty. It is valid only during the call.</summary>
     public ReadOnlySpan<byte> CopiedList { get; init; }
 
     /// <summary>The type and size of the key's collection; null for an ordinary value. <see cref="Value"/> is empty then.</summary>

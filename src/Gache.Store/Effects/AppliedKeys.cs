@@ -1,4 +1,5 @@
 using System.Collections;
+using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Items;
@@ -179,7 +180,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     {
         if (!TryReach(key, out int slot)) return null;
         if (!TryFind(slot, key, out BlockRecord record)) return new Collection(this, store.Table, slot, key, kind, null);
-        bool fits = record.IsHead && CollectionHead.Parse(record.Value).Kind == kind;
+        bool fits = record.IsHead && CollectionHead.KindOf(record.Value) == kind;
         return fits ? new Collection(this, store.Table, slot, key, kind, record) : null;
     }
 
@@ -211,13 +212,11 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     }
 
     /// <inheritdoc/>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public sealed override void Spend(long bytes)
     {
         work += bytes;
-        if (WorkLeft < 0) Refuse(CommandEnd.TooMuchWork);
-        if (work < nextCheck || IsRefused) return;
-        nextCheck = work + WorkBetweenChecks;
-        if (Limits is not null) Measure(Limits, comingBytes: 0);
+        if (work >= nextCheck || work - workBefore > maxWork) CheckLimits();
     }
 
     /// <inheritdoc/>
@@ -322,6 +321,14 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         if (store.Links.TryUnite(kind, FirstSlot, slot, Now.StoreTime)) (newLinks ??= []).Add((slot, LinkExample.PrefixOf(key)));
         if (kind == LinkKind.Required && !namedSlots![slot])
             store.Links.Note(new SlotLink(LinkKind.Undeclared, FirstSlot, slot), Now.StoreTime);
+    }
+
+    private void CheckLimits()
+    {
+        if (WorkLeft < 0) Refuse(CommandEnd.TooMuchWork);
+        if (IsRefused) return;
+        nextCheck = work + WorkBetweenChecks;
+        if (Limits is not null) Measure(Limits, comingBytes: 0);
     }
 
     private void Measure(CommandLimits limits, long comingBytes) =>

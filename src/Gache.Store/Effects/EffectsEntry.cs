@@ -113,6 +113,9 @@ public ref struct EffectsEntry
         return HasEffects && KeyEffect.TryRead(ref effects, out effect);
     }
 
+    /// <summary>Reads the next effect of an entry that <see cref="TryParse"/> has checked.</summary>
+    internal KeyEffect ReadCheckedEffect() => new(ref effects);
+
     private static bool TrySplit(ReadOnlySpan<byte> command, out EffectsEntry entry)
     {
         var reader = new ByteReader(command[Command.HeadBytes..]);

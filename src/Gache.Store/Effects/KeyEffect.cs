@@ -50,6 +50,16 @@ internal enum EffectKind : byte
 /// </remarks>
 internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 {
+    /// <summary>Reads an effect without checking it.</summary>
+    public KeyEffect(scoped ref ByteReader reader)
+        : this((EffectKind)reader.ReadByte(), reader.ReadBytes(reader.ReadUInt16()))
+    {
+        Slot = IsOfKey ? 0 : reader.ReadUInt16();
+        Due = HasDue ? reader.ReadUInt64() : 0;
+        Count = Kind == EffectKind.RemoveItems ? (int)reader.ReadUInt32() : 0;
+        Value = HasValue ? reader.ReadBlob() : default;
+    }
+
     public EffectKind Kind { get; } = kind;
 
     public ReadOnlySpan<byte> Key { get; } = key;
@@ -94,14 +104,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     /// <summary>Reads an effect. Returns false if it is malformed.</summary>
     public static bool TryRead(scoped ref ByteReader reader, out KeyEffect effect)
     {
-        var named = new KeyEffect((EffectKind)reader.ReadByte(), reader.ReadBytes(reader.ReadUInt16()));
-        effect = named with
-        {
-            Slot = named.IsOfKey ? 0 : reader.ReadUInt16(),
-            Due = named.HasDue ? reader.ReadUInt64() : 0,
-            Count = named.Kind == EffectKind.RemoveItems ? (int)reader.ReadUInt32() : 0,
-            Value = named.HasValue ? reader.ReadBlob() : default,
-        };
+        effect = new KeyEffect(ref reader);
         return reader.IsValid && effect.IsValid;
     }
 

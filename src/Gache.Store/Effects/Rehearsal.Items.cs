@@ -23,22 +23,23 @@ public sealed partial class Rehearsal
     private const int SpareBytes = 64 * 1024;
 
     private readonly Dictionary<ReadOnlyMemory<byte>, Collection> open = new(ByteKeys.Instance); // by the present command
-    private readonly byte[]?[] compactBuffers = new byte[4][]; // for the first compact collections that a command opens
+    private readonly CompactBuffers?[] compactBuffers = new CompactBuffers[4]; // for the first compact collections that a command opens
     private int usedCompactBuffers;
 
     /// <inheritdoc/>
     public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
     {
-        if (open.TryGetValue(key, out Collection? known) && known.Exists) return known.Kind == kind && !IsRefused ? known : null;
+        Collection? known = null;
+        if (open.Count > 0 && open.TryGetValue(key, out known) && known.Exists) return known.Kind == kind && !IsRefused ? known : null;
         if (known is { IsNew: true, Due: 0 } && known.Kind == kind && !IsRefused) return known; // a command may name a missing key twice
-        Close(key);
+        if (known is not null) Close(key);
         Collection? opened = base.Open(key, kind);
         if (opened is not null) open[key] = opened;
         if (opened is { Compact: { } compact })
         {
             Spend(compact.Bytes.Length);
             bool hasBuffer = usedCompactBuffers < compactBuffers.Length;
-            compact.BeginEdits(hasBuffer ? compactBuffers[usedCompactBuffers++] ??= new byte[CompactFormat.MaxBytes] : null);
+            compact.BeginEdits(hasBuffer ? compactBuffers[usedCompactBuffers++] ??= new() : null);
         }
 
         return opened;
@@ -219,6 +220,7 @@ public sealed partial class Rehearsal
     }
 
     /// <summary>Brings the record of a key up to date with its collection.</summary>
+    [SkipLocalsInit]
     private void Save(Collection collection)
     {
         if (!collection.IsUnsaved) return;
@@ -228,10 +230,7 @@ public sealed partial class Rehearsal
         ReadOnlySpan<byte> head = compact is not null
             ? compact.Bytes
             : collection.Head.Write(collection.State, dues, stackalloc byte[CollectionHead.MaxBytes]);
-        bool isOnlyEdited = compact is not null && changed.GetValueOrDefault(collection.Key) is var earlier
-            && (earlier.ValueBytes is null || earlier.Edited == compact);
-        if (!TryChange(collection.Slot, collection.Key, head.Length)) return;
-        if (isOnlyEdited) changed[collection.Key] = changed[collection.Key] with { Edited = compact };
+        if (!TryChange(collection.Slot, collection.Key, head.Length, edited: compact)) return;
         if (!collection.Exists) table.Remove(collection.Slot, collection.Key.Span);
         else if (!CollectionHead.IsOne(head)) Refuse(CommandEnd.Failed); // a fault of the command must not reach the log
         else table.Set(collection.Slot, collection.Key.Span, KeyVersion.Pending, head, collection.Due, isHead: true);

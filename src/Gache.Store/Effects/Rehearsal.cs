@@ -28,14 +28,13 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private const int WorkOfChange = 4_096;
 
     private readonly SlotTable table = store.Table;
-    private readonly UndoLog undo = new(store.Table);
+    private readonly UndoLog undo = new(store.Table, store.Ledger);
     private readonly ByteWriter effects = new();
     private readonly ByteWriter receipts = new();
     private readonly ByteWriter messages = new(); // of the present command
     private readonly Dictionary<ReadOnlyMemory<byte>, ChangedKey> changed = new(ByteKeys.Instance); // by the present command
     private SnapshotCapture? capture;
     private SlotsCapture[] backups = [];
-    private UInt128 checksum;
     private (int Undo, int Effects, int Changes) before; // the present command
     private int changes; // the records that apply will change
     private long growth; // of the state, by the present command
@@ -87,7 +86,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         unsettled.Clear();
         Events = Store.Events;
         (restsOnPending, followsTimeEntry, hasReplies) = (false, false, false);
-        (checksum, hasMetExpired, reservedBytes, changes, HasMessages) = (table.Checksum, false, 0, 0, false);
+        (table.IsRehearsing, hasMetExpired, reservedBytes, changes, HasMessages) = (true, false, 0, 0, false);
     }
 
     /// <summary>Keeps space in the entry for a receipt of this many bytes, until the next call.</summary>
@@ -136,7 +135,6 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             value = LargeBytes.Allocate(slot, key.Span, Math.Min(length + (length / 16), MaxStoredBytes), Store.Ledger);
             record.Value.CopyTo(value.Bytes);
             value.Bytes[oldLength..].Clear();
-            value.Seal();
             table.Set(slot, key.Span, record.Revision, value, record.Due);
             hasPadding = true;
         }
@@ -198,7 +196,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         undo.UndoTo(0, willBeApplied: true);
         (table.Capture, capture, table.Backups, backups) = (capture, null, backups, []);
-        Invariant.Holds(table.Checksum == checksum, "a rehearsal has not taken all of its changes back");
+        table.IsRehearsing = false;
+        Invariant.Holds(table.RehearsedChecksum == 0, "a rehearsal has not taken all of its changes back");
 
         // Reads use the time of the last applied entry. Without an entry they would show a key again that a command took for expired.
         // Replies that rest on pending effects are true only if those are committed, which an entry after them proves.
@@ -236,7 +235,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
 
     /// <summary>Keeps the old record if the command changes it for the first time. Returns false if the command is refused.</summary>
     /// <remarks>The length of the new value is null if only the expiry changes. The last length of each key is kept.</remarks>
-    private bool TryChange(int slot, ReadOnlyMemory<byte> key, int? valueBytes, int? copiedBytes = null)
+    private bool TryChange(int slot, ReadOnlyMemory<byte> key, int? valueBytes, int? copiedBytes = null, CompactItems? edited = null)
     {
         Spend(WorkOfChange + (2L * (copiedBytes ?? valueBytes ?? 0)));
         if (Verdict != CommandEnd.Done) return false;
@@ -246,7 +245,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (valueBytes is { } bytes)
         {
             writtenBytes += bytes - (change.ValueBytes ?? 0);
-            change = change with { ValueBytes = bytes, Edited = null };
+            bool isOnlyEdited = change.ValueBytes is null || change.Edited == edited;
+            change = change with { ValueBytes = bytes, Edited = isOnlyEdited ? edited : null };
         }
 
         // The values take memory at once (P10). One more than fits into an entry may be on its way to another key.

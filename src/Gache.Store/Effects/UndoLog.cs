@@ -13,13 +13,14 @@ namespace Gache.Store.Effects;
 /// It is read from its end. Each record is its key, its value unless that is large, its <see cref="Details"/> unless it is an ordinary
 /// item, and a <see cref="Trailer"/>. So an item takes about as much memory here as in the store.
 /// </remarks>
-internal sealed class UndoLog(SlotTable table)
+internal sealed class UndoLog(SlotTable table, NativeLedger ledger)
 {
     private const int KeptBytes = 64 * 1024;
     private const int ChunkBytes = 1_000_000;
 
     private readonly Stack<byte[]> chunks = new();
     private readonly ByteWriter bytes = new(); // the records after the last chunk
+    private (int Tree, int At, int Length) lastKey, lastItem; // the keys of the latest such records in `bytes`
 
     /// <summary>The number of kept records.</summary>
     public int Count { get; private set; }
@@ -38,8 +39,8 @@ internal sealed class UndoLog(SlotTable table)
             return old;
         }
 
-        bytes.WriteBytes(key);
-        EndRecord(new Trailer(tree, (ushort)key.Length, ValueLength: 0, Existed: false, HasDetails: false));
+        bool isRepeat = WriteKey(tree, key);
+        EndRecord(new Trailer((ushort)tree, (ushort)key.Length, ValueLength: 0, Existed: false, HasDetails: false, isRepeat));
         return null;
     }
 
@@ -50,10 +51,10 @@ internal sealed class UndoLog(SlotTable table)
         bool hasDetails = details != Details.OfItem;
         ReadOnlySpan<byte> value = old.IsLarge ? default : old.Value;
         if (old.IsLarge) old.Large.AddReference();
-        bytes.WriteBytes(old.Key);
+        bool isRepeat = WriteKey(tree, old.Key);
         bytes.WriteBytes(value);
         if (hasDetails) Push(details);
-        EndRecord(new Trailer(tree, (ushort)old.Key.Length, (ushort)value.Length, Existed: true, hasDetails));
+        EndRecord(new Trailer((ushort)tree, (ushort)old.Key.Length, (ushort)value.Length, Existed: true, hasDetails, isRepeat));
     }
 
     /// <summary>Puts records back, the latest first, until this many are left.</summary>
@@ -61,6 +62,7 @@ internal sealed class UndoLog(SlotTable table)
     /// <param name="willBeApplied">True if apply will make the same changes. Blocks that have grown then keep their size for it.</param>
     public void UndoTo(int count, bool willBeApplied)
     {
+        lastKey = lastItem = default;
         for (; Count > count; Count--)
         {
             if (bytes.Length == 0) bytes.WriteBytes(chunks.Pop());
@@ -68,12 +70,26 @@ internal sealed class UndoLog(SlotTable table)
             Details details = old.HasDetails ? Pop<Details>() : Details.OfItem;
             ReadOnlySpan<byte> value = Pop(old.ValueLength), key = Pop(old.KeyLength);
             if (Planted.Is(PlantedFault.RemovalNotUndone) && !table.Blocks.TryFind(old.Tree, key, out _)) continue;
-            if (!old.Existed) table.Remove(old.Tree, key, mayReturn: willBeApplied);
+            if (old.IsRepeat && count == 0) // an earlier record of this key follows
+            {
+                if (details.Large != 0) new LargeBytes(details.Large).Release(ledger);
+            }
+            else if (!old.Existed) table.Remove(old.Tree, key, mayReturn: willBeApplied);
             else if (details.Large == 0) table.Set(old.Tree, key, details.Revision, value, details.Due, details.IsHead);
             else table.Set(old.Tree, key, details.Revision, new LargeBytes(details.Large), details.Due, details.IsHead);
         }
 
         if (count == 0) bytes.ClearAndTrim(KeptBytes);
+    }
+
+    /// <summary>Returns true if the last kept key, or the last kept item, is the same one.</summary>
+    private bool WriteKey(int tree, ReadOnlySpan<byte> key)
+    {
+        ref (int Tree, int At, int Length) last = ref Trees.IsOfItems(tree) ? ref lastItem : ref lastKey;
+        bool isRepeat = last.Tree == tree && last.Length > 0 && key.SequenceEqual(bytes.Written.Slice(last.At, last.Length));
+        last = (tree, bytes.Length, key.Length);
+        bytes.WriteBytes(key);
+        return isRepeat;
     }
 
     private void EndRecord(Trailer trailer)
@@ -83,6 +99,7 @@ internal sealed class UndoLog(SlotTable table)
         if (bytes.Length < ChunkBytes) return;
         chunks.Push(bytes.Written.ToArray());
         bytes.Clear();
+        lastKey = lastItem = default;
     }
 
     private void Push<T>(in T value) where T : unmanaged => bytes.WriteBytes(MemoryMarshal.AsBytes(new ReadOnlySpan<T>(in value)));
@@ -97,7 +114,7 @@ internal sealed class UndoLog(SlotTable table)
     }
 
     [StructLayout(LayoutKind.Sequential, Pack = 2)]
-    private readonly record struct Trailer(int Tree, ushort KeyLength, ushort ValueLength, bool Existed, bool HasDetails);
+    private readonly record struct Trailer(ushort Tree, ushort KeyLength, ushort ValueLength, bool Existed, bool HasDetails, bool IsRepeat);
 
     private readonly record struct Details(ulong Revision, ulong Due, nint Large, bool IsHead)
     {

@@ -16,6 +16,9 @@ public sealed partial class Collection
     /// </remarks>
     public CompactItems? Compact { get; private set; }
 
+    /// <summary>True if the items of a hash have short numbers, or will get them (<see cref="HashItem"/>).</summary>
+    public bool HasShortNumbers => Exists ? StaysExpanded : MayBeCompact;
+
     /// <inheritdoc cref="CollectionHead.StaysExpanded"/>
     internal bool StaysExpanded { get; set; }
 
@@ -32,6 +35,15 @@ public sealed partial class Collection
         return Compact;
     }
 
+    /// <summary>Gives an empty hash the fields of a packed one. They must differ, and fit the compact form.</summary>
+    public void FillCompact(PackedValue hash)
+    {
+        keys.Spend(hash.Count * WorkOfRank);
+        if (!keys.TryChange(this)) return;
+        Compact = CompactItems.Of(hash);
+        count = Items = Compact.Count;
+    }
+
     /// <summary>Returns the rank of a name among the compact items, or -1.</summary>
     public int FindCompact(scoped ReadOnlySpan<byte> name)
     {
@@ -39,14 +51,19 @@ public sealed partial class Collection
         return Compact.RankOf(name);
     }
 
-    /// <summary>Adds a compact item at a rank, or replaces the one that has it. There must be space.</summary>
+    /// <summary>Adds a compact item at a rank, or replaces the value of the one that has it. There must be space.</summary>
     /// <returns>False if the command is refused.</returns>
     public bool PutCompact(int rank, bool replaces, ReadOnlySpan<byte> name, ReadOnlySpan<byte> value = default)
     {
         keys.Spend(WorkOfRank + Compact!.Bytes.Length);
         if (!keys.TryChange(this)) return false;
-        if (replaces) keys.NoteRemoval(); // a text of the same length may need more bytes than a number
-        Compact.Put(rank, replaces, name, value);
+        if (replaces)
+        {
+            keys.NoteRemoval(); // a text of the same length may need more bytes than a number
+            Compact.SetValue(rank, value);
+        }
+        else Compact.Add(rank, name, value);
+
         Items = Compact.Count;
         return true;
     }

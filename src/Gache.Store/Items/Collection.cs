@@ -42,12 +42,19 @@ public sealed partial class Collection
     {
         (this.keys, this.table, Slot, Key, Kind, state) = (keys, table, slot, key, kind, []);
         if (record is not { } stored) return;
-        var head = CollectionHead.Parse(stored.Value);
+        ReadOnlySpan<byte> value = stored.Value;
+        (Due, IsNew) = (stored.Due, false);
+        if (CollectionHead.IsCompactIn(value))
+        {
+            Compact = CompactItems.InStore(value);
+            (count, Bytes) = (Items = Compact.Count, value.Length);
+            return;
+        }
+
+        var head = CollectionHead.Parse(value);
         (_, Id, count, Items, Bytes) = head;
-        (Due, IsNew, MayExpire) = (stored.Due, false, head.HasExpiringFields);
-        (StaysExpanded, IsSmallList) = (head.StaysExpanded, head.IsSmallList);
-        if (head.IsCompact) (Compact, Items) = (new CompactItems(stored), head.Count);
-        else state = head.StateIn(stored.Value).ToArray();
+        (MayExpire, StaysExpanded, IsSmallList) = (head.HasExpiringFields, head.StaysExpanded, head.IsSmallList);
+        state = head.StateIn(value).ToArray();
     }
 
     /// <summary>The type.</summary>
@@ -203,13 +210,7 @@ public sealed partial class Collection
     }
 
     /// <summary>Removes an item. Returns true if it existed.</summary>
-    [SkipLocalsInit]
-    public bool Remove(ReadOnlySpan<byte> key)
-    {
-        Span<byte> stored = Stored(key, stackalloc byte[ItemKeys.MaxBytes]);
-        keys.Spend(WorkOfSearch);
-        return Exists && table.Blocks.TryFind(Tree, stored, out BlockRecord record) && Shows(record) && keys.RemoveItems(this, stored, 1);
-    }
+    public bool Remove(ReadOnlySpan<byte> key) => TryFind(key, out _) && RemoveFrom(key, 1);
 
     /// <summary>Removes items from a rank on. They must exist. The log gets a few bytes for all of them, or the few that stay.</summary>
     [SkipLocalsInit]
@@ -253,8 +254,12 @@ public sealed partial class Collection
     {
         ArgumentOutOfRangeException.ThrowIfGreaterThanOrEqual((ulong)rank, (ulong)Items, nameof(rank));
         keys.Spend(2 * WorkOfSearch);
-        if (rank == 0) cursor.SeekFrom(table.Blocks, Tree, ItemKeys.Prefix(Id, stackalloc byte[ItemKeys.MaxPrefixBytes]));
-        else if (rank < Items - 1 || !TrySeekLast(ref cursor)) cursor.SeekRank(table.Blocks, Tree, FirstRank + rank);
+        Span<byte> prefix = stackalloc byte[ItemKeys.MaxPrefixBytes];
+
+        // The ends are found by keys. A rank would add up the counts of every block on the way.
+        if (rank == 0) cursor.SeekFrom(table.Blocks, Tree, ItemKeys.Prefix(Id, prefix));
+        else if (rank == Items - 1) cursor.SeekBefore(table.Blocks, Tree, ItemKeys.Prefix(Id + 1, prefix));
+        else cursor.SeekRank(table.Blocks, Tree, FirstRank + rank);
     }
 
     [SkipLocalsInit]
@@ -262,16 +267,11 @@ public sealed partial class Collection
     {
         keys.Spend(WorkOfSearch);
         record = default;
-        return Exists && table.Blocks.TryFind(Tree, Stored(key, stackalloc byte[ItemKeys.MaxBytes]), out record) && Shows(record);
-    }
-
-    /// <summary>Finds the last item by a key behind all others. A rank would add up the counts of every block on the way.</summary>
-    [SkipLocalsInit]
-    private bool TrySeekLast(ref BlockCursor cursor)
-    {
-        Span<byte> behind = stackalloc byte[ItemKeys.MaxBytes + 1];
-        behind[ItemKeys.Prefix(Id, behind).Length..].Fill(byte.MaxValue);
-        return cursor.TrySeekBefore(table.Blocks, Tree, behind);
+        if (!Exists) return false;
+        Span<byte> stored = Stored(key, stackalloc byte[ItemKeys.MaxBytes]);
+        BlockForest blocks = table.Blocks;
+        bool isFound = table.IsRehearsing ? blocks.TryFindToChange(Tree, stored, out record) : blocks.TryFind(Tree, stored, out record);
+        return isFound && Shows(record);
     }
 
     private void TakeNewId() => (Id, firstRank, StaysExpanded) = (ItemKeys.NewId(table.Blocks, Slot), (-1, 0), MayBeCompact);

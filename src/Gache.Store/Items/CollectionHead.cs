@@ -30,11 +30,13 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
 
     private const byte ExpandedFlag = 0x20;
     private const byte SmallListFlag = 0x10;
+    private const byte KindMask = 0x0F;
 
     /// <summary>True if the head holds the items itself. It then has no id and no records, and <see cref="Bytes"/> is its length.</summary>
     public bool IsCompact { get; init; }
 
     /// <summary>True if the collection got its records at feature level 5, because it did not fit the compact form.</summary>
+    /// <remarks>The items of such a hash have short numbers (<see cref="HashItem"/>).</remarks>
     public bool StaysExpanded { get; init; }
 
     /// <summary>True for a list that has runs only to save memory. Watches get its value, as if it were packed.</summary>
@@ -48,6 +50,10 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
 
     /// <summary>The memory of the items' records, in bytes.</summary>
     public long ItemBytes => IsCompact ? 0 : Bytes - (Items * sizeof(ulong));
+
+    /// <summary>True for a compact hash that may be small enough to be packed. Watches get its value, as if it were.</summary>
+    internal bool IsSmallHash =>
+        IsCompact && Kind == ValueKind.Hash && Count <= PackedValue.MaxSmallElements && Bytes <= PackedValue.MaxSmallBytes;
 
     /// <summary>The number of values that a reader of all items gets.</summary>
     internal long Values => Kind == ValueKind.List ? Count : Items;
@@ -69,10 +75,10 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     internal static CollectionHead Parse(ReadOnlySpan<byte> value)
     {
         if (IsCompactIn(value))
-            return new(CompactFormat.KindOf(value), Id: 0, CompactFormat.CountOf(value), Items: 0, value.Length) { IsCompact = true };
+            return new(KindOf(value), Id: 0, CompactFormat.CountOf(value), Items: 0, value.Length) { IsCompact = true };
 
         return new(
-            (ValueKind)(value[0] & ~(ExpiringFlag | ExpandedFlag | SmallListFlag)),
+            KindOf(value),
             BinaryPrimitives.ReadUInt64LittleEndian(value[1..]),
             BinaryPrimitives.ReadInt64LittleEndian(value[9..]),
             BinaryPrimitives.ReadInt64LittleEndian(value[17..]),
@@ -83,6 +89,9 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
             IsSmallList = (value[0] & SmallListFlag) != 0,
         };
     }
+
+    /// <summary>Returns the type of a head in either form, or of a run.</summary>
+    internal static ValueKind KindOf(ReadOnlySpan<byte> value) => (ValueKind)(value[0] & KindMask);
 
     internal static bool IsCompactIn(ReadOnlySpan<byte> value) => value is [var type, ..] && (type & CompactFormat.Flag) != 0;
 

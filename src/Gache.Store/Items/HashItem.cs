@@ -6,7 +6,8 @@ namespace Gache.Store.Items;
 /// <summary>Reads and writes the item of a hash's field.</summary>
 /// <remarks>
 /// The key is the field (<see cref="ItemName.WriteScattered"/>). The value is, little-endian: the field's number (8 bytes); for a long
-/// field the length of its rest (4) and the rest; then the field's value.
+/// field the length of its rest (4) and the rest; then the field's value. In a hash that got its items at feature level 5, the number is
+/// short: it has seven bits in each byte (<see cref="ByteWriter.WriteVarUInt64"/>).
 /// </remarks>
 public readonly ref struct HashItem
 {
@@ -14,22 +15,23 @@ public readonly ref struct HashItem
     private readonly ReadOnlySpan<byte> rest;
 
     /// <summary>Reads an item.</summary>
-    public HashItem(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value)
+    public HashItem(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value, bool hasShortNumber)
     {
         written = key[ItemName.ScatterBytes..];
-        Number = BinaryPrimitives.ReadUInt64LittleEndian(value);
-        Value = value[sizeof(ulong)..];
+        var reader = new ByteReader(value);
+        Number = hasShortNumber ? reader.ReadVarUInt64() : reader.ReadUInt64();
+        Value = value[^reader.Remaining..];
         if (!ItemName.HasRest(written)) return;
         rest = Value.Slice(sizeof(int), BinaryPrimitives.ReadInt32LittleEndian(Value));
         Value = Value[(sizeof(int) + rest.Length)..];
     }
 
     /// <summary>Reads an item of either form. A compact hash has its fields in the order in which they were added.</summary>
-    public HashItem(Item item)
+    public HashItem(Collection hash, Item item)
     {
         if (!item.IsCompact)
         {
-            this = new HashItem(item.Key, item.Value);
+            this = new HashItem(item.Key, item.Value, hash.HasShortNumbers);
             return;
         }
 
@@ -47,10 +49,11 @@ public readonly ref struct HashItem
     /// <summary>The field's value.</summary>
     public ReadOnlySpan<byte> Value { get; }
 
-    /// <summary>Writes the value of an item.</summary>
-    public static void Write(ByteWriter writer, ulong number, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
+    /// <summary>Writes the value of an item for a hash.</summary>
+    public static void Write(ByteWriter writer, Collection hash, ulong number, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
     {
-        writer.WriteUInt64(number);
+        if (hash.HasShortNumbers) writer.WriteVarUInt64(number);
+        else writer.WriteUInt64(number);
         if (ItemName.RestOf(field) is { IsEmpty: false } rest) writer.WriteBlob(rest);
         writer.WriteBytes(value);
     }

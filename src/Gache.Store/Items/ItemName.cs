@@ -62,5 +62,7 @@ public static class ItemName
     /// <param name="written">The bytes that <see cref="Write"/> wrote.</param>
     /// <param name="rest">The result of <see cref="RestOf"/>.</param>
     public static ReadOnlySpan<byte> Join(ReadOnlySpan<byte> written, ReadOnlySpan<byte> rest) =>
-        HasRest(written) ? (byte[])[.. written[..KeptBytes], .. rest] : written;
+        HasRest(written) ? JoinLong(written, rest) : written;
+
+    private static byte[] JoinLong(ReadOnlySpan<byte> written, ReadOnlySpan<byte> rest) => [.. written[..KeptBytes], .. rest];
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
@@ -52,8 +53,9 @@ public ref struct ItemReader
             return true;
         }
 
-        if (version == table.Version && step > 0) cursor.MoveNext();
-        else if (version != table.Version || !cursor.TryMoveBackInLeaf()) collection.Seek(ref cursor, rank);
+        if (version != table.Version) collection.Seek(ref cursor, rank);
+        else if (step > 0) cursor.MoveNext();
+        else cursor.MoveBack();
         version = table.Version;
         BlockRecord record = cursor.Record;
         Current = new Item(record, rank);
@@ -65,11 +67,20 @@ public ref struct ItemReader
 /// <summary>One record of a collection. Its bytes are in the store; <see cref="Collection"/> says how long they are valid.</summary>
 public readonly ref struct Item
 {
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     internal Item(BlockRecord record, long rank)
     {
-        Key = record.Key[(1 + record.Key[0])..];
+        ReadOnlySpan<byte> key = record.Key;
+        Key = key[(1 + key[0])..];
+        Rank = rank;
+        if (record.Flags == 0)
+        {
+            Value = record.PlainValue;
+            return;
+        }
+
         Value = record.Value;
-        (Rank, Due, IsRun) = (rank, record.Due, record.IsHead);
+        (Due, IsRun) = (record.Due, record.IsHead);
     }
 
     internal Item(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, long rank)

@@ -8,6 +8,7 @@ namespace Gache.Store.Items;
 /// <remarks>
 /// A run keeps its bytes. A single element has a zero and its length (2 bytes) before it. So a copy is never longer than the
 /// <see cref="PackedValue"/>. It is no format, because only the process that made it reads it.
+/// The head of a compact hash serves as such a copy, too: it is one run of fields and values.
 /// </remarks>
 public static class ListCopy
 {
@@ -18,7 +19,7 @@ public static class ListCopy
     public static ReadOnlySpan<byte> Pack(scoped ReadOnlySpan<byte> copy, ByteWriter packed)
     {
         packed.Clear();
-        PackedValue.WriteHead(packed, ValueKind.List);
+        PackedValue.WriteHead(packed, CollectionHead.KindOf(copy) == ValueKind.Hash ? ValueKind.Hash : ValueKind.List);
         Span<byte> digits = stackalloc byte[DecimalText.MaxBytes];
         for (var reader = new ByteReader(copy); reader.Remaining > 0;)
         {

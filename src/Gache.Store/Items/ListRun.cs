@@ -59,11 +59,15 @@ public ref struct ListRun
     public ReadOnlySpan<byte> Next()
     {
         ReadOnlySpan<byte> element = Read();
-        position += CompactFormat.LengthOf(tags[index++]);
+        Skip();
         return element;
     }
 
-    /// <summary>Does the same backwards.</summary>
+    /// <summary>Passes the next element.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void Skip() => position += CompactFormat.LengthOf(tags[index++]);
+
+    /// <summary>Does what <see cref="Next"/> does, backwards.</summary>
     public ReadOnlySpan<byte> Previous()
     {
         position -= CompactFormat.LengthOf(tags[--index]);

@@ -34,7 +34,7 @@ internal static class PackedItems
         {
             if (now.Ends(cursor.Record.Due)) continue;
             int from = packed.Length;
-            var item = new HashItem(cursor.Record.Key[prefix.Length..], cursor.Record.Value);
+            var item = new HashItem(cursor.Record.Key[prefix.Length..], cursor.Record.Value, head.StaysExpanded);
             packed.WriteBlob(item.Field);
             if (packed.Length + PackedValue.ItemHeadBytes + item.Value.Length > maxBytes) return null;
             packed.WriteBlob(item.Value);
@@ -57,17 +57,9 @@ internal static class PackedItems
     /// <summary>Does the same for the value of a compact head.</summary>
     public static byte[]? OfCompact(ReadOnlySpan<byte> head, int maxBytes)
     {
-        if (CompactFormat.KindOf(head) != ValueKind.Hash) return null;
-        var fields = new CompactItems(head);
-        var packed = new ByteWriter();
-        PackedValue.WriteHead(packed, ValueKind.Hash);
-        for (int i = 0; i < fields.Count && packed.Length <= maxBytes; i++)
-        {
-            packed.WriteBlob(fields.NameAt(i));
-            packed.WriteBlob(fields.ValueAt(i));
-        }
-
-        return packed.Length <= maxBytes ? packed.Written.ToArray() : null;
+        if (CompactFormat.KindOf(head) != ValueKind.Hash || head.Length > maxBytes) return null;
+        ReadOnlySpan<byte> packed = ListCopy.Pack(head, new ByteWriter(2 * head.Length));
+        return packed.Length <= maxBytes ? packed.ToArray() : null;
     }
 
     /// <summary>Fills a writer with a packed list. Returns false if that exceeds the limit.</summary>

@@ -21,6 +21,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     private readonly UInt128[] checksums = new UInt128[Trees.Count];
     private readonly long[] counts = new long[Trees.Count];
     private readonly long[] slotBytes = new long[Slot.Count];
+    private byte[]? editedHead;
 
     /// <summary>The blocks. Change them only through this table.</summary>
     public BlockForest Blocks { get; } = new(ledger);
@@ -33,6 +34,12 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
     /// <summary>The sum of all records' checksums, modulo 2^128. So the order in which keys were added does not matter.</summary>
     public UInt128 Checksum { get; private set; }
+
+    /// <summary>True while all changes will be undone. They count only in <see cref="RehearsedChecksum"/> then.</summary>
+    public bool IsRehearsing { get; set; }
+
+    /// <summary>The checksums of the records that rehearsals have added, less those that they have removed. It is 0 after each.</summary>
+    public ulong RehearsedChecksum { get; private set; }
 
     public long KeyCount { get; private set; }
 
@@ -135,8 +142,8 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
         LargeBytes large = LargeBytes.Allocate(path.Slot, key, value.Length, ledger);
         value.CopyTo(large.Bytes);
-        large.Seal();
-        return Set(path.Slot, key, revision, large, due, isHead);
+        if (!IsRehearsing) large.Seal();
+        return Set(ref path, key, revision, large, due, isHead);
     }
 
     /// <summary>Sets a key to a large value that is already in memory. The table takes over the caller's reference.</summary>
@@ -145,10 +152,7 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     {
         Unsafe.SkipInit(out BlockPath path);
         Blocks.Seek(slot, key, ref path);
-        nint address = value.Address;
-        var tail = MemoryMarshal.AsBytes(new ReadOnlySpan<nint>(in address));
-        ushort flags = (ushort)(BlockRecord.LargeFlag | (isHead ? BlockRecord.HeadFlag : 0));
-        return Set(ref path, new RecordDraft(key, flags, revision, tail, due));
+        return Set(ref path, key, revision, value, due, isHead);
     }
 
     /// <summary>Adds a record behind all others while a snapshot is restored.</summary>
@@ -181,16 +185,17 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         Set(slot, key, revision, value, due, present.IsHead);
     }
 
-    /// <summary>Applies edits to the compact head of a key, and gives it a revision and an expiry time. Returns its new size.</summary>
+    /// <summary>Applies edits to the compact head of a key, and gives it a revision and an expiry time.</summary>
+    /// <returns>The new head, which is valid until the next edit.</returns>
     [SkipLocalsInit]
-    public CollectionSize Edit(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> edits, ulong due)
+    public ReadOnlySpan<byte> Edit(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> edits, ulong due)
     {
         Unsafe.SkipInit(out BlockPath path);
         Blocks.Seek(slot, key, ref path);
         Invariant.Holds(path.IsFound && path.Record.IsHead && CollectionHead.IsCompactIn(path.Record.Value), "edits lack their collection");
-        Span<byte> head = CompactEdit.Apply(path.Record.Value, edits, stackalloc byte[CompactFormat.MaxBytes]);
+        Span<byte> head = CompactEdit.Apply(path.Record.Value, edits, editedHead ??= new byte[CompactFormat.MaxBytes]);
         Set(ref path, key, revision, head, due, isHead: true);
-        return CollectionHead.Parse(head).Size;
+        return head;
     }
 
     /// <summary>Applies edits to the run at a place, or to a new one. Returns the length of its value.</summary>
@@ -276,6 +281,14 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         (IdempotencyCount, IdempotencyValueBytes) = (0, 0);
     }
 
+    private bool Set(ref BlockPath path, ReadOnlySpan<byte> key, ulong revision, LargeBytes value, ulong due, bool isHead)
+    {
+        nint address = value.Address;
+        var tail = MemoryMarshal.AsBytes(new ReadOnlySpan<nint>(in address));
+        ushort flags = (ushort)(BlockRecord.LargeFlag | (isHead ? BlockRecord.HeadFlag : 0));
+        return Set(ref path, new RecordDraft(key, flags, revision, tail, due));
+    }
+
     private bool Set(ref BlockPath path, in RecordDraft draft)
     {
         int slot = path.Slot;
@@ -312,6 +325,13 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         if (IsReserved(tree, record.Key)) Reserved.CountExpiry(record.Key, 1);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void AddChecksum(int tree, UInt128 checksum)
+    {
+        checksums[tree] += checksum;
+        Checksum += checksum;
+    }
+
     private void Count(int tree, ReadOnlySpan<byte> key, int change)
     {
         counts[tree] += change;
@@ -324,9 +344,8 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void TakeIn(int slot, BlockRecord record)
     {
-        UInt128 checksum = record.ChecksumIn(slot);
-        checksums[slot] += checksum;
-        Checksum += checksum;
+        if (IsRehearsing) RehearsedChecksum += record.LocalChecksumIn(slot);
+        else AddChecksum(slot, record.ChecksumIn(slot));
         slotBytes[(uint)slot % Slot.Count] += BytesOf(record);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes += record.Value.Length;
         if (record.MayExpire) AddDues(slot, record);
@@ -334,9 +353,8 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
 
     private void TakeOut(int slot, BlockRecord record, ReadOnlySpan<byte> key)
     {
-        UInt128 checksum = record.ChecksumIn(slot);
-        checksums[slot] -= checksum;
-        Checksum -= checksum;
+        if (IsRehearsing) RehearsedChecksum -= record.LocalChecksumIn(slot);
+        else AddChecksum(slot, UInt128.Zero - record.ChecksumIn(slot));
         slotBytes[(uint)slot % Slot.Count] -= BytesOf(record);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes -= record.Value.Length;
         if (record.Flags == 0) return;

@@ -2,6 +2,7 @@ using System.Buffers.Binary;
 using CsCheck;
 using Gache.Store.Blocks;
 using Gache.Store.Memory;
+using Gache.Store.Slots;
 using Gache.Tests;
 using Xunit;
 
@@ -71,6 +72,46 @@ public sealed class ForestAgainstModelTests
             forest.Clear();
         },
         iter: Repeats.Of(40));
+
+    [Theory]
+    [InlineData(4)]
+    [InlineData(600)]
+    public void Outdated_routes_to_items_lead_to_no_wrong_place(int keyBytes)
+    {
+        (var random, var forest, int tree) = (new Random(keyBytes), new BlockForest(new NativeLedger()), Trees.ItemsOf(0));
+        (BlockPath path, BlockPath plain, BlockCursor cursor, List<int> model) = (default, default, default, []);
+        byte[] key = new byte[keyBytes];
+        for (int step = 0, number = 0; step < 30_000; step++)
+        {
+            number = random.Next(10) == 0 ? random.Next(400) : Math.Abs(number + random.Next(-2, 3));
+            BinaryPrimitives.WriteInt32BigEndian(key.AsSpan(keyBytes - sizeof(int)), number);
+            int found = model.BinarySearch(number), rank = found < 0 ? ~found : found;
+            forest.Seek(tree, key, ref path);
+            Assert.Equal(found >= 0, path.IsFound);
+            forest.SeekLeaf(tree, key, ref plain);
+            for (int level = 1; level <= plain.RootLevel; level++) Assert.Equal(plain.IndexAt(level), path.IndexAt(level));
+            if (rank > 0)
+            {
+                cursor.SeekBefore(forest, tree, key);
+                Assert.Equal(model[rank - 1], BinaryPrimitives.ReadInt32BigEndian(cursor.Record.Key[^sizeof(int)..]));
+            }
+
+            if (path.IsFound)
+            {
+                forest.Remove(ref path);
+                model.RemoveAt(rank);
+            }
+            else
+            {
+                forest.Put(ref path, new RecordDraft(key, 0, 1, new byte[400]));
+                model.Insert(rank, number);
+            }
+
+            forest.Settle();
+        }
+
+        forest.Clear();
+    }
 
     /// <summary>From some size on, another thread takes the memory from the system. The unused part of it is returned.</summary>
     [Fact]

@@ -156,7 +156,7 @@ public sealed class ExpiringFieldsTests : IDisposable
     private static void Set(Collection hash, int field, Expiry expiry)
     {
         var item = new ByteWriter();
-        HashItem.Write(item, (ulong)field, "f"u8, "v"u8);
+        HashItem.Write(item, hash, (ulong)field, "f"u8, "v"u8);
         if (hash.Put(Field(field), item.Written)) hash.Count++;
         hash.SetExpiry(Field(field), expiry);
     }

@@ -33,6 +33,7 @@ internal sealed class StoredSize(SourceKey key)
     private long itemBytes;
     private int freeRunBytes; // in the last run of a list
     private bool mayBeCompact = key.Type is KeyType.Set or KeyType.SortedSet or KeyType.Hash;
+    private byte sharedTag; // of all members of a set; 0 if they differ
     private bool hasExpiringFields;
     private byte[][]? firstEntry;
 
@@ -44,9 +45,14 @@ internal sealed class StoredSize(SourceKey key)
     /// <summary>The length of the key's value; null if its items are records of their own.</summary>
     private long? OneValueBytes => key.Type == KeyType.String ? itemBytes
         : hasExpiringFields || IsBetterAsRuns ? null
-        : mayBePacked && count <= PackedValue.MaxSmallElements && packedBytes <= PackedValue.MaxSmallBytes ? packedBytes
-        : mayBeCompact && count <= MaxCompactItems && compactBytes <= CompactFormat.MaxBytes ? compactBytes
+        : IsPacked ? packedBytes
+        : mayBeCompact && count <= MaxCompactItems && compactBytes <= CompactFormat.MaxBytes ? compactBytes - SharedTagBytes
         : null;
+
+    private bool IsPacked => mayBePacked && count <= PackedValue.MaxSmallElements && packedBytes <= PackedValue.MaxSmallBytes
+        && !(mayBeCompact && count >= CompactFormat.LeastFields);
+
+    private long SharedTagBytes => sharedTag > 0 ? count - 1 : 0;
 
     private bool IsBetterAsRuns => key.Type == KeyType.List && count >= ListRun.SmallListStep
         && ListRun.SavesMuch(compactBytes - CompactFormat.HeadBytes, packedBytes);
@@ -59,17 +65,17 @@ internal sealed class StoredSize(SourceKey key)
         (byte[][] values, int bytes) = (item.Values, item.Values.Sum(static value => value.Length));
         count++;
         packedBytes += bytes + (values.Length * PackedValue.ItemHeadBytes);
-        compactBytes += key.Type == KeyType.SortedSet
-            ? CompactFormat.BytesOf(values[0]) + 1 + ScoreBytes(values[1])
-            : values.Sum(static value => CompactFormat.BytesOf(value));
         mayBeCompact &= values.All(static value => value.Length <= CompactFormat.MaxPartBytes);
+        compactBytes += key.Type == KeyType.SortedSet ? CompactFormat.BytesOf(values[0]) + 1 + ScoreBytes(values[1])
+            : key.Type == KeyType.Set && mayBeCompact ? AddMember(values[0])
+            : values.Sum(static value => CompactFormat.BytesOf(value));
         hasExpiringFields |= item.ExpiresAt is not null;
         itemBytes += key.Type switch
         {
             KeyType.String => bytes,
             KeyType.List => AddElement(values[0]),
             KeyType.Set => Record(ItemName.ScatterBytes + bytes),
-            KeyType.Hash => Record(ItemName.ScatterBytes + sizeof(ulong) + bytes)
+            KeyType.Hash => Record(ItemName.ScatterBytes + 1 + ((int)long.Log2(count - 1) / 7) + bytes)
                 + (item.ExpiresAt is null ? 0 : Record(ItemName.ScatterBytes + (2 * sizeof(ulong)) + values[0].Length)),
             KeyType.SortedSet => Record(1 + sizeof(double) + values[0].Length)
                 + Record(1 + ItemName.ScatterBytes + Math.Min(values[0].Length, ItemName.MaxBytes) + ScoreBytes(values[1])),
@@ -85,6 +91,14 @@ internal sealed class StoredSize(SourceKey key)
     private static int ScoreBytes(byte[] text) => Utf8Parser.TryParse(text, out double score, out _)
         ? sizeof(double) - ((int)ulong.TrailingZeroCount(BitConverter.DoubleToUInt64Bits(score)) / 8)
         : sizeof(double);
+
+    /// <summary>Returns the bytes of a compact set's next member, with its tag.</summary>
+    private int AddMember(byte[] member)
+    {
+        byte tag = CompactFormat.TagInSet(member);
+        sharedTag = count == 1 || tag == sharedTag ? tag : default;
+        return 1 + CompactFormat.LengthOf(tag);
+    }
 
     /// <summary>Returns the bytes by which the items of a list grow.</summary>
     private long AddElement(byte[] element)

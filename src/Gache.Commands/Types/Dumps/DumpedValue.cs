@@ -85,7 +85,7 @@ public static class DumpedValue
         HashItems.RanksByAge(context, hash).Select(rank =>
         {
             Item item = hash.At(rank);
-            HashItem field = HashItems.Read(item);
+            var field = new HashItem(hash, item);
             return new RdbField(field.Field.ToArray(), field.Value.ToArray(), DateOf(hash.ExpiryOf(item), context.Keys.Date));
         });
 

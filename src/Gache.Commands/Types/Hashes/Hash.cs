@@ -8,6 +8,8 @@ namespace Gache.Commands.Types.Hashes;
 /// <summary>The hash of a key, in either form: <see cref="PackedHash"/> or <see cref="HashItems"/>. It is valid until a change.</summary>
 internal readonly ref struct Hash
 {
+    private const int WorkOfCompactField = 256;
+
     private readonly CommandContext context;
     private readonly ReadOnlyMemory<byte> key;
     private readonly PackedValue packed;
@@ -50,8 +52,11 @@ internal readonly ref struct Hash
     public bool TrySet(in RespArgs args, out int added, bool keepsExpiry = false)
     {
         added = 0;
-        for (int i = 2; i < args.Count && context.Stored.HoldsItems; i++)
-            if (!context.Fits(args.Span(i).Length)) return false;
+        int longest = 0;
+        for (int i = 2; i < args.Count; i++) longest = Math.Max(longest, args.Span(i).Length);
+        if (context.Stored.HoldsItems && !context.Fits(longest)) return false;
+        if (longest > CompactFormat.MaxPartBytes && HashConversion.TryPack(context, items, out PackedValue small))
+            return new Hash(context, key, small, items: null).TrySet(args, out added);
 
         Collection? target = items ?? HashConversion.ConvertBefore(context, key, packed, args);
         if (context.Keys.IsRefused) return false;
@@ -67,6 +72,15 @@ internal readonly ref struct Hash
             if (HashItems.Set(target, args.Span(i), args.Span(i + 1), keepsExpiry)) added++;
 
         if (target.Count < before + added) context.Keys.Notify(KeyEvents.Hashes, "hexpired"u8, key); // it has replaced expired fields
+        return true;
+    }
+
+    /// <summary>Sets a short field of a compact hash. Returns false, and does nothing, in any other case.</summary>
+    public bool TrySetCompact(scoped ReadOnlySpan<byte> field, scoped ReadOnlySpan<byte> value)
+    {
+        int maxBytes = Math.Min(CompactFormat.MaxPartBytes, context.MaxValueBytes);
+        if (items?.Compact is null || Math.Max(field.Length, value.Length) > maxBytes) return false;
+        HashItems.Set(items, field, value);
         return true;
     }
 
@@ -128,7 +142,8 @@ internal readonly ref struct Hash
     /// <summary>Replies with all fields, in the order in which they were added.</summary>
     public void ReplyAll(HashParts parts)
     {
-        if (items is not null) Reply(HashItems.RanksByAge(context, items), parts);
+        if (items?.Compact is { } compact) ReplyAll(compact, parts);
+        else if (items is not null) Reply(HashItems.RanksByAge(context, items), parts);
         for (PackedValue rest = packed; !rest.IsAtEnd;) Reply(rest.Next(), rest.Next(), parts);
     }
 
@@ -146,7 +161,7 @@ internal readonly ref struct Hash
                 continue;
             }
 
-            HashItem item = HashItems.Read(byRank.At(ranks[i]));
+            var item = new HashItem(items, byRank.At(ranks[i]));
             Reply(parts == HashParts.Values ? default : item.Field, item.Value, parts);
         }
     }
@@ -154,7 +169,7 @@ internal readonly ref struct Hash
     /// <summary>Does what <see cref="ItemScan.Page"/> does. A packed hash comes in one page.</summary>
     public List<long> Page(ItemScan scan)
     {
-        if (items is not null) return scan.Page(items, prefix: default, static item => HashItems.Read(item).Field);
+        if (items is { } hash) return scan.Page(hash, prefix: default, item => new HashItem(hash, item).Field);
         List<long> ranks = [];
         PackedValue rest = packed;
         for (int rank = 0; !rest.IsAtEnd; rank++, rest.Next())
@@ -162,6 +177,20 @@ internal readonly ref struct Hash
 
         scan.BeginReply(next: 0);
         return ranks;
+    }
+
+    private void ReplyAll(CompactItems fields, HashParts parts)
+    {
+        context.Keys.Spend(fields.Count * WorkOfCompactField);
+        RespWriter reply = context.Reply;
+        for (ListRun pairs = fields.ReadPairs(0, stackalloc byte[DecimalText.MaxBytes]); pairs.HasNext;)
+        {
+            if (parts == HashParts.Pairs) reply.Array(2);
+            if (parts == HashParts.Values) pairs.Skip();
+            else reply.Bulk(pairs.Next());
+            if (parts == HashParts.Fields) pairs.Skip();
+            else reply.Bulk(pairs.Next());
+        }
     }
 
     private void Reply(ReadOnlySpan<byte> field, ReadOnlySpan<byte> value, HashParts parts)
@@ -178,6 +207,7 @@ internal readonly ref struct Hash
         var hash = new PackedValue(changed.Written);
         bool fits = true;
         if (HashConversion.IsDue(context, packed, hash)) HashConversion.Convert(context, key, hash);
+        else if (HashConversion.IsBetterCompact(context, hash)) HashConversion.Compact(context, key, hash, isNew: packed.Count == 0);
         else if (fits = changed.Length <= StoreLimits.ReleasedMaxValueBytes) context.Keys.Put(key, changed.Written, Expiry.Keep);
         else context.Keys.Spend(2L * changed.Length); // the value was copied all the same
         return fits || context.Fail(new(

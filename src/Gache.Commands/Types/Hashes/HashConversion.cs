@@ -5,7 +5,7 @@ using Gache.Store.Items;
 
 namespace Gache.Commands.Types.Hashes;
 
-/// <summary>Turns a packed hash into items. A hash never goes back.</summary>
+/// <summary>Turns a packed hash into items. Only a small compact hash goes back, when it gets a long field or value.</summary>
 internal static class HashConversion
 {
     /// <summary>The bytes of an item beside its field and its value: the checksum and the number.</summary>
@@ -18,6 +18,31 @@ internal static class HashConversion
     /// <remarks>A small hash never becomes a large packed one. A large one stays packed if converting it would be refused.</remarks>
     public static bool IsDue(CommandContext context, PackedValue before, PackedValue after) =>
         !IsSmall(context, after) && (IsSmall(context, before) || context.Stored.CanConvert(after.Count / 2, BytesAsItems(after)));
+
+    /// <summary>Returns true if a small hash fits the compact form, and has enough fields to gain by it.</summary>
+    public static bool IsBetterCompact(CommandContext context, PackedValue hash)
+    {
+        if (hash.Count < 2 * CompactFormat.LeastFields || !context.Stored.TakesCompactItems || !IsSmall(context, hash)) return false;
+        while (!hash.IsAtEnd)
+            if (hash.Next().Length > CompactFormat.MaxPartBytes) return false;
+
+        return true;
+    }
+
+    /// <summary>Stores a hash for which <see cref="IsBetterCompact"/> holds. Only a new one surely has no field twice.</summary>
+    public static void Compact(CommandContext context, ReadOnlyMemory<byte> key, PackedValue hash, bool isNew)
+    {
+        if (isNew) context.Keys.Open(key, ValueKind.Hash)?.FillCompact(hash);
+        else Convert(context, key, hash);
+    }
+
+    /// <summary>Returns true, and a packed copy, if a hash is compact and small.</summary>
+    public static bool TryPack(CommandContext context, Collection? hash, out PackedValue packed)
+    {
+        packed = hash?.Compact is { Count: <= PackedValue.MaxSmallElements } fields ? fields.Pack() : default;
+        context.Keys.Spend(2L * packed.Items.Length);
+        return packed.Count > 0 && IsSmall(context, packed);
+    }
 
     /// <summary>Stores a hash as items, with the key's expiry. Its bytes must not be in the store.</summary>
     public static Collection? Convert(CommandContext context, ReadOnlyMemory<byte> key, PackedValue hash)

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text;
 using Gache.Store;
 
@@ -21,7 +20,7 @@ internal static class HashCounters
         Int128 sum = (Int128)number + delta;
         if (!isNumber) context.Fail("ERR hash value is not an integer");
         else if (sum != (long)sum) context.Fail(CommandErrors.Overflow);
-        else if (TrySet(hash, args, sum.ToString(CultureInfo.InvariantCulture)))
+        else if (TrySet(hash, args, DecimalText.Format((long)sum, stackalloc byte[DecimalText.MaxBytes])))
         {
             context.Keys.Notify(KeyEvents.Hashes, "hincrby"u8, args[1]);
             context.Reply.Number((long)sum);
@@ -41,7 +40,7 @@ internal static class HashCounters
         if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
         if (LongDouble.Parse(ValueOf(hash, args), context.Keys) is not { } number) context.Fail("ERR hash value is not a float");
         else if (number.Add(delta) is not { IsInfinite: false } sum) context.Fail("ERR increment would produce NaN or Infinity");
-        else if (sum.ToString() is var text && TrySet(hash, args, text))
+        else if (sum.ToString() is var text && TrySet(hash, args, Encoding.ASCII.GetBytes(text)))
         {
             context.Keys.Notify(KeyEvents.Hashes, "hincrbyfloat"u8, args[1]);
             context.Reply.Bulk(text);
@@ -51,6 +50,7 @@ internal static class HashCounters
     private static ReadOnlySpan<byte> ValueOf(Hash hash, in RespArgs args) =>
         hash.TryGet(args.Span(2), out ReadOnlySpan<byte> value) ? value : "0"u8;
 
-    private static bool TrySet(Hash hash, in RespArgs args, string number) =>
-        hash.TrySet(RespArgs.Of(args[0], args[1], args[2], Encoding.ASCII.GetBytes(number)), out _, keepsExpiry: true);
+    private static bool TrySet(Hash hash, in RespArgs args, scoped ReadOnlySpan<byte> number) =>
+        hash.TrySetCompact(args.Span(2), number)
+        || hash.TrySet(RespArgs.Of(args[0], args[1], args[2], number.ToArray()), out _, keepsExpiry: true);
 }

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
 using Gache.Commands.Scratch;
 using Gache.Primitives;
 using Gache.Store.Effects;
@@ -22,10 +23,8 @@ internal static class HashItems
     [ThreadStatic]
     private static ByteWriter? draft;
 
-    /// <summary>Reads an item as a field.</summary>
-    public static HashItem Read(Item item) => new(item);
-
     /// <summary>Finds the value of a field.</summary>
+    [SkipLocalsInit]
     public static bool TryGet(Collection hash, scoped ReadOnlySpan<byte> field, out ReadOnlySpan<byte> value)
     {
         if (hash.Compact is { } compact)
@@ -37,11 +36,12 @@ internal static class HashItems
 
         Span<byte> key = KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]);
         bool exists = hash.TryGet(key, out ReadOnlySpan<byte> stored);
-        value = exists ? stored[^new HashItem(key, stored).Value.Length..] : default;
+        value = exists ? stored[^new HashItem(key, stored, hash.HasShortNumbers).Value.Length..] : default;
         return exists;
     }
 
     /// <summary>Sets a field. Returns true if it is new; if not, it keeps its place in the order.</summary>
+    [SkipLocalsInit]
     public static bool Set(Collection hash, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value, bool keepsExpiry = false)
     {
         if (hash.Compact is { } compact)
@@ -58,7 +58,7 @@ internal static class HashItems
 
         Span<byte> key = KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]);
         bool exists = hash.TryGet(key, out ReadOnlySpan<byte> old);
-        ulong number = exists ? new HashItem(key, old).Number : NextNumberOf(hash);
+        ulong number = exists ? new HashItem(key, old, hash.HasShortNumbers).Number : NextNumberOf(hash);
         if (!exists) SetNextNumber(hash, number + 1);
         Expiry? expiry = keepsExpiry && hash.MayExpire ? hash.ExpiryOf(key) : null;
         Put(hash, key, number, field, value);
@@ -128,13 +128,13 @@ internal static class HashItems
         if (hash.Compact is not null || (hash.Exists && hash.LiveCount == hash.Items && NextNumberOf(hash) == (ulong)hash.Items))
         {
             long[] placed = context.Stored.NewArray<long>(hash.Items); // no number is unused, so each is the field's place
-            foreach (Item item in hash.Read()) placed[Read(item).Number] = item.Rank;
+            foreach (Item item in hash.Read()) placed[new HashItem(hash, item).Number] = item.Rank;
             return context.Keys.IsRefused ? [] : placed;
         }
 
         Weighed[] fields = context.Stored.NewArray<Weighed>(hash.LiveCount);
         int count = 0;
-        foreach (Item item in hash.Read()) fields[count++] = new Weighed(Read(item).Number, (int)item.Rank);
+        foreach (Item item in hash.Read()) fields[count++] = new Weighed(new HashItem(hash, item).Number, (int)item.Rank);
         fields = MergeSort.Sort(context.Stored, fields);
         long[] ranks = context.Stored.NewArray<long>(fields.Length);
         for (int i = 0; i < ranks.Length; i++) ranks[i] = fields[i].Index;
@@ -151,7 +151,12 @@ internal static class HashItems
     private static void AddByAge(Collection hash, Collection source)
     {
         List<(ulong Number, byte[] Field, byte[] Value)> fields = [];
-        foreach (Item item in source.Read()) fields.Add((Read(item).Number, Read(item).Field.ToArray(), Read(item).Value.ToArray()));
+        foreach (Item item in source.Read())
+        {
+            var one = new HashItem(source, item);
+            fields.Add((one.Number, one.Field.ToArray(), one.Value.ToArray()));
+        }
+
         foreach ((_, byte[] field, byte[] value) in fields.OrderBy(static one => one.Number)) Set(hash, field, value);
     }
 
@@ -159,7 +164,7 @@ internal static class HashItems
     {
         ByteWriter item = draft ??= new ByteWriter();
         item.Clear();
-        HashItem.Write(item, number, field, value);
+        HashItem.Write(item, hash, number, field, value);
         if (hash.Put(key, item.Written)) hash.Count++;
         item.ClearAndTrim(KeptBytes);
     }

@@ -61,6 +61,16 @@ internal ref struct ElementReader
         return true;
     }
 
+    /// <summary>Writes all remaining elements as bulk strings.</summary>
+    public void WriteTo(RespWriter reply)
+    {
+        while (MoveNext())
+        {
+            reply.Bulk(Current);
+            for (; run.HasNext && left > 0 && !isBackwards; left--) reply.Bulk(run.Next());
+        }
+    }
+
     private bool MoveInItems()
     {
         if (!(isBackwards ? run.HasPrevious : run.HasNext))

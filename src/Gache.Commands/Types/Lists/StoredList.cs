@@ -82,7 +82,7 @@ internal readonly ref struct StoredList
     {
         context.Keys.Spend(count * WorkOfReplying); // first, so that millions are refused at once
         context.Reply.Array((int)count);
-        foreach (ReadOnlySpan<byte> element in Read(from, skipped, count)) context.Reply.Bulk(element);
+        Read(from, skipped, count).WriteTo(context.Reply);
     }
 
     /// <summary>Returns the indexes of equal elements, in the order in which they are met.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Store.Items;
 
 namespace Gache.Commands.Types.Sets;
@@ -14,6 +15,7 @@ internal static class SetItems
         item.IsCompact ? item.Key : ItemName.Join(item.Key[ItemName.ScatterBytes..], item.Value);
 
     /// <summary>Returns true if a set has a member.</summary>
+    [SkipLocalsInit]
     public static bool Contains(Collection set, ReadOnlySpan<byte> member) => set.Compact is not null
         ? set.FindCompact(member) >= 0
         : set.TryGet(KeyOf(member, stackalloc byte[ItemName.MaxScatteredBytes]), out _);
@@ -45,6 +47,7 @@ internal static class SetItems
     }
 
     /// <summary>Removes a member. Returns true if the set had it.</summary>
+    [SkipLocalsInit]
     public static bool Remove(Collection set, ReadOnlySpan<byte> member)
     {
         bool isRemoved = set.Compact is not null
@@ -54,6 +57,7 @@ internal static class SetItems
         return isRemoved;
     }
 
+    [SkipLocalsInit]
     private static bool AddItem(Collection set, ReadOnlySpan<byte> member)
     {
         Span<byte> key = KeyOf(member, stackalloc byte[ItemName.MaxScatteredBytes]);

@@ -88,7 +88,7 @@ internal static class MemberPopCommands
         CommandContext context, ReadOnlyMemory<byte> key, SortedSetItems set, long count, bool isHighest, MemberForm form)
     {
         var range = new MemberRange(set, isHighest ? set.Count - count : 0, count);
-        MemberReplies.Write(context, range.Read(isHighest), form);
+        MemberReplies.Write(context, range, isHighest, form);
         RangeRemoval.Remove(context, key, range);
         if (count > 0) context.Keys.Notify(KeyEvents.SortedSets, isHighest ? "zpopmax"u8 : "zpopmin"u8, key);
     }

@@ -55,7 +55,7 @@ internal static class MemberRangeCommands
         if (query.Find(context, args, keyAt: 1) is not { } range) return;
         MemberForm form = MemberReplies.FormOf(context, query.WithScores);
         MemberReplies.Begin(context, range.Count, form);
-        MemberReplies.Write(context, range.Read(query.IsBackwards), form);
+        MemberReplies.Write(context, range, query.IsBackwards, form);
     };
 
     private static void Store(CommandContext context, in RespArgs args)

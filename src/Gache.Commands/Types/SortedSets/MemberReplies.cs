@@ -1,3 +1,6 @@
+using Gache.Store;
+using Gache.Store.Items;
+
 namespace Gache.Commands.Types.SortedSets;
 
 /// <summary>The ways in which a reply lists members.</summary>
@@ -19,6 +22,8 @@ internal static class MemberReplies
     /// <summary>The work of printing a score (see <see cref="Store.Effects.Keyspace.Spend"/>).</summary>
     private const int WorkOfScore = 384;
 
+    private const int WorkOfCompactName = 192;
+
     /// <summary>Returns the form that the client's version of the protocol has.</summary>
     public static MemberForm FormOf(CommandContext context, bool withScores) =>
         !withScores ? MemberForm.Names : context.Reply.IsVersion3 ? MemberForm.Pairs : MemberForm.Flat;
@@ -37,9 +42,19 @@ internal static class MemberReplies
     }
 
     /// <summary>Writes the members of a range, without the beginning of their array.</summary>
-    public static void Write(CommandContext context, ScoredMembers members, MemberForm form)
+    public static void Write(CommandContext context, MemberRange range, bool isBackwards, MemberForm form)
     {
-        foreach (ScoredMember member in members) Write(context, member.Name, member.Score, form);
+        if (range.Count > 0 && !isBackwards && range.Set.Items.Compact is { } compact)
+        {
+            Write(context, compact.ReadPairs((int)range.First, stackalloc byte[DecimalText.MaxBytes]), range.Count, form);
+            return;
+        }
+
+        for (ScoredMembers members = range.Read(isBackwards); members.MoveNext();)
+        {
+            ScoredMember member = members.Current;
+            Write(context, member.Name, member.Score, form);
+        }
     }
 
     /// <summary>Writes a score, or a null.</summary>
@@ -48,5 +63,18 @@ internal static class MemberReplies
         context.Keys.Spend(WorkOfScore);
         if (score is { } number) context.Reply.Real(number);
         else context.Reply.Null();
+    }
+
+    private static void Write(CommandContext context, ListRun pairs, long count, MemberForm form)
+    {
+        context.Keys.Spend(count * (WorkOfCompactName + (form == MemberForm.Names ? 0 : WorkOfScore)));
+        RespWriter reply = context.Reply;
+        for (; count > 0; count--)
+        {
+            if (form == MemberForm.Pairs) reply.Array(2);
+            reply.Bulk(pairs.Next());
+            if (form == MemberForm.Names) pairs.Skip();
+            else reply.Real(Scores.Unpack(pairs.Next()));
+        }
     }
 }
