@@ -87,6 +87,9 @@ internal sealed class AccessDocument
         return new AccessDocument(users, Number);
     }
 
+    /// <summary>Returns the same users with at least this number.</summary>
+    public AccessDocument WithLeastNumber(ulong number) => new((SortedDictionary<string, AccessUser>)Users, Math.Max(Number, number));
+
     /// <summary>Returns the digits of the pairs that signed a stored document, as it says itself. Empty if it is no document.</summary>
     public static IReadOnlyList<string> SignersOf(ReadOnlyMemory<byte> bytes) =>
         JsonText.Read(bytes, otherwise: [], root => ClusterKey.SignersOf(root.GetProperty("signature"u8).GetString() ?? ""));

@@ -142,7 +142,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             if (IsBehind) await CatchUpAsync().ConfigureAwait(false); // the caller may have lost the right to this change
             (AccessDocument? next, Declined? why) = change(present);
             if (next is null) return (0, why);
-            byte[] bytes = next.Write(signer);
+
+            // A recovered shard may lack changes that another node still has. That node's copy must not replace this change.
+            byte[] bytes = next.WithLeastNumber((ulong)time.GetUtcNow().ToUnixTimeSeconds()).Write(signer);
             if (bytes.Length > AccessDocument.MaxBytes)
             {
                 return (0, new Declined(
@@ -352,7 +354,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             return (null, 0, new Declined(ProblemTable.NoLeader, "the shard that keeps the rights does not answer; nothing was changed"));
         if (answer.Status == (int)HttpStatusCode.NotFound) return (document ?? AccessDocument.Begin(time.GetUtcNow()), 0, null);
         if (answer.Status != (int)HttpStatusCode.OK) return (null, 0, Declined.Read(answer.Status, answer.Body));
-        if ((AccessDocument.Read(answer.Body, signer, out _) ?? document) is { } read) return (read, RevisionOf(answer), null);
+        (AccessDocument? read, AccessDocument? copy) = (AccessDocument.Read(answer.Body, signer, out _), document);
+        if (read is null || copy?.Number > read.Number) read = copy; // a recovered shard may have older rights
+        if (read is not null) return (read, RevisionOf(answer), null);
         return foreignSince != 0 && time.GetElapsedTime(foreignSince) >= Old
             ? (AccessDocument.Begin(time.GetUtcNow()), RevisionOf(answer), null)
             : (null, 0, new Declined(

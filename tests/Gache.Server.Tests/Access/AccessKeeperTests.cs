@@ -42,6 +42,32 @@ public sealed class AccessKeeperTests
         Assert.Null(keeper.Rules!.Find(SecuredNode.TokenOf("ann")));
     }
 
+    /// <summary>The shard has lost the removal of ann. This node or another still has it, and has not stored its copy again.</summary>
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_change_after_a_recovery_is_newer_than_the_lost_rights_and_keeps_those_that_its_node_has(bool hasLost)
+    {
+        AccessDocument recovered = SecuredNode.With(("ann", AccessUser.Nobody), ("bob", AccessUser.Nobody));
+        AccessDocument lost = recovered.With("ann", null);
+        AccessDocument? written = null;
+        int reads = 0;
+        await using var keeper = new AccessKeeper(new AccessOptions(() => SecuredNode.Key), TimeProvider.System, NullLogger.Instance);
+        keeper.Start((request, _) => Task.FromResult(AnswerTo(request)), null);
+
+        await keeper.ChangeAsync(static document => (document.With("bob", null), null));
+
+        Assert.True(written!.Number > lost.Number);
+        Assert.Equal(hasLost ? [] : ["ann"], written.Users.Keys);
+
+        ForwardedAnswer? AnswerTo(ForwardedRequest request)
+        {
+            if (request.Target != AccessKeeper.Target) return null; // a read that waits
+            if (request.Method == "PUT") written = AccessDocument.Read(request.Body.ToArray(), SecuredNode.Key, out _);
+            return Answer(200, ++reads == 1 && hasLost ? lost : recovered, 1);
+        }
+    }
+
     /// <summary>While a machine is suspended, only the clock with the date goes on.</summary>
     [Theory]
     [InlineData(0.9, 0.9, false)]

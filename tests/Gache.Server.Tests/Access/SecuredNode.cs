@@ -52,7 +52,7 @@ internal static class SecuredNode
     public static async Task StoreAsync(TestNode node, AccessDocument document)
     {
         AccessKeeper keeper = node.Host.Parts.Access!;
-        while (keeper.Rules?.Document.Number >= document.Number) document = document.With("nobody", null); // a later document has a higher number
+        document = document.WithLeastNumber(keeper.Rules?.Document.Number + 1 ?? 0); // a later document has a higher number
         await HasAsync(node, await node.Served.SetAsync(ReservedKeys.Access.ToArray(), document.Write(Key)));
     }
 

@@ -40,6 +40,7 @@ internal sealed class RightsWorld : IServerPart
     private readonly string[] keys;
     private readonly Dictionary<Machine, RightsNode> nodes = [];
     private readonly List<(TimeSpan At, AccessDocument Document)> documents = [(TimeSpan.Zero, AccessDocument.Empty)]; // as the first replica applied them
+    private readonly List<AccessDocument> committed = [AccessDocument.Empty]; // after a recovery, two may have the same number
     private readonly List<(string User, string Token)> tokens = [];
     private readonly AccessOptions options = new(() => ClusterKey);
     private bool isStopped;
@@ -192,7 +193,7 @@ internal sealed class RightsWorld : IServerPart
         bool isStrict = IsSettled(node.ReachableSince, now);
         ulong least = isStrict ? LeastAt(now) : node.Number;
         if (isStrict) Judged++;
-        if (documents.Exists(one => one.Document.Number >= least && May(one.Document, token, key) == isAllowed)) return;
+        if (committed.Exists(one => one.Number >= least && May(one, token, key) == isAllowed)) return;
         world.Fail(new("a wrong decision about a right",
             $"{node.Run.Process.Name} {(isAllowed ? "allows" : "refuses")} {token} to read {key} by document {node.Keeper.Rules?.Document.Number}; in force is {documents[^1].Document.Number}"));
     }
@@ -215,6 +216,7 @@ internal sealed class RightsWorld : IServerPart
             return;
         }
 
+        committed.Add(document);
         if (document.Number > documents[^1].Document.Number) documents.Add((world.Scheduler.Now, document));
     }
 
