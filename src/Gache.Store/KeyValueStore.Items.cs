@@ -34,7 +34,7 @@ public sealed partial class KeyValueStore
         CollectionHead head = value.Head!.Value;
         if (head.IsCompact)
         {
-            PackingWork += head.Size.HasPackedForm ? head.Count : 0;
+            PackingWork += head.Size.HasPackedForm && value.Stored.Length <= maxBytes ? head.Count : 0;
             return PackedItems.OfCompact(value.Stored, maxBytes);
         }
 
@@ -42,6 +42,10 @@ public sealed partial class KeyValueStore
         if (PackedItems.MayFit(head, maxBytes)) PackingWork += head.Values + (Math.Min(bytes, maxBytes) / PackedBytesOfWork);
         return PackedItems.Of(table.Blocks, slot, head, maxBytes, PassedIn(slot));
     }
+
+    /// <summary>Returns the ordinary value that a small hash or list was below level 5; null for any other head.</summary>
+    public byte[]? PackIfSmall(int slot, in ValueRef value) =>
+        value.Head is { IsSmallHash: true } or { IsSmallList: true } ? Pack(slot, value, 2 * PackedValue.MaxSmallBytes) : null;
 
     /// <summary>Drops the items of a key if it holds a collection. Call this before the key is removed or gets another value.</summary>
     private void DropItemsOf(int slot, ReadOnlySpan<byte> key)

@@ -149,6 +149,7 @@ public sealed class CompactFormTests : IDisposable
         latest.Play($"HSET full f001 {new string('w', 80)} => :0 | OBJECT ENCODING full => listpack");
         latest.HasReserve = true;
         latest.Play("HINCRBY h f1 1 => :128 | HSET h f2 12a => :0 | SMOVE small large a => :1");
+        Assert.Equal(CommandEnd.NoSpace, latest.Run(RandomLines.ArgsOf("HSET", "h", "f3", "longer")).End);
     }
 
     [Fact]

@@ -47,6 +47,12 @@ internal sealed class ReadOperation : RoundOperation, IValueTaskSource<ReadAnswe
         }
 
         ulong? expiresIn = value.Expires ? store.RemainingMilliseconds(slot, value, now()) : null;
+        if (value.IsHead && store.PackIfSmall(slot, value) is { } small) // its reader need not reserve memory and ask again
+        {
+            answer = new ReadAnswer(true, value.Revision, small, this, expiresIn);
+            return;
+        }
+
         if (value.IsHead)
         {
             CollectionHead head = value.Head!.Value;

@@ -59,7 +59,7 @@ public sealed partial class Collection
         if (!keys.TryChange(this)) return false;
         if (replaces)
         {
-            keys.NoteRemoval(); // a text of the same length may need more bytes than a number
+            if (value.Length <= Compact.ValueAt(rank).Length) keys.NoteRemoval(); // such a text may need more bytes than a number
             Compact.SetValue(rank, value);
         }
         else Compact.Add(rank, name, value);
