@@ -45,7 +45,7 @@ internal static class DiskMode
     }
 
     /// <summary>Returns the device's own counter. It includes the file system's records, and the writes of all other programs.</summary>
-    private static long WrittenBytes(Workbench bench)
+    public static long WrittenBytes(Workbench bench)
     {
         Workbench.FirstLine("sync", "--file-system", bench.Folder);
         string device = Workbench.FirstLine("findmnt", "--noheadings", "--output", "MAJ:MIN", "--target", bench.Folder);
