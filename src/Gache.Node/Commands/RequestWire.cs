@@ -158,7 +158,10 @@ internal static class RequestWire
 
         if (isLong && reader.Remaining > 0) calls[0].Client = reader.ReadText();
         if (!reader.IsValid || reader.Remaining > 0) return null;
-        return new ForwardedCalls(calls, term, receipt.Number == 0 ? null : receipt) { IsLong = isLong, LacksScripts = scripts.IsAnyMissing };
+        return new ForwardedCalls(calls, term, receipt.Number == 0 ? null : receipt)
+        {
+            IsLong = isLong, LacksScripts = scripts.IsAnyMissing,
+        };
     }
 
     /// <summary>Returns the size of a receipt that has no replies.</summary>
