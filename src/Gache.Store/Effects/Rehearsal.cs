@@ -17,7 +17,7 @@ namespace Gache.Store.Effects;
 public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : AppliedKeys(store)
 {
     /// <summary>A larger reply would burden the log, so a failover loses it. A receipt gets only what the effects leave.</summary>
-    private const int MaxReceiptBytes = 2 << 20;
+    private const int MaxReceiptBytes = (2 << 20) + (512 << 10); // one client's replies, behind those of others in its request
 
     private const int EnoughBytes = 4 << 20;
     private const int KeptBytes = 64 * 1024;
