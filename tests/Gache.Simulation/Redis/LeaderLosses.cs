@@ -9,6 +9,7 @@ internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
 {
     private static readonly TimeSpan MostWait = TimeSpan.FromSeconds(1.5);
     private static readonly TimeSpan MostAbsence = TimeSpan.FromSeconds(4);
+    private static readonly HashSet<string> ReturnStrings = ["GET", "GETDEL", "GETEX", "GETSET", "GETRANGE", "MGET", "DUMP"];
 
     private readonly Dictionary<Machine, TimeSpan> backSince = [];
     private TimeSpan judgedSince = TimeSpan.MaxValue;
@@ -43,14 +44,18 @@ internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
     public bool HasSpared(Machine asked, TimeSpan began) => began >= judgedSince && began >= backSince.GetValueOrDefault(asked);
 
     /// <summary>Checks the replies to a request that was sent at <paramref name="began"/>. Returns the broken rule, or null.</summary>
-    public string? Check(Machine asked, TimeSpan began, RedisReply[] replies, bool mayWait)
+    public string? Check(Machine asked, TimeSpan began, string[] commands, RedisReply[] replies, bool mayWait)
     {
         if (!HasSpared(asked, began)) return null;
         if (began <= lostAt) redis.Count(RedisCounts.ThroughFailover);
-        return !Array.TrueForAll(replies, static reply => reply.IsExecuted || reply.IsCrossSlot)
+        return !Array.TrueForAll(replies, reply => reply.IsExecuted || reply.IsCrossSlot || MayExceedReceipt(reply))
             ? "a client at a living member saw a failover"
             : !mayWait && redis.Now - began > MostWait ? "a client at a living member waited too long"
             : null;
+
+        // The manual names this limit. An entry has 8 KiB here, and the strings of CommandSamples grow to 20 kB.
+        bool MayExceedReceipt(RedisReply reply) => reply.IsError && reply.Wire.Contains("reply was lost", StringComparison.Ordinal)
+            && Array.Exists(commands, static command => command.Split(' ').Any(ReturnStrings.Contains));
     }
 
     private void BringBack(Machine lost)

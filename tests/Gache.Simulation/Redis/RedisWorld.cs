@@ -152,7 +152,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
             Count(reply.IsUnknown ? RedisCounts.Unknown : reply.IsRefused ? RedisCounts.Refused : RedisCounts.Executed);
 
         World.Trace?.Add($"redis {connection.Client}", Describe());
-        if (losses?.Check(connection.Machine, began, replies, mayWait) is { } rule) World.Fail(new(rule, Describe()));
+        if (losses?.Check(connection.Machine, began, commands, replies, mayWait) is { } rule) World.Fail(new(rule, Describe()));
 
         string Describe() => $"at {connection.Machine.Name}, {(Now - began).Ticks / TimeSpan.TicksPerMicrosecond} us: "
             + $"{string.Join("; ", commands.Select(Cut))} -> {string.Join("; ", replies.Select(static reply => Cut($"{reply}")))}";
