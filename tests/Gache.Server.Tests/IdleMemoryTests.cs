@@ -25,6 +25,13 @@ public sealed class IdleMemoryTests : IDisposable
         Assert.Equal(1, given);
     }
 
+    [Theory]
+    [InlineData(100, 70, true)]
+    [InlineData(100, 10, false)]
+    [InlineData(1_000, 990, false)]
+    public void The_arrays_of_a_busy_history_do_not_prevent_a_full_collection(long heapMiB, long largeMiB, bool isQuick) =>
+        Assert.Equal(isQuick, IdleMemory.IsQuickToCollect(heapMiB << 20, largeMiB << 20));
+
     [Fact]
     public void After_a_busy_time_a_node_returns_memory_again()
     {

@@ -1,4 +1,5 @@
 using System.Runtime.InteropServices;
+using Gache.Replication.History;
 
 namespace Gache.Server.Hosting;
 
@@ -28,6 +29,11 @@ internal sealed partial class IdleMemory : IDisposable
     /// <summary>With a larger heap the pause would be noticeable. The collector then decides by itself.</summary>
     internal const long MostHeapBytes = 64L * 1024 * 1024;
 
+    /// <summary>So many bytes of large arrays do not count. A busy history leaves them, and only a full collection frees them.</summary>
+    private const long MostLargeBytes = 4 * ChangeHistory.DefaultBytes;
+
+    private const int LargeObjectHeap = 3;
+
     private readonly ITimer timer;
     private readonly Func<long> allocated;
     private readonly Action giveBack;
@@ -52,6 +58,10 @@ internal sealed partial class IdleMemory : IDisposable
     /// <inheritdoc/>
     public void Dispose() => timer.Dispose();
 
+    /// <summary>Returns true if a full collection of a heap makes a short pause. Large arrays are a part of the heap.</summary>
+    internal static bool IsQuickToCollect(long heapBytes, long largeBytes) =>
+        heapBytes - Math.Min(largeBytes, MostLargeBytes) <= MostHeapBytes;
+
     private void Look()
     {
         long now = allocated();
@@ -75,7 +85,10 @@ internal sealed partial class IdleMemory : IDisposable
     private static void GiveBack()
     {
         GC.Collect(1); // young garbage must not make the heap look too large
-        if (GC.GetTotalMemory(false) <= MostHeapBytes) GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+        GCGenerationInfo large = GC.GetGCMemoryInfo().GenerationInfo[LargeObjectHeap];
+        if (IsQuickToCollect(GC.GetTotalMemory(false), large.SizeAfterBytes - large.FragmentationAfterBytes))
+            GC.Collect(GC.MaxGeneration, GCCollectionMode.Aggressive, blocking: true, compacting: true);
+
         if (!OperatingSystem.IsLinux()) return;
         try
         {
