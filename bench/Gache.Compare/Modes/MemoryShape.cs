@@ -27,7 +27,7 @@ internal sealed record MemoryShape(string Name, string Title, Func<Random, IEnum
     public static MemoryShape[] Others { get; } =
     [
         new("textsets", "100,000 sets of 20 short texts", r => Keys(100_000, "SADD", 20, _ => [Text(r, 10)])),
-        new("sets500", "10,000 sets of 500 small numbers", r => Keys(10_000, "SADD", 500, _ => [$"{r.Next(30_000)}"])),
+        new("sets500", "30,000 sets of 500 small numbers", r => Keys(30_000, "SADD", 500, _ => [$"{r.Next(30_000)}"])),
         new("sets1000", "1,000 sets of 1,000 numbers", r => Keys(1_000, "SADD", 1_000, _ => [$"{r.Next(10_000_000)}"])),
         new("set", "a set of a million short texts", r => OneKey(1_000_000, "SADD", _ => [Text(r, 10)])),
         new("zsets120", "10,000 sorted sets of 120 members of 36 bytes", r => Keys(10_000, "ZADD", 120, i => [$"{i}", Text(r, 36)])),

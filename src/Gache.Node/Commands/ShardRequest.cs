@@ -18,7 +18,7 @@ namespace Gache.Node.Commands;
 /// <summary>The calls that go to one shard together. The replica runs them in its step, in their order (P14).</summary>
 internal sealed class ShardRequest : StoreRequest
 {
-    /// <summary>No further call begins once the replies have this many bytes. The client must read them first.</summary>
+    /// <summary>No further call begins once the replies have this many bytes. Clients must read them first.</summary>
     private const int EnoughReplyBytes = 512 * 1024;
 
     /// <summary>Below level 4 a transaction on strings of one slot has 40 budgets as released, and one for its keys.</summary>
