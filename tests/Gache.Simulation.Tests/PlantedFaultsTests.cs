@@ -60,6 +60,9 @@ public class PlantedFaultsTests
             : fault == PlantedFault.CalendarNeverCorrected ? PastSeedsTests.OfClocks with { Planted = fault }
             : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
             : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
+
+        // No planted fault is in the history. The likely seeds are those of worlds that write all of it to its file.
+        options = options with { Replica = options.Replica with { BusyHistoryBytes = 0 } };
         if (SeedVariables.One is ulong one)
         {
             TestContext.Current.TestOutputHelper?.WriteLine(SeedRuns.Describe(
@@ -89,20 +92,18 @@ public class PlantedFaultsTests
     /// </summary>
     private static ulong LikelySeed(PlantedFault fault) => fault switch
     {
-        PlantedFault.WaitMissesEarlierPush => 7,
+        PlantedFault.WaitMissesEarlierPush => 2,
         PlantedFault.NotAppliedOnTruncation => 25,
         PlantedFault.ReadConfirmedByEarlierRound => 2,
         PlantedFault.ChangeDuringReadMissed => 2,
-        PlantedFault.EventOvertakesDerived => 9,
         PlantedFault.HandedToLostStays => 2,
         PlantedFault.RightsFromBeforePause => 49,
         PlantedFault.RecoveredSlotsTaken => 2,
         PlantedFault.ImportDropsItems => 17,
-        PlantedFault.MissingReceiptTrusted => 2,
-        PlantedFault.RenamedHeadDropped or PlantedFault.UncommittedEntryVoidsGroup => 2,
+        PlantedFault.RenamedHeadDropped => 3,
         PlantedFault.LateReleaseErases => 17,
         PlantedFault.RehearsedBeforeApplied => 4,
-        PlantedFault.RequestRunInLaterTerm => 7,
+        PlantedFault.RequestRunInLaterTerm => 5,
         PlantedFault.ExpiredEarly => 2,
         PlantedFault.ReadJoinsSentQuestion => 5,
         PlantedFault.RevisionNotAwaited => 2,
