@@ -17,7 +17,7 @@ internal static class BareLog
         using SafeFileHandle file = File.OpenHandle(
             path, FileMode.CreateNew, FileAccess.Write, FileShare.None, FileOptions.DeleteOnClose, (long)times.Length * bytesOfWrite);
         var clock = Stopwatch.StartNew();
-        for (int done = 0; done < times.Length; Thread.Sleep(1))
+        for (int done = 0; done < times.Length; Thread.Sleep(1)) // the pause lets the next writes become due
         {
             stop.ThrowIfCancellationRequested();
             int due = Math.Min(Math.Min(times.Length, done + MaxBatch), (int)(clock.Elapsed.TotalSeconds * perSecond) + 1);
