@@ -44,6 +44,25 @@ public sealed class SilentLeaderTests
         Assert.InRange(calls.Longest, TimeSpan.Zero, Patience);
     }
 
+    /// <summary>Below level 3 the changes of one key take turns at the client's node.</summary>
+    [Fact]
+    public async Task A_write_without_an_answer_does_not_hold_up_other_clients_of_its_key()
+    {
+        await using RedisNode node =
+            await RedisNode.StartAsync(Way.OldFollower, static settings => settings with { RedisTimeout = 20 * Patience });
+        using RespClient first = await node.ConnectAsync(), second = await node.ConnectAsync();
+        var network = new TaskCompletionSource();
+        node.First.WriteGate = network.Task;
+        Task<string> late = first.AskLineAsync("APPEND k a");
+        await Polling.UntilAsync(() => node.First.Waiting == 1);
+        node.First.WriteGate = null;
+
+        Assert.Equal(":1", await second.AskLineAsync("APPEND k b"));
+        network.SetResult();
+        Assert.Equal(":2", await late);
+        Assert.Equal("ba"u8, node.First.Stored("k"u8));
+    }
+
     /// <summary>A leader of an earlier version refuses the first call, and sends about a mebibyte in each answer.</summary>
     [Theory]
     [InlineData(false, 1)]

@@ -169,7 +169,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     private async Task<ShardResult> ComputeAsync(IShard own, ShardOperation step, RespError tooLarge, CancellationToken gone)
     {
         using var share = new BudgetShare(runner.Replies);
-        int? turn = null; // taken only for a change that another client's could prevent
+        CancellationTokenSource? turn = null; // taken only for a change that another client's could prevent
         try
         {
             for (int tries = 0; tries < MaxTries; tries++)
@@ -192,7 +192,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
                     ValueTask<bool> taking = turns.EnterAsync(key, timeout / 2, ends: []);
                     bool isFirst = taking.IsCompleted;
                     if (!await taking.ConfigureAwait(false)) break;
-                    turn = key;
+                    turn = BeginTurn(key);
                     if (!isFirst) continue; // another command has changed the key meanwhile
                 }
 
@@ -203,8 +203,17 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         }
         finally
         {
-            if (turn is { } taken) turns.Leave(taken);
+            turn?.Cancel(); // this frees its timer. Dispose could drop the callback while that timer fires
         }
+    }
+
+    /// <summary>Returns the source that ends a turn. It also ends by itself, so that a lost call does not hold up the others.</summary>
+    /// <remarks>The command then goes on without a turn. That is safe, because its transaction compares what it has read.</remarks>
+    private CancellationTokenSource BeginTurn(int key)
+    {
+        var turn = new CancellationTokenSource(timeout / 4, router.Time);
+        turn.Token.UnsafeRegister(_ => turns.Leave(key), null);
+        return turn;
     }
 
     /// <summary>Proposes the transaction of a call. Returns null if another client has changed a key since it was read.</summary>
