@@ -7,6 +7,7 @@ using Gache.Replication.Node;
 using Gache.Server.Tests.Access;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -15,6 +16,8 @@ namespace Gache.Server.Tests.Redis;
 public sealed class DatabaseTests
 {
     private const string OwnKey = "\0gache/own";
+
+    private static readonly TimeSpan ShortTimeout = TimeSpan.FromSeconds(1);
 
     public static TheoryData<Way> Ways => [Way.Leader, Way.Follower, Way.TwoShards];
 
@@ -171,15 +174,14 @@ public sealed class DatabaseTests
 
     /// <summary>The flush takes twice the time after which other commands get "outcome unknown".</summary>
     [Fact]
-    public async Task A_long_flush_is_answered_at_its_end()
+    public Task A_long_flush_is_answered_at_its_end() => StallMeter.RoundAsync(ShortTimeout, async () =>
     {
-        var patience = TimeSpan.FromSeconds(1);
-        await using RedisNode node = await StartInMemoryAsync(Way.Leader, all => WithFlush(all) with { RedisTimeout = patience });
-        using RespClient client = await node.ConnectAsync();
+        await using RedisNode node = await StartInMemoryAsync(Way.Leader, all => WithFlush(all) with { RedisTimeout = ShortTimeout });
+        using RespClient client = await RespClient.OpenTimedAsync(node.Node.EndPoint);
         node.First.Fill(Enumerable.Range(0, 16).Select(database => $"{Encoding.UTF8.GetString(Databases.PrefixOf(database))}a"));
-        node.First.GateOf = _ => Task.Delay(patience / 8, TestContext.Current.CancellationToken); // a slow leader
+        node.First.GateOf = _ => Task.Delay(ShortTimeout / 8, TestContext.Current.CancellationToken); // a slow leader
         Assert.Equal("OK", await client.AskLineAsync("FLUSHALL"));
-    }
+    });
 
     /// <summary>P5: such a leader would not understand the deletion without a prefix.</summary>
     [Fact]
