@@ -84,7 +84,12 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     public bool HasLongKey => KeyLength == LongKeyMark;
 
     /// <summary>The address of a long key.</summary>
-    public nint LongKey => Unsafe.ReadUnaligned<nint>(at + headBytes + sizeof(ulong));
+    public nint LongKey
+    {
+        // A call would need the record's address. Every reader of a key would then keep its record on the stack.
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => Unsafe.ReadUnaligned<nint>(at + headBytes + sizeof(ulong));
+    }
 
     /// <summary>The bytes of key and value that are outside the block.</summary>
     public int OutsideBytes => IsLarge ? Large.Length + (HasLongKey ? 2 * Key.Length : 0) : 0; // a large value has the key, too

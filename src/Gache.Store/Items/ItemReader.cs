@@ -59,7 +59,7 @@ public ref struct ItemReader
         version = table.Version;
         BlockRecord record = cursor.Record;
         Current = new Item(record, rank);
-        keys.Spend(WorkOfItem + record.Length + (record.IsLarge ? record.Large.Length / BytesOfWork : 0));
+        keys.Spend(WorkOfItem + record.Length + (record.IsLarge ? Current.Value.Length / BytesOfWork : 0));
         return true;
     }
 }
@@ -79,8 +79,9 @@ public readonly ref struct Item
             return;
         }
 
-        Value = record.Value;
-        (Due, IsRun) = (record.Due, record.IsHead);
+        BlockRecord flagged = record; // the calls below need its address, and the record of a usual item should stay in registers
+        Value = flagged.Value;
+        (Due, IsRun) = (flagged.Due, flagged.IsHead);
     }
 
     internal Item(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, long rank)
