@@ -27,13 +27,16 @@ public readonly record struct WatchedKey(ReadOnlyMemory<byte> Key, KeyVersion Ve
 /// <summary>A single command, or the commands of a transaction. It takes effect as a whole and gets one reply.</summary>
 public sealed class CommandCall
 {
+    private readonly Invocation[] commands;
+    private readonly WatchedKey[] watched;
+
     /// <summary>Creates the call.</summary>
     /// <param name="commands">The commands. Each has a function, and its script if it needs one.</param>
     /// <param name="watched">Watched keys; null for none.</param>
     public CommandCall(Invocation[] commands, WatchedKey[]? watched = null)
     {
         int bytes = 0;
-        (Commands, Watched) = (commands, watched ?? []);
+        (this.commands, this.watched) = (commands, watched ?? []);
         (Slot, IsOnOneSlot, NamesOneSlot, IsReadOnly) = (-1, true, true, true);
         foreach (Invocation command in commands)
         {
@@ -53,7 +56,7 @@ public sealed class CommandCall
             }
         }
 
-        foreach (WatchedKey one in Watched)
+        foreach (WatchedKey one in this.watched)
         {
             bytes += sizeof(uint) + one.Key.Length + (2 * sizeof(ulong));
             NeedsLeader |= Databases.Of(one.Key.Span) > 0;
@@ -65,10 +68,10 @@ public sealed class CommandCall
     }
 
     /// <summary>The commands.</summary>
-    public IReadOnlyList<Invocation> Commands { get; }
+    public IReadOnlyList<Invocation> Commands => commands;
 
     /// <summary>The watched keys. A transaction does nothing if one has changed; a single command only reports that.</summary>
-    public IReadOnlyList<WatchedKey> Watched { get; }
+    public IReadOnlyList<WatchedKey> Watched => watched;
 
     /// <summary>True if the reply is an array of the commands' replies, or null if a watched key has changed.</summary>
     public bool IsTransaction { get; init; }
@@ -140,10 +143,10 @@ public sealed class CommandCall
             return true;
         }
 
-        if (IsTransaction) context.Reply.Array(Commands.Count);
-        for (int i = 0; i < Commands.Count && !context.Keys.IsRefused; i++)
+        if (IsTransaction) context.Reply.Array(commands.Length);
+        for (int i = 0; i < commands.Length && !context.Keys.IsRefused; i++)
         {
-            Invocation command = Commands[i];
+            ref readonly Invocation command = ref commands[i];
             (context.Keys, context.Script) = (context.Keys.In(command.Database), command.Script);
             (int errors, int from) = (context.Reply.Errors, context.Replies.Length);
             command.Row.Run!(context, command.Args);
@@ -168,7 +171,7 @@ public sealed class CommandCall
     private bool HasWatchedChanged(Keyspace keys)
     {
         bool hasChanged = false;
-        for (int i = 0; i < Watched.Count; i++) hasChanged |= !keys.Find(Watched[i].Key).Version.Matches(Watched[i].Version);
+        foreach (WatchedKey one in watched) hasChanged |= !keys.Find(one.Key).Version.Matches(one.Version);
         return hasChanged;
     }
 

@@ -17,7 +17,11 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
 
     private static readonly byte[] Dropped = new byte[8 * 1024]; // nobody reads it, so all threads may write to it
 
+    [ThreadStatic]
+    private static byte[]? spare;
+
     private byte[] bytes = [];
+    private byte[]? borrowed;
     private int limit;
 
     /// <summary>The number of written bytes.</summary>
@@ -38,6 +42,22 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
         var buffer = new ReplyBuffer(new BudgetShare(new ByteBudget(long.MaxValue)), keys);
         buffer.BeginReply(0, maxBytes);
         return buffer;
+    }
+
+    /// <summary>Creates a buffer that begins with this thread's own array. <see cref="End"/> gives that back.</summary>
+    /// <remarks>That array is in the processor's cache, and a reply of some kilobytes need not grow five times.</remarks>
+    public static ReplyBuffer Borrow(BudgetShare share, Keyspace keys)
+    {
+        (byte[] own, spare) = (spare ?? new byte[FreeBytes], null);
+        return new ReplyBuffer(share, keys) { bytes = own, borrowed = own };
+    }
+
+    /// <summary>Returns the written bytes in memory of their own. Earlier results of <see cref="Written"/> become invalid.</summary>
+    public ReadOnlyMemory<byte> End()
+    {
+        if (bytes == borrowed) MoveTo(GC.AllocateUninitializedArray<byte>(Length));
+        (spare, borrowed) = (borrowed, null);
+        return Written;
     }
 
     /// <summary>Begins a reply at a position, and drops all bytes behind it.</summary>
@@ -94,10 +114,14 @@ public sealed class ReplyBuffer(BudgetShare share, Keyspace keys) : IBufferWrite
     {
         if (size > FreeBytes + share.Bytes && !share.TryGrow(size - FreeBytes - share.Bytes)) return false;
         if (size > LargeBytes && keys.IsLong && !keys.MayAllocate(size)) return false;
-        byte[] larger = GC.AllocateUninitializedArray<byte>(size);
-        Written.CopyTo(larger);
-        bytes = larger;
+        MoveTo(GC.AllocateUninitializedArray<byte>(size));
         return true;
+    }
+
+    private void MoveTo(byte[] other)
+    {
+        bytes.AsSpan(0, Length).CopyTo(other);
+        bytes = other;
     }
 
     private void Stop(ReplyState why)

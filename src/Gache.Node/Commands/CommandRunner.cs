@@ -82,10 +82,13 @@ internal sealed class CommandRunner
             if (RequestWire.IsLarge(calls[i])) return;
         }
 
-        ShardResult[] ends = await RunHereAsync(own, operations[0].Permit, calls, level, isLong: false, default).ConfigureAwait(false);
+        using var share = new BudgetShare(Replies);
+        ShardRequest request = RequestOf(calls, share, level, isLong: false, default);
+        await request.RunAsync(own, operations[0].Permit).ConfigureAwait(false);
+        ShardResult[] ends = request.End();
         for (int i = 0; i < ends.Length; i++)
         {
-            ends[i] = operations[i].Deadline?.RenewIfBusy(ends[i]) ?? ends[i];
+            if (ends[i].Kind == ShardResultKind.Refused) ends[i] = operations[i].Deadline?.RenewIfBusy(ends[i]) ?? ends[i];
             operations[i].MustRunLong = ends[i].Kind == ShardResultKind.MustRunLong;
 
             // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.
@@ -120,10 +123,13 @@ internal sealed class CommandRunner
         IShard own, Permit permit, IReadOnlyList<CommandCall> calls, ReadLevel level, bool isLong, CancellationToken gone)
     {
         using var share = new BudgetShare(Replies);
-        var request = new ShardRequest(calls, share, level, term: 0, isLong, gone) { Outdated = router.Cluster?.Outdated, Parts = parts };
+        ShardRequest request = RequestOf([.. calls], share, level, isLong, gone);
         await request.RunAsync(own, permit).ConfigureAwait(false);
         return request.End();
     }
+
+    private ShardRequest RequestOf(CommandCall[] calls, BudgetShare share, ReadLevel level, bool isLong, CancellationToken gone) =>
+        new(calls, share, level, term: 0, isLong, gone) { Outdated = router.Cluster?.Outdated, Parts = parts };
 
     /// <summary>Ends operations with the results of a shared request. A call that the leader has handed back stays open.</summary>
     private static void Settle(List<CommandOperation> operations, Span<ShardResult> ends)

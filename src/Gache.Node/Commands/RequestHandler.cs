@@ -146,7 +146,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         }
 
         using var share = new BudgetShare(budget);
-        var request = new ShardRequest(forwarded.Calls, share, ReadLevel.Linearizable, forwarded.Term, forwarded.IsLong, abandoned)
+        var request = new ShardRequest([.. forwarded.Calls], share, ReadLevel.Linearizable, forwarded.Term, forwarded.IsLong, abandoned)
         {
             Outdated = router.Cluster?.Outdated, Receipt = forwarded.Receipt, NoMemory = ShardWork.NoRoom, Parts = parts,
             TellsKinds = tellsKinds,

@@ -30,7 +30,7 @@ internal sealed class ShardRequest : StoreRequest
     private static readonly Refusal WouldFillMemory = new(
         RefusalCode.MemoryFull, "the command would take the store beyond its limit. Delete keys, or raise --max-memory");
 
-    private readonly IReadOnlyList<CommandCall> calls;
+    private readonly CommandCall[] calls;
     private readonly BudgetShare share;
     private readonly ShardResult[] ends;
     private ItemWaits? waits;
@@ -43,12 +43,11 @@ internal sealed class ShardRequest : StoreRequest
     /// <param name="term">The only term in which the calls may run; 0 for any.</param>
     /// <param name="isLong">True for one call that has taken too long for the step.</param>
     /// <param name="abandoned">Cancelled when the calls must not begin any more.</param>
-    public ShardRequest(
-        IReadOnlyList<CommandCall> calls, BudgetShare share, ReadLevel level, ulong term, bool isLong, CancellationToken abandoned)
+    public ShardRequest(CommandCall[] calls, BudgetShare share, ReadLevel level, ulong term, bool isLong, CancellationToken abandoned)
     {
-        (this.calls, this.share, ends) = (calls, share, new ShardResult[calls.Count]);
+        (this.calls, this.share, ends) = (calls, share, new ShardResult[calls.Length]);
         (IsReadOnly, IsLong, Level, Term, Abandoned) = (!isLong, isLong, level, term, abandoned);
-        for (int i = 0; i < calls.Count; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
+        for (int i = 0; i < calls.Length; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
         if (calls is [{ Slot: >= 0 and var slot }, ..]) FirstSlot = slot;
     }
 
@@ -71,7 +70,7 @@ internal sealed class ShardRequest : StoreRequest
     public required CommandParts Parts { get; init; }
 
     /// <inheritdoc/>
-    public override int Count => calls.Count;
+    public override int Count => calls.Length;
 
     /// <inheritdoc/>
     public override int Bytes { get; }
@@ -108,7 +107,7 @@ internal sealed class ShardRequest : StoreRequest
         Array.Clear(ends); // all are deferred at first
         keys.Limits = Parts.Limits;
         trace = Parts.Monitor.IsOn ? new ScriptTrace(Parts.Monitor) : null;
-        var replies = new ReplyBuffer(share, keys);
+        var replies = ReplyBuffer.Borrow(share, keys);
         Action<int, RespArgs>? countKeys = Parts.Top?.Sample?.OnScriptCall;
         var context = new CommandContext(keys, replies)
         {
@@ -117,15 +116,15 @@ internal sealed class ShardRequest : StoreRequest
             AllowsLongStrings = Parts.AllowsLongStrings,
         };
         Rehearsal? receipts = Receipt is null ? null : keys as Rehearsal;
-        receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Count));
+        receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Length));
         int count = 0, bytesOfReads = 0, bytesOfReports = 0;
         bool goesOn = true;
         long now = Parts.Clock();
-        while (goesOn && count < calls.Count && (count == 0 || !(keys.IsFull || replies.Length + bytesOfReports >= EnoughReplyBytes)))
+        while (goesOn && count < calls.Length && (count == 0 || !(keys.IsFull || replies.Length + bytesOfReports >= EnoughReplyBytes)))
         {
             // A read cannot run again after a later write (P14). So the write waits for the next request, unless the receipt has the read.
             if (receipts is not null && bytesOfReads > RequestWire.MaxReceiptBytesOfReads && !calls[count].IsReadOnly) break;
-            if (count % KeyValueStore.MaxExpected == 0 && calls.Count - count > 1) ExpectCalls(keys, count);
+            if (count % KeyValueStore.MaxExpected == 0 && calls.Length - count > 1) ExpectCalls(keys, count);
             KeyReport? report =
                 calls[count].Options.ReportsKeys ? new(keys.Revision, context.ReadByScripts = new(), keys.Changed = new()) : null;
             ends[count] = Execute(calls[count], keys, context, replies, noSpace);
@@ -144,11 +143,11 @@ internal sealed class ShardRequest : StoreRequest
             count++;
         }
 
-        // The buffer may have moved. An old one must not stay in memory.
+        ReadOnlyMemory<byte> written = replies.End();
         for (int i = 0; i < count; i++)
         {
             if (ends[i] is { Kind: ShardResultKind.Replied } end)
-                ends[i] = end with { Value = replies.Written.Slice((int)end.Answer.Number, end.Value.Length) };
+                ends[i] = end with { Value = written.Slice((int)end.Answer.Number, end.Value.Length) };
         }
 
         receipts?.ReserveReceipt(0);
@@ -162,7 +161,7 @@ internal sealed class ShardRequest : StoreRequest
     private void ExpectCalls(AppliedKeys keys, int first)
     {
         Span<int> slots = stackalloc int[KeyValueStore.MaxExpected];
-        int count = Math.Min(slots.Length, calls.Count - first);
+        int count = Math.Min(slots.Length, calls.Length - first);
         for (int i = 0; i < count; i++) slots[i] = Math.Max(0, calls[first + i].Slot);
         keys.Expect(slots[..count]);
     }

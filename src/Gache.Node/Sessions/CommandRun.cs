@@ -326,9 +326,8 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         (RedisCommand? command, CommandOperation? operation, _) = NextCommand;
         session.RunMicroseconds = operation?.Call?.RunMicroseconds ?? 0;
         session.End(command, session.Arrived[session.Next], outcome, host.Timer.Now - began);
-        if (operation is { Call.Watched.Count: > 0 } && (operation.Result.HasWatchedChanged || outcome.Kind == CommandOutcomeKind.Unknown))
-            session.Watch.Break();
-
+        bool mayBreakWatch = operation is { Result.HasWatchedChanged: true } || outcome.Kind == CommandOutcomeKind.Unknown;
+        if (mayBreakWatch && operation is { Call.Watched.Count: > 0 }) session.Watch.Break();
         session.Tracking?.Ended(operation);
         operation?.Release();
     }
