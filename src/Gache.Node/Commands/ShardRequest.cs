@@ -143,6 +143,7 @@ internal sealed class ShardRequest : StoreRequest
             count++;
         }
 
+        DeferredCount = calls.Length - (goesOn ? count : count - 1);
         ReadOnlyMemory<byte> written = replies.End();
         for (int i = 0; i < count; i++)
         {

@@ -186,7 +186,6 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
 
         rehearsed.Add(run.Operation);
         (int commands, run.Operation.Request.EffectBytes) = Propose(run.Effects);
-        state.Counters.Proposals += commands;
         if (commands > 0) pendingLong = (run.Operation, run.Term, run.BeganTick);
     }
 
@@ -303,7 +302,8 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         int commands = 0;
         foreach (RequestOperation request in rehearsed)
         {
-            commands += request.Count;
+            commands += request.Count; // the queue's bound follows this pace, and deferred commands leave the queue, too
+            state.Counters.Proposals += request.Count - request.Request.DeferredCount;
             proposed.Enqueue((request, index, core.Term));
         }
 

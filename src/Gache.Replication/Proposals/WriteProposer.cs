@@ -57,6 +57,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         foreach (WriteOperation later in inDoubt ?? []) writes.Add(later);
         writes.NoteLength(oldest: 0);
         if (count == 0) pacer.Taken(writes.Count, batch: 0);
+        state.Counters.Proposals += count;
         return (count, bytes);
     }
 
@@ -68,7 +69,6 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     {
         writes.NoteBatch(core.LastIndex, arrivedAt, count, bytes);
         pacer.Taken(writes.Count, count);
-        state.Counters.Proposals += count;
     }
 
     /// <summary>Answers the write whose entry was applied, if a client waits for it here.</summary>

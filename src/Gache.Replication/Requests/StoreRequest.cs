@@ -38,6 +38,9 @@ public abstract class StoreRequest
     /// <summary>The number of commands.</summary>
     public abstract int Count { get; }
 
+    /// <summary>The number of commands that the last <see cref="Run"/> has left for a later request.</summary>
+    public int DeferredCount { get; protected set; }
+
     /// <summary>The size of the commands in bytes.</summary>
     public abstract int Bytes { get; }
 

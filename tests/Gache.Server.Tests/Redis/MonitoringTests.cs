@@ -23,6 +23,19 @@ public sealed partial class MonitoringTests
             Assert.Contains($"db0:keys={keys},", (await client.AskLinesAsync($"SET {keys} v", "INFO"))[1], StringComparison.Ordinal);
     }
 
+    /// <summary>Each reply fills its request, so the rest of the pipeline comes again.</summary>
+    [Fact]
+    public async Task A_deferred_command_counts_as_one_proposal()
+    {
+        const int Commands = 10;
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal("OK", await client.AskAsync("SET", "k", new string('x', 600_000)));
+        long before = node.Shards[0].Counters.Proposals;
+        await client.AskLinesAsync([.. Enumerable.Range(1_000, Commands).Select(static seconds => $"GETEX k EX {seconds}")]);
+        Assert.Equal(Commands, node.Shards[0].Counters.Proposals - before);
+    }
+
     [Fact]
     public async Task Info_has_each_wanted_section_once()
     {
