@@ -186,7 +186,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
                 if (Math.Max(txn.Compare.Count, txn.Then.Count) > TxnCommand.MaxOperations || txn.Bytes > TxnCommand.MaxBytes)
                     return Error(tooLarge);
 
-                if (turn is null && txn.Then.Count > 0 && txn.Compare.Count > 0)
+                if (turn is null or { IsCancellationRequested: true } && txn.Then.Count > 0 && txn.Compare.Count > 0)
                 {
                     int key = (int)Crc32C.Compute(txn.Then[0].Key.Span);
                     ValueTask<bool> taking = turns.EnterAsync(key, timeout / 2, ends: []);
