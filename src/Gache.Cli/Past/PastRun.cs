@@ -32,6 +32,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         }
 
         if (typed.Time is { } time) tell($"as of {TypedMoment.Describe(time, clock)}");
+        else WarnOfMissingPlaces(shards);
         ulong date = (ulong?)typed.Time?.ToUnixTimeMilliseconds() ?? ulong.MaxValue;
 
         // A moment that one shard cannot give is refused before the long replay of another.
@@ -81,6 +82,15 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
             ? leftOut.Values.MaxBy(static one => one.EarliestDate)!.Message
             : $"slots {missing} cannot be had for that moment. If their shard is stopped or retired, add --raft-dir with the folder of "
                 + "one of its members. If they were just moving, try a second earlier");
+
+    private void WarnOfMissingPlaces(IReadOnlyList<IPastShard> shards)
+    {
+        foreach (IPastShard shard in shards.Where(shard => shard.HasSlots && typed.PlaceOf(shard.Id) is null))
+        {
+            tell($"warning: --as-of has no place for shard {NameOf(shard)}, so the writes of its last second may be missing. "
+                + "Add its place after a comma");
+        }
+    }
 
     private void Describe(IPastShard shard, PastReplay replay)
     {

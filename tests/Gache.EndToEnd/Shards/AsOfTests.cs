@@ -33,6 +33,16 @@ public sealed class AsOfTests
     }
 
     [Fact]
+    public async Task A_warning_names_each_shard_without_a_place()
+    {
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
+        string[] shards = [.. (await cluster.ShardIdsAsync()).Select(static id => id[..8])];
+        string behindTheLog = $"{shards[0]}:1000000"; // the warning comes before any replay
+        string told = await RunAsync(cluster.Folder, 1, "import", "--as-of", behindTheLog, "--at", cluster.Nodes[0].Api);
+        Assert.Equal(shards[1..], shards.Where(id => told.Contains($"no place for shard {id}", StringComparison.Ordinal)));
+    }
+
+    [Fact]
     public async Task Backups_hold_the_settings_and_a_killed_node_gives_its_past_from_its_folder()
     {
         using var folder = new TestFolder();
