@@ -17,7 +17,7 @@ internal static class FlushCommands
 {
     private static readonly RespError NotAllowed = new(
         ErrorKind.Flush,
-        "ERR refused: database 0 also holds the keys of HTTP clients. Start the node with --redis-flush "
+        "ERR refused: database 0 also holds the keys of HTTP clients. Start all nodes with --redis-flush "
         + "to allow this, or use FLUSHDB in another database");
 
     /// <summary>The rows of the table.</summary>

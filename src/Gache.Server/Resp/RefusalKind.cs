@@ -16,7 +16,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
             ErrorKind.ValueTooLarge),
         new("name-length", "the name of a key, a channel or a connection is too long. Use another name; hash a long one",
             ErrorKind.NameLength),
-        new("flush", "database 0 was not flushed, so its old keys stay. Start the node with --redis-flush, or use another database",
+        new("flush", "database 0 was not flushed, so its old keys stay. Start all nodes with --redis-flush, or use another database",
             ErrorKind.Flush),
         new("too-much-work", "it takes too long. Raise --max-command-time, or do less in one command, transaction or script",
             ErrorKind.TooMuchWork),
