@@ -1,5 +1,6 @@
 using Gache.Simulation.Redis;
 using Gache.Simulation.Workload;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -20,7 +21,7 @@ public class FairnessSeedsTests
 
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]
+    [ThoroughData(true)]
     public void No_seed_starves_a_request(bool hasShards)
     {
         WorldOptions options = hasShards ? Options with { Shards = 2, Workload = RedisSeedsTests.OfShards.Workload } : Options;

@@ -1,4 +1,5 @@
 using Gache.Simulation.Nodes;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -18,7 +19,7 @@ public class HealingSeedsTests
     };
 
     [Fact]
-    public void A_shard_outlives_any_number_of_deaths_in_turn() => HaveDeaths(PlayedSeeds.Play(Options, 3));
+    public void A_shard_outlives_any_number_of_deaths_in_turn() => HaveDeaths(PlayedSeeds.Play(Options, Thorough.IsOn ? 3ul : 1ul));
 
     [Fact]
     public void Shards_outlive_deaths_while_slots_move() =>

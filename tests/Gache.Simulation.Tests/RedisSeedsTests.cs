@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Replication;
 using Gache.Simulation.Redis;
 using Gache.Simulation.Workload;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -67,7 +68,7 @@ public class RedisSeedsTests
 
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]
+    [ThoroughData(true)]
     public void No_seed_leaves_an_old_value_in_a_cache(bool hasShards) => Play(hasShards ? OfShards : Options, RedisPlot.Caches, count: 1);
 
     [Fact]
@@ -79,13 +80,13 @@ public class RedisSeedsTests
 
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]
+    [ThoroughData(true)]
     public void No_seed_tears_loses_or_doubles_a_large_transaction(bool hasShards) =>
         Play(hasShards ? OfShards : Options, RedisPlot.LargeCommands, count: 2);
 
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]
+    [ThoroughData(true)]
     public void No_seed_evicts_a_key_outside_the_cache(bool hasShards) =>
         Play((hasShards ? OfShards : Options) with { Replica = CacheWrites.SmallReplica() }, RedisPlot.FullCache, count: 1);
 
@@ -139,7 +140,7 @@ public class RedisSeedsTests
 
     [Theory]
     [InlineData(false)]
-    [InlineData(true)]
+    [ThoroughData(true)]
     public void The_same_seed_gives_the_same_history_of_Redis_clients(bool hasShards) =>
         PlayedSeeds.AreRepeatable((hasShards ? OfShards : Options) with { Duration = TimeSpan.FromSeconds(12) }, 1);
 

@@ -44,9 +44,9 @@ public sealed class ReleasedFolderTests : IDisposable
     }
 
     [Theory]
-    [InlineData(ReleasedProgram.First)]
-    [InlineData(ReleasedProgram.Second)]
-    [InlineData(ReleasedProgram.Third)]
+    [ThoroughData(ReleasedProgram.First)]
+    [ThoroughData(ReleasedProgram.Second)]
+    [ThoroughData(ReleasedProgram.Third)]
     [InlineData(ReleasedProgram.Latest)]
     public Task Three_shards_of_one_node(string version)
     {
