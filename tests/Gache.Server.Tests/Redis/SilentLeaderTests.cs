@@ -60,7 +60,7 @@ public sealed class SilentLeaderTests
         Assert.Equal(":1", await second.AskLineAsync("APPEND k b"));
         network.SetResult();
         Assert.Equal(":2", await late);
-        Assert.Equal("ba"u8, node.First.Stored("k"u8));
+        Assert.Equal("\"ba\"", await second.AskLineAsync("GET k"));
     }
 
     /// <summary>A leader of an earlier version refuses the first call, and sends about a mebibyte in each answer.</summary>
