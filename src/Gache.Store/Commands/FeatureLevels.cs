@@ -27,8 +27,11 @@ public static class FeatureLevels
     /// <summary>Adds size, spares, zones, links, bundles, any settings, compact items, larger keys and values, and the calendar.</summary>
     public const uint Fifth = 5;
 
+    /// <summary>Adds the formats and the rules of membership of version 0.4.</summary>
+    public const uint Sixth = 6;
+
     /// <summary>The latest level that this version can apply.</summary>
-    public const uint Latest = Fifth;
+    public const uint Latest = Sixth;
 
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
