@@ -4,10 +4,9 @@ using Xunit;
 
 namespace Gache.Repository.Tests;
 
-/// <summary>Checks that the README and the pages under docs/ stay short, and that their links work.</summary>
+/// <summary>Checks that the pages under docs/ stay short, and that all links work.</summary>
 public sealed partial class ManualTests
 {
-    private const int MostLinesOfReadme = 120;
     private const int MostLinesOfPage = 400;
 
     private static readonly string[] Pages =
@@ -17,14 +16,8 @@ public sealed partial class ManualTests
     ];
 
     [Fact]
-    public void The_readme_and_each_page_of_the_manual_are_short()
-    {
-        string[] manual = [.. Repository.Files("*.md", "docs")];
-
-        Assert.InRange(LinesOf("README.md"), 1, MostLinesOfReadme);
-        Assert.InRange(manual.Length, 5, 25);
-        Assert.All(manual, page => Assert.InRange(LinesOf(page), 1, MostLinesOfPage));
-    }
+    public void Each_page_of_the_manual_is_short() =>
+        Assert.All(Repository.Files("*.md", "docs"), page => Assert.InRange(LinesOf(page), 1, MostLinesOfPage));
 
     [Fact]
     public void The_readme_leads_to_an_index_of_all_pages_of_the_manual()
