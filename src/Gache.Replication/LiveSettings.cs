@@ -4,32 +4,23 @@ namespace Gache.Replication;
 
 /// <summary>The settings in force at one node: its options, and over them what it knows of the cluster's. Any thread may use it.</summary>
 /// <param name="given">The values of the node's options, with the defaults for those that it was not given.</param>
-public sealed class LiveSettings(SettingValues given)
+/// <param name="taken">The options that it takes from its cluster; null for none.</param>
+public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOption>? taken = null)
 {
     private readonly Lock gate = new();
-    private volatile SettingValues options = given;
     private volatile SettingValues values = given;
     private volatile ShardSettings known = ShardSettings.None with { OptionEvents = given.Events };
     private volatile ClusterSettings stored = ClusterSettings.None;
     private Action<SettingValues>? changed;
 
-    /// <summary>The values of the node's options, with the defaults for those that it was not given.</summary>
-    public SettingValues Given { get; } = given;
+    /// <summary>The node's command line. Change it only before the first <see cref="Merge"/>.</summary>
+    public OwnOptions Own { get; set; } = new(given, taken ?? [], Revoked: ClusterSettings.None);
 
     /// <summary>The highest limit of the store that this node's memory can hold, in bytes; null if it takes any limit.</summary>
     public long? StoreCapacityBytes { get; init; }
 
     /// <summary>When the process started. It does not know which limit of the store it had before.</summary>
     public DateTimeOffset StartedAt { get; init; }
-
-    /// <summary>The options that this node takes from its cluster. Set them before the first <see cref="Merge"/>.</summary>
-    public IReadOnlyList<ClusterOption> Taken { get; set; } = [];
-
-    /// <summary>The cluster's values that this node was given at an earlier start, and that the operator has changed or removed.</summary>
-    public IReadOnlyList<(ClusterOption Option, string Value)> Revoked { get; set; } = [];
-
-    /// <summary>The node's options with those that it has taken, but without what clients have set.</summary>
-    public SettingValues Options => options;
 
     /// <summary>The values in force.</summary>
     public SettingValues Values => values;
@@ -61,7 +52,7 @@ public sealed class LiveSettings(SettingValues given)
         {
             if (known.Cluster.Includes(other)) return;
             ClusterSettings merged = known.Cluster.Merge(other);
-            options = ClusterOption.Take(Given, Taken, merged);
+            SettingValues options = Own.In(merged);
             known = new ShardSettings(merged, options.Events);
             values = options.With(merged) with { MaxStoreBytes = StoreLimitOf(merged) };
             if (values.MaxCommandTime > LongestCommandTime) LongestCommandTime = values.MaxCommandTime;
@@ -73,7 +64,7 @@ public sealed class LiveSettings(SettingValues given)
     public bool IsRevoked(ClusterOption option)
     {
         ArgumentNullException.ThrowIfNull(option);
-        return Revoked.Contains((option, option.ValueIn(known.Cluster)));
+        return Own.Revoked.TextOf(option.Id) == option.ValueIn(known.Cluster);
     }
 
     /// <summary>Makes this node's values of some options those of the cluster. Values that the cluster has already stay.</summary>
@@ -81,9 +72,9 @@ public sealed class LiveSettings(SettingValues given)
     {
         ClusterSettings before = known.Cluster;
         ulong date = (ulong)Math.Max(0, now.ToUnixTimeMilliseconds());
-        Merge(own.Except(Taken)
-            .Where(option => option.Write(Given) != option.ValueIn(before))
-            .Aggregate(before, (all, option) => all.WithText(option.Id, option.Write(Given), date)));
+        Merge(own.Except(Own.Taken)
+            .Where(option => option.Write(Own.Given) != option.ValueIn(before))
+            .Aggregate(before, (all, option) => all.WithText(option.Id, option.Write(Own.Given), date)));
     }
 
     /// <summary>Records that a complete backup has ended. The other nodes learn it like any setting.</summary>

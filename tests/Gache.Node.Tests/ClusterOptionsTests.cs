@@ -27,7 +27,7 @@ public sealed class ClusterOptionsTests
         var first = new LiveSettings(Given);
         first.Publish(ClusterOption.All, DateTimeOffset.UnixEpoch);
         ClusterSettings sent = ClusterSettings.FromBase64(first.Known.Cluster.WithText((SettingId)200, "later", 1).ToBase64());
-        var joiner = new LiveSettings(new SettingValues()) { Taken = [.. ClusterOption.All.Except([ClusterOption.Flush])] };
+        var joiner = new LiveSettings(new SettingValues(), [.. ClusterOption.All.Except([ClusterOption.Flush])]);
 
         joiner.Merge(sent);
 

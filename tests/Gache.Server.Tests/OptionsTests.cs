@@ -27,7 +27,7 @@ public sealed class OptionsTests
     {
         ServerOptions options = Read("--raft-addr", "127.0.0.1:7000", "--evict", "None", "--redis-notify", "none");
 
-        Assert.Null(options.Evict);
+        Assert.Null(options.Defaults.Evict);
         Assert.Equal(["--redis-mode", "--routing", "--redis-flush"], options.Taken.Select(option => option.Name));
     }
 
@@ -153,7 +153,7 @@ public sealed class OptionsTests
         {
             Assert.Equal([IPAddress.Any], options.Listen);
             Assert.Equal(new SentinelOptions(26379, "Jobs", new HostPort("out.test", 36379), IsOpen: true), options.Sentinel);
-            Assert.Equal("db0/cache:*,db2/*", options.Evict?.ToString());
+            Assert.Equal("db0/cache:*,db2/*", options.Defaults.Evict?.ToString());
             Assert.Equal(TimeSpan.FromSeconds(3), options.CloseClientsAfter);
             Assert.Equal((TimeSpan.FromDays(7), 20L << 30), (options.KeepLog, options.KeepLogBytes));
             Assert.Equal((true, "eu-1a", TimeSpan.FromSeconds(45)), (options.IsSpare, options.Zone, options.ReplaceAfter));

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Gache.Node.Channels;
 using Gache.Primitives;
 using Gache.Server.Options;
 using Gache.Store;
@@ -25,16 +24,8 @@ internal static class RedisOptions
         ("maxmemory-policy", SetEviction),
         ("proto-max-bulk-len", static (draft, line) =>
             line.Check(Size(line) == DefaultBulkBytes ? null : OptionValues.MaxValue(draft, $"{Size(line)}"))),
-        ("timeout", static (draft, line) => line.Check(OptionValues.IdleTimeout(draft, line.Value))),
-        ("notify-keyspace-events", SetEvents),
-        ("busy-reply-threshold lua-time-limit", static (draft, line) =>
-            line.Check(OptionValues.MaxCommandTime(draft, $"{Number(line, SettingId.MaxCommandTime)}ms"))),
-        ("slowlog-log-slower-than commandlog-execution-slower-than", static (draft, line) =>
-            draft.Defaults = draft.Defaults with { SlowLogMicroseconds = Number(line, SettingId.SlowLogMicroseconds) }),
-        ("slowlog-max-len commandlog-slow-execution-max-len", static (draft, line) =>
-            draft.Defaults = draft.Defaults with { SlowLogLength = (int)Number(line, SettingId.SlowLogLength) }),
-        ("tracking-table-max-keys", static (draft, line) =>
-            draft.Defaults = draft.Defaults with { MaxTrackedKeys = Number(line, SettingId.MaxTrackedKeys) }),
+        ("timeout", static (draft, line) => line.Check(SettingTable.Of(SettingId.IdleSeconds).Option!.Set(draft, line.Value))),
+        .. SettingTable.Rows.Where(static row => row.FileNames.Length > 0).Select(row => (string.Join(' ', row.FileNames), SetterOf(row))),
         ("availability-zone", static (draft, line) => line.Check(line.Value is "" ? null : OptionValues.Zone(draft, line.Value))),
         ("loglevel", SetLogLevel),
         ("log-format", static (draft, line) => draft.LogFormat = line.OneOf("legacy", "json") == "json" ? LogFormat.Json : LogFormat.Plain),
@@ -43,19 +34,9 @@ internal static class RedisOptions
     /// <summary>Stores one line of <c>client-output-buffer-limit</c>. Each class of clients may have a line of its own.</summary>
     public static void SetOutputBuffers(OptionsDraft draft, Directive line)
     {
-        const string Form = "give normal, replica or pubsub, two sizes and the seconds, as in pubsub 32mb 8mb 60";
-        foreach (string[] limit in line.Items.Chunk(4).DefaultIfEmpty([]))
-        {
-            if (limit.Length != 4 || !RedisSize.TryParse(limit[1], out long hard) || !RedisSize.TryParse(limit[2], out long soft))
-                throw line.Refuse(Form);
-            line.Check(limit[0].ToLowerInvariant() switch
-            {
-                "pubsub" => OptionValues.SubscriberBuffer(draft, $"{hard},{soft},{limit[3]}"),
-                "normal" when hard > 0 || soft > 0 => "gache sizes the buffers of normal clients by its memory: use normal 0 0 0",
-                "normal" or "replica" or "slave" => null,
-                _ => Form,
-            });
-        }
+        if (line.Items is []) throw line.Refuse("give normal, replica or pubsub, two sizes and the seconds, as in pubsub 32mb 8mb 60");
+        SettingRow row = SettingTable.Of(SettingId.SubscriberBuffer);
+        line.Check(row.Give(draft, $"{row.Show(draft.Defaults)} {string.Join(' ', line.Items)}"));
     }
 
     private static void SetPassword(OptionsDraft draft, Directive line)
@@ -70,12 +51,11 @@ internal static class RedisOptions
         line.Check(OptionValues.Evict(draft, CacheKeys.ListOfPolicy(policy)!));
     }
 
-    private static void SetEvents(OptionsDraft draft, Directive line)
+    private static Action<OptionsDraft, Directive> SetterOf(SettingRow row) => (draft, line) =>
     {
-        if (KeyspaceEvents.Parse(line.Value) is not { } events || events.HasFlag(KeyEvents.Misses))
-            throw line.Refuse("use K or E together with A or some of g$lshzxetn, for example KEA");
-        draft.Defaults = draft.Defaults with { Events = events };
-    }
+        line.Check(row.Give(draft, line.Value));
+        if (row.Id == SettingId.Events && draft.Defaults.Events.HasFlag(KeyEvents.Misses)) throw line.Refuse("leave out the letter m");
+    };
 
     private static void SetLogLevel(OptionsDraft draft, Directive line)
     {
@@ -85,8 +65,6 @@ internal static class RedisOptions
 
     private static long Size(Directive line) =>
         RedisSize.TryParse(line.Value, out long bytes) ? bytes : throw line.Refuse("use a whole number with a unit, as in 512mb");
-
-    private static long Number(Directive line, SettingId id) => Number(line, SettingValues.RangeOf(id));
 
     private static long Number(Directive line, (long Least, long Most) range) =>
         long.TryParse(line.Value, CultureInfo.InvariantCulture, out long number) && number >= range.Least && number <= range.Most

@@ -86,14 +86,11 @@ internal sealed class CommandRunner
         ShardRequest request = RequestOf(calls, share, level, isLong: false, default);
         await request.RunAsync(own, operations[0].Permit).ConfigureAwait(false);
         ShardResult[] ends = request.End();
-        for (int i = 0; i < ends.Length; i++)
+        int handedBack = DeferHandedBack(operations, ends, out _);
+        for (int i = 0; i < handedBack; i++)
         {
-            if (ends[i].Kind == ShardResultKind.Refused) ends[i] = operations[i].Deadline?.RenewIfBusy(ends[i]) ?? ends[i];
-            operations[i].MustRunLong = ends[i].Kind == ShardResultKind.MustRunLong;
-
             // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.
-            bool needsRunner = ends[i].IsHandedBack || ends[i].NeedsCompat;
-            if (needsRunner || (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown))) return;
+            if (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown)) return;
             operations[i].End(ends[i]);
         }
     }
@@ -115,7 +112,10 @@ internal sealed class CommandRunner
             if (SplitCall.ByLeader(router, own, operation.Call!) is not null) return;
         }
 
-        Settle(operations, (await shared.SendAsync(own, operations, (int)bytes).ConfigureAwait(false)).Span);
+        Memory<ShardResult> ends = await shared.SendAsync(own, operations, (int)bytes).ConfigureAwait(false);
+        _ = DeferHandedBack(operations, ends.Span, out _);
+        if (BatchRun.Settle(operations, ends.Span, mayGoElsewhere: true) is not Declined why) return;
+        foreach (CommandOperation operation in operations) operation.WaitsBecause = why;
     }
 
     /// <summary>Runs calls at this node's replica. The task completes on a thread that must not block.</summary>
@@ -131,18 +131,21 @@ internal sealed class CommandRunner
     private ShardRequest RequestOf(CommandCall[] calls, BudgetShare share, ReadLevel level, bool isLong, CancellationToken gone) =>
         new(calls, share, level, term: 0, isLong, gone) { Outdated = router.Cluster?.Outdated, Parts = parts };
 
-    /// <summary>Ends operations with the results of a shared request. A call that the leader has handed back stays open.</summary>
-    private static void Settle(List<CommandOperation> operations, Span<ShardResult> ends)
+    /// <summary>Defers the calls that a leader has handed back, and renews the time of those that a busy shard has refused.</summary>
+    /// <returns>The index of the first call that was handed back, or the number of results if there is none.</returns>
+    private static int DeferHandedBack(IReadOnlyList<ShardOperation> operations, Span<ShardResult> ends, out ShardResult reason)
     {
-        for (int i = 0; i < ends.Length; i++)
+        (int first, reason) = (ends.Length, default);
+        for (int i = ends.Length - 1; i >= 0; i--)
         {
             if (ends[i].Kind == ShardResultKind.Replied) continue;
-            operations[i].MustRunLong = ends[i].Kind == ShardResultKind.MustRunLong;
-            ends[i] = ends[i].IsHandedBack || ends[i].NeedsCompat ? default : operations[i].Deadline?.RenewIfBusy(ends[i]) ?? ends[i];
+            var operation = (CommandOperation)operations[i];
+            operation.MustRunLong = ends[i].Kind == ShardResultKind.MustRunLong;
+            if (ends[i].IsHandedBack || ends[i].NeedsCompat) (first, reason, ends[i]) = (i, ends[i], default);
+            else if (operation.Deadline is { } deadline) ends[i] = deadline.RenewIfBusy(ends[i]);
         }
 
-        if (BatchRun.Settle(operations, ends, mayGoElsewhere: true) is not Declined why) return;
-        foreach (CommandOperation operation in operations) operation.WaitsBecause = why;
+        return first;
     }
 
     /// <summary>Runs the first operations, as many as make one request. The others are deferred.</summary>
@@ -170,18 +173,19 @@ internal sealed class CommandRunner
         ShardResult[] first = head.MustRunLong || RequestWire.IsLarge(calls[0]) ? [new ShardResult(ShardResultKind.MustRunLong)]
             : isKnownOld ? [TooOld]
             : await AskAsync(calls, isLong: false).ConfigureAwait(false);
-        head.MustRunLong = false; // another leader may be quicker
-        for (int i = 0; i < first.Length && head.Deadline is { } deadline; i++) first[i] = deadline.RenewIfBusy(first[i]);
-        int at = Array.FindIndex(first, static end => end.IsHandedBack || end.NeedsCompat);
-        Array.Copy(first, ends, at < 0 ? first.Length : at + 1);
-        if (at < 0) return ends;
+        int at = DeferHandedBack(operations, first, out ShardResult reason);
+        Array.Copy(first, ends, at);
+        if (at == first.Length) return ends;
+        ends[at] = reason;
+        ((CommandOperation)operations[at]).MustRunLong = false; // another leader may be quicker
 
         // All ways from here may take long. A task that ended before it was awaited has left this method on the socket's thread.
         if (!isKnownOld) await router.Yield();
         if (ends[at].Kind == ShardResultKind.MustRunLong)
             ends[at] = await (head.Deadline?.RunLongAsync(AskLongAsync) ?? AskLongAsync()).ConfigureAwait(false);
 
-        if (ends[at].MayGoElsewhere && calls[at].LostLeaders > 1) ends[at] = ShardResult.Error(RedisErrors.EndedLeader); // it may be why
+        // Two leaders have died while they ran this call. It may have killed them, so a third one must not get it.
+        if (ends[at].MayGoElsewhere && calls[at].LostLeaders > 1) ends[at] = ShardResult.Error(RedisErrors.EndedLeader);
         if (ends[at].Kind == ShardResultKind.MustSplit)
             ends[at] = await SplitCall.RunAsync(this, own, operations[at], SplitCall.BySlot(calls[at]), gone).ConfigureAwait(false);
         else if (ends[at].NeedsCompat)

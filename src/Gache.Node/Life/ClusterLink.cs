@@ -216,7 +216,7 @@ internal sealed partial class ClusterLink : ICallHandler
             failure => LogPeersNotSaved(logger, failure.Message));
         SharedOptions shared = SharedOptions.None;
         if (NodeOptions.Replica.Settings is { } live)
-            live.Follow(_ => shared = OptionTexts.WithTaken(OptionTexts.Of(live.Options), live.Taken));
+            live.Follow(_ => shared = OptionTexts.WithTaken(OptionTexts.Of(live.Own.In(live.Known.Cluster)), live.Own.Taken));
         return new ClusterNode(new ClusterNodeOptions
         {
             Status = () => node.Status,

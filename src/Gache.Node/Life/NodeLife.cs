@@ -54,7 +54,7 @@ internal sealed class NodeLife : IAsyncDisposable
             FeatureLevel = options.KnownLevel,
             Zone = options.Zone,
             IsSpare = options.IsSpare,
-            Options = OptionTexts.WithTaken(options.Shared, settings?.Taken ?? []),
+            Options = OptionTexts.WithTaken(options.Shared, settings?.Own.Taken ?? []),
         };
         standing = new Standing(first, Lineage: null);
     }

@@ -29,11 +29,11 @@ internal sealed class OptionsFile
     public static OptionsFile Open(DataFolder folder, LiveSettings live, INodeThreads threads)
     {
         var file = new OptionsFile(folder, live);
-        if (live.Taken.Count > 0 && folder.Read(TakerName) is null)
+        if (live.Own.Taken.Count > 0 && folder.Read(TakerName) is null)
         {
             // The command line of a node that an earlier version has set up must keep its meaning. One that only routes has just its peers.
             if (folder.IsEmpty && folder.Read(ClusterLink.PeersFile) is null) folder.WriteLines(TakerName, [DataFolder.Format]);
-            else live.Taken = [];
+            else live.Own = live.Own with { Taken = [] };
         }
 
         if (!folder.IsEmpty) file.Restore(); // an empty folder may have looked for another cluster before
@@ -55,12 +55,12 @@ internal sealed class OptionsFile
     {
         var known = ClusterSettings.FromBase64(written[1]);
         ClusterOption[] revoked = [.. ClusterOption.All.Where(one => written.Contains(one.Name) && !IsGiven(one, known))];
-        live.Revoked = [.. revoked.Select(option => (option, option.ValueIn(known)))];
-        live.Taken = [.. live.Taken.Except(revoked)]; // the operator has removed them, and means their defaults
+        ClusterOption[] taken = [.. live.Own.Taken.Except(revoked)]; // the operator has removed the others, and means their defaults
+        live.Own = live.Own with { Taken = taken, Revoked = known.Only(id => revoked.Any(option => option.Id == id)) };
         live.Merge(known);
     }
 
-    private bool IsGiven(ClusterOption option, ClusterSettings cluster) => option.Write(live.Given) == option.ValueIn(cluster);
+    private bool IsGiven(ClusterOption option, ClusterSettings cluster) => option.Write(live.Own.Given) == option.ValueIn(cluster);
 
     private string[] Describe()
     {

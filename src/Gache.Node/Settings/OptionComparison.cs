@@ -30,17 +30,18 @@ internal sealed class OptionComparison(LiveSettings live, Router router, Func<IS
         if (shard()?.Status is not { IsLeaderHeard: true, HasCaughtUp: true, FeatureLevel: >= FeatureLevels.Fifth } status) return;
         if (router.Cluster?.View.Founders.Contains(status.Shard) is false) return;
         ClusterSettings known = live.Known.Cluster;
-        IEnumerable<ClusterOption> changed = ClusterOption.All.Where(option => option.Write(live.Options) != option.ValueIn(known));
+        SettingValues own = live.Own.In(known);
+        IEnumerable<ClusterOption> changed = ClusterOption.All.Where(option => option.Write(own) != option.ValueIn(known));
         live.Publish(changed.Where(option => IsAgreed(option) && IsUnopposed(option)), router.Time.GetUtcNow());
 
         // A shard that is not heard may run with another value. Its next new member would take this one, and might evict its keys.
         bool IsUnopposed(ClusterOption option) => router.Cluster is not { } cluster
-            || (cluster.Unreachable().Count == 0 && !IsOpposed(option, OptionTexts.Of(live.Options), status.Shard, cluster.View.Nodes));
+            || (cluster.Unreachable().Count == 0 && !IsOpposed(option, OptionTexts.Of(own), status.Shard, cluster.View.Nodes));
 
         // A member that only took the old value does not hold on to it.
         bool IsAgreed(ClusterOption option) => status.Members.All(member => member.Node == status.Node
             || (live.IsRevoked(option) && OptionTexts.IsTaken(option, member.Options))
-            || OptionTexts.AgreeOn(option, OptionTexts.Of(live.Options), OptionTexts.Resolve(member.Options, known)));
+            || OptionTexts.AgreeOn(option, OptionTexts.Of(own), OptionTexts.Resolve(member.Options, known)));
     }
 
     /// <summary>Returns true if a node of another shard has its own value of an option, and that differs or is not known.</summary>

@@ -128,9 +128,8 @@ internal sealed partial class ServerProcess(
             BufferBytes = memory.BufferBytes,
             LargeCommandMemory = (memory.Replica.MaxStoreBytes, memory.LargeCommandHeapBytes),
             RequiredPasswords = files.Required,
-            Live = new LiveSettings(options.Defaults)
+            Live = new LiveSettings(options.Defaults, options.Taken)
             {
-                Taken = options.Taken,
                 StartedAt = TimeProvider.System.GetUtcNow(),
                 StoreCapacityBytes = ClusterPart.RoutesOnly(options) ? null : memory.FindStoreCapacity(),
             },

@@ -2,7 +2,6 @@ using System.Net;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
-using Gache.Store.Eviction;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
 
@@ -62,9 +61,6 @@ internal abstract record GivenOptions
 
     /// <summary>The limit of the store's memory in bytes; null for a quarter of the available memory.</summary>
     public long? MaxMemoryBytes { get; set; }
-
-    /// <summary>The keys that may go when memory is short; null for none.</summary>
-    public CacheKeys? Evict { get; set; }
 
     /// <summary>How long a request may take before it is answered 503 or 504.</summary>
     public TimeSpan RequestTimeout { get; set; } = OptionTable.DefaultRequestTimeout;

@@ -105,10 +105,6 @@ internal static class OptionTable
             OptionValues.RedisMode),
         new("redis-flush", null, "off", "lets FLUSHDB and FLUSHALL empty database 0, which also holds the keys of HTTP clients",
             OptionValues.RedisFlush),
-        new("redis-notify", "LETTERS", "none",
-            "keyspace notifications, as in Redis: K or E for the kind of channel, "
-            + "and A or some of g$lshzxetn for the events; CONFIG SET overrides it",
-            OptionValues.RedisNotify),
         new("sentinel-port", "PORT", "none",
             "port at which this node answers as a Redis Sentinel, usually 26379; it turns on --redis-mode standalone",
             OptionValues.SentinelPort),
@@ -124,13 +120,7 @@ internal static class OptionTable
         new("close-clients-after", "TIME", "ten election timeouts with --sentinel-port, else never",
             "a node that cannot serve for this long closes its Redis connections, and fails PING; 0 for never, or 500ms to 5m",
             OptionValues.CloseClientsAfter),
-        new("idle-timeout", "TIME", "never",
-            "closes Redis connections that are idle for this long, except subscribers and blocked clients; 0 for never",
-            OptionValues.IdleTimeout),
-        new("subscriber-buffer", "SIZE", "32MiB",
-            "a subscriber for which more waits is disconnected; 0 leaves the limit to the memory. "
-            + "With 64MiB,8MiB,60s it is also disconnected after 60s above 8MiB",
-            OptionValues.SubscriberBuffer),
+        .. SettingTable.Options(ofLimits: false),
     ];
 
     private static OptionRow[] SecurityRows() =>
@@ -158,17 +148,8 @@ internal static class OptionTable
     private static OptionRow[] LimitRows() =>
     [
         new("max-value", "SIZE", "14MiB if memory allows", "largest value, at most 14MiB", OptionValues.MaxValue),
-        new("max-memory", "SIZE", "a quarter of the machine's or container's memory", "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory),
-        new("evict", "LIST", "none",
-            "keys that may go when memory is short: prefixes and databases, as in cache:,db2; with volatile-lru only those that expire",
-            OptionValues.Evict)
-        {
-            MayRepeat = true,
-        },
+        .. SettingTable.Options(ofLimits: true),
         new("request-timeout", "TIME", "5s", "a request that takes longer is answered 503 or 504; 100ms to 5m, a plain number is seconds", OptionValues.RequestTimeout),
-        new("max-command-time", "TIME", "5s",
-            "a Redis command or script that runs longer is undone and refused; its shard waits meanwhile; 100ms to 5m",
-            OptionValues.MaxCommandTime),
         new("election-timeout", "TIME", "200ms",
             "members wait 1 to 2 times this long for a silent leader; a slow network raises it to two round trips; 200ms to 1500ms",
             OptionValues.ElectionTimeout),

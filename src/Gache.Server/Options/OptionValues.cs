@@ -2,12 +2,10 @@ using System.Globalization;
 using System.Net;
 using System.Text;
 using Gache.Log;
-using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication.Transport;
-using Gache.Store;
 using Gache.Store.Eviction;
 using Gache.Store.Slots;
 
@@ -202,26 +200,6 @@ internal static class OptionValues
         return null;
     }
 
-    public static string? IdleTimeout(OptionsDraft draft, string value)
-    {
-        if (WholeSeconds(value) is not { } seconds) return "use 0 for never, or whole seconds, as in 300 or 5m";
-        draft.Defaults = draft.Defaults with { IdleSeconds = seconds };
-        return null;
-    }
-
-    public static string? SubscriberBuffer(OptionsDraft draft, string value)
-    {
-        string[] parts = value.Contains(',') ? value.Split(',', StringSplitOptions.TrimEntries) : [value, "0", "0"];
-        if (parts.Length != 3 || !ByteSize.TryParse(parts[0], out long hard) || !ByteSize.TryParse(parts[1], out long soft)
-            || WholeSeconds(parts[2]) is not { } seconds)
-            return $"use a size, as in 256MiB, or two sizes and a time, as in 64MiB,8MiB,60s{ByteSize.WhyNot(parts[0])}";
-        draft.Defaults = draft.Defaults with { SubscriberBuffer = new(hard, soft, seconds) };
-        return null;
-    }
-
-    private static long? WholeSeconds(string value) =>
-        Duration.TryParse(value, out TimeSpan time) && time.Ticks % TimeSpan.TicksPerSecond == 0 ? (long)time.TotalSeconds : null;
-
     public static string? ClusterSlot(OptionsDraft draft, string value)
     {
         string ranges = value.Replace('\u2013', '-').Replace(" -", "-", StringComparison.Ordinal).Replace("- ", "-", StringComparison.Ordinal); // 0 – 5000, as documents write it
@@ -238,45 +216,13 @@ internal static class OptionValues
         return null;
     }
 
-    public static string? Routing(OptionsDraft draft, string value)
-    {
-        RoutingMode? mode = value.ToLowerInvariant() switch
-        {
-            "auto" => RoutingMode.Auto,
-            "redirect" => RoutingMode.Redirect,
-            "proxy" => RoutingMode.Proxy,
-            _ => null,
-        };
-        if (mode is null) return "use auto, redirect or proxy";
-        draft.Routing = mode.Value;
-        return null;
-    }
+    public static string? Routing(OptionsDraft draft, string value) =>
+        Choice<RoutingMode>(value, mode => draft.Routing = mode, "use auto, redirect or proxy");
 
-    public static string? RedisMode(OptionsDraft draft, string value)
-    {
-        RedisMode? mode = value.ToLowerInvariant() switch
-        {
-            "auto" => Node.Clients.RedisMode.Auto,
-            "standalone" => Node.Clients.RedisMode.Standalone,
-            "cluster" => Node.Clients.RedisMode.Cluster,
-            _ => null,
-        };
-        if (mode is null) return "use auto, standalone or cluster";
-        draft.RedisMode = mode.Value;
-        return null;
-    }
+    public static string? RedisMode(OptionsDraft draft, string value) =>
+        Choice<RedisMode>(value, mode => draft.RedisMode = mode, "use auto, standalone or cluster");
 
     public static string? RedisFlush(OptionsDraft draft, string value) => Switch(value, isOn => draft.AllowsRedisFlush = isOn);
-
-    public static string? RedisNotify(OptionsDraft draft, string value)
-    {
-        if (value.Equals("none", StringComparison.OrdinalIgnoreCase)) return null;
-        if (KeyspaceEvents.Parse(value) is not { } events || !events.AreOn())
-            return "use K or E together with A or some of g$lshzxetn, for example KEA; the case of the letters matters";
-
-        draft.Defaults = draft.Defaults with { Events = events };
-        return null;
-    }
 
     public static string? Password(OptionsDraft draft, string value)
     {
@@ -319,7 +265,7 @@ internal static class OptionValues
 
     public static string? Evict(OptionsDraft draft, string value)
     {
-        draft.Evict = CacheKeys.ParseTyped(value, out string? error);
+        draft.Defaults = draft.Defaults with { Evict = CacheKeys.ParseTyped(value, out string? error) };
         return error;
     }
 
@@ -333,10 +279,7 @@ internal static class OptionValues
 
     public static string? RequestTimeout(OptionsDraft draft, string value) => TimeLimit(value, time => draft.RequestTimeout = time);
 
-    public static string? MaxCommandTime(OptionsDraft draft, string value) =>
-        TimeLimit(value, time => draft.Defaults = draft.Defaults with { MaxCommandTime = time });
-
-    private static string? TimeLimit(string value, Action<TimeSpan> set)
+    public static string? TimeLimit(string value, Action<TimeSpan> set)
     {
         if (!Duration.TryParse(value, out TimeSpan time)
             || time < OptionTable.ShortestRequestTimeout || time > OptionTable.LongestRequestTimeout)
@@ -404,19 +347,8 @@ internal static class OptionValues
         return null;
     }
 
-    public static string? LogFormat(OptionsDraft draft, string value)
-    {
-        LogFormat? format = value.ToLowerInvariant() switch
-        {
-            "auto" => Options.LogFormat.Auto,
-            "plain" => Options.LogFormat.Plain,
-            "json" => Options.LogFormat.Json,
-            _ => null,
-        };
-        if (format is not { } known) return "use auto, plain or json";
-        draft.LogFormat = known;
-        return null;
-    }
+    public static string? LogFormat(OptionsDraft draft, string value) =>
+        Choice<LogFormat>(value, format => draft.LogFormat = format, "use auto, plain or json");
 
     public static string? OtlpEndpoint(OptionsDraft draft, string value)
     {
@@ -437,17 +369,13 @@ internal static class OptionValues
         return null;
     }
 
-    public static string? LogKeys(OptionsDraft draft, string value)
+    public static string? LogKeys(OptionsDraft draft, string value) =>
+        Choice<LoggedKeys>(value, keys => draft.LoggedKeys = keys, "use hash, prefix or none");
+
+    private static string? Choice<T>(string value, Action<T> set, string form) where T : struct, Enum
     {
-        LoggedKeys? keys = value.ToLowerInvariant() switch
-        {
-            "hash" => LoggedKeys.Hash,
-            "prefix" => LoggedKeys.Prefix,
-            "none" => LoggedKeys.None,
-            _ => null,
-        };
-        if (keys is not { } known) return "use hash, prefix or none";
-        draft.LoggedKeys = known;
+        if (!value.All(char.IsAsciiLetter) || !Enum.TryParse(value, ignoreCase: true, out T choice)) return form;
+        set(choice);
         return null;
     }
 

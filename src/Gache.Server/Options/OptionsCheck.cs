@@ -75,7 +75,6 @@ internal static class OptionsCheck
             {
                 IsStandalone = draft.RedisMode == RedisMode.Standalone,
                 Redirects = draft.Routing == RoutingMode.Auto ? null : draft.Routing == RoutingMode.Redirect,
-                Evict = draft.Evict,
                 AllowsFlush = draft.AllowsRedisFlush,
             },
             Taken = hasCluster || draft.RaftAddress is not null ? [.. ClusterOption.All.Where(one => !draft.Given.Contains(one.Name))] : [],

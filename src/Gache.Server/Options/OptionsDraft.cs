@@ -1,5 +1,6 @@
 using Gache.Node.Clients;
 using Gache.Primitives;
+using Gache.Store.Settings;
 
 namespace Gache.Server.Options;
 
@@ -34,4 +35,11 @@ internal sealed record OptionsDraft : GivenOptions
     public string? ClusterKeyFile { get; set; }
 
     public string? ApiCertificateFile { get; set; }
+
+    /// <summary>Stores the node's own values of the settings. Returns null, as the reader of a valid option does.</summary>
+    public string? Use(SettingValues values)
+    {
+        Defaults = values;
+        return null;
+    }
 }

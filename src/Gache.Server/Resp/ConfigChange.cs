@@ -6,6 +6,7 @@ using Gache.Node.Sessions;
 using Gache.Node.Settings;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Server.Options;
 using Gache.Store;
 using Gache.Store.Eviction;
 using Gache.Store.Settings;
@@ -38,15 +39,14 @@ internal sealed class ConfigChange(RedisSession session)
         else await change.StoreAsync(reply).ConfigureAwait(false);
     }
 
-    private static bool IsPresent(ConfigRow row, string value) => row.Id is null
+    private static bool IsPresent(ConfigRow row, string value) => row.Setting is null
         ? value.Equals(row.Value, StringComparison.OrdinalIgnoreCase)
             || (RedisSize.TryParse(value, out long size) && $"{size}" == row.Value)
         : value == row.Value;
 
     private static RespError ErrorOfFixed(string name) => new(ErrorKind.UnsupportedSetting, name == "requirepass"
         ? "ERR CONFIG has only settings without secrets here: change the file of --requirepass-file, which needs no restart"
-        : "ERR CONFIG has only these settings to SET here: maxmemory, evict, timeout, client-output-buffer-limit, notify-keyspace-events, "
-            + "slowlog-log-slower-than, slowlog-max-len, tracking-table-max-keys and busy-reply-threshold. "
+        : $"ERR CONFIG has only these settings to SET here: {string.Join(", ", SettingTable.Rows.Select(row => row.Names[0]))}. "
             + "For the rest gache has options (gache --help)");
 
     private static RespError Failed(string name, string why) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {why}";
@@ -72,8 +72,10 @@ internal sealed class ConfigChange(RedisSession session)
 
     private RespError? Add(ConfigRow row, string value)
     {
-        if (row.Id is not { } id) return IsPresent(row, value) ? null : ErrorOfFixed(row.Name);
-        if (ConfigValues.Read(id, value, out ClusterSettings change) is { } wrong) return Failed(row.Name, wrong);
+        if (row.Setting is not { Id: var id } setting) return IsPresent(row, value) ? null : ErrorOfFixed(row.Name);
+        ClusterSettings change = ClusterSettings.None.With(id, value: null, date: 0);
+        bool isReset = value.Equals("default", StringComparison.OrdinalIgnoreCase);
+        if (!isReset && setting.Read(value, out change) is { } wrong) return Failed(row.Name, wrong);
         if (changes.Ids.Contains(id) && !changes.HasValuesOf(change)) return Failed(row.Name, "duplicate parameter"); // by its other name
         if (ErrorOfLevel(id, change) is { } early) return IsPresent(row, value) ? null : early;
         changes = changes.Merge(change);
@@ -84,8 +86,8 @@ internal sealed class ConfigChange(RedisSession session)
     private RespError? AddPolicy(string policy)
     {
         LiveSettings live = session.Server.Live;
-        CacheKeys? cache = live.Options.With(live.Known.Cluster.WithAll(changes, date: 0)).Evict;
-        var list = new ConfigRow(ConfigTable.Policy, Value: "", SettingId.Evict);
+        CacheKeys? cache = live.Own.In(live.Known.Cluster).With(live.Known.Cluster.WithAll(changes, date: 0)).Evict;
+        var list = new ConfigRow(ConfigTable.Policy, Value: "", SettingTable.Of(SettingId.Evict));
         return policy == (cache?.Policy ?? CacheKeys.NoPolicy) ? null
             : policy == "default" ? Add(list, policy)
             : CacheKeys.ListOfPolicy(policy) is not { } keys ? UnknownPolicy

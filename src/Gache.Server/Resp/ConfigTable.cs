@@ -1,7 +1,7 @@
 using System.Globalization;
 using Gache.Node.Access;
-using Gache.Node.Channels;
 using Gache.Node.Sessions;
+using Gache.Server.Options;
 using Gache.Store;
 using Gache.Store.Settings;
 
@@ -10,10 +10,10 @@ namespace Gache.Server.Resp;
 /// <summary>A setting under Redis's name.</summary>
 /// <param name="Name">The name, in lower case.</param>
 /// <param name="Value">Its present value.</param>
-/// <param name="Id">The cluster's setting that CONFIG SET changes; null if the command takes only the present value.</param>
-internal sealed record ConfigRow(string Name, string Value, SettingId? Id = null);
+/// <param name="Setting">The cluster's setting that CONFIG SET changes; null if the command takes only the present value.</param>
+internal sealed record ConfigRow(string Name, string Value, SettingRow? Setting = null);
 
-/// <summary>Lists every setting once. So CONFIG GET and CONFIG SET know the same names.</summary>
+/// <summary>Lists what CONFIG GET and CONFIG SET know: fixed values, the <see cref="SettingTable"/>, and tuning.</summary>
 internal static class ConfigTable
 {
     /// <summary>The name of Redis's policy, which gache derives from the list of <c>--evict</c>.</summary>
@@ -46,41 +46,28 @@ internal static class ConfigTable
         string isCluster = session.SeenAs(grant).IsCluster ? "yes" : "no";
         yield return new("replica-read-only", isCluster); // a node that appears as one server forwards each write
         yield return new("slave-read-only", isCluster);
-        yield return new("timeout", Text(values.IdleSeconds), SettingId.IdleSeconds);
         yield return new("save", "");
         yield return new("appendonly", server.Settings.IsTemporary ? "no" : "yes");
         yield return new("appendfsync", server.Settings.IsTemporary ? "no" : "always");
         yield return new("port", server.AdvertisedPort);
         yield return new("cluster-enabled", isCluster);
         yield return new("maxclients", Text(server.MaxClients));
-        if (grant.For(Rights.Observe) is not null)
-        {
-            yield return new("unixsocket", server.Settings.UnixSocket ?? "");
-            yield return new("maxmemory", Text(values.MaxStoreBytes ?? server.Shard?.Status.MaxStoreBytes ?? 0), SettingId.MaxStoreBytes);
-            yield return new("evict", ClusterOption.Evict.Write(values), SettingId.Evict);
-        }
-
-        yield return new(Policy, server.Settings.EvictionPolicy);
-        yield return new("notify-keyspace-events", KeyspaceEvents.LettersOf(values.Events), SettingId.Events);
-        string buffers = $"normal 0 0 0 slave 0 0 0 pubsub {values.SubscriberBuffer}";
-        yield return new("client-output-buffer-limit", buffers, SettingId.SubscriberBuffer);
-        yield return new("busy-reply-threshold", Text((long)values.MaxCommandTime.TotalMilliseconds), SettingId.MaxCommandTime);
-        yield return new("lua-time-limit", Text((long)values.MaxCommandTime.TotalMilliseconds), SettingId.MaxCommandTime);
+        bool mayObserve = grant.For(Rights.Observe) is not null;
+        if (mayObserve) yield return new("unixsocket", server.Settings.UnixSocket ?? "");
         yield return new("proto-max-bulk-len", Text(server.Settings.MaxValueBytes));
         yield return new("max-key-len", Text(Databases.MaxNameBytes(0, takesLongKeys: !server.Settings.Levels.IsAnyBelowFifth)));
-        yield return new("slowlog-log-slower-than", Text(values.SlowLogMicroseconds), SettingId.SlowLogMicroseconds);
-        yield return new("slowlog-max-len", Text(values.SlowLogLength), SettingId.SlowLogLength);
-        yield return new("tracking-table-max-keys", Text(values.MaxTrackedKeys), SettingId.MaxTrackedKeys);
         yield return new("latency-monitor-threshold", "0");
         yield return new("latency-tracking", "no");
-        for (int i = 0; i < OfEncodings.Length; i++)
-        {
-            SettingId id = SettingId.FirstOfEncodings + i;
-            var row = new ConfigRow(OfEncodings[i].Name, Text(server.Live.Known.Cluster.ValueOf(id) ?? OfEncodings[i].Default), id);
-            yield return row;
-            if (OfEncodings[i].OldName is { } old) yield return row with { Name = old };
-        }
+        values = values with { MaxStoreBytes = values.MaxStoreBytes ?? server.Shard?.Status.MaxStoreBytes ?? 0 };
+        foreach (SettingRow row in SettingTable.Rows.Where(row => mayObserve || !row.NeedsObserve).Concat(Tunings(server.Live.Known)))
+            foreach (string name in row.Names) yield return new(name, Text(row.Show(values)), row);
+
+        yield return new(Policy, server.Settings.EvictionPolicy);
     }
 
-    private static string Text(long number) => number.ToString(CultureInfo.InvariantCulture);
+    private static IEnumerable<SettingRow> Tunings(ShardSettings known) => OfEncodings.Select((one, i) => new SettingRow(
+        SettingId.FirstOfEncodings + i, one.OldName is null ? [one.Name] : [one.Name, one.OldName],
+        _ => known.Cluster.ValueOf(SettingId.FirstOfEncodings + i) ?? one.Default, SettingTable.ParseTuning));
+
+    private static string Text(object? value) => string.Create(CultureInfo.InvariantCulture, $"{value}");
 }

@@ -24,7 +24,7 @@ public sealed class TakenOptionsTests
         if (earlier == "a node that only routes") new DataFolder(world.Disk(1), "/data").Replace(ClusterLink.PeersFile, [1]);
         for (int start = 0; start < 2; start++)
         {
-            var live = new LiveSettings(new SettingValues()) { Taken = ClusterOption.All };
+            var live = new LiveSettings(new SettingValues(), ClusterOption.All);
             world.Change = (_, options) => With(live, options);
             await RunAsync();
 

@@ -28,8 +28,8 @@ internal sealed class StartLines(World world)
     {
         if (world.SharesOptions)
         {
-            LiveSettings live = machine == first ? new(Given) : new(new SettingValues()) { Taken = ClusterOption.All };
-            options = options with { Replica = options.Replica with { Settings = live }, Shared = OptionTexts.Of(live.Given) };
+            LiveSettings live = machine == first ? new(Given) : new(new SettingValues(), ClusterOption.All);
+            options = options with { Replica = options.Replica with { Settings = live }, Shared = OptionTexts.Of(live.Own.Given) };
         }
 
         if (world.Start == ClusterStart.Slots) return options;

@@ -123,7 +123,8 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IServerP
         bool isStored = store.FeatureLevel < FeatureLevels.Fourth || store.Settings.Includes(live.Known.ForLevel(store.FeatureLevel));
         return isStored && value == other.Known.Cluster.ValueOf(Changed) && (value == confirmed || unconfirmed.Contains(value))
             && live.Values.IdleSeconds == other.Values.IdleSeconds && UsesFinalLimits(machine.Run, live.Values)
-            && OptionTexts.Of(live.Options) == OptionTexts.Of(StartLines.Given) && !parts[machine].Exchange.Options.Alarms().Any();
+            && OptionTexts.Of(live.Own.In(live.Known.Cluster)) == OptionTexts.Of(StartLines.Given)
+            && !parts[machine].Exchange.Options.Alarms().Any();
     }
 
     private sealed class Questions(AllNodes nodes) : ICallHandler
