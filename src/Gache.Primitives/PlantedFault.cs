@@ -169,6 +169,12 @@ public enum PlantedFault
     /// <summary>After an upgrade, notifications from the log overtake those that a node derives from earlier changes.</summary>
     EventOvertakesDerived,
 
+    /// <summary>A follower of a lone shard does not ask its leader for changes, so nobody can subscribe there.</summary>
+    FollowerWatchesAlone,
+
+    /// <summary>The watches of a lone shard never learn of the shards that are added to it.</summary>
+    WidenedWithoutMap,
+
     /// <summary>A silent voter is removed as soon as its successor is a member, before that one has caught up.</summary>
     RemovedBeforeSuccessorCaughtUp,
 

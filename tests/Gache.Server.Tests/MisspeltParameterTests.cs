@@ -51,7 +51,7 @@ public sealed class MisspeltParameterTests
     public async Task Other_requests_suggest_the_parameter_that_was_meant(string method, string target, string words)
     {
         await using TestNode node = await TestNode.StartAsync();
-        node.Host.Dispatcher.Watch(() => throw new InvalidOperationException("nobody watches here"), static () => { });
+        node.Host.Parts.Watch(() => throw new InvalidOperationException("nobody watches here"), static () => { });
         RawAnswer answer = await node.AskAsync(method, target);
         AssertProblem.Is(answer, 400, "parameter-unknown");
         Assert.Contains(words, DetailOf(answer), StringComparison.Ordinal);

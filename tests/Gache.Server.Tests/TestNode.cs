@@ -83,7 +83,7 @@ internal sealed class TestNode : IAsyncDisposable
             change?.Invoke(settings) ?? settings, [IPAddress.Loopback], 0, log ?? NullLoggerFactory.Instance, microseconds, security: security);
         var node = new TestNode(host, real);
         if (isServing) host.Serve(node.Served);
-        host.KeepAccess(null);
+        host.Parts.KeepAccess(null);
         for (int looks = 0; isServing && host.Parts.Access is { Rules: null } && looks < 2_000; looks++)
             await Task.Delay(5, TestContext.Current.CancellationToken); // until it knows who may do what
         return node;

@@ -55,7 +55,7 @@ public sealed class WatchTests
     public async Task A_follower_without_a_cluster_port_names_its_leader()
     {
         await using TestNode node = await TestNode.StartFollowerAsync();
-        node.Host.Dispatcher.Watch(() => Watches(node), static () => { });
+        node.Host.Parts.Watch(() => Watches(node), static () => { });
         RawAnswer answer = await node.AskAsync("GET", "/watch?prefix=a%20b&from=x");
         Assert.Equal(307, answer.Status);
         Assert.Equal($"http://{TestNode.LeaderElsewhere}/watch?prefix=a%20b&from=x", answer["Location"]);
@@ -67,7 +67,7 @@ public sealed class WatchTests
     {
         await using TestNode node = await TestNode.StartAsync();
         NodeWatches watches = Watches(node);
-        node.Host.Dispatcher.Watch(() => watches, watches.Stop);
+        node.Host.Parts.Watch(() => watches, watches.Stop);
         string id = WatchCursor.Encode(node.Shard.Status.Cluster, [new SlotPlace(0, Slot.Count - 1, 1, 5)]);
         node.Shard.Status = node.Shard.Status with { Role = ReplicaRole.Follower, IsLeaderHeard = false, LeaderApi = "" };
         AssertProblem.Is(await TickAsync(node.AskAsync("GET", $"/watch?prefix=&from={id}"), watches), 503, "no-leader", isRetryable: true);
@@ -91,14 +91,14 @@ public sealed class WatchTests
         ComesBack(await node.AskAsync("GET", "/watch?prefix=", EventSource), "not-serving"); // the node starts to serve watches last
 
         NodeWatches watches = Watches(node);
-        node.Host.Dispatcher.Watch(() => watches, watches.Stop);
+        node.Host.Parts.Watch(() => watches, watches.Stop);
         ReplicaStatus leading = node.Shard.Status;
         node.Shard.Status = leading with { Role = ReplicaRole.Follower, IsLeaderHeard = false, LeaderApi = "" };
         string id = WatchCursor.Encode(leading.Cluster, [new SlotPlace(0, Slot.Count - 1, 1, 5)]);
         ComesBack(await TickAsync(node.AskAsync("GET", "/watch?prefix=", $"{EventSource}Last-Event-ID: {id}\r\n"), watches), "no-leader");
         ComesBack(await TickAsync(node.AskAsync("GET", "/watch?prefix=", EventSource), watches), "no-leader");
 
-        node.Host.Dispatcher.EndWatches();
+        node.Host.Parts.EndWatches();
         ComesBack(await node.AskAsync("GET", "/watch?prefix=", EventSource), "shutting-down");
         AssertProblem.Is(await node.AskAsync("GET", "/watch?prefix=", Program), 503, "shutting-down", isRetryable: true);
     }
@@ -117,7 +117,7 @@ public sealed class WatchTests
     {
         await using TestNode node = await TestNode.StartFollowerAsync();
         NodeWatches watches = Watches(node);
-        node.Host.Dispatcher.Watch(() => watches, watches.Stop);
+        node.Host.Parts.Watch(() => watches, watches.Stop);
         ComesBack(await TickAsync(node.AskAsync("GET", "/watch?prefix=", EventSource), watches), "no-leader");
         Assert.Equal(307, (await node.AskAsync("GET", "/watch?prefix=", Program)).Status); // other programs can be redirected
     }
@@ -148,7 +148,7 @@ public sealed class WatchTests
     {
         TestNode node = await TestNode.StartAsync();
         NodeWatches watches = Watches(node);
-        node.Host.Dispatcher.Watch(() => watches, watches.Stop);
+        node.Host.Parts.Watch(() => watches, watches.Stop);
         return node;
     }
 

@@ -148,6 +148,7 @@ public sealed class NodeWatches
     {
         (Options.Calls, Options.Replica) = (peers, own); // first, because a map names nodes to call
         Interlocked.MemoryBarrier();
+        if (Planted.Is(PlantedFault.WidenedWithoutMap)) return;
         (Options.View, Options.Map) = (() => cluster.View, () => cluster.Map);
     }
 

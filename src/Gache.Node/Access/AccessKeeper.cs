@@ -135,7 +135,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         for (int tries = 0; tries < MostTries; tries++)
         {
             while (key != options.Key() && !end.IsCancellationRequested) // a new key may end the caller's login
-                await Task.Delay(Tick, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                await Task.Delay(Tick, time, CancellationToken.None).ConfigureAwait(false);
             ClusterKey signer = key;
             (AccessDocument? present, ulong known, Declined? unread) = await ReadAsync(signer, end.Token).ConfigureAwait(false);
             if (present is null) return (0, unread);
@@ -182,7 +182,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     {
         using var end = new CancellationTokenSource(2 * LongestStep, time);
         while (IsCatchingUpTo(document) && !end.IsCancellationRequested)
-            await Task.Delay(Tick, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Tick, time, CancellationToken.None).ConfigureAwait(false);
     }
 
     /// <summary>Finds the rights of a user whose request another node has checked and forwarded.</summary>
@@ -373,7 +373,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     {
         using var end = new CancellationTokenSource(TimeSpan.FromSeconds(1), time);
         while (Revision < wanted && !end.IsCancellationRequested)
-            await Task.Delay(Tick, time, end.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            await Task.Delay(Tick, time, CancellationToken.None).ConfigureAwait(false);
     }
 
     private bool IsOlderThan(ulong document) => (rules?.Document.Number ?? 0) < document;

@@ -13,6 +13,13 @@ internal interface INodeThreads
     /// <summary>Runs an action soon, outside the caller's work.</summary>
     void Run(Action work);
 
+    /// <summary>Starts a thread that counts <see cref="Cluster.ClusterTimes.Tick"/> until it is disposed.</summary>
+    /// <param name="name">The thread's name.</param>
+    /// <param name="tick">Gets the number of ticks that have passed.</param>
+    /// <param name="quiet">Returns for how many ticks nothing is due.</param>
+    /// <param name="hurry">Lets the thread ask <paramref name="quiet"/> again.</param>
+    IDisposable StartClusterTicks(string name, Action<int> tick, Func<int> quiet, out Action hurry);
+
     /// <summary>Creates the threads for a member whose data was just loaded. They own its log from here on.</summary>
     IMemberThreads CreateForMember(FolderIdentity who, ReplicaStart start, ShardNodeOptions options);
 }

@@ -1,4 +1,6 @@
+using Gache.Cluster;
 using Gache.Log;
+using Gache.Node.Requests;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -15,7 +17,16 @@ internal sealed class SystemThreads : INodeThreads
     public TaskScheduler Scheduler => TaskScheduler.Default;
 
     /// <inheritdoc/>
-    public void Run(Action work) => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), work, preferLocal: false);
+    public void Run(Action work) => Router.ToThreadPool(work);
+
+    /// <inheritdoc/>
+    public IDisposable StartClusterTicks(string name, Action<int> tick, Func<int> quiet, out Action hurry)
+    {
+        var ticker = new Ticker(name, tick, quiet, ClusterTimes.Tick, TimeProvider.System);
+        ticker.Start();
+        hurry = ticker.Hurry;
+        return ticker;
+    }
 
     /// <inheritdoc/>
     public IMemberThreads CreateForMember(FolderIdentity who, ReplicaStart start, ShardNodeOptions options) =>

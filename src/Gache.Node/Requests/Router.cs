@@ -83,7 +83,7 @@ internal sealed class Router
     public TimeSpan LeaderTimeout { get; init; } = TimeSpan.FromSeconds(1);
 
     /// <summary>Continues after <see cref="Gather"/> if there is no socket loop; null to do so as after <see cref="Yield"/>.</summary>
-    public Action<Action>? AfterOthers { get; init; }
+    public Action<Action>? AfterOthers { get; set; }
 
     /// <summary>This node's part in the cluster, or null for a node without a cluster port, which knows only its own shard.</summary>
     public ClusterNode? Cluster { get; private set; }

@@ -32,7 +32,7 @@ internal sealed class ApiHost : IAsyncDisposable
     private RedisPorts? redis;
 
     private ApiHost(
-        ApiSettings settings, NodeParts parts, WebApplication app, Dispatcher dispatcher, HttpClient joinClient, Meter meter,
+        ApiSettings settings, ServerParts parts, WebApplication app, Dispatcher dispatcher, HttpClient joinClient, Meter meter,
         ClientConnections clients, HttpCounters counters, MetricsPage page)
     {
         (Settings, Parts) = (settings, parts);
@@ -49,7 +49,7 @@ internal sealed class ApiHost : IAsyncDisposable
     public ApiSettings Settings { get; }
 
     /// <summary>The parts of the node that all protocols use.</summary>
-    public NodeParts Parts { get; }
+    public ServerParts Parts { get; }
 
     /// <summary>Answers requests.</summary>
     public Dispatcher Dispatcher => dispatcher;
@@ -130,7 +130,7 @@ internal sealed class ApiHost : IAsyncDisposable
         HttpClient joinClient =
             JoinClient.CreateHttpClient(security?.Keys, security?.AllowsNodesWithoutKey is true, settings.RequiredPasswords);
         var page = new MetricsPage(app);
-        var parts = new NodeParts(settings, new RequestTimer(settings, counters.CountSlow, microseconds), log.CreateLogger<Dispatcher>())
+        var parts = new ServerParts(settings, new RequestTimer(settings, counters.CountSlow, microseconds), log.CreateLogger<Dispatcher>())
         {
             Connections = clients,
         };
@@ -164,10 +164,6 @@ internal sealed class ApiHost : IAsyncDisposable
     /// <summary>Starts to serve requests from the shard.</summary>
     public void Serve(IShard shard) => Parts.Shard = shard;
 
-    /// <summary>Begins to keep a copy of the rights. Does nothing on a node without the cluster's key.</summary>
-    /// <param name="saved">The copy that is still there after a restart; null for none.</param>
-    public void KeepAccess(ISavedAccess? saved) => Parts.Access?.Start(new AccessKey(Parts.Router, () => Parts.Shard).AskAsync, saved);
-
     /// <summary>Makes <c>/readyz</c> say that the node is stopping.</summary>
     public void AnnounceStop() => dispatcher.BeginStop();
 
@@ -184,7 +180,7 @@ internal sealed class ApiHost : IAsyncDisposable
 
         // Subscribers go last: they cannot come back to this node then, and a worker that loses its subscription holds no job.
         await Task.WhenAny(closing, Task.Delay(PendingClose.LongestWait, Parts.Router.Time)).ConfigureAwait(false);
-        dispatcher.EndWatches();
+        Parts.EndWatches();
         await closing.ConfigureAwait(false);
     }
 

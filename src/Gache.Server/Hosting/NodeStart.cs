@@ -2,6 +2,7 @@ using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Life;
 using Gache.Node.Settings;
+using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication;
@@ -17,9 +18,8 @@ namespace Gache.Server.Hosting;
 internal static class NodeStart
 {
     /// <summary>Opens the folder and starts to listen. The caller must start the node.</summary>
-    public static ShardNode Open(
-        ServerOptions options, MemoryPlan memory, JoinClient joins, ClusterKeys? keys, CallPart calls, ClusterPart cluster,
-        LiveSettings settings, ILoggerFactory log)
+    public static WiredNode Open(
+        ServerOptions options, MemoryPlan memory, JoinClient joins, ClusterKeys? keys, CallPart calls, ApiHost host, ILoggerFactory log)
     {
         var node = new ShardNodeOptions
         {
@@ -30,14 +30,13 @@ internal static class NodeStart
             Zone = options.Zone,
             Plan = options.Plan,
             JoinAddresses = options.Plan?.OwnShard ?? [.. options.RaftJoin.Select(address => address.ToString())],
-            RoutesOnly = ClusterPart.RoutesOnly(options),
+            RoutesOnly = RoutesOnly(options),
             Slots = options.ClusterSlots,
             Replica = memory.Replica with
             {
                 RequestTimeout = options.RequestTimeout,
                 ReplaceAfter = options.ReplaceAfter,
                 Past = new PastRetention(options.KeepLog, options.KeepLogBytes ?? DefaultKeptLogBytes(options.RaftDir)),
-                Settings = settings,
                 MaxGroupBytes = memory.LargeCommandHeapBytes,
             },
             Raft = memory.Raft.WithElectionTicks((int)(options.ElectionTimeout / ReplicaOptions.Tick)),
@@ -47,8 +46,12 @@ internal static class NodeStart
             Loggers = log,
         };
         if (options.IsTemporary) node = node with { Files = new TemporaryFiles(), Log = node.Log with { ZeroAhead = 1 } };
-        return new ShardNode(cluster.Link(node));
+        return new WiredNode(host.Parts, node, calls.NetworkOf(host) with { WatchBytes = memory.WatchBytes });
     }
+
+    /// <summary>Returns true if the node knows members of a cluster, but has neither slots nor a shard to join.</summary>
+    public static bool RoutesOnly(ServerOptions options) =>
+        options.ClusterMembers.Count > 0 && options.ClusterSlots is null && options.RaftJoin.Count == 0;
 
     /// <summary>Returns the exit code for an exception of the start; null if the exception is a fault of this program.</summary>
     public static int? ExitCodeOf(Exception failure) => failure switch

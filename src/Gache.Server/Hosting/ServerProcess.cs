@@ -7,6 +7,7 @@ using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Life;
 using Gache.Node.Requests;
+using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
@@ -131,7 +132,7 @@ internal sealed partial class ServerProcess(
             Live = new LiveSettings(options.Defaults, options.Taken)
             {
                 StartedAt = TimeProvider.System.GetUtcNow(),
-                StoreCapacityBytes = ClusterPart.RoutesOnly(options) ? null : memory.FindStoreCapacity(),
+                StoreCapacityBytes = NodeStart.RoutesOnly(options) ? null : memory.FindStoreCapacity(),
             },
             UpgradedValueBytes = options.MaxValueBytes is null ? memory.MaxValueBytes : null,
         };
@@ -153,56 +154,47 @@ internal sealed partial class ServerProcess(
 
         await using (host.ConfigureAwait(false))
         {
-            var calls = new CallPart(keys, options.AllowsInsecureCluster, settings.Memory, log);
+            var calls = new CallPart(options, keys, settings.Memory, log);
             await using ConfiguredAsyncDisposable callsEnd = calls.ConfigureAwait(false);
-            ClusterPart cluster;
             try
             {
-                cluster = await ClusterPart.OpenAsync(options, settings, calls, log).ConfigureAwait(false);
+                await calls.ListenAsync().ConfigureAwait(false);
             }
             catch (TransportListenException failure)
             {
                 return Refuse(NodeStart.ExitCodeOf(failure)!.Value, failure.Message);
             }
 
-            try
-            {
-                if (FolderLock.Take(options.RaftDir, out FolderLock? taken) is { } words) return Refuse(ServerExitCode.FolderNotUsable, words);
-                if (FolderLock.WarningOf(options.RaftDir) is { } open) LogOpenFolder(events, open);
-                using (taken) return await RunNodeAsync(host, keys, calls, cluster, stop).ConfigureAwait(false);
-            }
-            finally
-            {
-                await cluster.DisposeAsync().ConfigureAwait(false);
-            }
+            if (FolderLock.Take(options.RaftDir, out FolderLock? taken) is { } words) return Refuse(ServerExitCode.FolderNotUsable, words);
+            if (FolderLock.WarningOf(options.RaftDir) is { } open) LogOpenFolder(events, open);
+            using (taken) return await RunNodeAsync(host, keys, calls, stop).ConfigureAwait(false);
         }
     }
 
-    private async Task<int> RunNodeAsync(ApiHost host, ClusterKeys? keys, CallPart calls, ClusterPart cluster, Task<PosixSignal> stop)
+    private async Task<int> RunNodeAsync(ApiHost host, ClusterKeys? keys, CallPart calls, Task<PosixSignal> stop)
     {
         using HttpClient http = JoinClient.CreateHttpClient(keys, options.AllowsInsecureCluster, host.Settings.RequiredPasswords);
         using var liveMemory = new LiveMemory(memory, host);
-        ShardNode? node = null;
+        WiredNode? opened = null;
         try
         {
-            node = NodeStart.Open(options, memory, new JoinClient(http), keys, calls, cluster, host.Parts.Live, log);
-            cluster.Attach(node, host, memory.WatchBytes);
-            node.Start();
-            if (host.Settings.IsJoinable) host.Parts.SettingsExchange.Start();
+            opened = NodeStart.Open(options, memory, new JoinClient(http), keys, calls, host, log);
+            opened.Start();
         }
         catch (Exception failure) when (NodeStart.ExitCodeOf(failure) is not null)
         {
-            if (node is not null) await node.DisposeAsync().ConfigureAwait(false);
+            if (opened is not null) await opened.Shard.DisposeAsync().ConfigureAwait(false);
+            opened?.Dispose();
             return Refuse(NodeStart.ExitCodeOf(failure)!.Value, failure.Message);
         }
 
+        using WiredNode wired = opened;
+        ShardNode node = wired.Shard;
         using var idleMemory = new IdleMemory(TimeProvider.System);
         IReadOnlyCollection<string> addresses = host.Addresses;
         LogServing(events, addresses, options.AdvertisedApi, options.RaftDir, Version);
         if (options.Sentinel is { } sentinel) LogSentinel(events, sentinel.Name, sentinel.Port, sentinel.Advertised);
-        host.Serve(node);
-        host.KeepAccess(new SavedAccess(node.Folder, events));
-        host.Parts.Alarms.Start();
+        wired.Serve(events);
         notices.TellReady(host.ReadyLine);
 
         Task end = Task.WhenAny(stop, node.Ended);
@@ -213,11 +205,12 @@ internal sealed partial class ServerProcess(
         }
 
         await end.ConfigureAwait(false);
-        return node.Ended.IsCompleted ? await EndAsync(host, node).ConfigureAwait(false) : await StopAsync(host, calls, cluster, node, stop.Result).ConfigureAwait(false);
+        return await (node.Ended.IsCompleted ? EndAsync(host, node) : StopAsync(host, calls, wired, stop.Result)).ConfigureAwait(false);
     }
 
-    private async Task<int> StopAsync(ApiHost host, CallPart calls, ClusterPart cluster, ShardNode node, PosixSignal signal)
+    private async Task<int> StopAsync(ApiHost host, CallPart calls, WiredNode wired, PosixSignal signal)
     {
+        ShardNode node = wired.Shard;
         LogStopping(events, signal);
         notices.TellStopping($"{signal}: stopping");
         try
@@ -228,8 +221,8 @@ internal sealed partial class ServerProcess(
                 host.AnnounceStop();
                 await node.HandOverAsync(HandOverDeadline).ConfigureAwait(false);
                 await host.StopAsync(RequestsDeadline).ConfigureAwait(false);
-                await cluster.StopAsync(ClusterDeadline).ConfigureAwait(false);
-                await calls.Connections.StopAsync(ClusterDeadline).ConfigureAwait(false);
+                wired.StopGossip();
+                await calls.StopAsync(ClusterDeadline).ConfigureAwait(false);
                 await node.StopAsync(NodeDeadline).ConfigureAwait(false);
                 await node.DisposeAsync().ConfigureAwait(false);
             }).WaitAsync(StopDeadline).ConfigureAwait(false);

@@ -42,7 +42,7 @@ internal sealed partial class Dispatcher
     private readonly ApiSettings settings;
     private readonly RequestLog requests;
     private readonly MetricsPage metrics;
-    private readonly NodeParts node;
+    private readonly ServerParts node;
     private readonly ILogger log;
     private readonly OriginRule origins;
     private readonly RequestRouter router;
@@ -60,11 +60,10 @@ internal sealed partial class Dispatcher
     private readonly AccessGate? gate;
     private readonly AccessEndpoint? access;
 
-    private volatile Action? stopWatches;
     private volatile bool isStopping;
 
     /// <summary>Creates the dispatcher. It refuses keys until the node has a shard.</summary>
-    public Dispatcher(ApiSettings settings, NodeParts node, HttpClient peers, HttpCounters counters, MetricsPage metrics)
+    public Dispatcher(ApiSettings settings, ServerParts node, HttpClient peers, HttpCounters counters, MetricsPage metrics)
     {
         (this.settings, this.node, this.metrics, log) = (settings, node, metrics, node.Log);
         if (node.Logins is { } logins) gate = new AccessGate(settings.Access, logins, node.AccessLog!, Route);
@@ -100,14 +99,6 @@ internal sealed partial class Dispatcher
         isStopping = true;
         backups.Stop();
     }
-
-    /// <summary>Ends all watches and subscriptions for a stop, because they never end by themselves.</summary>
-    public void EndWatches() => stopWatches?.Invoke();
-
-    /// <summary>Enables watches.</summary>
-    /// <param name="source">Returns the node's watches. It is called when a request needs them.</param>
-    /// <param name="stop">Ends all watches.</param>
-    public void Watch(Func<NodeWatches> source, Action stop) => (stopWatches, node.Watches) = (stop, source);
 
     /// <summary>Returns whether this node should get traffic now.</summary>
     /// <param name="isOfCluster">True if every slot of the cluster must also have an owner.</param>

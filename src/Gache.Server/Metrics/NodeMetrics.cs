@@ -22,7 +22,7 @@ internal sealed class NodeMetrics
     private readonly NodeAlarms alarms;
 
     /// <summary>Registers the metrics. Those of the replica and of the cluster appear once there is one.</summary>
-    public NodeMetrics(Meter meter, string version, NodeParts node, Func<ClusterFigures?> cluster, HttpCounters http)
+    public NodeMetrics(Meter meter, string version, ServerParts node, Func<ClusterFigures?> cluster, HttpCounters http)
     {
         (this.meter, shard, this.cluster, alarms) = (meter, () => node.Shard, cluster, node.Alarms);
         KeyValuePair<string, object?>[] build = [new("version", version), new("runtime", RuntimeInformation.FrameworkDescription), new("architecture", RuntimeInformation.ProcessArchitecture.ToString())];

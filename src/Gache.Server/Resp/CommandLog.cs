@@ -7,7 +7,7 @@ using Gache.Server.Hosting.Clients;
 namespace Gache.Server.Resp;
 
 /// <summary>Writes log lines about commands: about all of them if that is configured, and about slow ones.</summary>
-internal sealed partial class CommandLog(NodeParts node)
+internal sealed partial class CommandLog(ServerParts node)
 {
     private readonly RequestTimer timer = node.Timer;
     private readonly ILogger log = node.Log;

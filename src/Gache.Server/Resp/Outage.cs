@@ -7,7 +7,7 @@ namespace Gache.Server.Resp;
 /// <param name="node">The parts of the node.</param>
 /// <param name="closeAfter">The value of <c>--close-clients-after</c>; zero for never.</param>
 /// <param name="time">The clock.</param>
-internal sealed partial class Outage(NodeParts node, TimeSpan closeAfter, TimeProvider time)
+internal sealed partial class Outage(ServerParts node, TimeSpan closeAfter, TimeProvider time)
 {
     /// <summary>The answer to PING while <see cref="IsLong"/>.</summary>
     public const string Error = "CLUSTERDOWN this node has no leader: use another node. Its /readyz says why";

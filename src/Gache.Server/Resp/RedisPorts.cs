@@ -23,7 +23,7 @@ internal sealed class RedisPorts : IDisposable
     private readonly IdleClients idle;
 
     /// <summary>Creates the servers. The timer runs only if an option needs it.</summary>
-    public RedisPorts(ApiSettings settings, NodeParts node, Meter meter)
+    public RedisPorts(ApiSettings settings, ServerParts node, Meter meter)
     {
         Api = new RedisServer(settings, node, meter);
         idle = new IdleClients(Api, node.Connections);

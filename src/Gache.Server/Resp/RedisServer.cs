@@ -28,7 +28,7 @@ internal sealed class RedisServer : SessionHost
     /// <summary>Ids have at most 14 digits, which Lua and PHP print exactly.</summary>
     private const long MaxSessionIdBase = 90_000_000_000_000;
 
-    private readonly NodeParts node;
+    private readonly ServerParts node;
     private readonly CommandLog log;
     private readonly long began = Environment.TickCount64;
 
@@ -36,7 +36,7 @@ internal sealed class RedisServer : SessionHost
     /// <param name="settings">The limits.</param>
     /// <param name="node">The parts of the node.</param>
     /// <param name="meter">Shows the counters.</param>
-    public RedisServer(ApiSettings settings, NodeParts node, Meter meter)
+    public RedisServer(ApiSettings settings, ServerParts node, Meter meter)
         : this(settings, node, ShutdownCommand.CommandsOf(settings), new Outage(node, settings.CloseClientsAfter, node.Router.Time))
     {
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
@@ -57,14 +57,14 @@ internal sealed class RedisServer : SessionHost
     }
 
     /// <summary>Creates the server of the Sentinel port.</summary>
-    public RedisServer(ApiSettings settings, NodeParts node, NodeSentinel sentinel)
+    public RedisServer(ApiSettings settings, ServerParts node, NodeSentinel sentinel)
         : this(settings, node, SentinelCommands.ByName, sentinel.Outage)
     {
         (Sentinel, Monitor) = (sentinel, new MonitorFeed(settings.Memory)); // nobody reads this feed
         Tracking = new TrackingHub(Router, shard: null, settings.Memory);
     }
 
-    private RedisServer(ApiSettings settings, NodeParts node, CommandIndex<RedisCommand> rows, Outage outage)
+    private RedisServer(ApiSettings settings, ServerParts node, CommandIndex<RedisCommand> rows, Outage outage)
         : base(settings, node.Router, node.Commands, node.Timer, rows)
     {
         (this.node, log, Arriving, Unread, Outage) = (node, new CommandLog(node), NewBudget(), NewBudget(), outage);
@@ -149,10 +149,10 @@ internal sealed class RedisServer : SessionHost
     /// <summary>The last slow commands.</summary>
     public SlowLog SlowLog { get; }
 
-    /// <inheritdoc cref="NodeParts.Live"/>
+    /// <inheritdoc cref="Gache.Node.Wiring.NodeParts.Live"/>
     public LiveSettings Live => node.Live;
 
-    /// <inheritdoc cref="NodeParts.SettingsExchange"/>
+    /// <inheritdoc cref="Gache.Node.Wiring.NodeParts.SettingsExchange"/>
     public SettingsExchange SettingsExchange => node.SettingsExchange;
 
     /// <summary>Asks all living nodes.</summary>
@@ -173,13 +173,13 @@ internal sealed class RedisServer : SessionHost
     /// <summary>This node's copy of the rights; null if everybody may do everything.</summary>
     public AccessKeeper? Access => node.Access;
 
-    /// <inheritdoc cref="NodeParts.Logins"/>
+    /// <inheritdoc cref="Gache.Node.Wiring.NodeParts.Logins"/>
     public Authenticator? Logins => node.Logins;
 
     /// <summary>Counts and logs refusals; null if everybody may do everything.</summary>
     public AccessLog? AccessLog => node.AccessLog;
 
-    /// <inheritdoc cref="NodeParts.Log"/>
+    /// <inheritdoc cref="Gache.Node.Wiring.NodeParts.Log"/>
     public ILogger Log => node.Log;
 
     /// <summary>The positions at which scans continue.</summary>

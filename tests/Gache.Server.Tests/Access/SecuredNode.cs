@@ -45,7 +45,7 @@ internal static class SecuredNode
     public static void Watch(TestNode node)
     {
         var watches = new NodeWatches(new WatchesOptions { Status = () => node.Served.Status, Replica = static () => null });
-        node.Host.Dispatcher.Watch(() => watches, watches.Stop);
+        node.Host.Parts.Watch(() => watches, watches.Stop);
     }
 
     /// <summary>Stores a document as another node would, and waits until this node has it.</summary>

@@ -4,8 +4,8 @@ using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Life;
+using Gache.Node.Wiring;
 using Gache.Primitives;
-using Gache.Server.Hosting;
 using Gache.Server.Http;
 using Gache.Server.Http.Requests;
 using Gache.Server.Resp;
@@ -226,8 +226,8 @@ public sealed class RestTests
 
     private static LoneWatches EnableChannels(TestNode node)
     {
-        var watches = new LoneWatches((ShardNode)node.Served, calls: null!, watchBytes: 1 << 20); // a lone node calls nobody
-        node.Host.Dispatcher.Watch(watches.Wake, watches.Stop);
+        var watches = new LoneWatches((ShardNode)node.Served, calls: null!, watchBytes: 1 << 20, SystemThreads.Instance);
+        node.Host.Parts.Watch(watches.Wake, watches.Stop);
         return watches;
     }
 

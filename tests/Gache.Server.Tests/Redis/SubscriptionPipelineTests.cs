@@ -1,9 +1,10 @@
 using Gache.Cluster.Calls;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Channels;
+using Gache.Node.Life;
+using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Server.Hosting;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -93,16 +94,16 @@ public sealed class SubscriptionPipelineTests
 
         private Nodes(RealShard shard, TestNode leader, TestNode follower)
         {
-            (Leader, Follower, watches) = (leader, follower, new LoneWatches(shard.Node, this, watchBytes: 1 << 20));
+            (Leader, Follower, watches) = (leader, follower, new LoneWatches(shard.Node, this, watchBytes: 1 << 20, SystemThreads.Instance));
             counts = new RemoteSubscribers(TestNode.LoneRouter, leader.Host.Parts.Commands.Subscribers, new ByteBudget(long.MaxValue));
             LeaderCalls.Follow(follower, leader.Served);
             ReplicaStatus status = follower.Shard.Status;
             follower.Host.Parts.Router.Attach(null, this, () => status);
-            follower.Host.Parts.Watches = () =>
+            follower.Host.Parts.Watch(() =>
             {
                 Interlocked.Increment(ref rounds);
                 return watches.Wake();
-            };
+            }, watches.Stop);
         }
 
         public TestNode Leader { get; }

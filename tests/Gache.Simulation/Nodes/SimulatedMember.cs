@@ -92,7 +92,7 @@ internal sealed class SimulatedMember : IMemberThreads
     /// <inheritdoc/>
     public void Dispose()
     {
-        ticker?.Stop();
+        ticker?.Dispose();
         writer.Close();
         background.Close();
         Closed();

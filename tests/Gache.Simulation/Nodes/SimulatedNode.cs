@@ -95,6 +95,19 @@ internal sealed class SimulatedNode : INodeThreads
     public void Run(Action work) => Process.After(TimeSpan.Zero, work);
 
     /// <inheritdoc/>
+    public IDisposable StartClusterTicks(string name, Action<int> tick, Func<int> quiet, out Action hurry)
+    {
+        int rested = 0;
+        hurry = static () => { }; // each tick asks again
+        return new SimulatedTicker(world.Scheduler, Machine.Clock, Process, ClusterTimes.Tick, () =>
+        {
+            if (++rested < quiet()) return;
+            (int passed, rested) = (rested, 0);
+            tick(passed);
+        });
+    }
+
+    /// <inheritdoc/>
     public IMemberThreads CreateForMember(FolderIdentity who, ReplicaStart start, ShardNodeOptions options)
     {
         world.LoadedIn.Add(Shard!.State);

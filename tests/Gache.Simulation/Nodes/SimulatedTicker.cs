@@ -5,7 +5,7 @@ namespace Gache.Simulation.Nodes;
 /// <summary>
 /// Calls a tick at a fixed interval of the machine's monotonic clock. After a pause, at most one missed tick is made up for.
 /// </summary>
-internal sealed class SimulatedTicker : NodeEvent
+internal sealed class SimulatedTicker : NodeEvent, IDisposable
 {
     private readonly EventScheduler scheduler;
     private readonly MachineClock clock;
@@ -25,7 +25,7 @@ internal sealed class SimulatedTicker : NodeEvent
     }
 
     /// <summary>Ends the ticks.</summary>
-    public void Stop() => isStopped = true;
+    public void Dispose() => isStopped = true;
 
     /// <inheritdoc/>
     protected override void HappenInProcess()

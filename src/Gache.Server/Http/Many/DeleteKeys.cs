@@ -17,7 +17,7 @@ using Gache.Store.Scans;
 namespace Gache.Server.Http.Many;
 
 /// <summary><c>DELETE /keys</c>: deletes the keys that begin with a prefix, in slices (<see cref="PrefixDeletion"/>).</summary>
-internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter router, NodeParts node)
+internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter router, ServerParts node)
 {
     private int underWay;
 

@@ -25,7 +25,7 @@ internal sealed class ManyEndpoints
     /// <param name="settings">The limits.</param>
     /// <param name="router">Sends requests to other nodes.</param>
     /// <param name="node">The parts of the node.</param>
-    public ManyEndpoints(ApiSettings settings, RequestRouter router, NodeParts node)
+    public ManyEndpoints(ApiSettings settings, RequestRouter router, ServerParts node)
     {
         this.router = router;
         Router places = router.Leaders;

@@ -8,7 +8,7 @@ using Gache.Server.Hosting.Clients;
 namespace Gache.Server.Resp.Sentinel;
 
 /// <summary>Names the leader of this node's shard as the master, and announces each change. See DESIGN.md.</summary>
-internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings, NodeParts node, Outage outage, Action masterChanged)
+internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings, ServerParts node, Outage outage, Action masterChanged)
 {
     /// <summary>How long <c>+switch-master</c> waits for clients that are connecting anew. It would end those of ioredis.</summary>
     public static readonly TimeSpan SwitchDelay = TimeSpan.FromMilliseconds(500);

@@ -1,7 +1,6 @@
 using System.Text;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
-using Gache.Node.Clients;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
@@ -43,16 +42,4 @@ internal sealed class OtherSentinels(Router router)
             ? new SentinelPeer(peer.Node, address, IsDown: false)
             : null;
     }
-}
-
-/// <summary>Answers <see cref="CallKind.SentinelAddress"/>.</summary>
-/// <param name="options">This node's Sentinel; null if it has none.</param>
-internal sealed class SentinelAddressHandler(SentinelOptions? options) : ICallHandler
-{
-    private readonly byte[] address = Encoding.UTF8.GetBytes(options?.Advertised.ToString() ?? "");
-
-    /// <inheritdoc/>
-    public void Handle(
-        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
-        answer(address);
 }

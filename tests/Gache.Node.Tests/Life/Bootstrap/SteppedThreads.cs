@@ -37,6 +37,9 @@ internal sealed class SteppedThreads(int seed) : TaskScheduler, INodeThreads
         }
     }
 
+    public IDisposable StartClusterTicks(string name, Action<int> tick, Func<int> quiet, out Action hurry) =>
+        throw new NotSupportedException("these nodes neither gossip nor watch");
+
     public IMemberThreads CreateForMember(FolderIdentity who, ReplicaStart start, ShardNodeOptions options) =>
         new MemberThreads(this, start.Log, options.Time);
 

@@ -4,6 +4,7 @@ using Gache.Node.Alarms;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Life;
 using Gache.Node.Operate;
 using Gache.Node.Requests;
 using Gache.Node.Settings;
@@ -11,24 +12,26 @@ using Gache.Node.Top;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Store.Settings;
+using Microsoft.Extensions.Logging;
 
-namespace Gache.Server.Hosting.Clients;
+namespace Gache.Node.Wiring;
 
 /// <summary>The parts of a node with which every protocol serves its clients.</summary>
-internal sealed class NodeParts
+internal class NodeParts
 {
-    private readonly ApiSettings settings;
     private volatile IShard? shard;
     private volatile Func<NodeWatches>? watches;
+    private volatile Action? stopWatches;
 
     /// <summary>Creates the parts.</summary>
     /// <param name="settings">The options.</param>
     /// <param name="timer">Measures requests.</param>
     /// <param name="log">Takes the lines about requests and rights.</param>
-    public NodeParts(ApiSettings settings, RequestTimer timer, ILogger log)
+    /// <param name="runtime">The threads, the randomness and the heap of the process.</param>
+    public NodeParts(ApiSettings settings, RequestTimer timer, ILogger log, NodeRuntime runtime)
     {
-        (this.settings, Timer, Log) = (settings, timer, log);
-        Router = new Router(settings.Time, Router.ToThreadPool, settings.ForwardTimeout)
+        (Settings, Timer, Log, Runtime) = (settings, timer, log, runtime);
+        Router = new Router(settings.Time, runtime.Threads.Run, settings.ForwardTimeout)
         {
             LeaderTimeout = settings.LeaderTimeout, MaxValueBytes = () => settings.MaxValueBytes,
         };
@@ -36,30 +39,36 @@ internal sealed class NodeParts
         AllNodes = new AllNodes(Router, settings.AdvertisedApi);
         Router.OtherShards = new OtherShardWrites(Router, AllNodes, () => Shard);
         Top = new NodeTop(settings.AdvertisedApi, Router, () => Shard);
-        Clients = new SlowClients(TimeProvider.System, settings.BufferBytes);
         Commands = new CommandParts(settings.Memory, log)
         {
-            Limits = new(TimeProvider.System, settings.Defaults.MaxCommandTime, settings.Memory, GC.GetAllocatedBytesForCurrentThread)
+            Limits = new(settings.Time, settings.Defaults.MaxCommandTime, settings.Memory, runtime.AllocatedBytes)
             {
                 StoreBytes = settings.LargeCommandMemory.StoreBytes,
-                HasFreeMemory = new FreeHeap(settings.LargeCommandMemory.HeapBytes).Has,
+                HasFreeMemory = runtime.HasFreeMemory,
             },
             AllowsLongStrings = settings.AllowsLongStrings,
             IsStandalone = () => settings.RedisMode == RedisMode.Standalone,
             Clock = timer.ExactClock,
+            Random = runtime.Random,
             Top = Top,
         };
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log);
         Live = settings.Live ?? new LiveSettings(settings.Defaults);
         Live.Follow(Use);
         SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
-        Alarms = new NodeAlarms(Router, () => Shard, () => OtherAlarms(settings), log);
+        Alarms = new NodeAlarms(Router, () => Shard, OtherAlarms, log);
         ClusterAlarms = new ClusterAlarms(Alarms, AllNodes, Router);
         if (!settings.HasLogins) return;
         if (settings.Access is { } options) Access = new AccessKeeper(options, options.Time, log);
-        Logins = new Authenticator(Access, settings.RequiredPasswords, TimeProvider.System);
-        AccessLog = new AccessLog(log, settings.LoggedKeys, TimeProvider.System);
+        Logins = new Authenticator(Access, settings.RequiredPasswords, settings.Time);
+        AccessLog = new AccessLog(log, settings.LoggedKeys, settings.Time);
     }
+
+    /// <summary>The options.</summary>
+    public ApiSettings Settings { get; }
+
+    /// <summary>The threads, the randomness and the heap of the process.</summary>
+    public NodeRuntime Runtime { get; }
 
     /// <summary>This node's shard; null while the node starts.</summary>
     public IShard? Shard
@@ -67,7 +76,7 @@ internal sealed class NodeParts
         get => shard;
         set
         {
-            settings.Levels.Shard = value;
+            Settings.Levels.Shard = value;
             shard = value;
         }
     }
@@ -85,23 +94,13 @@ internal sealed class NodeParts
     public AllNodes AllNodes { get; }
 
     /// <summary>Returns the node's watches; null while the node starts. Call it only when a request needs them.</summary>
-    public Func<NodeWatches>? Watches
-    {
-        get => watches;
-        set => watches = value;
-    }
+    public Func<NodeWatches>? Watches => watches;
 
     /// <summary>The scripts, and the counts of subscribers.</summary>
     public CommandParts Commands { get; }
 
     /// <summary>The subscriptions of this node's clients.</summary>
     public ChannelHub Channels { get; }
-
-    /// <summary>Limits the connections of clients.</summary>
-    public required ClientConnections Connections { get; init; }
-
-    /// <summary>The slow clients that hold a part of a budget.</summary>
-    public SlowClients Clients { get; }
 
     /// <summary>Samples requests and sizes while somebody looks.</summary>
     public NodeTop Top { get; }
@@ -113,7 +112,7 @@ internal sealed class NodeParts
     public ClusterAlarms ClusterAlarms { get; }
 
     /// <summary>How many more machines may fail in the worst shard; null while this node knows no shard with slots.</summary>
-    public int? FailuresTolerated => ShardView.LeastFailuresTolerated(Shard?.Status, Router.Cluster, settings);
+    public int? FailuresTolerated => ShardView.LeastFailuresTolerated(Shard?.Status, Router.Cluster, Settings);
 
     /// <summary>Measures requests, and decides which are logged.</summary>
     public RequestTimer Timer { get; }
@@ -130,10 +129,23 @@ internal sealed class NodeParts
     /// <summary>Counts and logs refusals and changes of rights; null if everybody may do everything.</summary>
     public AccessLog? AccessLog { get; }
 
-    private IEnumerable<Alarm> OtherAlarms(ApiSettings settings)
+    /// <summary>Enables watches.</summary>
+    /// <param name="source">Returns the node's watches. It is called when a request needs them.</param>
+    /// <param name="stop">Ends all watches.</param>
+    public void Watch(Func<NodeWatches> source, Action stop) => (stopWatches, watches) = (stop, source);
+
+    /// <summary>Ends all watches and subscriptions for a stop, because they never end by themselves.</summary>
+    public void EndWatches() => stopWatches?.Invoke();
+
+    /// <summary>Begins to keep a copy of the rights. Does nothing on a node without the cluster's key.</summary>
+    /// <param name="saved">The copy that is still there after a restart; null for none.</param>
+    public void KeepAccess(ISavedAccess? saved) => Access?.Start(new AccessKey(Router, () => Shard).AskAsync, saved);
+
+    /// <summary>Returns the alarms that neither the shard nor the cluster raises.</summary>
+    protected virtual IEnumerable<Alarm> OtherAlarms()
     {
-        Alarm?[] single = [Access?.Alarm, SettingsExchange.Capacity.Alarm, Channels.Alarm, Connections.Alarm];
-        return SettingsExchange.Options.Alarms().Concat(settings.Alarms()).Concat(single.OfType<Alarm>());
+        Alarm?[] single = [Access?.Alarm, SettingsExchange.Capacity.Alarm, Channels.Alarm];
+        return SettingsExchange.Options.Alarms().Concat(Settings.Alarms()).Concat(single.OfType<Alarm>());
     }
 
     private void Use(SettingValues values)
@@ -143,3 +155,10 @@ internal sealed class NodeParts
         Channels.Limit(values.SubscriberBuffer);
     }
 }
+
+/// <summary>The services of a process that the simulation replaces. The clock is <see cref="ApiSettings.Time"/>.</summary>
+/// <param name="Threads">Runs all work.</param>
+/// <param name="Random">The source of ids, timeouts and random replies.</param>
+/// <param name="AllocatedBytes">Returns the bytes that the calling thread has allocated so far.</param>
+/// <param name="HasFreeMemory">Returns true if the heap has so many further bytes for a large command.</param>
+internal sealed record NodeRuntime(INodeThreads Threads, Random Random, Func<long> AllocatedBytes, Func<long, bool> HasFreeMemory);

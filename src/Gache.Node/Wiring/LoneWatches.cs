@@ -3,15 +3,15 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Routing;
 using Gache.Cluster.Watches;
 using Gache.Node.Life;
+using Gache.Primitives;
 using Gache.Replication;
-using Gache.Replication.Node;
 
-namespace Gache.Server.Hosting;
+namespace Gache.Node.Wiring;
 
 /// <summary>The watches of a node that began without gossip. No timer runs before the first watch.</summary>
 /// <remarks>
-/// The leader reports changes from its own history. Another member redirects its clients to the leader. For clients that cannot follow a redirect, it
-/// reads the changes from the leader itself. When the node begins to gossip, the same watches cover all shards.
+/// The leader reports changes from its own history. Another member redirects its clients to the leader. For clients that cannot follow a
+/// redirect, it reads the changes from the leader itself. When the node begins to gossip, the same watches cover all shards.
 /// </remarks>
 internal sealed class LoneWatches : IDisposable
 {
@@ -19,7 +19,8 @@ internal sealed class LoneWatches : IDisposable
     private readonly ShardNode node;
     private readonly NodeWatches own;
     private readonly NodeWatches ofLeader;
-    private Ticker? ticking;
+    private readonly INodeThreads threads;
+    private IDisposable? ticking;
     private volatile bool isWidened;
     private bool isDisposed;
 
@@ -27,19 +28,20 @@ internal sealed class LoneWatches : IDisposable
     /// <param name="node">The node.</param>
     /// <param name="calls">Calls the other members.</param>
     /// <param name="watchBytes">The most bytes that all watchers together may have in flight.</param>
-    public LoneWatches(ShardNode node, ICalls calls, long watchBytes)
+    /// <param name="threads">Runs the ticks and the deliveries.</param>
+    public LoneWatches(ShardNode node, ICalls calls, long watchBytes, INodeThreads threads)
     {
-        this.node = node;
+        (this.node, this.threads) = (node, threads);
         var shard = new ShardAsCluster(() => node.Status);
         own = new NodeWatches(new WatchesOptions
         {
-            Status = () => node.Status, Replica = () => node.Replica, MaxInFlightBytes = watchBytes,
+            Status = () => node.Status, Replica = () => node.Replica, MaxInFlightBytes = watchBytes, Run = threads.Run,
         });
         long throughLeader = watchBytes / 4; // in addition to the limit of its own watches: a member that becomes leader has both
         ofLeader = new NodeWatches(new WatchesOptions
         {
             Status = () => node.Status, Replica = static () => null, Calls = calls, Map = () => shard.Map, View = () => shard.View,
-            MaxInFlightBytes = throughLeader,
+            MaxInFlightBytes = throughLeader, Run = threads.Run,
         });
     }
 
@@ -47,6 +49,7 @@ internal sealed class LoneWatches : IDisposable
     public NodeWatches Wake()
     {
         Tick();
+        if (Planted.Is(PlantedFault.FollowerWatchesAlone)) return own;
         return !isWidened && node.Status is { Role: not ReplicaRole.Leader, IsLeaderHeard: true } ? ofLeader : own;
     }
 
@@ -80,9 +83,7 @@ internal sealed class LoneWatches : IDisposable
     {
         lock (gate)
         {
-            if (isDisposed || ticking is not null) return;
-            ticking = new Ticker("gache watches", TickBoth, static () => 1, ClusterTimes.Tick, TimeProvider.System);
-            ticking.Start();
+            if (!isDisposed) ticking ??= threads.StartClusterTicks("gache watches", TickBoth, static () => 1, out _);
         }
 
         void TickBoth(int passed)
