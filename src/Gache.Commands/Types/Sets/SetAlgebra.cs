@@ -18,7 +18,7 @@ internal static class SetAlgebra
         Listing("SUNION", "returns the members that any set has", Unite),
         Listing("SDIFF", "returns the members that only the first set has", Subtract),
         Storing("SINTERSTORE", "stores the members that all sets have", Intersect),
-        Storing("SUNIONSTORE", "stores the members that any set has", Unite),
+        Storing("SUNIONSTORE", "stores the members that any set has", Unite, isUnion: true),
         Storing("SDIFFSTORE", "stores the members that only the first set has", Subtract),
         SetCommands.Row("SINTERCARD", "count key… [LIMIT most]", -3, "counts the members that all sets have", Read, CountCommon) with
         {
@@ -39,7 +39,8 @@ internal static class SetAlgebra
         }
     }
 
-    private static CommandRow Storing(string name, string summary, Func<CommandContext, Collection[], CopiedValues> combine)
+    private static CommandRow Storing(
+        string name, string summary, Func<CommandContext, Collection[], CopiedValues> combine, bool isUnion = false)
     {
         byte[] eventName = Encoding.ASCII.GetBytes(name.ToLowerInvariant());
         return SetCommands.Row(name, "target key…", -3, summary, ReadWrite, Run) with
@@ -51,14 +52,35 @@ internal static class SetAlgebra
         void Run(CommandContext context, in RespArgs args)
         {
             if (Open(context, args, 2, args.Count - 2) is not { } sets) return;
-            CopiedValues members = combine(context, sets);
+            Collection? own = OwnSource.Find(context.Keys, args[1], ValueKind.Set, sets);
+            bool onlyAdds = isUnion && sets.Sum(static set => set.Count) <= 2 * own?.Count; // then the target is not even read
+            CopiedValues members = combine(context, onlyAdds ? Array.FindAll(sets, set => set != own) : sets);
+            CopiedValues? removed = own is null ? null : onlyAdds ? new(context.Stored) : FindFewRemovals(context, own, members);
 
-            if (context.Keys.Create(args[1], ValueKind.Set, Expiry.Never) is not { } target) return;
+            if ((removed is null ? context.Keys.Create(args[1], ValueKind.Set, Expiry.Never) : own) is not { } target) return;
             Weighed[] order = MergeSort.Sort(context.Stored, members.Count, i => Crc32C.Compute(members[i])); // as the items' keys
             for (int i = 0; i < order.Length && !context.Keys.IsRefused; i++) SetItems.Add(target, members[order[i].Index]);
+            for (int i = 0; i < removed?.Count && !context.Keys.IsRefused; i++) SetItems.Remove(target, removed[i]);
             context.Reply.Number(target.Count);
+            if (removed is not null) OwnSource.Finish(context.Keys, args[1]);
             context.Keys.NotifyOfResult(KeyEvents.Sets, eventName, args[1]);
         }
+    }
+
+    /// <summary>Returns the members of a set that a result lacks; null if the two differ too much for a change in place.</summary>
+    private static CopiedValues? FindFewRemovals(CommandContext context, Collection set, CopiedValues result)
+    {
+        if (!OwnSource.AreFew(Math.Abs(result.Count - set.Count), result.Count)) return null;
+        (DistinctValues kept, CopiedValues removed) = (new(context.Stored), new(context.Stored));
+        for (int i = 0; i < result.Count && !context.Keys.IsRefused; i++) kept.Add(result[i]);
+        foreach (Item item in set.Read())
+        {
+            ReadOnlySpan<byte> member = SetItems.MemberOf(item);
+            if (!kept.TryFind(member, out _)) removed.Add(member);
+        }
+
+        long added = result.Count - (set.Count - removed.Count);
+        return OwnSource.AreFew(added + removed.Count, result.Count) ? removed : null;
     }
 
     private static void CountCommon(CommandContext context, in RespArgs args)

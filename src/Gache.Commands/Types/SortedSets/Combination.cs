@@ -65,7 +65,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
     public CombinedMembers Compute(Combining operation)
     {
         ChunkedList<double> scores = new();
-        CopiedValues names = operation == Combining.Union ? Unite(scores) : new(keys.Stored);
+        CopiedValues names = operation == Combining.Union ? Unite(BySize(), scores) : new(keys.Stored);
         bool Keep(ReadOnlySpan<byte> name, double score)
         {
             names.Add(name);
@@ -76,6 +76,25 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
         if (operation == Combining.Intersection) Intersect(Keep);
         else if (operation == Combining.Difference) Subtract(Keep);
         return new(names, scores, MergeSort.Sort(keys.Stored, scores.Count, i => Scores.ToOrdered(scores[i]), names.Compare));
+    }
+
+    /// <summary>Turns a source into the union, without reading all its members. Returns false, and does nothing, if it cannot.</summary>
+    /// <remarks>Its own members must keep their scores. It must be the largest source, whose scores are added last.</remarks>
+    public bool TryUniteInto(SortedSetItems target)
+    {
+        if (BySize() is not [.. var others, { Weight: 1 } last] || last.Items != target.Items || aggregate == Aggregate.Count) return false;
+        if (others.Sum(static source => source.Items.Count) > target.Count) return false;
+        ChunkedList<double> scores = new();
+        CopiedValues names = Unite(others, scores);
+        Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
+        for (int i = 0; i < scores.Count && !keys.IsRefused; i++)
+        {
+            MemberPlace member = target.Find(names[i], buffer);
+            double score = member.Score is { } old ? Combine(scores[i], old) : scores[i];
+            if (score != member.Score) target.Put(member, score);
+        }
+
+        return true;
     }
 
     /// <summary>Counts the members that all keys have, up to a limit of at least 1.</summary>
@@ -89,7 +108,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
     /// <summary>Zero times an infinity, and the sum of opposite infinities, count as zero.</summary>
     private static double OrZero(double score) => double.IsNaN(score) ? 0 : score;
 
-    private CopiedValues Unite(ChunkedList<double> scores)
+    private CopiedValues Unite(Source[] bySize, ChunkedList<double> scores)
     {
         var names = new DistinctValues(keys.Stored);
         bool Add(ReadOnlySpan<byte> name, double score)
@@ -99,7 +118,7 @@ internal sealed class Combination(DatabaseKeys keys, List<Source> sources, Aggre
             return true;
         }
 
-        foreach (Source source in BySize()) Visit(source, Add);
+        foreach (Source source in bySize) Visit(source, Add);
         return names.Values;
     }
 

@@ -1,3 +1,4 @@
+using Gache.Commands.Scratch;
 using Gache.Store;
 using Gache.Store.Items;
 using static Gache.Commands.KeyAccess;
@@ -56,24 +57,68 @@ internal static class CombineCommands
             return;
         }
 
-        CombinedMembers members = combination.Compute(operation);
         if (output == Output.Reply)
         {
+            CombinedMembers members = combination.Compute(operation);
             MemberForm form = MemberReplies.FormOf(context, options.WithScores);
             MemberReplies.Begin(context, members.Count, form);
             for (int i = 0; i < members.Count && !context.Keys.IsRefused; i++)
                 MemberReplies.Write(context, members.NameAt(i), members.ScoreAt(i), form);
+
+            return;
         }
-        else if (SortedSetItems.TryCreate(context, args[1], members.Count, out SortedSetItems target))
+
+        Collection? own = OwnSource.Find(context.Keys, args[1], ValueKind.SortedSet, sources.Select(static source => source.Items));
+        context.Reply.Number(Store(context, args[1], own, combination, operation));
+        ReadOnlySpan<byte> name =
+            operation == Combining.Union ? "zunionstore"u8 : operation == Combining.Difference ? "zdiffstore"u8 : "zinterstore"u8;
+        context.Keys.NotifyOfResult(KeyEvents.SortedSets, name, args[1]);
+    }
+
+    /// <summary>Stores the result, in place if the key is its <paramref name="own"/> source. Returns the number of members.</summary>
+    private static long Store(
+        CommandContext context, ReadOnlyMemory<byte> key, Collection? own, Combination combination, Combining operation)
+    {
+        if (own is not null && operation == Combining.Union && combination.TryUniteInto(new(context.Keys, own)))
+        {
+            OwnSource.Finish(context.Keys, key);
+            return own.Count;
+        }
+
+        CombinedMembers members = combination.Compute(operation);
+        if (own is not null && TryChangeInPlace(context.Keys, new(context.Keys, own), members)) OwnSource.Finish(context.Keys, key);
+        else if (SortedSetItems.TryCreate(context, key, members.Count, out SortedSetItems target))
         {
             var writer = new SortedSetWriter(context.Keys, target);
             for (int i = 0; i < members.Count && !context.Keys.IsRefused; i++) writer.Add(members.NameAt(i), members.ScoreAt(i));
             writer.Finish();
-            ReadOnlySpan<byte> name =
-                operation == Combining.Union ? "zunionstore"u8 : operation == Combining.Difference ? "zdiffstore"u8 : "zinterstore"u8;
-            context.Keys.NotifyOfResult(KeyEvents.SortedSets, name, args[1]);
-            context.Reply.Number(members.Count);
         }
+
+        return members.Count;
+    }
+
+    /// <summary>Makes a set equal to a result. Returns false, and does nothing, if the two differ too much.</summary>
+    private static bool TryChangeInPlace(DatabaseKeys keys, SortedSetItems set, CombinedMembers result)
+    {
+        if (!OwnSource.AreFew(Math.Abs(result.Count - set.Count), result.Count)) return false;
+        (DistinctValues ranks, CopiedValues removed) = (new(keys.Stored), new(keys.Stored));
+        for (int i = 0; i < result.Count && !keys.IsRefused; i++) ranks.Add(result.NameAt(i));
+        bool[] isStored = keys.Stored.NewArray<bool>(result.Count);
+        if (keys.IsRefused) return false;
+        foreach (ScoredMember member in set.Read())
+        {
+            ReadOnlySpan<byte> name = member.Name;
+            if (ranks.TryFind(name, out int rank)) isStored[rank] = result.ScoreAt(rank) == member.Score;
+            else removed.Add(name);
+        }
+
+        if (!OwnSource.AreFew(isStored.AsSpan().Count(false) + removed.Count, result.Count)) return false;
+        Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
+        for (int i = 0; i < result.Count && !keys.IsRefused; i++)
+            if (!isStored[i]) set.Put(set.Find(result.NameAt(i), buffer), result.ScoreAt(i));
+
+        for (int i = 0; i < removed.Count && !keys.IsRefused; i++) set.Remove(removed[i]);
+        return true;
     }
 
     /// <summary>Opens the keys that follow their number. If that or a type is wrong, writes the error and returns false.</summary>

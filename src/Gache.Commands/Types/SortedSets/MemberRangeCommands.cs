@@ -62,11 +62,23 @@ internal static class MemberRangeCommands
     {
         if (default(Query).Find(context, args, keyAt: 2) is not { } range) return;
         (MemberRange middle, List<(byte[] Name, double Score)> ends) = ReplayedRange.Of(context, range);
-        if (!SortedSetItems.TryCreate(context, args[1], range.Count, out SortedSetItems target)) return;
-        var writer = new SortedSetWriter(context.Keys, target);
-        writer.Add(middle);
-        foreach ((byte[] name, double score) in ends) writer.Add(name, score);
-        writer.Finish();
+        bool isTrim = ends.Count == 0 && OwnSource.Find(context.Keys, args[1], ValueKind.SortedSet, [range.Set.Items]) is not null;
+        if (isTrim && OwnSource.AreFew(range.Set.Count - range.Count, range.Count))
+        {
+            long end = range.First + range.Count;
+            RangeRemoval.Remove(context, args[1], new MemberRange(range.Set, end, range.Set.Count - end));
+            if (context.Keys.IsRefused || !SortedSetItems.TryOpen(context, args[1], out SortedSetItems rest)) return;
+            RangeRemoval.Remove(context, args[1], new MemberRange(rest, 0, range.First));
+            OwnSource.Finish(context.Keys, args[1]);
+        }
+        else if (SortedSetItems.TryCreate(context, args[1], range.Count, out SortedSetItems target))
+        {
+            var writer = new SortedSetWriter(context.Keys, target);
+            writer.Add(middle);
+            foreach ((byte[] name, double score) in ends) writer.Add(name, score);
+            writer.Finish();
+        }
+
         context.Keys.NotifyOfResult(KeyEvents.SortedSets, "zrangestore"u8, args[1]);
         context.Reply.Number(range.Count);
     }
