@@ -18,13 +18,33 @@ internal sealed record SlotReport(uint FeatureLevel, long StoreBytes, long MaxSt
     /// <summary>It is also growing with so many slots in undeclared links: that of a script, and two of names that it has made.</summary>
     private const int UndeclaredSlots = 3;
 
+    /// <summary>So many separate groups without an example of their own are one growing group.</summary>
+    private const int GrowingGroups = 32;
+
+    /// <summary>A fixed link is repeated less often: once in each period, and while it waits for the log.</summary>
+    private const int ManyRepeats = 8;
+
     /// <summary>Reads the facts from a store, at a store time.</summary>
     public static SlotReport Of(KeyValueStore store, ulong time, long maxStoreBytes) => new(
         store.FeatureLevel, store.Bytes - store.PreimageBytes, maxStoreBytes, store.Reads is not null, store.EstimateSlotBytes(),
         store.Links.All(time));
 
     /// <summary>Lists the groups of linked slots.</summary>
+    /// <remarks>
+    /// A command that renames one random key to another makes a new pair each time, and no group grows. Only the first pair has an
+    /// example, because the others repeat its command and prefixes. So many groups without one show that new pairs keep appearing.
+    /// </remarks>
     public IEnumerable<LinkedGroup> Groups()
+    {
+        ILookup<bool, LinkedGroup> byRepeat = SeparateGroups().ToLookup(static group => group is { IsRequired: true, Examples.Count: 0 });
+        if (byRepeat[true].Count() < GrowingGroups) return byRepeat.SelectMany(static groups => groups);
+        LinkExample[] all = [.. Links.Examples.Where(static link => link.Kind == LinkKind.Required).Select(static link => link.Example!)];
+        LinkExample[] repeated = [.. all.Where(one => Links.RepeatsOf(one) >= ManyRepeats).OrderByDescending(Links.RepeatsOf)];
+        int[] slots = [.. byRepeat[true].SelectMany(static group => group.Slots).Order()];
+        return byRepeat[false].Prepend(new LinkedGroup(slots, IsRequired: true, IsGrowing: true, repeated.Length > 0 ? repeated : all));
+    }
+
+    private IEnumerable<LinkedGroup> SeparateGroups()
     {
         HashSet<int> grown = SlotsOf(LinkKind.Growth), undeclared = SlotsOf(LinkKind.Undeclared);
         foreach (LinkKind kind in (LinkKind[])[LinkKind.Required, LinkKind.Atomic])

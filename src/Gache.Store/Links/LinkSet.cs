@@ -10,9 +10,13 @@ public sealed class LinkSet
 
     private readonly SlotGroups?[] groups = new SlotGroups?[SlotLink.Kinds];
     private readonly List<SlotLink> examples = [];
+    private readonly Dictionary<LinkExample, int> repeats = []; // no part of the replicated state
 
     /// <summary>The first links with different examples.</summary>
     public IReadOnlyList<SlotLink> Examples => examples;
+
+    /// <summary>Returns about how many further links had one of the <see cref="Examples"/>. A snapshot does not keep that.</summary>
+    public int RepeatsOf(LinkExample example) => repeats.GetValueOrDefault(example);
 
     /// <summary>Lists the groups of a kind, each in ascending order.</summary>
     public IEnumerable<int[]> GroupsOf(LinkKind kind) => groups[(int)kind]?.Groups() ?? [];
@@ -36,8 +40,20 @@ public sealed class LinkSet
     /// <summary>Adds a link. Returns false if its slots were in one group already.</summary>
     internal bool Add(in SlotLink link)
     {
-        if (link.Example is not null && WouldKeep(link.Example)) examples.Add(link);
+        if (link.Example is { } example && !TryRepeat(example, 1) && HasSpaceFor(example))
+        {
+            examples.Add(link);
+            repeats.Add(example, 0);
+        }
+
         return (groups[(int)link.Kind] ??= new SlotGroups()).Unite(link.First, link.Other);
+    }
+
+    /// <summary>Adds all that another set knows.</summary>
+    internal void Add(LinkSet other)
+    {
+        foreach (SlotLink link in other.Links()) Add(link);
+        foreach ((LinkExample example, int count) in other.repeats) TryRepeat(example, count);
     }
 
     /// <summary>Lists links that make an equal set. Equal sets give equal lists (P5).</summary>
@@ -63,6 +79,13 @@ public sealed class LinkSet
         writer.PatchUInt32(countAt, count);
     }
 
-    private bool WouldKeep(LinkExample example) => examples.Count < MaxExamples && !examples.Exists(one => one.Example == example)
-        && examples.Count(one => one.Example!.Command == example.Command) < MaxExamplesOfCommand;
+    private bool TryRepeat(LinkExample example, int count)
+    {
+        if (!repeats.TryGetValue(example, out int known)) return false;
+        repeats[example] = known + count;
+        return true;
+    }
+
+    private bool HasSpaceFor(LinkExample example) =>
+        examples.Count < MaxExamples && examples.Count(one => one.Example!.Command == example.Command) < MaxExamplesOfCommand;
 }

@@ -48,7 +48,8 @@ public sealed class SlotLinks
     public LinkSet All(ulong time)
     {
         var all = new LinkSet();
-        foreach (SlotLink link in Logged.SetsAt(time).SelectMany(static set => set.Links()).Concat(waiting)) all.Add(link);
+        foreach (LinkSet set in Logged.SetsAt(time)) all.Add(set);
+        foreach (SlotLink link in waiting) all.Add(link);
         return all;
     }
 

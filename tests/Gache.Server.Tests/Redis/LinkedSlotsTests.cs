@@ -121,6 +121,22 @@ public sealed class LinkedSlotsTests
         Assert.Equal("OK", await client.AskLineAsync("RENAME d a"));
     }
 
+    [Theory]
+    [InlineData(10, "")]
+    [InlineData(40, "[\"RENAME\"] [\"session:\"]")]
+    public async Task Pairs_that_keep_appearing_are_one_growing_group_with_their_own_prefix(int logins, string growing)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLineAsync("SUNION b c");
+
+        await client.AskLinesAsync(
+            [.. Enumerable.Range(0, logins).SelectMany(static i => (string[])[$"SET session:{i} 1", $"RENAME session:{i} session:n{i}"])]);
+
+        IEnumerable<JsonElement> groups = (await GroupsAsync(node.Node)).Where(static group => group.TryGetProperty("growing", out _));
+        Assert.Equal(growing, string.Concat(groups.Select(static one => $"{one.GetProperty("commands")} {one.GetProperty("prefixes")}")));
+    }
+
     private static async Task<JsonElement[]> GroupsAsync(TestNode node)
     {
         using var json = JsonDocument.Parse((await node.AskAsync("GET", $"{Report}&prefixes=true")).Body);
