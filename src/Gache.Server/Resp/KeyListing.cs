@@ -86,7 +86,7 @@ internal sealed class KeyListing
         return (at, error);
     }
 
-    /// <summary>Reads the next keys at the leader of their shard. If there is none, waits for one.</summary>
+    /// <summary>Reads the next keys at the leaders of their shards. If the first has none, waits for one.</summary>
     private async Task<(Page Page, RespError? Error)> PageAsync(ScanPosition from, int count, bool needsTypes)
     {
         var empty = new Page([], ScanPosition.End, IsOfPeer: false);
@@ -98,27 +98,42 @@ internal sealed class KeyListing
         SlotSpan span = OnlySlot is { } slot ? new SlotSpan(slot, slot) : SlotSpan.Of(prefix);
         ScanPosition begin = span.Begin(from);
         if (begin.Slot > span.Last || (hiddenBytes == 0 && ReservedKeys.IsReserved(prefix))) return (empty, null);
-        var query = new ScanQuery(prefix, begin, span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false, !isOfAllShards)
-        {
-            NeedsTypes = needsTypes,
-        };
+        var bounds = new PageBounds(span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false) { NeedsTypes = needsTypes };
         return await server.Router.Loop.RunAsync<(Page, RespError?)>(async _ =>
         {
-            SlotLeader leader = isOfAllShards ? server.Router.Find(own, begin.Slot) : OwnLeader(own);
-            (ScanPage? page, Refusal? refusal) = leader.Nowhere is null
-                ? await server.Work.ScanAsync(permit, own, leader.Peer, query).ConfigureAwait(false)
-                : default;
+            (Page page, RequestFailure? stop) = isOfAllShards
+                ? await ReadAllShardsAsync(permit, own, begin, bounds).ConfigureAwait(false)
+                : await ReadOwnShardAsync(permit, own, begin, bounds).ConfigureAwait(false);
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return new((empty, RedisErrors.Of(Refused.OfEnded(permit))));
-            if (page is not null)
-            {
-                bool isLast = page.End == ScanEnd.Complete || page.Next.Slot > span.Last;
-                return new((new Page(page.Keys, isLast ? ScanPosition.End : page.Next, leader.Peer is not null), null));
-            }
+            if (stop is null) return new((page.Next.Slot > span.Last ? page with { Next = ScanPosition.End } : page, null));
 
-            ShardResult end = refusal is null ? default : session.Deadline.RenewIfBusy(ShardResult.Refused(refusal));
+            ShardResult end = stop.Refusal is null ? default : session.Deadline.RenewIfBusy(ShardResult.Refused(stop.Refusal));
             bool wantsRetry = end.MayGoElsewhere && session.Deadline.MayStart();
-            return new((empty, RedisErrors.Of(leader.Nowhere ?? Declined.Of(refusal!))), wantsRetry, MadeProgress: end.HasNewTimeout);
+            return new((empty, RedisErrors.Of(stop.Declined)), wantsRetry, MadeProgress: end.HasNewTimeout);
         }, CancellationToken.None).ConfigureAwait(false);
+    }
+
+    /// <summary>Merges the pages of several leaders, so that scattered slots cost no further calls.</summary>
+    private async Task<(Page, RequestFailure?)> ReadAllShardsAsync(Permit permit, IShard own, ScanPosition from, PageBounds bounds)
+    {
+        var merge = new ScanMerge(from, bounds.LastSlot, bounds.MaxKeys, bounds.MaxBytes);
+        RequestFailure? stop = await new KeyPages(permit, server.Work, server.Router, own, isInCluster: true)
+            .ReadAsync(merge, prefix, bounds, CancellationToken.None).ConfigureAwait(false);
+        bool hasAdvanced = merge.Keys.Count > 0 || merge.Position.Slot > from.Slot; // the next page meets the failure, if it lasts
+        return (new Page(merge.Keys, merge.Position, IsOfPeer: true), hasAdvanced ? null : stop);
+    }
+
+    private async Task<(Page, RequestFailure?)> ReadOwnShardAsync(Permit permit, IShard own, ScanPosition from, PageBounds bounds)
+    {
+        SlotLeader leader = OwnLeader(own);
+        if (leader.Nowhere is { } nowhere) return (default, RequestFailure.OfNoLeader(nowhere));
+        var query = new ScanQuery(prefix, from, bounds.LastSlot, bounds.MaxKeys, bounds.MaxBytes, WithValues: false, PassesForeign: true)
+        {
+            NeedsTypes = bounds.NeedsTypes,
+        };
+        (ScanPage? page, Refusal? refusal) = await server.Work.ScanAsync(permit, own, leader.Peer, query).ConfigureAwait(false);
+        if (page is null) return (default, RequestFailure.Of(refusal!, mayAskAnother: true));
+        return (new Page(page.Keys, page.End == ScanEnd.Complete ? ScanPosition.End : page.Next, leader.Peer is not null), null);
     }
 
     private SlotLeader OwnLeader(IShard own) => server.Router.Cluster is { IsComparing: true }
