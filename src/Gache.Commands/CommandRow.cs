@@ -2,7 +2,7 @@ namespace Gache.Commands;
 
 /// <summary>Executes a command on keys, and writes its reply. It may be called again, so it must have no other effect.</summary>
 /// <param name="context">The keys, and the place for the reply.</param>
-/// <param name="args">The command. Its arity and the lengths of its keys are checked.</param>
+/// <param name="args">The command. Its arity is checked. So are the lengths of its keys, unless it is a script.</param>
 public delegate void CommandFunction(CommandContext context, in RespArgs args);
 
 /// <summary>One command of the Redis protocol. <c>COMMAND</c>, the checks of rights and the manual use these rows.</summary>

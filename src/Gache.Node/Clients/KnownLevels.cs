@@ -17,7 +17,10 @@ internal sealed class KnownLevels
     public Func<SlotMap?> Map { get; set; } = static () => null;
 
     /// <summary>True if a shard is below level 5. Its nodes may run a version that cannot read what other shards store.</summary>
-    public bool IsAnyBelowFifth => IsOwnBelow(FeatureLevels.Fifth) || Map()?.LowestLevel < FeatureLevels.Fifth;
+    public bool IsAnyBelowFifth => IsAnyBelow(FeatureLevels.Fifth);
+
+    /// <summary>Returns true if any shard is below a level.</summary>
+    public bool IsAnyBelow(uint level) => IsOwnBelow(level) || Map()?.LowestLevel < level;
 
     /// <summary>Returns true if this node's shard is below a level.</summary>
     public bool IsOwnBelow(uint level)

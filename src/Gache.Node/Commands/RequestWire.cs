@@ -352,7 +352,7 @@ internal static class RequestWire
         var args = new RespArgs(bytes, places, 0, places.Length);
         if (!reader.IsValid || places.Length == 0 || database >= Databases.Count) return null;
         if (CommandTable.Find(args.Span(0)) is not { } row || !row.Takes(args.Count)) return null;
-        foreach (int i in row.Keys.In(args))
+        foreach (int i in row.Script == ScriptArgument.None ? row.Keys.In(args) : default) // a script checks the keys that it uses
             if (CommandErrors.OfKey(database, places[i].Length, takesLongKeys: true) is not null) return null;
 
         return new Invocation(row, args) { Database = database };

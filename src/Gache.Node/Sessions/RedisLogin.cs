@@ -6,6 +6,7 @@ using Gache.Node.Commands;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
 using Gache.Store;
+using Gache.Store.Commands;
 
 namespace Gache.Node.Sessions;
 
@@ -131,7 +132,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
         {
             ReadOnlySpan<byte> key = args.Span(i);
             bool isLong = key.Length > Databases.MaxNameBytes(invocation.Database);
-            error = isLong ? CommandErrors.OfKey(invocation.Database, key.Length, takesLongKeys: !levels.IsAnyBelowFifth) : null;
+            error = isLong ? CheckLongKey(invocation, key.Length, levels) : null;
             if (error is not null) return null;
             if (command.AccessByPlace is not null) needs = (Rights)command.AccessToKey(args, i);
             if (grant.For(needs, key) is { } given)
@@ -153,4 +154,13 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
 
     /// <summary>Returns true if the client has logged in, or has rights without a login.</summary>
     public static bool IsKnown(Grant grant) => grant.IsOpen || !grant.IsAnonymous || grant.HasKeys || grant.User.Roles != Rights.None;
+
+    /// <summary>Some programs pass data among a script's KEYS. So the length counts only when the script uses one as a key.</summary>
+    /// <remarks>A leader of an earlier version would refuse the whole request, with the commands of other clients.</remarks>
+    private static RespError? CheckLongKey(in Invocation command, int length, KnownLevels levels)
+    {
+        RespError? error = CommandErrors.OfKey(command.Database, length, takesLongKeys: !levels.IsAnyBelowFifth);
+        if (error is null || command.Row.Script == ScriptArgument.None) return error;
+        return levels.IsAnyBelow(FeatureLevels.Sixth) ? error.FollowedBy(". Longer data in KEYS needs 'gache cluster upgrade'") : null;
+    }
 }

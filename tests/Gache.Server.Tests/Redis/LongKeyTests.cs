@@ -36,6 +36,21 @@ public sealed class LongKeyTests
         Assert.Equal("-ERR a key has at most 65000 bytes", await redis.AskLineAsync($"GET {Longest}k"));
     }
 
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    public async Task The_KEYS_of_a_script_have_any_length_until_it_uses_them_as_keys(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient redis = await node.ConnectAsync();
+        string data = new('t', 200_000), store = $"EVAL return(redis.call('INCRBY',KEYS[2],#KEYS[1])) 2 {data} n";
+
+        Assert.Equal([":200000", "OK", "OK", "QUEUED", "[:200000]"], await redis.AskLinesAsync(store, "SELECT 3", "MULTI", store, "EXEC"));
+        Assert.StartsWith(
+            "-ERR a key has at most 65000 bytes",
+            await redis.AskLineAsync($"EVAL return(redis.call('INCR',KEYS[1])) 1 {data}"), StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task A_shard_below_level_5_names_the_upgrade()
     {
@@ -46,7 +61,7 @@ public sealed class LongKeyTests
         string[][] commands =
         [
             ["SET", Similar[0], "v"], ["EVAL", "return redis.call('SET', string.rep('k', 3000), 1)", "0"],
-            ["HSET", "k", "field", new string('v', StoreLimits.ReleasedMaxValueBytes + 1)],
+            ["EVAL", "return 1", "1", Longest + "k"], ["HSET", "k", "field", new string('v', StoreLimits.ReleasedMaxValueBytes + 1)],
         ];
 
         foreach (string[] command in commands)
