@@ -361,6 +361,11 @@ public sealed class Replica : ITransportEvents
     /// <param name="slot">0 to 16,383.</param>
     public SlotPhase SlotPhaseOf(int slot) => store.PhaseOf(slot);
 
+    /// <summary>Counts the followers that have an entry at present. <see cref="Status"/> may be 200 ms old.</summary>
+    /// <param name="index">A committed entry; 0 for the latest one.</param>
+    /// <returns>Null unless this replica leads and knows the commit index. The task is one of <see cref="InspectAsync"/>.</returns>
+    public Task<EntryCopies?> CountCopiesAsync(ulong index) => InspectAsync(_ => status.CountCopies(index));
+
     /// <summary>Runs code in the step that looks at the applied state.</summary>
     /// <typeparam name="T">The type of the result.</typeparam>
     /// <param name="look">Runs in the step, for half a millisecond at most. It must keep no reference to the store.</param>

@@ -52,6 +52,12 @@ public sealed record MemberStatus(NodeId Node, string RaftAddress, string ApiAdd
     public Transport.SharedOptions Options { get; init; } = Transport.SharedOptions.None;
 }
 
+/// <summary>How far a committed entry has spread, as the leader knows it.</summary>
+/// <param name="Index">The entry.</param>
+/// <param name="Synced">The number of reachable followers that have it in stable storage.</param>
+/// <param name="Followers">The number of all followers, with the learners.</param>
+public readonly record struct EntryCopies(ulong Index, int Synced, int Followers);
+
 /// <summary>The status of a replica, for <c>/cluster</c>, <c>/readyz</c> and <c>/metrics</c>. It is immutable; <see cref="Replica.Status"/> says when
 /// it is replaced.</summary>
 public sealed record ReplicaStatus
@@ -97,6 +103,9 @@ public sealed record ReplicaStatus
 
     /// <summary>True if the leader was heard within one election timeout. For the leader itself: true if a quorum was heard.</summary>
     public required bool IsLeaderHeard { get; init; }
+
+    /// <summary>True if <see cref="IsLeaderHeard"/> has been false for a second. An election usually takes less.</summary>
+    public bool IsLeaderless { get; init; }
 
     /// <summary>The leader's own view of its work. It means nothing unless <see cref="IsLeaderHeard"/>.</summary>
     public LeaderCondition LeaderCondition { get; init; }

@@ -26,6 +26,7 @@ internal sealed class StatusSource(
     FollowerReads followerReads, PastKeeper past)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
+    private const int LeaderlessTicks = 100; // a second
 
     private static readonly Alarm ChecksumsDiffer = new(
         AlarmCode.ChecksumsDiffer,
@@ -46,6 +47,7 @@ internal sealed class StatusSource(
     private IReadOnlyList<DatabaseSize> databases = [];
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
     private bool isMemoryFull;
+    private long? leaderLostTick; // when this replica noticed the loss, so a pause of its process does not count
     private (ulong Term, ShardSpace Space) heard;
 
     /// <summary>The space of the shard as this node sees it by itself.</summary>
@@ -79,6 +81,7 @@ internal sealed class StatusSource(
             slotEpochs.Version = -1; // another store may have the same version: count again after loading
         }
 
+        leaderLostTick = core.IsLeaderHeard ? null : leaderLostTick ?? state.NowTick;
         Configuration configuration = core.Configuration;
         return new ReplicaStatus
         {
@@ -90,6 +93,7 @@ internal sealed class StatusSource(
             Leader = core.Leader,
             LeaderApi = state.LeaderApi,
             IsLeaderHeard = core.IsLeaderHeard,
+            IsLeaderless = state.NowTick - leaderLostTick >= LeaderlessTicks,
             LeaderCondition = stall.Leader,
             IsStalled = stall.IsStalled,
             Members = [.. configuration.Members.Select(Describe)],
@@ -136,6 +140,15 @@ internal sealed class StatusSource(
             HasRoomForSlots = space.HasRoomForSlots,
             MayServe = members.Own.NotServing is null && !state.IsStopping && !state.HasEnded && overdueLoan.Alarm is null,
         };
+    }
+
+    /// <summary>Does the work of <see cref="Replica.CountCopiesAsync"/>.</summary>
+    public EntryCopies? CountCopies(ulong index)
+    {
+        if (!core.HasCommittedInTerm) return null;
+        if (index == 0) index = core.CommitIndex;
+        int synced = core.Followers.Count(one => one.Match >= index && one.SilentTicks < SpaceWatch.RecentTicks && !one.HasDenied);
+        return new EntryCopies(index, synced, core.Followers.Count());
     }
 
     private ulong HighestEpoch()

@@ -358,6 +358,10 @@ internal sealed class MemoryShard : IShard, IDisposable
         lock (gate) return Task.FromResult(new Inspected<T>(look(OwnStore?.Invoke() ?? Store ?? keys, Time), null));
     }
 
+    public Func<ulong, EntryCopies?> CopiesOf { get; set; } = static _ => new EntryCopies(1, 0, 0);
+
+    public Task<EntryCopies?> CountCopiesAsync(ulong index) => Task.FromResult(CopiesOf(index));
+
     public FolderReport Folder { get; set; } = new(Node, "127.0.0.1:8001", false, new ShardId(5), null);
 
     public PastReader? OpenPast(Permit permit, PastMoment moment, ulong appliedIndex) => null;

@@ -137,7 +137,7 @@ public sealed class OptionsTests
             ["access-log"] = "true", ["slow-request"] = "2s", ["log-keys"] = "none", ["otlp-endpoint"] = "http://127.0.0.1:4318",
             ["cluster-key"] = "/keys/cluster.key", ["api-certificate"] = "/keys/api.pem", ["insecure-api"] = "true", ["requirepass"] = "a",
             ["sentinel-port"] = "26379", ["sentinel-name"] = "Jobs", ["sentinel-advertise"] = "out.test:36379", ["sentinel-open"] = "true",
-            ["evict"] = "cache:*,DB2", ["keep-log"] = "7d", ["keep-log-size"] = "20GiB",
+            ["evict"] = "cache:*,DB2", ["keep-log"] = "7d", ["keep-log-size"] = "20GiB", ["replica-reads"] = "Stale",
             ["close-clients-after"] = "3s", ["spare"] = "true", ["zone"] = "EU-1a", ["replace-after"] = "45s",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
@@ -155,6 +155,7 @@ public sealed class OptionsTests
             Assert.Equal(new SentinelOptions(26379, "Jobs", new HostPort("out.test", 36379), IsOpen: true), options.Sentinel);
             Assert.Equal("db0/cache:*,db2/*", options.Defaults.Evict?.ToString());
             Assert.Equal(TimeSpan.FromSeconds(3), options.CloseClientsAfter);
+            Assert.True(options.HasStaleReplicaReads);
             Assert.Equal((TimeSpan.FromDays(7), 20L << 30), (options.KeepLog, options.KeepLogBytes));
             Assert.Equal((true, "eu-1a", TimeSpan.FromSeconds(45)), (options.IsSpare, options.Zone, options.ReplaceAfter));
             Assert.Equal((RedisMode.Standalone, true), (options.RedisMode, options.AllowsRedisFlush));

@@ -133,6 +133,9 @@ internal sealed record ApiSettings
     /// <summary>A node that cannot serve for this long closes its Redis connections; zero for never.</summary>
     public TimeSpan CloseClientsAfter { get; init; }
 
+    /// <summary>True if a follower answers reads after READONLY without asking its leader (<c>--replica-reads stale</c>).</summary>
+    public bool HasStaleReplicaReads { get; init; }
+
     /// <summary>The keys of <c>--evict</c>; null for none.</summary>
     public CacheKeys? Evict { get => Live?.Values.Evict ?? field; init; }
 

@@ -239,6 +239,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         Replica is { } replica ? replica.InspectLatestAsync(look, level: level) : Task.FromResult(new Inspected<T>(default, Outside()));
 
     /// <inheritdoc/>
+    public Task<EntryCopies?> CountCopiesAsync(ulong index) => Replica?.CountCopiesAsync(index) ?? Task.FromResult<EntryCopies?>(null);
+
+    /// <inheritdoc/>
     public async Task<Inspected<T>> InspectOwnAsync<T>(Permit permit, Func<KeyValueStore, ulong, T> look)
     {
         if (Replica is not { } replica) return new Inspected<T>(default, Outside());

@@ -50,6 +50,12 @@ internal enum NodeQuestion : byte
 
     /// <summary>Gives invalidations to a Redis client that another one redirects to.</summary>
     Invalidate = 48,
+
+    /// <summary>Tells the node's tracking clients of a flush.</summary>
+    Flushed = 56,
+
+    /// <summary>Returns how many followers have an entry, if the node leads.</summary>
+    CountCopies = 57,
 }
 
 /// <summary>One node's reply to a question.</summary>

@@ -158,6 +158,14 @@ internal sealed class Router
     /// <summary>Returns the API address of the leader of this node's shard; null if this node leads, or if no leader is known.</summary>
     public static string? OtherLeaderOf(IShard own) => OtherLeaderOf(own.Status);
 
+    /// <summary>Returns the leader of any shard; null if this node leads it, or if no leader can be called.</summary>
+    public ClusterPeer? OtherLeaderOf(IShard? own, ShardId shard)
+    {
+        if (!CanCall || own is null) return null;
+        if (own.Status.Shard != shard || own.Status.Role == ReplicaRole.Outside) return Cluster?.Map.LeaderOf(shard);
+        return OtherLeaderOf(own) is { } api ? NodeAt(api) : null;
+    }
+
     /// <summary>Returns true if a leader is a member of this node's shard. A null peer stands for this node.</summary>
     public static bool IsOfOwnShard(ClusterPeer? peer, ReplicaStatus status) =>
         peer is null || status.Members.Any(member => member.Node == peer.Node);

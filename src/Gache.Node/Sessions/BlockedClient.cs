@@ -5,9 +5,12 @@ using Gache.Node.Problems;
 
 namespace Gache.Node.Sessions;
 
-/// <summary>A connection while its command waits for items.</summary>
+/// <summary>A connection while its command waits for items or replicas.</summary>
 internal sealed class BlockedClient : IDisposable
 {
+    /// <summary>The reply after <c>CLIENT UNBLOCK id ERROR</c>.</summary>
+    public const string Unblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
+
     private readonly CancellationTokenSource unblocked = new();
     private readonly Lock gate = new();
     private bool hasEnded;
@@ -40,13 +43,45 @@ internal sealed class BlockedClient : IDisposable
         session.Blocked = null;
         if (!operation.IsDone) operation.Fail(new(ProblemTable.NotServing, "the node is starting"));
         bool isEmpty = operation.Error is null && Replies.IsNull(operation.Result.Value.Span);
-        if (client.End() && isEmpty) operation.End(ShardResult.Error("UNBLOCKED client unblocked via CLIENT UNBLOCK"));
+        if (client.End() && isEmpty) operation.End(ShardResult.Error(Unblocked));
 
         // An item that was taken is always sent. Without one, a node that stops closes the connection, so that the client goes elsewhere.
         session.IsEnding |= gone.IsCancellationRequested && (isEmpty || operation.Error is not null);
         session.IsEnding |= isEmpty && connection.Stopping.IsCancellationRequested;
 
         CancellationToken BeginWaiting() => (session.Blocked = client).unblocked.Token;
+    }
+
+    /// <summary>Blocks a client for a wait that changes nothing. Returns null if it was unblocked with an error.</summary>
+    /// <param name="session">The connection.</param>
+    /// <param name="timeout">How long it may wait, in milliseconds; 0 for ever.</param>
+    /// <param name="wait">Waits, and returns its result as soon as the token is cancelled.</param>
+    public static async Task<T?> WaitAsync<T>(RedisSession session, long timeout, Func<CancellationToken, Task<T>> wait)
+        where T : class
+    {
+        IClientConnection connection = session.Connection;
+        TimeSpan limit = timeout is 0 or > int.MaxValue ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(timeout);
+        using var client = new BlockedClient();
+        using var timer = new CancellationTokenSource(limit, session.Host.Router.Time);
+        using var until = CancellationTokenSource.CreateLinkedTokenSource(
+            timer.Token, client.unblocked.Token, connection.RequestAborted, connection.Stopping);
+        Task<T> waiting = wait(until.Token);
+        if (waiting.IsCompleted) return await waiting.ConfigureAwait(false);
+        session.Blocked = client;
+        try
+        {
+            if (session.Reply.Unflushed > 0) await connection.FlushAsync().ConfigureAwait(false);
+            if (!connection.IsGone) await connection.ReceiveUntilAsync(waiting).ConfigureAwait(false);
+        }
+        finally
+        {
+            session.Blocked = null;
+            until.Cancel(); // the wait must not outlive a broken connection
+        }
+
+        // The later commands of a client that has left have waited, and it may have written newer values.
+        session.IsEnding |= connection.IsGone || connection.RequestAborted.IsCancellationRequested;
+        return client.End() ? null : await waiting.ConfigureAwait(false);
     }
 
     /// <summary>Ends the waiting, as <c>CLIENT UNBLOCK</c> does. A try that is under way may still find an item.</summary>

@@ -20,6 +20,8 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     /// <summary>The store copies values up to this size for a plain read. Larger ones stay in its own memory.</summary>
     private const int MaxCopyBytes = 2 * 1024;
 
+    private static readonly TimeSpan LeaderCheckInterval = TimeSpan.FromMilliseconds(50);
+
     private readonly PlainRun plain = new(host);
     private readonly List<PlannedCommand> commands = []; // empty while plain commands need no operations
     private readonly List<CommandOperation> operations = []; // of the commands that are not refused
@@ -149,6 +151,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     {
         long began = host.Timer.Now;
         session.Deadline.Start();
+        if (plain.HasWrites) session.Written.AddOwn();
         await ArmIfWaiting(plain.RunAsync(copying)).ConfigureAwait(false);
         bool isUsual = plain.HasGoneWell() && (plain.HasWrites || await plain.Permit.HoldsAsync().ConfigureAwait(false));
         if (isUsual && (!session.Deadline.IsArmed || session.Deadline.TryDisarm()))
@@ -254,7 +257,9 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     {
         using CancellationTokenSource calls = session.Deadline.LimitCalls();
         bool hasMemory = session.TryReserve(LeastShare);
-        if (hasMemory && MayGoOn()) await host.Runner.RunAsync(own, open, MayGoOn, calls.Token).ConfigureAwait(false);
+        bool mayTurnStale = !hasWrites && session.AcceptsStaleReads && !open.Exists(IsOfOtherShard);
+        if (hasMemory && mayTurnStale) await ReadAtLeaderOrStaleAsync(own, open, calls.Token).ConfigureAwait(false);
+        else if (hasMemory && MayGoOn()) await host.Runner.RunAsync(own, open, MayGoOn, calls.Token).ConfigureAwait(false);
 
         // The replies of later commands may fill the memory. They cannot be sent before that of the first one.
         if (hasMemory && !open[0].IsDone && session.Deadline.MayStart())
@@ -268,6 +273,24 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             else operation.Fail(new(ProblemTable.Overloaded, "this node is forwarding too many large values at once"));
         }
     }
+
+    /// <summary>Forwards reads after READONLY. If this node becomes leaderless meanwhile, its own replica answers them.</summary>
+    private async Task ReadAtLeaderOrStaleAsync(IShard own, List<CommandOperation> open, CancellationToken late)
+    {
+        using var calls = CancellationTokenSource.CreateLinkedTokenSource(late);
+        Task forwarding = MayForward() ? host.Runner.RunAsync(own, open, MayForward, calls.Token) : Task.CompletedTask;
+        while (!forwarding.IsCompleted && !own.Status.IsLeaderless)
+            await forwarding.WaitAsync(LeaderCheckInterval, host.Router.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+        if (!forwarding.IsCompleted) calls.Cancel(); // a silent leader would hold its call until the deadline
+        await forwarding.ConfigureAwait(false);
+        if (own.Status.IsLeaderless && open.FindAll(static one => !one.IsDone) is [_, ..] left)
+            await host.Runner.TryOwnReplicaAsync(own, left, ReadLevel.Stale).ConfigureAwait(false);
+
+        bool MayForward() => !calls.IsCancellationRequested && !own.Status.IsLeaderless && MayGoOn();
+    }
+
+    private bool IsOfOtherShard(CommandOperation operation) => host.Router.IsOfOtherShard(operation.Slot);
 
     /// <summary>Returns true if there is time and memory for further operations. Reserves memory for the replies so far (P10).</summary>
     private bool MayGoOn() => session.Deadline.MayStart()
@@ -329,6 +352,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         bool mayBreakWatch = operation is { Result.HasWatchedChanged: true } || outcome.Kind == CommandOutcomeKind.Unknown;
         if (mayBreakWatch && operation is { Call.Watched.Count: > 0 }) session.Watch.Break();
         session.Tracking?.Ended(operation);
+        session.Written.Add(operation);
         operation?.Release();
     }
 

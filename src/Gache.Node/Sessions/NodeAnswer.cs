@@ -38,6 +38,7 @@ internal static class NodeAnswer
         if (command.IsSubscription && args.Count > RedisLogin.MaxUnmeteredArguments) error ??= ReserveChannels(session, args.Count);
         bool isUnknown = false, isQueued = session.Queue is not null && !command.IsNeverQueued;
         if (error is null && isQueued) error = session.Queue!.Add(invocation, reply);
+        else if (error is null && command.Blocks is { } block) await block(session, args, reply).ConfigureAwait(false);
         else if (error is null && command.AnswersAtOnce(args)) AnswerNow(session, command, args);
         else if (error is null) isUnknown = await AnswerLaterAsync(session, command, args, permit).ConfigureAwait(false);
 
@@ -53,7 +54,7 @@ internal static class NodeAnswer
 
         // A command that has failed may be a mistake with a password in it.
         if (!isQueued && (outcome.Error is null || command.LoginOf is not null)) session.ShowToMonitors(command, args, session.Database);
-        session.End(command, args, outcome, session.Host.Timer.Now - began);
+        session.End(command, args, outcome, command.Blocks is null ? session.Host.Timer.Now - began : 0); // a wait is not slow
         if (session.Joined > 0) EndJoined(session, outcome);
         session.IsEnding |= session.HasKilledItself;
         if (reply.Unflushed >= session.Host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);

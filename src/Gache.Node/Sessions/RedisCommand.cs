@@ -44,6 +44,9 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>For a command with both kinds of answers: returns true if these arguments need <see cref="Later"/>.</summary>
     public Func<RespArgs, bool>? WaitsIf { get; init; }
 
+    /// <summary>Replaces <see cref="Answer"/> outside a transaction. It may block the client, so the command has no deadline.</summary>
+    public AnswerLater? Blocks { get; init; }
+
     /// <summary>The row that replaces this one for a client that <see cref="RedisSession.IsRedirected"/>; null if there is none.</summary>
     public RedisCommand? IfRedirected { get; init; }
 

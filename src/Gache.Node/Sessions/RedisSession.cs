@@ -103,7 +103,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>True if the client may only subscribe and unsubscribe, because version 2 cannot tell replies from messages.</summary>
     public bool OnlyReceives => Subscriber is { Count: > 0 } && !reply.IsVersion3;
 
-    /// <summary>Set while a command waits for items. Any thread may read it.</summary>
+    /// <summary>Set while a command waits for items or replicas. Any thread may read it.</summary>
     public BlockedClient? Blocked { get; set; }
 
     /// <summary>The options of the client's commands.</summary>
@@ -113,9 +113,15 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         SplitsMset = IsStandalone || host.Settings.RedisMode == RedisMode.Standalone,
     };
 
-    /// <summary>True if a follower may answer reads from what it has applied.</summary>
+    /// <summary>True if a follower without a leader may answer reads from what it has applied.</summary>
+    public bool AcceptsStaleReads => ReadsAtReplicas && !IsTracking;
+
+    /// <summary>The shards that the client has changed, for WAIT.</summary>
+    public WrittenShards Written { get; } = new(host.Router);
+
+    /// <summary>True if the client wants a follower to answer its reads.</summary>
     /// <remarks>EXEC compares the leader's versions of watched keys. An older value than those would lose an update.</remarks>
-    private bool ReadsStale => IsReadOnly && Watch.Count == 0;
+    private bool ReadsAtReplicas => IsReadOnly && Watch.Count == 0;
 
     /// <summary>Executes the next commands that can run together, or else the next one alone. Call it until all have ended.</summary>
     public ValueTask RunNextAsync() => tracking is null ? RunUntrackedAsync() : tracking.RunNextAsync();
@@ -146,7 +152,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <param name="onlyReads">True if all planned commands only read. None of them waits for items.</param>
     public ReadLevel? LevelOf(IShard own, bool onlyReads) =>
         own.Status.Role == ReplicaRole.Leader ? ReadLevel.Linearizable
-        : onlyReads && ReadsStale && !IsTracking ? ReadLevel.Stale
+        : onlyReads && AcceptsStaleReads && (host.Settings.HasStaleReplicaReads || own.Status.IsLeaderless) ? ReadLevel.Stale
         : onlyReads && host.Router.ReadsAsFollower(own) ? ReadLevel.LinearizableAtAnyMember
         : null;
 
@@ -209,8 +215,8 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         if (!host.Settings.MovesRedisClients || IsStandalone || command.Database != 0) return null;
         if (command.Row.Keys.In(command.Args) is not { Count: > 0 } keys) return null;
         int slot = Store.Slots.Slot.Of(command.Args.Span(keys.First));
-        bool isStaleRead = ReadsStale && Queue is null && command.Row is RedisCommand { IsOnKeys: true, IsWrite: false };
-        return isStaleRead && !host.Router.IsOfOtherShard(slot) ? null : MovedTo(slot);
+        bool isForReplica = ReadsAtReplicas && Queue is null && command.Row is RedisCommand { IsOnKeys: true, IsWrite: false };
+        return isForReplica && !host.Router.IsOfOtherShard(slot) ? null : MovedTo(slot);
     }
 
     /// <summary>Returns the error that sends the client to the leader of a slot; null if that is this node, or is not known.</summary>
@@ -225,6 +231,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         if (host.Shard is not { } own) operation.End(ShardResult.Error(RedisErrors.Starting));
         else if (Deadline.MayStart()) await host.Runner.RunAsync(own, [operation], Deadline.MayStart, calls.Token).ConfigureAwait(false);
         if (!operation.IsDone) operation.FailAsLate();
+        Written.Add(operation);
         RunMicroseconds += call.RunMicroseconds;
         return operation;
     }

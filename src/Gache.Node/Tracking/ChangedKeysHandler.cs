@@ -1,5 +1,4 @@
 using Gache.Cluster.Calls;
-using Gache.Cluster.Slots;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
@@ -26,7 +25,7 @@ internal sealed class ChangedKeysHandler(Router router, Func<IShard?> own) : ICa
     public async Task<ChangedKeys?> AskAsync(ShardId shard, HistoryPlace place)
     {
         if (HistoryOf(shard) is not null) return await WaitAsync(shard, place).ConfigureAwait(false);
-        if (LeaderOf(shard) is not { } leader) return null;
+        if (router.OtherLeaderOf(own(), shard) is not { } leader) return null;
         var question = new ByteWriter(64);
         question.WriteUInt128(shard.Value);
         Write(question, place);
@@ -59,13 +58,6 @@ internal sealed class ChangedKeysHandler(Router router, Func<IShard?> own) : ICa
 
     private static HistoryPlace ReadPlace(ref ByteReader reader) => new(
         new(new NodeId(reader.ReadUInt128()), reader.ReadUInt64(), reader.ReadUInt32()), (long)reader.ReadUInt64(), reader.ReadUInt64());
-
-    private ClusterPeer? LeaderOf(ShardId shard)
-    {
-        if (!router.CanCall || own() is not { } here) return null;
-        if (here.Status.Shard != shard || here.Status.Role == ReplicaRole.Outside) return router.Cluster?.Map.LeaderOf(shard);
-        return Router.OtherLeaderOf(here) is { } api ? router.NodeAt(api) : null;
-    }
 
     private async Task AnswerAsync(ShardId shard, HistoryPlace place, Action<ReadOnlyMemory<byte>> answer)
     {

@@ -142,19 +142,33 @@ internal sealed class TrackingHub
     }
 
     /// <summary>Invalidates the whole cache of each client that may have one. Call <see cref="Wake"/> afterwards.</summary>
-    /// <param name="isFlush">True if clients get only a null, as from Redis. Otherwise their latest reads are named before it.</param>
-    public void InvalidateAll(bool isFlush = false)
+    /// <remarks>A client's latest reads are named before the null.</remarks>
+    public void InvalidateAll()
     {
         lock (gate)
         {
             keys.NoteGap();
-            if (!isFlush) keys.NameLatestReads();
+            keys.NameLatestReads();
             foreach (Tracker client in trackers)
             {
-                if (client.Reads.Count > 0) InvalidateAll(client, keepsKeys: !isFlush);
+                if (client.Reads.Count > 0) InvalidateAll(client, keepsKeys: true);
                 else if (client.Prefixes.Count > 0) InvalidateAll(client);
             }
         }
+    }
+
+    /// <summary>Sends each client a null, as Redis does after a flush. Some read no key, and only listen for that.</summary>
+    /// <param name="isOfOtherShard">True if only another shard was flushed. Clients in cluster mode learn of that at its nodes.</param>
+    public void AnnounceFlush(bool isOfOtherShard)
+    {
+        lock (gate)
+        {
+            keys.NoteGap();
+            foreach (Tracker client in trackers)
+                if (!isOfOtherShard || !client.IsRedirected) InvalidateAll(client);
+        }
+
+        Wake();
     }
 
     /// <summary>Invalidates the caches whose prefixes cover only this node's shard. Call <see cref="Wake"/> afterwards.</summary>

@@ -91,6 +91,9 @@ public interface IShard
     /// <returns>The result, or the refusal that a stale read would get.</returns>
     Task<Inspected<T>> InspectOwnAsync<T>(Permit permit, Func<KeyValueStore, ulong, T> look);
 
+    /// <inheritdoc cref="Replica.CountCopiesAsync"/>
+    Task<EntryCopies?> CountCopiesAsync(ulong index);
+
     /// <summary>Returns a reader of the past; see <see cref="Replica.OpenPast"/>. Null while there is no replica.</summary>
     PastReader? OpenPast(Permit permit, PastMoment moment, ulong appliedIndex);
 

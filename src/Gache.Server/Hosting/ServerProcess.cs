@@ -286,6 +286,7 @@ internal sealed partial class ServerProcess(
         Defaults = options.Defaults,
         Sentinel = options.Sentinel,
         CloseClientsAfter = options.CloseClientsAfter,
+        HasStaleReplicaReads = options.HasStaleReplicaReads,
         IsJoinable = options.RaftListen is not null || options.ClusterListen is not null,
         ForwardTimeout = options.RequestTimeout + TimeSpan.FromSeconds(1),
         LeaderTimeout = Router.LeaderTimeoutFor(options.RequestTimeout),

@@ -53,6 +53,9 @@ internal abstract record GivenOptions
     /// <summary>True if clients of the Redis protocol may empty database 0.</summary>
     public bool AllowsRedisFlush { get; set; }
 
+    /// <summary>True with <c>--replica-reads stale</c>.</summary>
+    public bool HasStaleReplicaReads { get; set; }
+
     /// <summary>The options that the cluster's settings override.</summary>
     public SettingValues Defaults { get; set; } = new();
 

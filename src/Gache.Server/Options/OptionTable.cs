@@ -120,6 +120,9 @@ internal static class OptionTable
         new("close-clients-after", "TIME", "ten election timeouts with --sentinel-port, else never",
             "a node that cannot serve for this long closes its Redis connections, and fails PING; 0 for never, or 500ms to 5m",
             OptionValues.CloseClientsAfter),
+        new("replica-reads", "LEVEL", "linearizable",
+            "reads at a follower after READONLY: linearizable (stale only after a second without a leader), or stale (for a distant copy)",
+            OptionValues.ReplicaReads),
         .. SettingTable.Options(ofLimits: false),
     ];
 

@@ -222,6 +222,14 @@ internal static class OptionValues
     public static string? RedisMode(OptionsDraft draft, string value) =>
         Choice<RedisMode>(value, mode => draft.RedisMode = mode, "use auto, standalone or cluster");
 
+    public static string? ReplicaReads(OptionsDraft draft, string value)
+    {
+        draft.HasStaleReplicaReads = value.Equals("stale", StringComparison.OrdinalIgnoreCase);
+        return draft.HasStaleReplicaReads || value.Equals("linearizable", StringComparison.OrdinalIgnoreCase)
+            ? null
+            : "use linearizable or stale";
+    }
+
     public static string? RedisFlush(OptionsDraft draft, string value) => Switch(value, isOn => draft.AllowsRedisFlush = isOn);
 
     public static string? Password(OptionsDraft draft, string value)

@@ -27,7 +27,7 @@ internal static class ClusterCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("CLUSTER", Syntax, -2, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
-        Of("READONLY", "", 1, "lets a follower answer reads, as `level=stale` does, while no key is watched", Fast) with
+        Of("READONLY", "", 1, "lets a follower answer reads without `MOVED`, and from its own state if it has no leader", Fast) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
@@ -47,22 +47,45 @@ internal static class ClusterCommands
         Of("ROLE", "", 1, "returns `master`, or `slave` at a follower that shows the cluster", Fast | Dangerous) with { Answer = Role },
     ];
 
+    /// <summary>Returns the followers that a leader hears, each with the last entry that it has. WAIT counts the same ones.</summary>
+    public static List<(HostPort Api, long Offset)> ReplicasOf(ReplicaStatus? status)
+    {
+        List<(HostPort Api, long Offset)> replicas = [];
+        if (status is not { Role: ReplicaRole.Leader }) return replicas;
+        foreach (MemberStatus member in status.Members.Where(one => one.Node != status.Node && one.IsReachable is true))
+        {
+            ulong offset = Math.Min(status.AppliedIndex, status.LastIndex - (member.LagEntries ?? 0));
+            if (HostPort.TryParse(member.ApiAddress, out HostPort api)) replicas.Add((api, (long)offset));
+        }
+
+        return replicas;
+    }
+
     private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
         new(name, CommandGroup.Cluster, syntax, arity, summary) { Traits = traits };
 
     private static void Role(RedisSession session, in RespArgs args, RespWriter reply)
     {
         session.Login.Identify(out Grant grant);
-        if (!session.SeenAs(grant).IsReplica)
+        ReplicaStatus? status = session.Server.Shard?.Status;
+        if (session.SeenAs(grant) is (bool isCluster, IsReplica: false))
         {
+            List<(HostPort Api, long Offset)> replicas = isCluster ? ReplicasOf(status) : [];
             reply.Array(3);
             reply.Bulk("master");
-            reply.Number(0); // the offset, and the replicas
-            reply.Array(0);
+            reply.Number(replicas.Count > 0 ? (long)status!.AppliedIndex : 0);
+            reply.Array(replicas.Count);
+            foreach ((HostPort api, long offset) in replicas)
+            {
+                reply.Array(3);
+                reply.Bulk(api.Host);
+                reply.Bulk($"{api.Port}");
+                reply.Bulk($"{offset}");
+            }
+
             return;
         }
 
-        ReplicaStatus? status = session.Server.Shard?.Status;
         bool isKnown = HostPort.TryParse(status?.LeaderApi ?? "", out HostPort leader);
         reply.Array(5);
         reply.Bulk("slave");

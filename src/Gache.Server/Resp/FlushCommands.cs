@@ -1,9 +1,12 @@
+using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
+using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Sessions;
+using Gache.Primitives;
 using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Slots;
@@ -32,6 +35,14 @@ internal static class FlushCommands
             Later = static (session, args, reply) => AnswerAsync(session, args, reply, 0, Databases.Count - 1),
         },
     ];
+
+    /// <summary>Lets a node learn of the flushes at other nodes.</summary>
+    public static void Serve(RedisServer server) => server.AllNodes.ReplyTo(NodeQuestion.Flushed, body =>
+    {
+        var shard = new ShardId(new ByteReader(body.Span).ReadUInt128());
+        server.Tracking.AnnounceFlush(isOfOtherShard: !shard.IsNone && server.Router.IsOtherShard(shard));
+        return default;
+    });
 
     private static RedisCommand Of(string name, string summary) => new(name, CommandGroup.Keys, "[ASYNC \\| SYNC]", -1, summary)
     {
@@ -71,6 +82,7 @@ internal static class FlushCommands
             var run = new FlushRun(session, permit, server.Work, own);
             CommandOutcome outcome = await run.RunAsync(new(first, last, slots.Seen!)).ConfigureAwait(false);
             if (outcome.Error is not null && outcome.Kind != CommandOutcomeKind.Unknown) return outcome;
+            Announce(server, isOfAllShards ? default : own.Status.Shard);
             DeletionLog.Write(
                 server.Log, first == last ? $"FLUSHDB of database {first}" : "FLUSHALL", grant.IsOpen ? null : AccessLog.NameOf(grant),
                 session.Details.Address, run.Removed, isExact: outcome.Error is null && !run.HasLostSlice);
@@ -79,8 +91,17 @@ internal static class FlushCommands
         finally
         {
             server.Flushes.Release();
-            server.Tracking.InvalidateAll(isFlush: true); // the leaders may report the keys only after the reply
-            server.Tracking.Wake();
         }
+    }
+
+    /// <summary>Tells the tracking clients of all nodes. The shard is none after a flush of all shards.</summary>
+    /// <remarks>It waits for no other node. One that misses the message still gets the removed keys from the leaders.</remarks>
+    private static void Announce(RedisServer server, ShardId shard)
+    {
+        server.Tracking.AnnounceFlush(isOfOtherShard: false); // the leaders may report the keys only after the reply
+        var body = new ByteWriter(16);
+        body.WriteUInt128(shard.Value);
+        foreach (ClusterPeer peer in server.AllNodes.Others())
+            _ = server.AllNodes.AskAsync(peer, NodeQuestion.Flushed, body.WrittenMemory, AllNodes.Timeout);
     }
 }

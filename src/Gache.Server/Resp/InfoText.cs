@@ -4,6 +4,7 @@ using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Sessions;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Server.Resp.Sentinel;
 using Gache.Store.Scans;
@@ -186,8 +187,10 @@ internal sealed class InfoText
         else
         {
             if (server.Outage.IsLong) Line("master_link_status", "down");
-            int reachable = status?.Members.Count(static member => member.IsReachable is not false) ?? 0;
-            Line("connected_slaves", isCluster ? Math.Max(0, reachable - 1) : 0);
+            List<(HostPort Api, long Offset)> replicas = isCluster ? ClusterCommands.ReplicasOf(status) : [];
+            Line("connected_slaves", replicas.Count);
+            foreach ((int i, (HostPort api, long offset)) in replicas.Index())
+                Line($"slave{i}", $"ip={api.Host},port={api.Port},state=online,offset={offset},lag=0");
         }
 
         if (grant.For(Rights.Observe) is not null) Line("master_repl_offset", (long)(status?.AppliedIndex ?? 0));

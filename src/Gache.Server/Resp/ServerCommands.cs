@@ -71,41 +71,8 @@ internal static class ServerCommands
                 reply.Bulk((microseconds % 1_000_000).ToString(CultureInfo.InvariantCulture));
             },
         },
-        Of("WAIT", "replicas ms", 3, "returns how many other nodes certainly have all acknowledged writes on disk; does not wait") with
-        {
-            Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
-            {
-                if (!Numbers.TryParse(args.Span(1), out _) || !Numbers.TryParse(args.Span(2), out long timeout))
-                    reply.Error(CommandErrors.NotANumber);
-                else if (timeout < 0) reply.Error("ERR timeout is negative");
-                else reply.Number(SyncedFollowers(session));
-            },
-        },
-        Of("WAITAOF", "local replicas ms", 4, "returns 1 for the leader's disk, and that number; does not wait") with
-        {
-            Answer = CountDisks,
-        },
+        .. WaitCommands.All,
     ];
-
-    /// <summary>Returns the number of followers that make a majority with their leader (P1).</summary>
-    private static int SyncedFollowers(RedisSession session) =>
-        (session.Server.Shard?.Status.Members.Count(static member => member.Role != "learner") ?? 1) / 2;
-
-    private static void CountDisks(RedisSession session, in RespArgs args, RespWriter reply)
-    {
-        if (!Numbers.TryParse(args.Span(1), out long local) || !Numbers.TryParse(args.Span(2), out long replicas))
-            reply.Error(CommandErrors.NotANumber);
-        else if (local is not (0 or 1)) reply.Error("ERR value is out of range, value must between 0 and 1");
-        else if (replicas < 0) reply.Error(CommandErrors.NegativeCount);
-        else if (!Numbers.TryParse(args.Span(3), out long timeout)) reply.Error("ERR timeout is not an integer or out of range");
-        else if (timeout < 0) reply.Error("ERR timeout is negative");
-        else
-        {
-            reply.Array(2);
-            reply.Number(1);
-            reply.Number(SyncedFollowers(session));
-        }
-    }
 
     private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
         new(name, CommandGroup.Connection, syntax, arity, summary) { Traits = traits };

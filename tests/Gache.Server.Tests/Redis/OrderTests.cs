@@ -162,7 +162,7 @@ public sealed class OrderTests
     public async Task A_follower_that_may_answer_reads_still_shows_the_writes_of_the_same_pipeline()
     {
         using var leader = new MemoryShard();
-        await using TestNode node = await TestNode.StartAsync();
+        await using TestNode node = await TestNode.StartAsync(static settings => settings with { HasStaleReplicaReads = true });
         LeaderCalls.Follow(node, leader);
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal(["OK", "OK", "\"1\""], await client.AskLinesAsync("READONLY", "SET a 1", "GET a"));
@@ -178,7 +178,7 @@ public sealed class OrderTests
     [InlineData("READONLY,WATCH a", "EVAL_RO return(redis.call('GET','a')) 0", "\"1\"")]
     public async Task A_follower_answers_no_read_of_a_client_that_watches_keys(string setup, string read, string expected)
     {
-        await using RedisNode node = await RedisNode.StartAsync(Way.Follower);
+        await using RedisNode node = await RedisNode.StartAsync(Way.Follower, static old => old with { HasStaleReplicaReads = true });
         using RespClient client = await node.ConnectAsync();
         Assert.Equal("OK", await client.AskLineAsync("SET a 1"));
         Assert.Equal(["OK", "OK", expected], await client.AskLinesAsync([.. setup.Split(','), read]));

@@ -40,6 +40,19 @@ public sealed class TrackingTests
         Assert.Equal(All, await cache.ReadAsync());
     }
 
+    [Fact]
+    public async Task A_client_that_has_read_nothing_learns_of_a_flush_at_any_node()
+    {
+        await using var group = new ServerGroup();
+        await group.StartTwoShardsAsync("--redis-mode", "standalone", "--redis-flush");
+        using RespClient near = await group.ConnectAsync(0), far = await group.ConnectAsync(1), writer = await group.ConnectAsync(0);
+        await near.AskLinesAsync("HELLO 3", "CLIENT TRACKING ON");
+        await far.AskLinesAsync("HELLO 3", "CLIENT TRACKING ON OPTIN");
+
+        foreach (string flush in (string[])["FLUSHALL", "FLUSHDB"])
+            Assert.Equal(("OK", All, All), (await writer.AskLineAsync(flush), await near.ReadAsync(), await far.ReadAsync()));
+    }
+
     [Theory]
     [InlineData(Way.Leader)]
     [InlineData(Way.Follower)]
