@@ -26,6 +26,9 @@ internal sealed class JsonReplies : ReplyText, IDisposable
     /// <summary>True if the whole body is one error.</summary>
     public bool IsError { get; private set; }
 
+    /// <inheritdoc cref="RestCommands.Faults"/>
+    public Queue<(int Place, string Why)> Faults { get; init; } = new();
+
     private bool IsBeforeExec => isTransaction && ended < expected - 1;
 
     /// <summary>True if the present value is the reply of one of the client's commands.</summary>
@@ -34,6 +37,7 @@ internal sealed class JsonReplies : ReplyText, IDisposable
     /// <inheritdoc/>
     public override SequencePosition Add(in ReadOnlySequence<byte> replies)
     {
+        if (ended == 0) PassFaults();
         SequencePosition end = base.Add(replies);
         json.Flush();
         if (IsComplete) Text.WriteByte((byte)'\n');
@@ -81,7 +85,15 @@ internal sealed class JsonReplies : ReplyText, IDisposable
         if (kind == '*') json.WriteEndArray();
         if (kind != '-' && IsResult) json.WriteEndObject();
         if (Depth > 0) return;
-        IsComplete = ++ended == expected || IsError;
+        ended++;
+        PassFaults();
+    }
+
+    /// <summary>Writes the errors of the next commands that never reached the session. Ends the answer after the last command.</summary>
+    private void PassFaults()
+    {
+        for (; Faults.Count > 0 && Faults.Peek().Place == ended; ended++) WriteError($"ERR {Faults.Dequeue().Why}");
+        IsComplete = ended == expected || IsError;
         if (IsComplete && isPipeline) json.WriteEndArray();
     }
 

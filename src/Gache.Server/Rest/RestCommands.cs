@@ -16,6 +16,9 @@ namespace Gache.Server.Rest;
 /// <param name="maxBytes">The most bytes that the written commands may have (P10).</param>
 internal sealed class RestCommands(IBufferWriter<byte> output, string route, CommandIndex<RedisCommand> rows, int maxBytes)
 {
+    /// <summary>The most memory of a fault, here and in the answer.</summary>
+    private const int BytesOfFault = 512;
+
     /// <summary>The commands without keys that only read. A list, so that a new command is closed to GET.</summary>
     private static readonly string[] ReadsOfNode = ["SCAN", "KEYS", "RANDOMKEY", "DBSIZE", "PING", "ECHO", "TIME", "INFO"];
 
@@ -25,14 +28,17 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     /// <summary>The number of commands, without MULTI and EXEC.</summary>
     public int Count { get; private set; }
 
-    /// <summary>The bytes that were written.</summary>
-    public int Bytes => writer.Unflushed;
+    /// <summary>The wrong commands of a pipeline, by their places from 0 on. They were not written, and fail alone.</summary>
+    public Queue<(int Place, string Why)> Faults { get; } = new();
 
-    /// <summary>True if a command may wait for items or messages.</summary>
+    /// <summary>The bytes that were written, and those of the faults.</summary>
+    public int Bytes => writer.Unflushed + (Faults.Count * BytesOfFault);
+
+    /// <summary>True if a command may wait for items, replicas or messages.</summary>
     public bool MayWait { get; private set; }
 
     /// <summary>True if the replies of the last command have no end.</summary>
-    public bool IsEndless => row is { Name: "SUBSCRIBE" or "PSUBSCRIBE" or "SSUBSCRIBE" or "MONITOR" };
+    public bool IsEndless => !TakesMany && Subscribes;
 
     /// <summary>True if the last command surely changes nothing.</summary>
     public bool OnlyReads =>
@@ -40,9 +46,19 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
 
     private bool TakesMany => route is RedisPath.Pipeline or RedisPath.Transaction;
 
-    private Declined WrongShape => Malformed(TakesMany
+    private bool Subscribes => row is { Name: "SUBSCRIBE" or "PSUBSCRIBE" or "SSUBSCRIBE" or "MONITOR" };
+
+    /// <summary>True if the commands after the last one would do something else without it.</summary>
+    private bool ConcernsOthers => row is { Group: CommandGroup.Transactions } or { IsForAll: true } or { Name: "SELECT" };
+
+    private Declined TooLarge =>
+        new(ProblemTable.BatchTooLarge, $"the commands have at most {maxBytes} bytes in the Redis protocol; nothing was done");
+
+    private Declined WrongShape => Malformed(Shape);
+
+    private string Shape => TakesMany
         ? """the body must be a JSON array of commands, such as [["SET","a",1],["GET","a"]]"""
-        : $"""the body must be one command as a JSON array, such as ["SET","a",1]; {RedisPath.Pipeline} takes several""");
+        : $"""the body must be one command as a JSON array, such as ["SET","a",1]; {RedisPath.Pipeline} takes several""";
 
     /// <summary>Takes the commands of a JSON body. Returns null if all may run.</summary>
     public Declined? ReadJson(ReadOnlySpan<byte> body)
@@ -60,10 +76,6 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
         catch (JsonException)
         {
             return Malformed(JsonFault.OfBody(body));
-        }
-        catch (InvalidOperationException)
-        {
-            return Malformed($"command {Count} has an escape that is not a character, such as half of a surrogate pair");
         }
     }
 
@@ -88,22 +100,18 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
         // An empty body is a value if the command needs one. Otherwise /set/key?NX would store "NX".
         bool lacksValue = path.Length > 1 && row is { IsWrite: true } && Math.Abs(row.Arity) == path.Length + 1;
         if (lacksValue || (!body.IsEmpty && !IsEndless)) args.Insert(path.Length, body); // Upstash's client subscribes with the body []
+        Count++;
         Begin(args.Count);
         for (int i = 0; i < args.Count; i++)
-            if (Add(i, args[i].Span) is { } declined) return declined;
+        {
+            if (Check(i, args[i].Span) is { } why) return Malformed(why);
+            if (!TryAdd(args[i].Span)) return TooLarge;
+        }
 
         return null;
     }
 
     private static Declined Malformed(string why) => new(ProblemTable.BodyMalformed, $"{why}; nothing was done");
-
-    /// <summary>Counts the items of an array with a copy of the reader.</summary>
-    private static int CountItems(Utf8JsonReader json)
-    {
-        int count = 0;
-        for (; json.Read() && json.TokenType != JsonTokenType.EndArray; count++) json.Skip();
-        return count;
-    }
 
     private static bool TryReadArgument(scoped ref Utf8JsonReader json, out ReadOnlySpan<byte> argument)
     {
@@ -137,37 +145,65 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
 
     private Declined? ReadOne(ref Utf8JsonReader json)
     {
-        int count = json.TokenType == JsonTokenType.StartArray ? CountItems(json) : 0;
-        if (count == 0) return WrongShape;
-        Begin(count);
-        for (int i = 0; json.Read() && i < count; i++)
+        if (json.TokenType != JsonTokenType.StartArray) return WrongShape;
+        (Count, row) = (Count + 1, null);
+        if (Check(json, out int count) is { } why)
         {
-            if (i == 0 && json.TokenType != JsonTokenType.String) return WrongShape;
-            if (!TryReadArgument(ref json, out ReadOnlySpan<byte> argument))
-                return Malformed($$"""argument {{i}} of command {{Count}} must be a string, a number, true, false or {"base64":"…"}""");
-            if (Add(i, argument) is { } declined) return declined;
+            // Upstash's client joins the commands of unrelated callers into one pipeline. One of them must not fail the others.
+            if (route != RedisPath.Pipeline || ConcernsOthers) return Malformed(why);
+            Faults.Enqueue((Count - 1, why));
+            json.Skip();
+            return Bytes > maxBytes ? TooLarge : null;
         }
+
+        Begin(count);
+        while (json.Read() && TryReadArgument(ref json, out ReadOnlySpan<byte> argument))
+            if (!TryAdd(argument)) return TooLarge;
 
         return null;
     }
 
+    /// <summary>Checks a command with a copy of the reader, and counts its arguments. Returns its fault, or null.</summary>
+    private string? Check(Utf8JsonReader json, out int count)
+    {
+        count = 0;
+        try
+        {
+            for (; json.Read() && json.TokenType != JsonTokenType.EndArray; count++)
+            {
+                if (count == 0 && json.TokenType != JsonTokenType.String) break;
+                if (!TryReadArgument(ref json, out ReadOnlySpan<byte> argument))
+                    return $$"""argument {{count}} of command {{Count}} must be a string, a number, true, false or {"base64":"…"}""";
+                if (Check(count, argument) is { } why) return why;
+            }
+
+            return count == 0 ? Shape : null;
+        }
+        catch (InvalidOperationException)
+        {
+            return $"argument {count} of command {Count} has an escape that is not a character, such as half of a surrogate pair";
+        }
+    }
+
+    private string? Check(int index, ReadOnlySpan<byte> argument)
+    {
+        if (index > 1) return null;
+        if (index == 0) row = rows.Find(argument);
+        if (index == 0 && argument.Contains((byte)' ')) return """give each argument on its own, as in ["SET","a",1]""";
+        return RemedyFor(index == 1 ? argument : default) is { } remedy ? $"{row!.Name} is not possible here: {remedy}" : null;
+    }
+
     private void Begin(int arguments)
     {
-        Count++;
+        MayWait |= IsEndless || row is { Blocking: not null } or { Blocks: not null };
         writer.Array(arguments);
     }
 
-    private Declined? Add(int index, ReadOnlySpan<byte> argument)
+    private bool TryAdd(ReadOnlySpan<byte> argument)
     {
-        if (Bytes + argument.Length > maxBytes)
-            return new(ProblemTable.BatchTooLarge, $"the commands have at most {maxBytes} bytes in the Redis protocol; nothing was done");
-
+        if (Bytes + argument.Length > maxBytes) return false;
         writer.Bulk(argument);
-        if (index > 1) return null;
-        if (index == 0) row = rows.Find(argument);
-        if (index == 0 && argument.Contains((byte)' ')) return Malformed("""give each argument on its own, as in ["SET","a",1]""");
-        MayWait |= IsEndless || row?.Blocking is not null;
-        return RemedyFor(index == 1 ? argument : default) is { } remedy ? Malformed($"{row!.Name} is not possible here: {remedy}") : null;
+        return true;
     }
 
     /// <summary>Returns what to do in place of a command that changes the login, or the number or form of replies; else null.</summary>
@@ -175,7 +211,7 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     {
         { Group: CommandGroup.Transactions } => $"send only the commands of a transaction to {RedisPath.Transaction}, or use a script",
         { IsForAll: true } => "each request is a connection of its own, and logs in with the header Authorization",
-        _ when IsEndless => TakesMany ? $"send it alone to {RedisPath.Root}" : null,
+        _ when Subscribes => TakesMany ? $"send it alone to {RedisPath.Root}" : null,
         { IsSubscription: true } => "a subscription ends with its request",
         { Name: "SYNC" or "REPLCONF" } => "use GET /backup, or redis-cli --rdb",
         { Name: "SHUTDOWN" } => "it has no reply, so use redis-cli, or stop the process",

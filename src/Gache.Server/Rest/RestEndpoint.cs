@@ -50,7 +50,10 @@ internal sealed class RestEndpoint(RedisServer server)
                 return;
             }
 
-            using var replies = new JsonReplies(route, commands.Count, isBase64: Has(context, Headers.ReplyEncoding, "base64"));
+            using var replies = new JsonReplies(route, commands.Count, isBase64: Has(context, Headers.ReplyEncoding, "base64"))
+            {
+                Faults = commands.Faults,
+            };
             await SendJsonAsync(context, connection, replies).ConfigureAwait(false);
         }
         finally

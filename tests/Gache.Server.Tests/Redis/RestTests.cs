@@ -61,7 +61,10 @@ public sealed class RestTests
             (",[`SYNC`]]", "redis-cli"), (",[`SET a 1`]]", "on its own"),
         ];
         foreach ((string end, string cause) in ends)
-            Assert.Matches($"^400 .*`error`:.*{cause}", await PostAsync(node, "/pipeline", "[[`INCR`,`a`]" + end));
+            Assert.Matches($"^400 .*`error`:.*{cause}", await PostAsync(node, "/multi-exec", "[[`INCR`,`a`]" + end));
+
+        foreach (string end in (string[])["", ",[`GET`,null,]]", ",[`exec`]]", ",[`AUTH`,`x`]]", ",[`SELECT`,null]]"])
+            Assert.Matches("^400 .*nothing was done", await PostAsync(node, "/pipeline", "[[`INCR`,`a`]" + end));
 
         Assert.Matches("^400 .*pipeline takes several", await PostAsync(node, "", "[[`INCR`,`a`]]"));
         Assert.Matches("^400 .*as a JSON array", await PostAsync(node, "", "SET a 1"));
@@ -70,6 +73,26 @@ public sealed class RestTests
         foreach (string header in (string[])["Idempotency-Key: 1", "Upstash-Encoding: hex", "Upstash-Response-Format: resp2"])
             Assert.Matches("^400 .*header-unsupported", await PostAsync(node, "/incr/a", headers: header + "\r\n"));
         Assert.Equal("200 {`result`:0}", await PostAsync(node, "/dbsize"));
+    }
+
+    [Fact]
+    public async Task A_wrong_command_of_a_pipeline_fails_alone()
+    {
+        await using TestNode node = await TestNode.StartRealAsync(static settings => settings with { MaxValueBytes = 1_000 });
+        string[] wrongs =
+        [
+            "[`SET`,`b`,`hi \\ud83d`]", "[`SET`,`b`,null]", "[`SET`,`b`,{`a`:[1]},`NX`]", "[`SET`,`b`,[1,[2]]]", "[]", "[null]",
+            "[`SET b 1`]",
+            "[`SET`,`b`,{`base64`:`?`}]", "[`MONITOR`]", "[`CLIENT`,`REPLY`,`OFF`]", $"[`SET`,`b`,`{new string('v', 100_000)}`]",
+        ];
+        const string Error = "{`error`:`ERR .*?`}";
+        foreach (string wrong in wrongs)
+        {
+            Assert.Matches(
+                $@"^200 \[{Error},.`result`:`OK`.,{Error},{Error},.`result`:1.,{Error}]$",
+                await PostAsync(node, "/pipeline", $"[{wrong},[`SET`,`a`,1],{wrong},{wrong},[`DEL`,`a`,`b`],{wrong}]"));
+            Assert.Matches($@"^200 \[{Error}]$", await PostAsync(node, "/pipeline", $"[{wrong}]"));
+        }
     }
 
     [Fact]
