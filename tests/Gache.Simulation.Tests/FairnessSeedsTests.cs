@@ -13,10 +13,9 @@ public class FairnessSeedsTests
     {
         Duration = TimeSpan.FromSeconds(20),
         OwnKeysClients = 0,
-        TraceLines = SeedVariables.TraceLines,
         Replica = CacheWrites.SmallReplica() with { MaxBatchBytes = 2 << 10 },
         Workload = new WorkloadOptions { Clients = 1 },
-        ServerPart = static (world, random) => new Contenders(world, random),
+        Features = Features.Contenders,
     };
 
     [Theory]
@@ -24,8 +23,7 @@ public class FairnessSeedsTests
     [ThoroughData(true)]
     public void No_seed_starves_a_request(bool hasShards)
     {
-        WorldOptions options = hasShards ? Options with { Shards = 2, Workload = RedisSeedsTests.OfShards.Workload } : Options;
-        IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(options, defaultCount: hasShards ? 1ul : 2ul);
-        Assert.True(reports.Sum(static report => report.Judged) >= 200 * reports.Count, "few requests have competed");
+        WorldOptions options = hasShards ? Options with { Shards = 2, Workload = new() { Clients = 1, Keys = 16, Tags = 4 } } : Options;
+        PlayedSeeds.Play(options, defaultCount: hasShards ? 1ul : 2ul).HaveEach(200, nameof(Contenders));
     }
 }

@@ -1,8 +1,12 @@
 #if DEBUG
+using System.Globalization;
 using Gache.Primitives;
+using Gache.Simulation.Faults;
+using Gache.Simulation.Redis;
 using Gache.Simulation.Workload;
 using Gache.Tests;
 using Xunit;
+using static Gache.Primitives.PlantedFault;
 
 namespace Gache.Simulation.Tests;
 
@@ -12,103 +16,93 @@ public class PlantedFaultsTests
 {
     private const ulong MostSeeds = 200;
 
+    /// <summary>Has a line for each fault: the seed that is tried first, and the rule that it broke. It only saves time.</summary>
+    private static readonly string LikelySeeds = Path.Combine(AppContext.BaseDirectory, "../../../likely-seeds.txt");
+
+    private static readonly Lock Gate = new();
+
     /// <summary>
     /// All faults, or the one that <c>GACHE_FAULT</c> names. The change of voters is left out: it needs two leaders that each start a
     /// change at almost the same time. A story of the core shows it (<c>two-leaders-change-one-voter</c>).
     /// The simulation has no Redis protocol: <c>OrderTests</c> of the server find its faults.
     /// </summary>
     public static TheoryData<PlantedFault> Faults =>
-        [.. Enum.GetValues<PlantedFault>().Except([PlantedFault.ReadsBesideWrites, PlantedFault.KeysOfSlotReadApart])
-            .Except([PlantedFault.LearnerConfirmsRead, PlantedFault.ReadIndexCommitsUnmatched]) // the core's schedules find these
-            .Where(f => f is not (PlantedFault.None or PlantedFault.VotersChangedBeforeOwnEntry) && (SeedVariables.Fault ?? f) == f)];
-
-    // A read fails only if it arrives during another one's round, which takes half a millisecond. This needs many readers.
-    private static WorkloadOptions WorkloadFor(PlantedFault fault) => fault == PlantedFault.ReadConfirmedByEarlierRound
-        ? new WorkloadOptions { Clients = 12, MostThinking = TimeSpan.FromMilliseconds(300), Mix = [20, 5, 5, 65, 5] }
-        : new WorkloadOptions();
+        [.. Enum.GetValues<PlantedFault>().Except([None, VotersChangedBeforeOwnEntry, ReadsBesideWrites, KeysOfSlotReadApart])
+            .Except([LearnerConfirmsRead, ReadIndexCommitsUnmatched]) // the core's schedules find these
+            .Where(fault => (SeedVariables.Fault ?? fault) == fault)];
 
     [Theory(Explicit = true)]
     [SideBySide]
     [MemberData(nameof(Faults))]
     public void Planted_fault_is_found(PlantedFault fault)
     {
-        WorldOptions options = fault is >= PlantedFault.TransactionHalfDone and <= PlantedFault.ScanOfForeignSlots
-            ? (fault == PlantedFault.ScanOfForeignSlots ? ManyKeysSeedsTests.OfShards : ManyKeysSeedsTests.Options) with { Planted = fault }
-            : fault is >= PlantedFault.HandedSlotServed and <= PlantedFault.OlderStreamTakesOver
-            ? (fault is PlantedFault.HandedSlotServed or PlantedFault.TakenWithoutChecksum ? ShardSeedsTests.Busy : ShardSeedsTests.Options) with { Planted = fault }
-            : fault == PlantedFault.FirstCallerJoined ? ShardSeedsTests.Options with { Planted = fault }
-            : fault is PlantedFault.RecoveredSlotsTaken or PlantedFault.HandedToLostStays ? DisasterSeedsTests.Options with { Planted = fault }
-            : fault is PlantedFault.RevokedTokenWorks or PlantedFault.RightsFromBeforePause ? AccessSeedsTests.Options with { Planted = fault }
-            : fault is >= PlantedFault.UnansweredEntriesRepeated and <= PlantedFault.EquallySlowHeirTaken
-            ? SickLeaderSeedsTests.Options with { Planted = fault }
-            : fault == PlantedFault.RequestRunInLaterTerm ? RedisSeedsTests.Options with { Planted = fault, Faults = [], Machines = 3 }
-            : fault == PlantedFault.ImportDropsItems ? RedisSeedsTests.OfQueues with { Planted = fault, Shards = 2 }
-            : fault == PlantedFault.WaitMissesEarlierPush ? RedisSeedsTests.OfQueues with { Planted = fault }
-            : fault is >= PlantedFault.RehearsedBeforeApplied and <= PlantedFault.RehearsedRevisionKept
-            ? RedisSeedsTests.Options with { Planted = fault }
-            : fault is >= PlantedFault.ReadJoinsSentQuestion and <= PlantedFault.OverdueKeyHidden
-            ? FollowerReadSeedsTests.Options with { Planted = fault }
-            : fault == PlantedFault.WriteOvertakesLocalRead ? RedisSeedsTests.Options with { Planted = fault }
-            : fault is >= PlantedFault.IncompleteGroupApplied and <= PlantedFault.SnapshotInsideGroup
-            ? RedisSeedsTests.OfLargeCommands with { Planted = fault }
-            : fault == PlantedFault.ChangeDuringReadMissed ? RedisSeedsTests.OfCaches with { Planted = fault }
-            : fault == PlantedFault.RehearsalTakesWholeBatch ? FairnessSeedsTests.Options with { Planted = fault }
-            : fault == PlantedFault.EventOvertakesDerived ? RedisSeedsTests.OfNotifications with { Planted = fault }
-            : fault is PlantedFault.RemovedBeforeSuccessorCaughtUp or PlantedFault.RemovedWithoutSuccessor
-            ? HealingSeedsTests.Options with { Planted = fault }
-            : fault == PlantedFault.MissingReceiptTrusted ? RedisSeedsTests.OfLostReceipts with { Planted = fault }
-            : fault == PlantedFault.CalendarNeverCorrected ? PastSeedsTests.OfClocks with { Planted = fault }
-            : fault == PlantedFault.DamagedMemberVotes ? RotSeedsTests.Options with { Planted = fault }
-            : new WorldOptions { Planted = fault, TraceLines = SeedVariables.TraceLines, Workload = WorkloadFor(fault) };
-
-        // No planted fault is in the history. The likely seeds are those of worlds that write all of it to its file.
-        options = options with { Replica = options.Replica with { BusyHistoryBytes = 0 } };
-        if (SeedVariables.One is ulong one)
+        WorldOptions options = WorldOf(fault) with { Planted = fault };
+        ulong likely = SeedVariables.One ?? ReadLikelySeed(fault);
+        WorldReport? found = SeedVariables.Range(SeedVariables.Count ?? MostSeeds).Prepend(likely).Distinct()
+            .Select(seed => seed == SeedVariables.One ? PlayedSeeds.PlayTraced(seed, options) : new World(seed, options).Run())
+            .FirstOrDefault(static report => report.Violation is not null);
+        Assert.True(found is not null, $"{fault} was not found");
+        string replay = SeedVariables.Replay(found.Seed, nameof(Planted_fault_is_found), fault);
+        TestContext.Current.TestOutputHelper?.WriteLine($"{string.Join('\n', found.Trace)}\n{found.Violation}\nreplay: {replay}");
+        if (!SeedVariables.Renews) return;
+        lock (Gate)
         {
-            TestContext.Current.TestOutputHelper?.WriteLine(SeedRuns.Describe(
-                SeedRuns.PlayTraced(one, options), SeedVariables.Replay(one, nameof(Planted_fault_is_found), fault)));
-            return;
+            IEnumerable<string> others = File.ReadAllLines(LikelySeeds).Where(line => line.Split(' ')[0] != $"{fault}");
+            File.WriteAllLines(LikelySeeds, others.Append($"{fault} {found.Seed} {found.Violation!.Rule}").Order(StringComparer.Ordinal));
         }
-
-        if (SeedVariables.Count is null && new World(LikelySeed(fault), Shortened(options)).Run().Violation is not null) return;
-
-        IReadOnlyList<WorldReport> played =
-            SeedRuns.Play(SeedVariables.Range(SeedVariables.Count ?? MostSeeds), options, Environment.ProcessorCount, SeedVariables.GoesOn);
-        WorldReport? found = played.FirstOrDefault(r => r.Violation is not null);
-        Assert.True(found is not null, $"{fault} was not found in {played.Count} seeds");
-        TestContext.Current.TestOutputHelper?.WriteLine(
-            $"{fault}: found {played.Count(r => r.Violation is not null)} times in {played.Count} seeds, first by seed {found.Seed}: {found.Violation}");
     }
 
-    /// <summary>Shortens the first world for frequent faults that only the check of the history finds, at the world's end.</summary>
-    private static WorldOptions Shortened(WorldOptions options) => options.Planted
-        is PlantedFault.AnyRevisionMatches or PlantedFault.ExpiredEarly or PlantedFault.WaitCutShort or PlantedFault.RevisionNotAwaited
-        ? options with { Duration = TimeSpan.FromMinutes(1) }
-        : options;
-
-    /// <summary>
-    /// Returns the seed that is tried before the search. It only saves time. If a change of the simulation makes this test slow, take the
-    /// seed from the test's output.
-    /// </summary>
-    private static ulong LikelySeed(PlantedFault fault) => fault switch
+    private static ulong ReadLikelySeed(PlantedFault fault)
     {
-        PlantedFault.WaitMissesEarlierPush => 2,
-        PlantedFault.NotAppliedOnTruncation => 25,
-        PlantedFault.ReadConfirmedByEarlierRound => 2,
-        PlantedFault.ChangeDuringReadMissed => 2,
-        PlantedFault.HandedToLostStays => 2,
-        PlantedFault.RightsFromBeforePause => 49,
-        PlantedFault.RecoveredSlotsTaken => 2,
-        PlantedFault.ImportDropsItems => 17,
-        PlantedFault.RenamedHeadDropped => 3,
-        PlantedFault.LateReleaseErases => 17,
-        PlantedFault.RehearsedBeforeApplied => 4,
-        PlantedFault.RequestRunInLaterTerm => 5,
-        PlantedFault.ExpiredEarly => 2,
-        PlantedFault.ReadJoinsSentQuestion => 5,
-        PlantedFault.RevisionNotAwaited => 2,
-        PlantedFault.RecoveredTailTrusted => 8,
-        _ => 1,
+        using Lock.Scope alone = Gate.EnterScope();
+        string? line = File.ReadLines(LikelySeeds).FirstOrDefault(one => one.Split(' ')[0] == $"{fault}");
+        return line is null ? 1 : ulong.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
+    }
+
+    /// <summary>Returns a world that meets the fault often, so that the search is short even after all seeds have changed.</summary>
+    private static WorldOptions WorldOf(PlantedFault fault) => fault switch
+    {
+        TransactionHalfDone => MixedWorld.Of(Features.ManyKeys),
+        ScanOfForeignSlots => MixedWorld.Of(Features.ManyKeys | Features.Shards),
+
+        // These need a write at the moment of a hand-over. Few writes have idempotency keys, because their answers slow a move down.
+        HandedSlotServed or TakenWithoutChecksum => ShardSeedsTests.Options with
+        {
+            Workload = new() { Clients = 10, Keys = 8, Tags = 2, MostThinking = TimeSpan.FromMilliseconds(150), Keyed = 0.05 },
+        },
+        LateReleaseErases => MixedWorld.Of(Features.Shards, seconds: 120) with { Faults = [], Workload = new() { Clients = 1, Tags = 1 } },
+        KeptWithoutNewEpoch or OlderStreamTakesOver or FirstCallerJoined => ShardSeedsTests.Options,
+        RecoveredSlotsTaken or HandedToLostStays => DisasterSeedsTests.Options,
+        RevokedTokenWorks => MixedWorld.Of(Features.Users),
+        RightsFromBeforePause => MixedWorld.Of(Features.Users | Features.Shards) with { Faults = [FaultKind.Pause], MovesSlots = false },
+        >= UnansweredEntriesRepeated and <= EquallySlowHeirTaken => SickLeaderSeedsTests.Options,
+        RequestRunInLaterTerm => MixedWorld.Of(Features.Tallies, seconds: 120) with { Faults = [], Machines = 3 },
+        ImportDropsItems => MixedWorld.Of(Features.Tallies | Features.Workers | Features.Shards) with { Faults = [] },
+        WaitMissesEarlierPush => MixedWorld.Of(Features.Workers) with { Faults = [], Plot = RedisPlot.Calm },
+        (>= RehearsedBeforeApplied and <= RehearsedRevisionKept) or WriteOvertakesLocalRead => RedisSeedsTests.Options,
+        ReadJoinsSentQuestion or OverdueKeyHidden => MixedWorld.Of(Features.FollowerReads, seconds: 120),
+        ReadConfirmedByEarlierRound => new() { Workload = WorkloadOptions.ReadersAtAnyMember with { AsksLeader = 0.7 } },
+        >= IncompleteGroupApplied and <= SnapshotInsideGroup => MixedWorld.Of(Features.LargeCommands),
+        ChangeDuringReadMissed => MixedWorld.Of(Features.Tracking),
+        RehearsalTakesWholeBatch => FairnessSeedsTests.Options,
+        EventOvertakesDerived => MixedWorld.Of(Features.Notifications | Features.Upgrades | Features.Shards),
+        FollowerWatchesAlone => MixedWorld.Of(Features.Subscribers, seconds: 10),
+        WidenedWithoutMap => MixedWorld.Of(Features.Subscribers | Features.Growth),
+        RemovedBeforeSuccessorCaughtUp or RemovedWithoutSuccessor => HealingSeedsTests.Options,
+        MissingReceiptTrusted => MixedWorld.Of(Features.Tallies | Features.Shards) with
+        {
+            MovesSlots = false,
+            Faults = [FaultKind.Kill, FaultKind.Reset],
+            Replica = RedisSeedsTests.Options.Replica with { MaxReceiptBytes = 0 },
+        },
+        CalendarNeverCorrected => MixedWorld.Of(Features.Past | Features.Tallies) with { Faults = [FaultKind.Clock, FaultKind.Kill] },
+        DamagedMemberVotes => RotSeedsTests.Options,
+        NotAppliedOnTruncation => new() { Machines = 5, Faults = [FaultKind.Split, FaultKind.OneWayCut, FaultKind.AtMessage] },
+        RecoveredTailTrusted => new() { Faults = [FaultKind.KillThenPowerLoss, FaultKind.SlowDisk, FaultKind.AtMessage] },
+
+        // Only the check of the history finds these, at the world's end.
+        >= AnyRevisionMatches and <= RevisionNotAwaited => new() { Duration = TimeSpan.FromMinutes(1) },
+        _ => new(),
     };
 }
 #endif

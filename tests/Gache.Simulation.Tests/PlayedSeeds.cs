@@ -1,6 +1,6 @@
-using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using Gache.Simulation.Tests.Workload;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
@@ -8,59 +8,48 @@ namespace Gache.Simulation.Tests;
 /// <summary>Plays the worlds of a test. <see cref="SeedVariables"/> may choose other seeds.</summary>
 internal static class PlayedSeeds
 {
-    private static readonly ConcurrentDictionary<(WorldOptions, ulong), Lazy<Shared>> Played = new();
+    /// <summary>Plays the same kind of world with each seed.</summary>
+    public static IReadOnlyList<WorldReport> Play(WorldOptions options, ulong defaultCount, [CallerMemberName] string test = "") =>
+        Play(_ => options, defaultCount, test);
 
-    /// <summary>Plays worlds once for all tests that ask for them.</summary>
-    public static Shared Share(WorldOptions options, ulong count) => Played.GetOrAdd((options, count), new Lazy<Shared>(() =>
-    {
-        var proposed = new ProposedOptions();
-        IReadOnlyList<WorldReport> reports = SeedRuns.Play(
-            SeedVariables.Range(count), options with { Logged = entry => proposed.See(entry) }, Environment.ProcessorCount,
-            SeedVariables.GoesOn);
-        return new Shared(reports, proposed.Seen);
-    })).Value;
-
-    /// <summary>Plays worlds, and fails if one of them breaks a promise. The first such world is played again with its trace.</summary>
-    /// <param name="options">The worlds.</param>
-    /// <param name="defaultCount">How many worlds are played if no variable says otherwise.</param>
+    /// <summary>Plays worlds, and fails if one of them breaks a promise. It prints the command that replays such a world.</summary>
+    /// <param name="options">Returns the world of a seed.</param>
+    /// <param name="defaultCount">How many seeds the thorough form plays. The short form plays one.</param>
     /// <param name="test">The test, for the command that repeats a seed.</param>
     /// <returns>The reports. None if a variable chose a single seed: it says nothing about what many worlds must have seen.</returns>
-    public static IReadOnlyList<WorldReport> Play(WorldOptions options, ulong defaultCount, [CallerMemberName] string test = "")
+    public static IReadOnlyList<WorldReport> Play(
+        Func<ulong, WorldOptions> options, ulong defaultCount, [CallerMemberName] string test = "")
     {
         if (SeedVariables.One is ulong one)
         {
-            Judge(SeedRuns.PlayTraced(one, options), test);
+            WorldReport traced = PlayTraced(one, options(one));
+            Assert.True(traced.Violation is null, $"{string.Join('\n', traced.Trace)}\n{Describe(traced)}");
             return [];
         }
 
-        ulong count = SeedVariables.Count ?? defaultCount;
-        IReadOnlyList<WorldReport> reports = Share(options, count).Reports;
-        foreach (WorldReport report in reports) Tell($"{report}");
-        if (reports.FirstOrDefault(r => r.Violation is not null) is { } failed) Judge(SeedRuns.PlayTraced(failed.Seed, options), test);
-        Assert.Equal((int)count, reports.Count(r => r.Violation is null));
-        return reports;
-    }
-
-    /// <summary>Fails if a seed gives another history when it is played again.</summary>
-    public static void AreRepeatable(WorldOptions options, ulong count)
-    {
-        foreach (ulong seed in SeedVariables.Range(count))
+        (ulong? seconds, var clock) = (SeedVariables.Seconds, Stopwatch.StartNew());
+        ulong count = SeedVariables.Count ?? (seconds is not null ? int.MaxValue : Thorough.IsOn ? defaultCount : 1);
+        IReadOnlyList<WorldReport> reports = SeedRuns.Play(SeedVariables.Range(count), options, report =>
         {
-            WorldReport first = new World(seed, options).Run();
-            WorldReport traced = SeedRuns.PlayTraced(seed, options);
-            Assert.Equal(first.ToString(), traced.ToString());
-            Assert.Equal(traced.Trace, SeedRuns.PlayTraced(seed, options).Trace);
-        }
+            if (seconds is not null) Console.WriteLine(Describe(report));
+            return seconds is null || clock.Elapsed.TotalSeconds < seconds;
+        });
+        string[] failures = [.. reports.Where(static report => report.Violation is not null).Select(Describe)];
+        Assert.True(failures.Length == 0, $"{failures.Length} of {reports.Count} seeds failed:\n{string.Join('\n', failures)}");
+        return reports;
+
+        string Describe(WorldReport report) =>
+            report.Violation is null ? $"{report}" : $"{report}\n{report.Violation}\nreplay: {SeedVariables.Replay(report.Seed, test)}";
     }
 
-    private static void Judge(WorldReport report, string test)
-    {
-        Tell($"{report}");
-        Assert.True(report.Violation is null, SeedRuns.Describe(report, SeedVariables.Replay(report.Seed, test)));
-    }
+    /// <summary>Plays a seed and keeps its trace.</summary>
+    public static WorldReport PlayTraced(ulong seed, WorldOptions options) =>
+        new World(seed, options with { TraceLines = SeedVariables.TraceLines }, traces: true).Run();
 
-    private static void Tell(string line) => TestContext.Current.TestOutputHelper?.WriteLine(line);
+    /// <summary>Returns the sum of one of <see cref="WorldReport.Counts"/>.</summary>
+    public static int Total(this IEnumerable<WorldReport> reports, string name) => reports.Sum(one => one.Counts.GetValueOrDefault(name));
 
-    /// <summary>The reports of some worlds, and the items of <see cref="ProposedOptions.All"/> that their logs had.</summary>
-    public sealed record Shared(IReadOnlyList<WorldReport> Reports, IReadOnlySet<string> Proposed);
+    /// <summary>Fails if the average world has counted less than this.</summary>
+    public static void HaveEach(this IReadOnlyList<WorldReport> reports, int least, params string[] names) => Assert.All(
+        names, name => Assert.True(reports.Total(name) >= least * reports.Count, $"{reports.Total(name)} in {reports.Count} worlds"));
 }

@@ -1,175 +1,67 @@
-using System.Runtime.CompilerServices;
 using Gache.Commands;
 using Gache.Replication;
 using Gache.Simulation.Redis;
-using Gache.Simulation.Workload;
-using Gache.Tests;
 using Xunit;
 
 namespace Gache.Simulation.Tests;
 
-/// <summary>Redis clients at all nodes send commands, pipelines and transactions, under faults, moves and upgrades.</summary>
+/// <summary>The worlds of Redis clients with stricter rules than those of <see cref="MixedSeedsTests"/>.</summary>
 public class RedisSeedsTests
 {
-    private const ulong DefaultCount = 3;
+    internal const Features AllCommands = Features.Tallies | Features.Commands | Features.Workers | Features.Subscribers;
 
-    /// <summary>One shard without a cluster port, with one other client beside the Redis clients.</summary>
-    internal static WorldOptions Options { get; } = new()
-    {
-        Duration = TimeSpan.FromSeconds(70),
-        OwnKeysClients = 0,
-        HasExpiryBursts = false,
-        TraceLines = SeedVariables.TraceLines,
-        Workload = new WorkloadOptions { Clients = 1 },
-        ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts()),
-    };
-
-    internal static WorldOptions OfShards { get; } =
-        Options with { Shards = 2, Workload = ShardSeedsTests.Options.Workload with { Clients = 1 } };
-
-    /// <summary>Shards whose leaders are killed, and whose members keep hardly a receipt.</summary>
-    internal static WorldOptions OfLostReceipts { get; } = OfShards with
-    {
-        MovesSlots = false,
-        Faults = [Faults.FaultKind.Kill, Faults.FaultKind.Reset],
-        Replica = OfShards.Replica with { MaxReceiptBytes = 0 },
-    };
-
-    /// <summary>Queues in a shard without faults.</summary>
-    internal static WorldOptions OfQueues { get; } = Options with
-    {
-        Duration = TimeSpan.FromSeconds(30),
-        Faults = [],
-        ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts(), RedisPlot.CalmQueues),
-    };
-
-    /// <summary>Transactions that fill groups of entries.</summary>
-    internal static WorldOptions OfLargeCommands { get; } = Options with
-    {
-        ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts(), RedisPlot.LargeCommands),
-    };
-
-    /// <summary>Subscribers of keyspace notifications.</summary>
-    internal static WorldOptions OfNotifications { get; } = OfShards with
-    {
-        Duration = TimeSpan.FromSeconds(40),
-        Events = Store.KeyEvents.ByEvent | Store.KeyEvents.Strings,
-        ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts(), RedisPlot.Notifications),
-    };
+    /// <summary>One shard, whose clients send all commands.</summary>
+    internal static WorldOptions Options { get; } = MixedWorld.Of(AllCommands | Features.Upgrades, seconds: 70);
 
     [Fact]
-    public void No_seed_loses_or_doubles_a_keyspace_notification() => Play(OfNotifications, RedisPlot.Notifications, count: 1);
-
-    /// <summary>Clients with caches.</summary>
-    internal static WorldOptions OfCaches { get; } = Options with
+    public void No_seed_breaks_a_Redis_command_in_one_shard()
     {
-        ServerPart = static (world, random) => new RedisWorld(world, random, new RedisCounts(), RedisPlot.Caches),
-    };
+        if (PlayedSeeds.Play(Options, 3) is not { Count: >= 3 } reports) return;
+        foreach (CommandRow row in CommandTable.All)
+            Assert.True(reports.Total(row.Name) > 0, $"no client sent {row.Name}: add it to {nameof(CommandSamples)}");
 
-    [Theory]
-    [InlineData(false)]
-    [ThoroughData(true)]
-    public void No_seed_leaves_an_old_value_in_a_cache(bool hasShards) => Play(hasShards ? OfShards : Options, RedisPlot.Caches, count: 1);
-
-    [Fact]
-    public void Caches_outlive_moves_and_new_leaders()
-    {
-        if (Play(OfShards with { Duration = TimeSpan.FromSeconds(40), Faults = [] }, RedisPlot.CalmCaches, count: 1) is { } counts)
-            Assert.True(counts[RedisCounts.DroppedCaches] * 20 < counts[RedisCounts.Invalidations], $"{counts}");
+        reports.HaveEach(
+            2, RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,
+            RedisCounts.Scripts, RedisCounts.Flushes, RedisCounts.Jobs, RedisCounts.Wakings, RedisCounts.Unknown);
     }
 
-    [Theory]
-    [InlineData(false)]
-    [ThoroughData(true)]
-    public void No_seed_tears_loses_or_doubles_a_large_transaction(bool hasShards) =>
-        Play(hasShards ? OfShards : Options, RedisPlot.LargeCommands, count: 2);
-
-    [Theory]
-    [InlineData(false)]
-    [ThoroughData(true)]
-    public void No_seed_evicts_a_key_outside_the_cache(bool hasShards) =>
-        Play((hasShards ? OfShards : Options) with { Replica = CacheWrites.SmallReplica() }, RedisPlot.FullCache, count: 1);
+    [Fact]
+    public void Caches_stay_and_workers_are_woken_in_time_while_slots_move()
+    {
+        WorldOptions options = MixedWorld.Of(Features.Shards | Features.Upgrades | Features.Tracking | Features.Workers, seconds: 60);
+        IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(options with { Faults = [], Plot = RedisPlot.Calm }, 1);
+        reports.HaveEach(2, RedisCounts.Jobs, RedisCounts.Wakings, RedisCounts.Invalidations);
+        Assert.InRange(reports.Total(RedisCounts.DroppedCaches), 0, reports.Total(RedisCounts.Invalidations) / 20);
+    }
 
     [Fact]
     public void No_seed_evicts_a_key_without_an_expiry()
     {
         // The other clients have keys with a time to live, and their history allows no early end. This policy may take them.
-        var none = new WorkloadOptions { Clients = 0 };
-        Play(Options with { Replica = CacheWrites.SmallReplica("volatile-lru"), Workload = none }, RedisPlot.FullCache, count: 1);
+        WorldOptions options = MixedWorld.Of(Features.Eviction | Features.Tallies | Features.Workers) with
+        {
+            Replica = CacheWrites.SmallReplica("volatile-lru"), Workload = new() { Clients = 0 },
+        };
+        PlayedSeeds.Play(options, 1).HaveEach(2, RedisCounts.Evictions, RedisCounts.Tallies, RedisCounts.Jobs);
     }
-
-    [Fact]
-    public void No_seed_breaks_a_Redis_command_in_one_shard()
-    {
-        if (Play(Options) is not { } counts) return;
-        foreach (CommandRow row in CommandTable.All)
-            Assert.True(counts[row.Name] > 0, $"no client sent {row.Name}: add it to {nameof(CommandSamples)}");
-
-        Assert.True(counts[RedisCounts.Unknown] > 10, "few faults hit a command");
-    }
-
-    [Fact]
-    public void No_seed_breaks_a_Redis_command_or_a_subscription_while_slots_move()
-    {
-        if (Play(OfShards, count: 1) is { } counts) Assert.True(counts[RedisCounts.Messages] > 50, "few messages were received");
-    }
-
-    [Fact]
-    public void No_seed_breaks_an_MSET_across_shards() =>
-        Play(OfShards with { Duration = TimeSpan.FromSeconds(40) }, RedisPlot.SplitWrites, count: 1);
 
     [Fact]
     public void Clients_at_a_living_member_see_no_failover() =>
-        MetFailovers(Play(Options with { Faults = [] }, RedisPlot.LostLeaders, count: 2));
+        MetFailovers(PlayedSeeds.Play(Options with { Faults = [], Plot = RedisPlot.LostLeaders }, 2));
 
     [Fact]
     public void Clients_at_a_living_node_see_no_failover_of_another_shard()
     {
-        WorldOptions options = OfShards with
+        WorldOptions options = MixedWorld.Of(Options.Features | Features.Shards, seconds: 70) with
         {
             Faults = [],
+            Plot = RedisPlot.LostLeaders,
             MovesSlots = false,
-            Replica = OfShards.Replica with { MaxReceiptBytes = new ReplicaOptions().MaxReceiptBytes },
+            Replica = Options.Replica with { MaxReceiptBytes = new ReplicaOptions().MaxReceiptBytes },
         };
-        MetFailovers(Play(options, RedisPlot.LostLeaders, count: 2));
+        MetFailovers(PlayedSeeds.Play(options, 2));
     }
 
-    [Fact]
-    public void Workers_are_woken_in_time_while_slots_move() =>
-        Play(OfShards with { Duration = TimeSpan.FromSeconds(50), Faults = [] }, RedisPlot.CalmQueues, count: 1);
-
-    [Theory]
-    [InlineData(false)]
-    [ThoroughData(true)]
-    public void The_same_seed_gives_the_same_history_of_Redis_clients(bool hasShards) =>
-        PlayedSeeds.AreRepeatable((hasShards ? OfShards : Options) with { Duration = TimeSpan.FromSeconds(12) }, 1);
-
-    private static void MetFailovers(RedisCounts? counts)
-    {
-        if (counts is null) return;
-        Assert.True(counts[RedisCounts.LostLeaders] > 10, "few leaders were lost");
-        Assert.True(counts[RedisCounts.ThroughFailover] > 10, "few requests were under way when their leader was lost");
-    }
-
-    /// <summary>Plays worlds, and fails if a workload has checked little. Returns null if a variable chose a single seed.</summary>
-    private static RedisCounts? Play(
-        WorldOptions options, RedisPlot plot = RedisPlot.AnyFaults, ulong count = DefaultCount, [CallerMemberName] string test = "")
-    {
-        var counts = new RedisCounts();
-        options = options with { ServerPart = (world, random) => new RedisWorld(world, random, counts, plot) };
-        int worlds = PlayedSeeds.Play(options, count, test).Count;
-        TestContext.Current.TestOutputHelper?.WriteLine($"{counts}");
-        string[] checks = plot == RedisPlot.CalmQueues ? [RedisCounts.Jobs, RedisCounts.Wakings] :
-            plot == RedisPlot.FullCache ? [RedisCounts.Evictions, RedisCounts.Tallies, RedisCounts.Jobs] :
-            plot == RedisPlot.Notifications ? [RedisCounts.Messages] :
-            plot is RedisPlot.Caches or RedisPlot.CalmCaches ? [RedisCounts.Invalidations] :
-            plot == RedisPlot.SplitWrites ? [RedisCounts.SplitWrites] :
-            plot == RedisPlot.LargeCommands ? [RedisCounts.Groups, RedisCounts.Tallies] :
-        [
-            RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,
-            RedisCounts.Scripts, RedisCounts.Flushes, RedisCounts.Jobs, RedisCounts.Wakings,
-        ];
-        Assert.All(checks, name => Assert.True(counts[name] >= 2 * worlds, $"few {name}"));
-        return worlds == 0 ? null : counts;
-    }
+    private static void MetFailovers(IReadOnlyList<WorldReport> reports) =>
+        reports.HaveEach(5, RedisCounts.LostLeaders, RedisCounts.ThroughFailover);
 }

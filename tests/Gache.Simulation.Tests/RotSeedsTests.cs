@@ -12,7 +12,7 @@ public class RotSeedsTests
 
     internal static WorldOptions Options { get; } = new()
     {
-        TraceLines = SeedVariables.TraceLines, Machines = 3, Faults = [FaultKind.Rot, FaultKind.Rot, FaultKind.Rot, FaultKind.Kill, FaultKind.PowerLoss, FaultKind.Stop],
+        Machines = 3, Faults = [FaultKind.Rot, FaultKind.Rot, FaultKind.Rot, FaultKind.Kill, FaultKind.PowerLoss, FaultKind.Stop],
     };
 
     [Fact]

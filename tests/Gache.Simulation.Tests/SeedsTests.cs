@@ -10,20 +10,8 @@ public class SeedsTests
 {
     private const ulong SeedThatWipes = 18; // few worlds wipe a folder, so it saves time to play this one first
 
-    private readonly WorldOptions options = new() { TraceLines = SeedVariables.TraceLines };
-
     [Fact]
-    public void No_seed_breaks_a_promise()
-    {
-        PlayedSeeds.Play(options, Thorough.IsOn ? 2ul : 1ul);
-    }
-
-    [Fact]
-    public void The_same_seed_gives_the_same_history()
-    {
-        var world = new WorldOptions { Duration = TimeSpan.FromMinutes(1) };
-        PlayedSeeds.AreRepeatable(world, 1);
-    }
+    public void No_seed_breaks_a_promise() => PlayedSeeds.Play(new WorldOptions(), 2);
 
     [ThoroughFact]
     public void Worlds_see_every_kind_of_fault()

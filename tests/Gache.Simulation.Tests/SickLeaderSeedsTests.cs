@@ -10,7 +10,6 @@ public class SickLeaderSeedsTests
 
     internal static WorldOptions Options { get; } = new()
     {
-        TraceLines = SeedVariables.TraceLines,
         Duration = TimeSpan.FromMinutes(5),
         Faults = [FaultKind.LargeLoss, FaultKind.SlowLink, FaultKind.SlowSyncs],
     };

@@ -6,6 +6,7 @@ using Gache.Raft.Log;
 using Gache.Raft.Messages;
 using Gache.Replication;
 using Gache.Replication.Transport;
+using Gache.Simulation.Access;
 using Gache.Simulation.Checker;
 using Gache.Simulation.Clock;
 using Gache.Simulation.Faults;
@@ -15,6 +16,7 @@ using Gache.Simulation.Invariants;
 using Gache.Simulation.Many;
 using Gache.Simulation.Network;
 using Gache.Simulation.Nodes;
+using Gache.Simulation.Redis;
 using Gache.Simulation.Shards;
 using Gache.Simulation.Watching;
 using Gache.Simulation.Workload;
@@ -34,7 +36,7 @@ public sealed class World
     private static readonly TimeSpan SampleEvery = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan FollowsAdviceAfter = TimeSpan.FromSeconds(20);
-    private static readonly TimeSpan CalmTime = TimeSpan.FromSeconds(10); // for the strict rules of a part of the server
+    private static readonly TimeSpan CalmTime = TimeSpan.FromSeconds(10); // for the strict rules of the parts
 
     private readonly WorldOptions options;
     private readonly SeededRandom random;
@@ -45,6 +47,7 @@ public sealed class World
     private readonly List<Banker> bankers = [];
     private readonly List<Scanner> scanners = [];
     private readonly List<OwnKeysClient> ownKeysClients = [];
+    private readonly Dictionary<string, int> counts = [];
     private ExpiryBursts? bursts;
     private readonly SlotLedger slots = new();
     private readonly SlotEchoes? echoes;
@@ -71,18 +74,19 @@ public sealed class World
         for (int i = 0; i < this.options.Shards; i++)
         {
             int first = i * Slot.Count / this.options.Shards;
-            AddShard(!IsCluster ? SlotSet.All
-                : Start == ClusterStart.AddTo ? (i == 0 ? SlotSet.All : new SlotSet())
-                : SlotSet.Of(first, ((i + 1) * Slot.Count / this.options.Shards) - 1));
+            AddShard(SlotSet.Of(first, ((i + 1) * Slot.Count / this.options.Shards) - 1));
         }
 
         Starts = new StartLines(this);
 
-        if (IsCluster && this.options.Watchers > 0) Changes = new CommittedChanges(this);
+        if (Has(Features.Watchers)) Changes = new CommittedChanges(this);
         nemesis = new Nemesis(this, random.Fork(), this.options.Faults);
         if (IsCluster) echoes = new SlotEchoes(this, random.Fork());
         if (IsCluster) foreigners = new ForeignCluster(this, random.Fork());
-        ServerPart = this.options.ServerPart?.Invoke(this, random.Fork());
+        if (Has(Features.Users)) Parts.Add(new RightsWorld(this, random.Fork(), this.options.Workload));
+        if (Has(Features.Settings | Features.TakenOptions)) Parts.Add(new SettingsWorld(this, random.Fork()));
+        if (Has(Features.Contenders)) Parts.Add(new Contenders(this, random.Fork()));
+        if (new RedisWorld(this, random.Fork(), this.options.Plot) is { HasClients: true } redis) Parts.Add(redis);
         if (IsCluster && this.options.HasDisasters) disasters = new Disasters(this, random.Fork(), this.options.Workload);
         if (HasDeaths) deaths = new Deaths(this, random.Fork());
         if (ReplicaOptions.Past is not null) Past = new PastMoments(this, random.Fork());
@@ -104,32 +108,17 @@ public sealed class World
     /// <summary>All machines of all shards.</summary>
     internal List<Machine> Machines { get; } = [];
 
-    /// <summary>The number of files created for histories of changes.</summary>
-    internal int HistoryFiles { get; set; }
-
-    /// <inheritdoc cref="WorldOptions.Events"/>
-    internal KeyEvents KeyEvents => options.Events;
-
     /// <inheritdoc cref="WorldOptions.HasDeaths"/>
     internal bool HasDeaths => options.HasDeaths;
-
-    /// <inheritdoc cref="WorldOptions.FollowersRead"/>
-    internal bool FollowersRead => options.FollowersRead;
-
-    /// <inheritdoc cref="WorldReport.ReadsAtFollowers"/>
-    internal int ReadsAtFollowers { get; set; }
 
     /// <summary>The states in which nodes have loaded the data of a member.</summary>
     internal HashSet<NodeState> LoadedIn { get; } = [];
 
-    /// <summary>True if there are several shards. Nodes then gossip, and slots move.</summary>
-    internal bool IsCluster => options.Shards > 1;
+    /// <summary>True if there are several shards, now or later. Nodes then gossip, and slots move.</summary>
+    internal bool IsCluster => options.Shards > 1 || Has(Features.Growth);
 
-    /// <inheritdoc cref="WorldOptions.Start"/>
-    internal ClusterStart Start => options.Start;
-
-    /// <inheritdoc cref="WorldOptions.SharesOptions"/>
-    internal bool SharesOptions => options.SharesOptions;
+    /// <summary>True if nodes start with <c>--cluster-port</c>, <c>--cluster-slot</c> and <c>--cluster-members</c>.</summary>
+    internal bool HasClusterPorts => IsCluster && !Has(Features.PlannedShards | Features.Growth);
 
     /// <summary>Gives the machines their <c>--shards</c> or <c>--add-to</c>.</summary>
     internal StartLines Starts { get; }
@@ -145,8 +134,8 @@ public sealed class World
     /// <summary>The changes that replicas applied, with which watches are compared; null without watches.</summary>
     internal CommittedChanges? Changes { get; }
 
-    /// <summary>The part of the server that runs above the replicas; null for none.</summary>
-    internal IServerPart? ServerPart { get; }
+    /// <summary>The clients of the world's features.</summary>
+    internal List<IWorldPart> Parts { get; } = [];
 
     /// <summary>Checks the past that members keep; null if they keep none.</summary>
     internal PastMoments? Past { get; }
@@ -171,25 +160,29 @@ public sealed class World
             Plant(before);
             foreach (Machine machine in Machines) machine.Run?.End();
             foreigners?.End();
-            (ServerPart as IDisposable)?.Dispose();
+            foreach (IDisposable part in Parts.OfType<IDisposable>()) part.Dispose();
         }
 
+        foreach (IWorldPart part in Parts) Count(part.GetType().Name, part.Judged);
+        Count("exchanges of a foreign cluster", (int)(foreigners?.Exchanges ?? 0));
+        Count("transfers", ledgers.Sum(ledger => ledger.Transfers));
+        Count("transfers across slots", ledgers.LastOrDefault()?.Transfers ?? 0);
+        Count("scans", scanners.Sum(scanner => scanner.Scans));
         return new WorldReport(
             Seed, violation, Scheduler.Now, Scheduler.EventCount, Network.SentCount, History.DoneCount, Shards.Sum(s => s.LedTerms),
             Shards.Aggregate(0ul, (sum, s) => sum + s.LastCommitted), Network.CallCount, slots.Moves, nemesis.Counts, Trace?.Lines ?? [])
         {
-            Watched = watchers.Sum(watcher => watcher.Told), Resumed = watchers.Sum(watcher => watcher.Resumed),
-            Compacted = watchers.Sum(watcher => watcher.Compacted),
-            HistoryFiles = HistoryFiles, ForeignExchanges = foreigners?.Exchanges ?? 0,
             Recoveries = (disasters?.Recoveries ?? 0, disasters?.Losses ?? 0),
-            Transfers = ledgers.Sum(ledger => ledger.Transfers), TransfersAcrossSlots = ledgers.LastOrDefault()?.Transfers ?? 0,
-            Scans = scanners.Sum(scanner => scanner.Scans),
-            LoadedIn = LoadedIn, ReadsAtFollowers = ReadsAtFollowers,
-            Judged = ServerPart?.Judged ?? 0,
+            LoadedIn = LoadedIn, Features = options.Features, Counts = counts,
             Deaths = deaths?.Count ?? 0,
-            PastMoments = Past?.Count ?? 0,
         };
     }
+
+    /// <summary>Returns true if the world has one of these features.</summary>
+    internal bool Has(Features any) => (options.Features & any) != 0;
+
+    /// <summary>Adds to one of <see cref="WorldReport.Counts"/>.</summary>
+    internal void Count(string name, int more = 1) => counts[name] = counts.GetValueOrDefault(name) + more;
 
     internal Machine AddMachine(SimulatedShard shard)
     {
@@ -241,7 +234,7 @@ public sealed class World
     internal void SeeProposal(SimulatedShard shard, in Entry entry)
     {
         echoes?.See(shard, entry);
-        ServerPart?.SeeProposal(entry);
+        foreach (IWorldPart part in Parts) part.SeeProposal(entry);
         if (disasters is null && shard.Leader?.Run?.Store is { } store && SlotLedger.SeeProposal(store, entry) is { } seen) Fail(seen);
     }
 
@@ -309,18 +302,21 @@ public sealed class World
 
         if (Changes is not null)
         {
-            for (int i = 0; i < options.Watchers; i++) watchers.Add(new WatchingClient(i, this, random.Fork(), options.Workload));
+            for (int i = 0; i < 4; i++) watchers.Add(new WatchingClient(i, this, random.Fork(), options.Workload));
         }
 
         string bankTag = options.Workload.Tags == 0 ? "bank" : "s0"; // the tag of a slot that moves
-        if (options.Bankers > 0)
+        if (Has(Features.ManyKeys))
+        {
             ledgers.AddRange(Ledger.InOneSlot(bankTag), Ledger.InRandomSlots(bankTag, Shards.Select(shard => shard.Slots), random.Fork()));
-        for (int i = 0; i < options.Bankers; i++) bankers.Add(new Banker(i + 1, this, random.Fork(), ledgers[i % ledgers.Count]));
-        for (int i = 0; i < options.Scanners; i++) scanners.Add(new Scanner(this, random.Fork(), options.Workload));
+            for (int i = 0; i < 4; i++) bankers.Add(new Banker(i + 1, this, random.Fork(), ledgers[i % ledgers.Count]));
+            for (int i = 0; i < 2; i++) scanners.Add(new Scanner(this, random.Fork(), options.Workload));
+        }
+
         BeginShortLived();
         SlotOperator? mover = IsCluster && options.MovesSlots ? BeginMoves() : null;
         if (!IsCluster && random.Chance(0.5)) Scheduler.After(random.Between(TimeSpan.Zero, options.Duration), Recover);
-        ServerPart?.Begin();
+        foreach (IWorldPart part in Parts) part.Begin();
         new UpgradeOperator(this, random.Fork()).Begin();
         nemesis.Begin();
         disasters?.Begin();
@@ -343,8 +339,8 @@ public sealed class World
         }
 
         CalmSince = Scheduler.Now;
-        if (ServerPart is not null) RunFor(CalmTime);
-        ServerPart?.Stop();
+        if (Parts.Count > 0) RunFor(CalmTime);
+        foreach (IWorldPart part in Parts) part.Stop();
         foreach (SimulatedClient client in clients) client.Stop();
         foreach (Banker banker in bankers) banker.Stop();
         foreach (Scanner scanner in scanners) scanner.Stop();
@@ -365,7 +361,7 @@ public sealed class World
             return;
         }
 
-        if (!RunUntil(() => ServerPart is null or { IsIdle: true }, options.MostHealing, "a client of the server does not end")) return;
+        if (!Parts.TrueForAll(part => RunUntil(() => part.IsIdle, options.MostHealing, $"{part.GetType().Name} does not end"))) return;
         foreach (Banker banker in bankers) banker.LookAgain();
         if (!RunUntil(() => bankers.TrueForAll(b => b.IsIdle), options.MostHealing, "a last look does not end")) return;
         var last = new FinalReads(this, random.Fork(), options.Workload);
@@ -420,8 +416,8 @@ public sealed class World
     /// <summary>Starts to move slots. At some time another shard joins without slots, and is given some.</summary>
     private SlotOperator BeginMoves()
     {
-        var mover = new SlotOperator(
-            this, random.Fork(), Enumerable.Range(0, options.Workload.Keys).Select(options.Workload.KeyOf).Concat(ServerPart?.Keys ?? []));
+        IEnumerable<string> keys = Enumerable.Range(0, options.Workload.Keys).Select(options.Workload.KeyOf);
+        var mover = new SlotOperator(this, random.Fork(), keys.Concat(Parts.SelectMany(part => part.Keys)));
         mover.Begin();
         echoes!.Begin();
         Scheduler.After(random.Between(TimeSpan.Zero, options.Duration / 2), () =>

@@ -13,8 +13,8 @@ public sealed record WorldOptions
     /// <summary>The options of all replicas.</summary>
     public ReplicaOptions Replica { get; init; } = NodeSizes.Replica;
 
-    /// <summary>The keyspace notifications that all nodes have as their option.</summary>
-    public Store.KeyEvents Events { get; init; }
+    /// <summary>The features. <see cref="MixedWorld.Of"/> also sets the other options that they need.</summary>
+    public Features Features { get; init; } = Features.Upgrades;
 
     /// <summary>How long faults happen, in the world's time.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromMinutes(10);
@@ -31,21 +31,6 @@ public sealed record WorldOptions
 
     /// <summary>False if the slots of a cluster stay where they are, and no shard joins later.</summary>
     public bool MovesSlots { get; init; } = true;
-
-    /// <summary>The options by which the nodes of several shards start.</summary>
-    public ClusterStart Start { get; init; }
-
-    /// <summary>True if only the first machine is given the options that belong to the cluster. All others must take them.</summary>
-    public bool SharesOptions { get; init; }
-
-    /// <summary>The number of clients that watch keys. They exist only in a world of several shards.</summary>
-    public int Watchers { get; init; }
-
-    /// <summary>The number of clients that transfer money by transactions, all in one slot.</summary>
-    public int Bankers { get; init; }
-
-    /// <summary>The number of clients that scan all keys.</summary>
-    public int Scanners { get; init; }
 
     /// <summary>The kinds of faults; null to draw them from the seed.</summary>
     public IReadOnlyList<FaultKind>? Faults { get; init; }
@@ -64,9 +49,6 @@ public sealed record WorldOptions
     /// <summary>True if many keys repeatedly expire at the same time.</summary>
     public bool HasExpiryBursts { get; init; } = true;
 
-    /// <summary>True if followers answer the linearizable reads of <see cref="Workload"/>. Otherwise they redirect them.</summary>
-    public bool FollowersRead { get; init; }
-
     /// <summary>The longest time for a cluster to form, and to serve again after all faults are healed.</summary>
     public TimeSpan MostHealing { get; init; } = TimeSpan.FromSeconds(60);
 
@@ -76,25 +58,12 @@ public sealed record WorldOptions
     /// <summary>The number of lines that a trace keeps.</summary>
     public int TraceLines { get; init; } = 400;
 
-    /// <summary>Makes the part of the server that runs in this world; null for none.</summary>
-    internal Func<World, SeededRandom, IServerPart>? ServerPart { get; init; }
+    /// <summary>The conditions that Redis clients meet.</summary>
+    internal Redis.RedisPlot Plot { get; init; }
 
     /// <summary>Called on the world's thread for each entry that a replica appends to its log; null if nobody needs it.</summary>
     internal Action<Entry>? Logged { get; init; }
 
     /// <summary>The options of the clients.</summary>
     public WorkloadOptions Workload { get; init; } = new();
-}
-
-/// <summary>The ways to start a cluster of several shards.</summary>
-public enum ClusterStart
-{
-    /// <summary>With <c>--cluster-port</c>, <c>--cluster-slot</c> and <c>--cluster-members</c>.</summary>
-    Slots,
-
-    /// <summary>With one list and <c>--shards</c>. A later shard has <c>--add-to</c>.</summary>
-    Shards,
-
-    /// <summary>The first shard has no option for gossip, and all others have <c>--add-to</c>.</summary>
-    AddTo,
 }

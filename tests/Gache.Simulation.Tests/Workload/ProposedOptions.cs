@@ -22,7 +22,6 @@ internal sealed class ProposedOptions
     private readonly HashSet<string> seen = [];
     private readonly HashSet<CommandKind> kinds = []; // these two spare most entries the making of a name
     private readonly HashSet<WriteParts> combinations = [];
-    private readonly Lock gate = new();
 
     /// <summary>Everything that a cluster could propose, as text.</summary>
     public static IEnumerable<string> All =>
@@ -37,7 +36,6 @@ internal sealed class ProposedOptions
     public void See(in Entry entry)
     {
         if (entry.Kind != EntryKind.Command || !Command.TryParse(entry.Payload.Span, out CommandView view)) return;
-        using Lock.Scope alone = gate.EnterScope(); // several worlds run at once
         if (kinds.Add(view.Kind)) seen.Add(Name(view.Kind));
         if (WriteOptionsView.TryParse(view.Options, out WriteOptionsView options))
         {

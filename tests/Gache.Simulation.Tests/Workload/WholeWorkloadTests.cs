@@ -8,35 +8,20 @@ namespace Gache.Simulation.Tests.Workload;
 /// <summary>The simulation cannot check what its clients never request. So they must request everything.</summary>
 public class WholeWorkloadTests
 {
-    private const ulong Seeds = 3;
-
     [ThoroughFact]
     public void Every_command_with_every_option_is_proposed_in_a_few_worlds()
     {
-        // Other tests play the large worlds, too, so these cost nothing.
-        (WorldOptions Options, ulong Count)[] worlds =
+        var proposed = new ProposedOptions();
+        WorldOptions[] worlds =
         [
-            (RedisSeedsTests.Options with { Duration = TimeSpan.FromSeconds(20) }, 1),
-            (RedisSeedsTests.OfLargeCommands, 1),
-            (RedisSeedsTests.OfNotifications, 1),
-            (PastSeedsTests.OfShards, 1),
-            (ManyKeysSeedsTests.Options with { Duration = TimeSpan.FromSeconds(5) }, 6), // about every second world proposes a recovery
-            (ManyKeysSeedsTests.Options, ManyKeysSeedsTests.CountOfOneShard),
-            (ManyKeysSeedsTests.OfShards, ManyKeysSeedsTests.CountOfShards),
-            (ShardSeedsTests.Options, ShardSeedsTests.DefaultCount),
-            (DisasterSeedsTests.Options, DisasterSeedsTests.DefaultCount),
-            (AccessSeedsTests.Options, AccessSeedsTests.DefaultCount),
-            (ManyKeysSeedsTests.OfShards, Seeds),
+            MixedWorld.Of((MixedSeedsTests.Most & ~Features.Growth) | Features.Upgrades),
+            ShardSeedsTests.Options with { Features = Features.Upgrades | Features.ManyKeys },
+            new() { Duration = TimeSpan.FromSeconds(5) }, // about every second world of one shard proposes a recovery
         ];
-        HashSet<string> missing = [.. ProposedOptions.All];
-        foreach ((WorldOptions options, ulong count) in worlds.TakeWhile(_ => missing.Count > 0))
-        {
-            PlayedSeeds.Shared played = PlayedSeeds.Share(options, count);
-            Assert.All(played.Reports, report => Assert.Null(report.Violation));
-            missing.ExceptWith(played.Proposed);
-        }
+        foreach (ulong seed in SeedVariables.Range(18).TakeWhile(_ => !proposed.Seen.IsSupersetOf(ProposedOptions.All)))
+            Assert.Null(new World(seed, worlds[seed % 3] with { Logged = entry => proposed.See(entry) }).Run().Violation);
 
-        Assert.Empty(missing);
+        Assert.Empty(ProposedOptions.All.Except(proposed.Seen));
     }
 
     /// <summary>The other test reads encoded options, so each option must be visible there.</summary>

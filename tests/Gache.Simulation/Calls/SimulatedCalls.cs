@@ -27,12 +27,12 @@ internal sealed class SimulatedCalls : ICalls
     private readonly SimulatedNetwork network;
     private readonly string line;
     private readonly SimulatedProcess process;
-    private readonly Func<ClusterIdentity> identity;
     private readonly List<Action> stuck = []; // late deliveries to this node, which come sooner when a later stream of a slot begins
+    private Func<ClusterIdentity> identity = static () => default;
     private ICallHandler? handler;
 
-    internal SimulatedCalls(SimulatedNetwork network, string line, SimulatedProcess process, Func<ClusterIdentity> identity) =>
-        (this.network, this.line, this.process, this.identity) = (network, line, process, identity);
+    internal SimulatedCalls(SimulatedNetwork network, string line, SimulatedProcess process) =>
+        (this.network, this.line, this.process) = (network, line, process);
 
     /// <summary>True while the process is alive.</summary>
     public bool IsOpen => process.IsAlive;
@@ -43,7 +43,7 @@ internal sealed class SimulatedCalls : ICalls
     public string Line => line;
 
     /// <summary>Starts to serve. Until then, every dialler is refused.</summary>
-    public void Serve(ICallHandler takes) => handler = takes;
+    public void Serve(Func<ClusterIdentity> own, ICallHandler takes) => (identity, handler) = (own, takes);
 
     /// <inheritdoc/>
     public void Call(
@@ -119,7 +119,8 @@ internal sealed class SimulatedCalls : ICalls
     private bool Carry(SimulatedCalls there, CallKind kind, Action arrive)
     {
         NetworkConditions conditions = network.Conditions;
-        double sticks = !conditions.CallsStick || kind == CallKind.Forward ? 0 : kind == CallKind.ImportOwn ? OwnSticks : Sticks;
+        bool isForwarded = kind is CallKind.Forward or CallKind.ForwardWait;
+        double sticks = !conditions.CallsStick || isForwarded ? 0 : kind == CallKind.ImportOwn ? OwnSticks : Sticks;
         bool isLost = network.Random.Chance(Math.Max(conditions.Loss, sticks));
         if (!isLost && network.Lines.IsOpen(line, there.line))
         {

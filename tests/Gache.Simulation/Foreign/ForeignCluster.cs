@@ -38,7 +38,7 @@ internal sealed class ForeignCluster
     /// </summary>
     public void Begin() => world.Scheduler.After(LookEvery, () =>
     {
-        if (!world.Shards[0].IsFounded)
+        if (!world.Shards[0].IsFounded || world.Shards.Count == 1) // the router would make a lone shard gossip
         {
             Begin();
             return;

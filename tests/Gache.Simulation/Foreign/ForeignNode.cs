@@ -38,15 +38,14 @@ internal sealed class ForeignNode : ICallHandler
             RaftAddress = $"{name}:7000",
             ClusterAddress = $"{name}:9000",
         };
-        SimulatedCalls calls = world.Network.OpenClusterPort(
-            first.ClusterAddress, first.RaftAddress, process, () => new ClusterIdentity(first.Node, cluster, process.Nonce));
+        SimulatedCalls calls = world.Network.OpenClusterPort(first.ClusterAddress, first.RaftAddress, process);
         var options = new GossipOptions
         {
             Node = first.Node, ProcessNonce = process.Nonce, Seeds = neighbours, Round = Round,
             TryLostEvery = Round, TryUnmetEvery = Round,
         };
         Gossip = new Gossiper(first, options, calls, time, random.Fork(), new PeerMemory());
-        calls.Serve(this);
+        calls.Serve(() => new ClusterIdentity(first.Node, cluster, process.Nonce), this);
         time.CreateTimer(_ => Gossip.Tick(), null, options.TickEvery, options.TickEvery);
     }
 

@@ -64,7 +64,7 @@ internal sealed class ForwardingNode(World world, SeededRandom random)
         Machine named = random.Pick(world.Machines);
         string[] members = [named.ClusterAddress];
         ILogger logger = world.Trace?.LoggerFor(started.Name) ?? NullLogger.Instance;
-        SimulatedCalls calls = world.Network.OpenClusterPort(ClusterAddress, "r1:7000", started, () => Node?.Identity ?? default);
+        SimulatedCalls calls = world.Network.OpenClusterPort(ClusterAddress, "r1:7000", started);
         ClusterNode node = Node = new ClusterNode(new ClusterNodeOptions
         {
             Status = () => status,
@@ -83,7 +83,7 @@ internal sealed class ForwardingNode(World world, SeededRandom random)
             Run = run => started.After(TimeSpan.Zero, run),
             Logger = logger,
         });
-        calls.Serve(node);
+        calls.Serve(() => node.Identity, node);
         _ = new SimulatedTicker(world.Scheduler, clock, started, ClusterTimes.Tick, () => node.Tick());
         return named;
     }

@@ -16,9 +16,6 @@ internal sealed class PastMoments(World world, SeededRandom random)
 
     private readonly List<Proposal> proposals = [];
 
-    /// <summary>The number of replays that were checked.</summary>
-    public int Count { get; private set; }
-
     /// <summary>Begins to ask.</summary>
     public void Begin() => world.Scheduler.After(random.Between(TimeSpan.Zero, MostPause), () =>
     {
@@ -90,7 +87,7 @@ internal sealed class PastMoments(World world, SeededRandom random)
             return false;
         }
 
-        Count++;
+        world.Count("past moments");
         machine.Shard.SeeReplayed(replay.Store, machine.Name);
         ulong cut = replay.Store.AppliedIndex;
         ulong first = PastStart.FindAll(run.Member!.Loaded.Log.ListKept(), run.Member.Loaded.Snapshots, last)[0].Index;

@@ -50,6 +50,9 @@ internal sealed class Scanner
     /// <summary>Starts no new scan. The present one is completed.</summary>
     public void Stop() => isStopped = true;
 
+    /// <summary>Pages grow during a scan, so that it also ends among the many keys of other clients.</summary>
+    private int MoreKeys => Math.Min(500, (told.Count + (merge?.Keys.Count ?? 0)) / 4);
+
     private bool IsInKeyOrder => Scans % 3 == 0;
 
     private void Write()
@@ -79,8 +82,8 @@ internal sealed class Scanner
         else Read(ScanPosition.Start);
     }
 
-    private static OrderedMerge PageAfter(ReadOnlyMemory<byte> key) =>
-        new(new OrderedQuery(default, key, SlotSet.All, KeysOfOrderedPage, ScanQuery.MaxBytesOfPage) { WithExpiry = true });
+    private OrderedMerge PageAfter(ReadOnlyMemory<byte> key) =>
+        new(new OrderedQuery(default, key, SlotSet.All, KeysOfOrderedPage + MoreKeys, ScanQuery.MaxBytesOfPage) { WithExpiry = true });
 
     private void Read(OrderedMerge page) => _ = new Errand(world, random, async machine =>
     {
@@ -101,7 +104,8 @@ internal sealed class Scanner
     private void Read(ScanPosition from) => _ = new Errand(world, random, async machine =>
     {
         var query = new ScanQuery(
-            default, from, Slot.Count - 1, KeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false, PassesForeign: merge is not null);
+            default, from, Slot.Count - 1, KeysOfPage + MoreKeys, ScanQuery.MaxBytesOfPage, WithValues: false,
+            PassesForeign: merge is not null);
         Inspected<ScanPage> answer = await machine.ScanAsync(query with { WithExpiry = true }).ConfigureAwait(false);
         return (answer.Seen is { } page ? () => Told(from, page) : null, answer.Refusal);
     });

@@ -1,4 +1,3 @@
-using Gache.Cluster.Calls;
 using Gache.Primitives;
 using Gache.Replication.Transport;
 using Gache.Simulation.Calls;
@@ -66,9 +65,8 @@ public sealed class SimulatedNetwork
     /// <param name="address">The cluster address.</param>
     /// <param name="line">The machine's address in <see cref="Lines"/>, which is its raft address.</param>
     /// <param name="process">The process.</param>
-    /// <param name="identity">Returns the process's present identity.</param>
-    internal SimulatedCalls OpenClusterPort(string address, string line, SimulatedProcess process, Func<ClusterIdentity> identity) =>
-        clusterPorts[address] = clusterPorts[line] = new SimulatedCalls(this, line, process, identity);
+    internal SimulatedCalls OpenClusterPort(string address, string line, SimulatedProcess process) =>
+        clusterPorts[address] = clusterPorts[line] = new SimulatedCalls(this, line, process);
 
     /// <summary>Returns the cluster port of the live process at an address; null if connections there are refused.</summary>
     internal SimulatedCalls? CallsAt(string address) =>

@@ -132,8 +132,8 @@ internal sealed class Machine : IEndpoint
     /// <summary>The feature level of a shard that is founded here. Half of the shards are founded as by an earlier version.</summary>
     public uint FoundsAt => random.Chance(0.5) && MayBeEarlier ? FeatureLevels.First : KnownLevel;
 
-    /// <summary>False in a world that begins with <c>--add-to</c>, which waits until the first shard is upgraded.</summary>
-    private bool MayBeEarlier => world.Start != ClusterStart.AddTo;
+    /// <summary>False for the shard that a lone one grows by. Its <c>--add-to</c> waits until the first shard is upgraded.</summary>
+    private bool MayBeEarlier => world.Has(Features.Upgrades) && (Shard.Number == 1 || !world.Has(Features.Growth));
 
     /// <summary>Returns the value of <c>--raft-join</c> for a start: usually one list for all machines of the shard.</summary>
     /// <remarks>The machine that creates a shard needs no list, and neither does one whose folder knows the others.</remarks>
@@ -162,7 +162,7 @@ internal sealed class Machine : IEndpoint
         else if (KnownLevel < FeatureLevels.Latest) UpgradeSoon();
         var process = new SimulatedProcess(world.Scheduler, $"{Name}.{starts}", random.NextUInt64()) { Order = (ulong)starts };
         world.Trace?.Add(process.Name, "starts");
-        Disk.Created = path => world.HistoryFiles += Path.GetFileName(path) == "history" ? 1 : 0;
+        Disk.Created = path => world.Count("histories in files", Path.GetFileName(path) == "history" ? 1 : 0);
         Run = new SimulatedNode(world, this, process, random.Fork());
     }
 
@@ -331,7 +331,7 @@ internal sealed class Machine : IEndpoint
         ulong committedBefore = Shard.LastCommitted;
         byte[] keyBytes = Encoding.UTF8.GetBytes(key);
         if (Elsewhere(Slot.Of(keyBytes), isTried: false, level == ReadLevel.Stale) is { } away) return new ReadAnswer(away);
-        if (level == ReadLevel.Linearizable && world.FollowersRead && Run.Cluster is null or { HasComparedAsVoter: true })
+        if (level == ReadLevel.Linearizable && world.Has(Features.FollowerReads) && Run.Cluster is null or { HasComparedAsVoter: true })
             level = ReadLevel.LinearizableAtAnyMember;
 
         ulong storedBefore = StoredRevisionOf(keyBytes);
@@ -342,7 +342,7 @@ internal sealed class Machine : IEndpoint
             return new ReadAnswer(Elsewhere(Slot.Of(keyBytes), isTried: true) ?? answer.Refusal);
 
         if (level == ReadLevel.Stale || answer.Refusal is not null) return answer;
-        if (level == ReadLevel.LinearizableAtAnyMember && replica.Status.Role != ReplicaRole.Leader) world.ReadsAtFollowers++;
+        if (level == ReadLevel.LinearizableAtAnyMember && replica.Status.Role != ReplicaRole.Leader) world.Count("reads at followers");
         if (!answer.IsFound && storedBefore != 0 && StoredRevisionOf(keyBytes) == storedBefore)
             world.Fail(new("a key was hidden", $"{Name} did not find {key}, which no entry has ended since revision {storedBefore}"));
 

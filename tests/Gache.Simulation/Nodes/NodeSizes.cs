@@ -28,7 +28,6 @@ internal static class NodeSizes
         MaxInflightBytes = 32 << 10,
         MaxUncommittedBytes = 64 << 10,
         MaxCacheBytes = 16 << 10,
-        IdleTicks = 20, // so that leaders often rest and are woken
     };
 
     /// <summary>The limits of slot moves. A slot takes several chunks to move, and several steps to delete.</summary>
@@ -39,7 +38,6 @@ internal static class NodeSizes
         BundleBytes = 6 << 10,
         ChunkBytes = 64,
         RecordsASlice = 2,
-        LongCall = TimeSpan.FromSeconds(20),
     };
 
     /// <summary>The limits of the replica.</summary>

@@ -1,21 +1,31 @@
 using Gache.Cluster;
-using Gache.Cluster.Calls;
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Node.Life;
+using Gache.Node.Requests;
+using Gache.Node.Settings;
+using Gache.Node.Wiring;
+using Gache.Primitives;
+using Gache.Primitives.Keys;
 using Gache.Raft;
 using Gache.Replication;
 using Gache.Replication.Transport;
+using Gache.Simulation.Access;
 using Gache.Simulation.Calls;
 using Gache.Simulation.Clock;
+using Gache.Simulation.Files;
 using Gache.Simulation.Invariants;
 using Gache.Simulation.Network;
+using Gache.Simulation.Redis;
 using Gache.Store;
+using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Gache.Simulation.Nodes;
 
-/// <summary>One process that runs the real <see cref="ShardNode"/>. It does what the server's host and a supervisor do around it.</summary>
+/// <summary>One process that runs the real <see cref="WiredNode"/>. It does what the server's host and a supervisor do around it.</summary>
 #pragma warning disable CA1001 // A simulated process ends as a real one may: nobody disposes of its node.
 internal sealed class SimulatedNode : INodeThreads
 #pragma warning restore CA1001
@@ -28,7 +38,6 @@ internal sealed class SimulatedNode : INodeThreads
     private readonly World world;
     private readonly SeededRandom random;
     private KeyValueStore? opened; // the store of a member that is loaded, also before it runs
-    private ClusterLink? link;
     private NodeState tracedState;
     private bool isStopping;
     private bool hasEnded;
@@ -64,14 +73,20 @@ internal sealed class SimulatedNode : INodeThreads
     /// <summary>The value of <c>--raft-join</c>; empty in the first moment of the process.</summary>
     public IReadOnlyList<string> JoinList { get; private set; } = [];
 
-    /// <summary>Calls to other nodes; null in the first moment of the process.</summary>
-    public SimulatedCalls? Calls { get; private set; }
+    /// <summary>The parts that serve clients; null in the first moment of the process.</summary>
+    public NodeParts? Parts { get; private set; }
+
+    /// <summary>Hosts the sessions of Redis clients; null in the first moment of the process.</summary>
+    public RedisPart? Redis => field ??= Parts is null ? null : new RedisPart(this, Parts);
+
+    /// <summary>The memory of the requests that other nodes have forwarded.</summary>
+    public ByteBudget? Forwarded { get; private set; }
 
     /// <summary>The node's part in the cluster; null while it does not gossip, as in a world of one shard.</summary>
-    public ClusterNode? Cluster => link?.Cluster;
+    public ClusterNode? Cluster => Parts?.Router.Cluster;
 
     /// <summary>The settings in force; null in the first moment of the process.</summary>
-    public LiveSettings? Settings { get; private set; }
+    public LiveSettings? Settings => Parts?.Live;
 
     /// <summary>The running member; null while there is none.</summary>
     public SimulatedMember? Member { get; private set; }
@@ -115,7 +130,7 @@ internal sealed class SimulatedNode : INodeThreads
         Machine.Shard.SeeOpened(Machine, who, start.Store);
         if (world.IsCluster) start.Store.SlotChanging = (slot, before, after) => world.SeeSlot(this, slot, before, after);
         if (world.Changes is { } changes) start.Store.Observe(changes.ObserverOf(who.Shard, start.Store));
-        world.ServerPart?.Open(this, start.Store);
+        foreach (IWorldPart part in world.Parts) part.Open(start.Store);
         Recovered log = start.Recovered;
         world.Trace?.Add(Process.Name, $"is node {who.Node}, log {log.FirstIndex}–{log.LastIndex}, term {log.HardState.Term}");
         opened = start.Store;
@@ -151,24 +166,63 @@ internal sealed class SimulatedNode : INodeThreads
     {
         try
         {
-            Calls = world.Network.OpenClusterPort(Machine.ClusterAddress, Machine.RaftAddress, Process, DescribeCaller);
-            var linkOptions = world.Start == ClusterStart.Slots
-                ? new ClusterLinkOptions(Machine.ClusterAddress, Machine.Members, Calls, Process.Nonce)
-                : new ClusterLinkOptions(Machine.RaftAddress, [], Calls, Process.Nonce);
-            ShardNodeOptions options = world.Starts.Complete(Machine, CreateOptions());
-            Settings = options.Replica.Settings;
-            link = world.IsCluster ? new ClusterLink(linkOptions with { Moves = NodeSizes.Moves }, options) : null;
-            Shard = new ShardNode(link?.NodeOptions ?? options);
-            ICallHandler requests = world.ServerPart?.Enter(this) ?? new NoRequests();
-            link?.Attach(Shard, requests, StartTicks);
-            Calls.Serve(link ?? requests);
-            Shard.Start();
-            world.ServerPart?.Start(this);
+            Parts = CreateParts();
+            var wired = new WiredNode(Parts, world.Starts.Complete(Machine, CreateOptions()), OpenNetwork());
+            Shard = wired.Shard;
+            wired.Start();
+            wired.Serve(Parts.Log);
         }
         catch (Exception failure) when (failure is FileFailedException or LogFailedException)
         {
             HandleEnd(NodeLife.EndOf(failure));
         }
+    }
+
+    private NodeParts CreateParts()
+    {
+        var settings = new ApiSettings
+        {
+            AdvertisedApi = Machine.ApiAddress,
+            IsJoinable = true,
+            MaxValueBytes = RedisPart.Options.MaxValueBytes,
+            UpgradedValueBytes = RedisPart.Options.MaxValueBytes,
+            Memory = new(64 << 20),
+            Time = Time,
+            LeaderTimeout = Router.LeaderTimeoutFor(world.ReplicaOptions.RequestTimeout),
+            Live = world.Starts.SettingsOf(Machine),
+            Access = world.Has(Features.Users) ? new(static () => RightsWorld.ClusterKey) { Time = Time } : null,
+            Passwords = world.Has(Features.Password) && Passwords.TryParse("secret", out Passwords? passwords, out _) ? passwords : null,
+        };
+        var runtime = new NodeRuntime(this, random.Fork(), AllocatedBytes: static () => 0, HasFreeMemory: static _ => true);
+        var timer = new RequestTimer(settings, static () => { }, static () => 0);
+        return new NodeParts(settings, timer, new FaultLog(world, Process.Name), runtime)
+        {
+            Router = { AfterOthers = next => Process.After(TimeSpan.FromMilliseconds(random.Next(5)), next) }, // so few clients meet, too
+        };
+    }
+
+    private NodeNetwork OpenNetwork()
+    {
+        SimulatedCalls calls = world.Network.OpenClusterPort(Machine.ClusterAddress, Machine.RaftAddress, Process);
+        return new NodeNetwork(calls, Process.Nonce, calls.Serve, AnswerHttp)
+        {
+            ClusterAddress = world.HasClusterPorts ? Machine.ClusterAddress : null,
+            Members = world.HasClusterPorts ? Machine.Members : [],
+            Moves = world.Has(Features.DefaultTimes) ? NodeSizes.Moves : NodeSizes.Moves with { LongCall = TimeSpan.FromSeconds(20) },
+        };
+
+        ForwardedRights AnswerHttp(ByteBudget budget)
+        {
+            Forwarded = budget;
+            return new ForwardedRights(new AccessKey(Parts!.Router, () => Shard));
+        }
+    }
+
+    private RaftOptions CreateRaftOptions()
+    {
+        if (world.Has(Features.DefaultTimes)) return NodeSizes.Core;
+        RaftOptions quick = NodeSizes.Core with { IdleTicks = 20 }; // so that leaders often rest and are woken
+        return Machine == Machine.Shard.Machines[^1] ? quick.WithElectionTicks(25) : quick; // options may differ
     }
 
     private ShardNodeOptions CreateOptions() => new()
@@ -182,13 +236,11 @@ internal sealed class SimulatedNode : INodeThreads
         Zone = Machine.Zone,
         KnownLevel = KnownLevel,
         BootstrapLevel = Machine.FoundsAt,
-        Replica = world.ReplicaOptions with { Settings = new(new() { Events = world.KeyEvents }) },
+        Replica = world.ReplicaOptions,
+        Shared = OptionTexts.Of(Settings!.Own.Given),
         Log = NodeSizes.Log,
-        Raft = Machine == Machine.Shard.Machines[^1] ? NodeSizes.Core.WithElectionTicks(25) : NodeSizes.Core, // options may differ
+        Raft = CreateRaftOptions(),
         Files = Machine.Disk,
-        Time = Time,
-        Threads = this,
-        Random = random.Fork(),
         Transport = Listen,
         JoinClient = new SimulatedJoins(world, this),
         Loggers = world.Trace?.LoggersFor(Process.Name) ?? NullLoggerFactory.Instance,
@@ -200,20 +252,6 @@ internal sealed class SimulatedNode : INodeThreads
         transport.SetIdentity(identity);
         transport.Start(events);
         return transport;
-    }
-
-    private ClusterIdentity DescribeCaller() =>
-        Cluster?.Identity ?? (Shard?.Status is { } status ? new ClusterIdentity(status.Node, status.Cluster, Process.Nonce) : default);
-
-    private void StartTicks(ClusterNode cluster)
-    {
-        int rested = 0;
-        _ = new SimulatedTicker(world.Scheduler, Machine.Clock, Process, ClusterTimes.Tick, () =>
-        {
-            if (++rested < cluster.QuietTicks) return;
-            (int passed, rested) = (rested, 0);
-            cluster.Tick(passed);
-        });
     }
 
     private void SeeClosed()
@@ -247,13 +285,20 @@ internal sealed class SimulatedNode : INodeThreads
         world.Scheduler.After(random.Between(TimeSpan.Zero, MostRepair), Machine.Start);
     });
 
-    /// <summary>Handles no forwarded requests. Clients are redirected instead.</summary>
-    private sealed class NoRequests : ICallHandler
+    /// <summary>Ends the world if a part of the node meets a fault in the code. A node only logs that.</summary>
+    private sealed class FaultLog(World world, string name) : ILogger
     {
-        public void Handle(
-            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
+        public IDisposable? BeginScope<TState>(TState state)
+            where TState : notnull => null;
+
+        public bool IsEnabled(LogLevel logLevel) => true;
+
+        public void Log<TState>(
+            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            // No answer. The caller has a timeout.
+            world.Trace?.Add(name, formatter(state, exception));
+            if (logLevel >= LogLevel.Error && exception is not (null or SimulatedCrashException))
+                world.Fail(new("a part of a node threw", $"{name}: {exception}"));
         }
     }
 }

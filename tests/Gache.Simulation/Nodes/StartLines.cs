@@ -1,6 +1,5 @@
 using Gache.Node.Life;
 using Gache.Node.Life.Bootstrap;
-using Gache.Node.Settings;
 using Gache.Replication;
 using Gache.Store;
 using Gache.Store.Eviction;
@@ -12,40 +11,47 @@ namespace Gache.Simulation.Nodes;
 /// <param name="world">The world, with the machines of its beginning.</param>
 internal sealed class StartLines(World world)
 {
-    private readonly string[] list = [.. world.Machines.Select(machine => machine.ApiAddress)];
+    private readonly string[] list = AddressesOf(world.Machines);
+    private readonly Dictionary<int, (string[] Own, string[] AddTo)> added = [];
     private readonly int shards = world.Shards.Count;
     private readonly Machine first = world.Machines[0];
 
-    /// <summary>The options of the first machine in a world that <see cref="WorldOptions.SharesOptions"/>.</summary>
+    /// <summary>The options of the first machine in a world with <see cref="Features.TakenOptions"/>.</summary>
     public static SettingValues Given { get; } = new()
     {
         IsStandalone = true, Redirects = false, Evict = CacheKeys.Parse(["cache:"], out _), AllowsFlush = true,
         Events = KeyEvents.Misses - 1,
     };
 
-    /// <summary>Returns a machine's options with its plan, and with the options that belong to the cluster.</summary>
+    /// <summary>Returns the settings of a process, with the options that belong to the cluster.</summary>
+    public LiveSettings SettingsOf(Machine machine)
+    {
+        if (world.Has(Features.TakenOptions)) return machine == first ? new(Given) : new(new SettingValues(), ClusterOption.All);
+        return new(new() { Events = world.Has(Features.Notifications) ? KeyEvents.ByEvent | KeyEvents.Strings : default });
+    }
+
+    /// <summary>Returns a machine's options with its plan.</summary>
     public ShardNodeOptions Complete(Machine machine, ShardNodeOptions options)
     {
-        if (world.SharesOptions)
-        {
-            LiveSettings live = machine == first ? new(Given) : new(new SettingValues(), ClusterOption.All);
-            options = options with { Replica = options.Replica with { Settings = live }, Shared = OptionTexts.Of(live.Own.Given) };
-        }
-
-        if (world.Start == ClusterStart.Slots) return options;
+        if (world.HasClusterPorts) return options;
         ClusterPlan? plan = PlanOf(machine);
         return options with { Slots = null, Plan = plan, JoinAddresses = plan?.OwnShard ?? options.JoinAddresses };
     }
 
     private ClusterPlan? PlanOf(Machine machine)
     {
-        if (world.Start == ClusterStart.Shards && machine.Shard.Number <= shards)
+        if (world.HasDeaths && machine.Shard.IsFounded) return null; // the machines of the plan may be dead
+        if (world.Has(Features.PlannedShards) && machine.Shard.Number <= shards)
         {
             // A later machine is meant for a certain shard. With --shards it would choose one by itself.
             return list.Contains(machine.ApiAddress) ? ClusterPlan.OfNewCluster(list, shards, machine.ApiAddress) : null;
         }
 
-        string[] own = [.. machine.Shard.Machines.Take(list.Length / shards).Select(one => one.ApiAddress)];
-        return machine.Shard.Number == 1 ? null : ClusterPlan.OfNewShard(own, [first.ApiAddress], machine.ApiAddress);
+        if (machine.Shard.Number == 1) return null;
+        added.TryAdd(machine.Shard.Number, (AddressesOf(machine.Shard.Machines)[..3], AddressesOf(world.Shards[0].Machines)));
+        (string[] own, string[] addTo) = added[machine.Shard.Number];
+        return ClusterPlan.OfNewShard(own, addTo, machine.ApiAddress);
     }
+
+    private static string[] AddressesOf(List<Machine> machines) => [.. machines.Select(static machine => machine.ApiAddress)];
 }

@@ -24,17 +24,19 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
     /// <summary>True if each message is the notification about a key that ends with its number.</summary>
     public bool AreOfKeys { get; init; }
 
+    private bool IsCalm => redis.Now - TimeSpan.FromSeconds(2) >= redis.World.CalmSince;
+
     /// <inheritdoc/>
     public async Task ActAsync(RedisSocket connection, int focus)
     {
         listeners.RemoveAll(static one => !one.IsConnected);
-        if (redis.World.IsCluster && listeners.Count < MostListeners && random.Chance(0.3)) Subscribe(connection.Node);
+        if ((listeners.Count < MostListeners || IsCalm) && random.Chance(0.3)) Subscribe(connection.Node);
         if (!channels.TryGetValue(connection.Client, out string? channel)) channels[connection.Client] = channel = redis.NewKey();
         var message = new Published(channel, redis.NextPlace());
         published.Add(message);
         string line = random.Chance(0.3)
-            ? $"EVAL publish 1 {channel} {channel} {published.Count - 1}"
-            : $"PUBLISH {channel} {published.Count - 1}";
+            ? $"EVAL publish 1 {channel} {channel} %{published.Count - 1}"
+            : $"PUBLISH {channel} %{published.Count - 1}";
         string[] lines = random.Chance(0.2) ? [line, $"SPUBLISH {channel} -1", $"PUBSUB NUMSUB {channel}"] : [line];
         if (AreOfKeys) lines = [$"{(random.Chance(0.5) ? "SET" : "GETSET")} {channel}#{published.Count - 1} v"]; // plain, or rehearsed
         RedisReply[] replies = await connection.SendAsync(lines).ConfigureAwait(false);
@@ -66,6 +68,7 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
     {
         var listener = new Listener(node, redis.NextPlace());
         listeners.Add(listener);
+        bool mustSucceed = IsCalm;
         node.Process.After(TimeSpan.Zero, () => redis.Launch(async () =>
         {
             using (SubscriptionStart? start =
@@ -73,6 +76,7 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
             {
                 if (node.Channels.Subscribe(listener.Subscriber, [Pattern], start) is not null)
                 {
+                    if (mustSucceed) redis.World.Fail(new("a healed node refuses a subscription", node.Process.Name));
                     listener.HasLeft = true;
                     return;
                 }
@@ -99,8 +103,9 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
     {
         while (listener.Node.Channels.TryTake(listener.Subscriber, out Delivery delivery))
         {
-            if (AreOfKeys && !delivery.Message.Payload.AsSpan().Contains((byte)'#')) continue; // a key of another client
-            int number = int.Parse(Encoding.ASCII.GetString(delivery.Message.Payload).Split('#')[^1], CultureInfo.InvariantCulture);
+            // Other workloads cause messages, too.
+            if (Encoding.ASCII.GetString(delivery.Message.Payload).Split(AreOfKeys ? '#' : '%') is not [_, string digits]) continue;
+            int number = int.Parse(digits, CultureInfo.InvariantCulture);
             Published one = published[number];
             int last = listener.Got.LastOrDefault(i => published[i].Channel == one.Channel, -1);
             bool hasGap = Enumerable.Range(last + 1, Math.Max(0, number - last - 1))
@@ -111,7 +116,7 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
             else if (number <= last) Fail(listener, number, "messages came twice or out of order");
             else if (hasGap) Fail(listener, number, "a subscriber missed a message");
             listener.Got.Add(number);
-            redis.Count(RedisCounts.Messages);
+            redis.Count(AreOfKeys ? RedisCounts.Notifications : RedisCounts.Messages);
         }
     }
 

@@ -1,13 +1,11 @@
-using Gache.Cluster.Calls;
 using Gache.Simulation.Network;
 using Gache.Simulation.Nodes;
-using Gache.Store;
 using Gache.Store.Commands;
 
 namespace Gache.Simulation.Redis;
 
 /// <summary>The Redis clients of a world. They act in bursts, so that their requests share rehearsals and meet faults.</summary>
-internal sealed class RedisWorld : IServerPart, IDisposable
+internal sealed class RedisWorld : IWorldPart, IDisposable
 {
     private const int Clients = 6;
     private const int MostActions = 4;
@@ -20,11 +18,9 @@ internal sealed class RedisWorld : IServerPart, IDisposable
     private static readonly TimeSpan MostUntilFault = TimeSpan.FromMilliseconds(20);
 
     private readonly SeededRandom random;
-    private readonly RedisCounts counts;
     private readonly RedisPlot plot;
-    private readonly Dictionary<Machine, RedisPart> nodes = [];
-    private readonly IRedisWorkload[] workloads;
-    private readonly ModelledKeys modelled;
+    private readonly List<IRedisWorkload> workloads = [];
+    private readonly ModelledKeys? modelled;
     private readonly LeaderLosses? losses;
     private readonly bool[] isBusy = new bool[Clients];
     private long places;
@@ -34,26 +30,28 @@ internal sealed class RedisWorld : IServerPart, IDisposable
     /// <summary>Creates the clients. They do not act before <see cref="Begin"/>.</summary>
     /// <param name="world">The world.</param>
     /// <param name="random">The random source of the clients.</param>
-    /// <param name="counts">Counts what the clients meet.</param>
     /// <param name="plot">What happens to the clients.</param>
-    public RedisWorld(World world, SeededRandom random, RedisCounts counts, RedisPlot plot = RedisPlot.AnyFaults)
+    public RedisWorld(World world, SeededRandom random, RedisPlot plot)
     {
-        (World, this.random, this.counts, this.plot) = (world, random, counts, plot);
+        (World, this.random, this.plot) = (world, random, plot);
         losses = plot == RedisPlot.LostLeaders ? new LeaderLosses(this, random.Fork()) : null;
-        var tallies = new Tallies(this, random.Fork());
-        var queues = new Queues(this, random.Fork());
+        if (world.Has(Features.Tallies)) workloads.AddRange(Enumerable.Repeat(new Tallies(this, random.Fork()), 2));
+        if (world.Has(Features.Workers)) workloads.Add(new Queues(this, random.Fork()));
+        if (world.Has(Features.Eviction)) workloads.AddRange(Enumerable.Repeat(new CacheWrites(this), 3));
+        if (world.Has(Features.Subscribers)) workloads.Add(new Publications(this, random.Fork()));
+        if (world.Has(Features.Notifications)) workloads.Add(new Publications(this, random.Fork()) { AreOfKeys = true });
+        if (world.Has(Features.Tracking)) workloads.Add(new CachingClients(this, random.Fork()));
+        if (world.Has(Features.SplitWrites)) workloads.Add(new SplitWrites(this, random.Fork()));
+        if (world.Has(Features.LargeCommands)) workloads.Add(new LargeTransactions(this, random.Fork()));
+        if (!world.Has(Features.Commands)) return;
         modelled = new ModelledKeys(this, random.Fork());
-        workloads = plot == RedisPlot.CalmQueues ? [queues] :
-            plot == RedisPlot.FullCache ? [new CacheWrites(this), tallies, queues] :
-            plot == RedisPlot.Notifications ? [new Publications(this, random.Fork()) { AreOfKeys = true }] :
-            plot is RedisPlot.Caches or RedisPlot.CalmCaches ? [new CachingClients(this, random.Fork())] :
-            plot == RedisPlot.SplitWrites ? [new SplitWrites(this, random.Fork())] :
-            plot == RedisPlot.LargeCommands ? [new LargeTransactions(this, random.Fork()), tallies] :
-        [
-            tallies, tallies, tallies, new Transfers(this, random.Fork()), new OrderedPairs(this, random.Fork()), modelled, modelled,
-            new ExpiringKeys(this, random.Fork(), losses), new Publications(this, random.Fork()), queues, new Flushes(this),
-        ];
+        workloads.AddRange(
+            modelled, modelled, new Transfers(this, random.Fork()), new OrderedPairs(this, random.Fork()),
+            new ExpiringKeys(this, random.Fork(), losses), new Flushes(this));
     }
+
+    /// <summary>False if no feature of the world needs Redis clients.</summary>
+    public bool HasClients => workloads.Count > 0;
 
     /// <summary>The world.</summary>
     public World World { get; }
@@ -77,21 +75,11 @@ internal sealed class RedisWorld : IServerPart, IDisposable
     public bool TakesLargeCommands => HasLevel(FeatureLevels.Fourth);
 
     /// <inheritdoc/>
-    public ICallHandler Enter(SimulatedNode node) => nodes[node.Machine] = RedisPart.Of(World, node, random.Fork());
-
-    /// <inheritdoc/>
-    public void Start(SimulatedNode node) => nodes[node.Machine].Serve();
-
-    /// <inheritdoc/>
-    public void Open(SimulatedNode node, KeyValueStore store)
-    {
-    }
-
-    /// <inheritdoc/>
     public void Begin() => World.Scheduler.After(random.Between(TimeSpan.Zero, MostGap), () =>
     {
-        if (plot is RedisPlot.CalmQueues or RedisPlot.CalmCaches) World.Network.Conditions = NetworkConditions.Healed;
-        if (!isStopped) Burst();
+        if (plot == RedisPlot.Calm) World.Network.Conditions = NetworkConditions.Healed;
+        bool isHealing = World.IsHealed && Now < World.CalmSince; // with the default times, that may take minutes
+        if (!isStopped && (!isHealing || random.Chance(0.1))) Burst();
         if (!isStopped || isBusy.Contains(true)) Begin();
         else Launch(FinishAsync);
     });
@@ -100,17 +88,17 @@ internal sealed class RedisWorld : IServerPart, IDisposable
     public void Stop() => isStopped = true;
 
     /// <inheritdoc/>
-    public void Dispose() => modelled.Dispose();
+    public void Dispose() => modelled?.Dispose();
 
     /// <summary>Connects to a random machine. Returns null if it is down.</summary>
-    public RedisSocket? Connect(int client) => nodes.GetValueOrDefault(random.Pick(World.Machines)) is { Process.IsAlive: true } node
+    public RedisSocket? Connect(int client) => random.Pick(World.Machines).Run?.Redis is { Process.IsAlive: true } node
         ? new RedisSocket(this, client, node, random)
         : null;
 
     /// <summary>Returns true if no fault excuses a delay of a request that was sent at <paramref name="began"/>.</summary>
     public bool IsUndisturbed(Machine asked, TimeSpan began) =>
         began >= World.CalmSince
-        || (plot == RedisPlot.CalmQueues && World.Machines.Count(one => !one.IsUp || one.RestartedAt > began) < 2) // upgrades may overlap
+        || (plot == RedisPlot.Calm && World.Machines.Count(one => !one.IsUp || one.RestartedAt > began) < 2) // upgrades may overlap
         || losses?.HasSpared(asked, began) is true;
 
     /// <summary>Returns the tag of a random slot. In a cluster it is one of those that move.</summary>
@@ -135,7 +123,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
     public long NextPlace() => ++places;
 
     /// <summary>Adds one to a count of <see cref="RedisCounts"/>.</summary>
-    public void Count(string name) => counts.Add(name);
+    public void Count(string name) => World.Count(name);
 
     /// <summary>Starts work. If it throws, the world ends.</summary>
     public void Launch(Func<Task> work) => _ = work().ContinueWith(
@@ -192,7 +180,7 @@ internal sealed class RedisWorld : IServerPart, IDisposable
             return;
         }
 
-        if (nodes.Values.FirstOrDefault(static node => node is { Process.IsAlive: true, ReservedBytes: not 0 }) is { } leaking)
+        if (World.Machines.Find(static one => one is { IsUp: true, Run.Redis.ReservedBytes: not 0 })?.Run!.Redis is { } leaking)
             World.Fail(new("commands keep memory", $"{leaking.Process.Name} has {leaking.ReservedBytes} bytes reserved"));
 
         IsIdle = true;
@@ -208,24 +196,6 @@ internal enum RedisPlot
     /// <summary>Shards without other faults lose leaders. Clients must not notice.</summary>
     LostLeaders,
 
-    /// <summary>A world without faults has only queues. Workers must be woken in time while slots move and leaders change.</summary>
-    CalmQueues,
-
-    /// <summary>All faults of the world meet a cache that is larger than the memory.</summary>
-    FullCache,
-
-    /// <summary>All faults of the world meet transactions that fill groups of entries.</summary>
-    LargeCommands,
-
-    /// <summary>All faults of the world meet <c>MSET</c> on keys of several shards.</summary>
-    SplitWrites,
-
-    /// <summary>All faults of the world meet subscribers of keyspace notifications.</summary>
-    Notifications,
-
-    /// <summary>All faults of the world meet clients with caches.</summary>
-    Caches,
-
-    /// <summary>Clients with caches meet only moves and new leaders. These must rarely cost them a whole cache.</summary>
-    CalmCaches,
+    /// <summary>Only slots move and leaders change. Workers must be woken in time, and caches must rarely be dropped.</summary>
+    Calm,
 }

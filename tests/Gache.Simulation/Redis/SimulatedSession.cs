@@ -16,7 +16,7 @@ internal sealed class SimulatedSession : IClientConnection
 
     /// <summary>Opens the session.</summary>
     public SimulatedSession(RedisPart node, bool isVersion3 = false) =>
-        session = new RedisSession(node, this, new RespWriter(written) { IsVersion3 = isVersion3 }, new RedisLogin(null));
+        session = new RedisSession(node, this, new RespWriter(written) { IsVersion3 = isVersion3 }, node.LogIn());
 
     /// <summary>How the commands of the running pipeline have ended.</summary>
     public List<CommandOutcomeKind> Outcomes { get; } = [];

@@ -1,19 +1,15 @@
-using Gache.Cluster;
-using Gache.Cluster.Calls;
-using Gache.Node.Requests;
 using Gache.Node.Settings;
 using Gache.Simulation.Nodes;
-using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Settings;
 
 namespace Gache.Simulation.Shards;
 
 /// <summary>
-/// Runs the exchange of settings at every node, and an operator who changes some at any node. In the end all nodes and logs must have the
-/// last confirmed value, or one that was never confirmed. All nodes must run with the options that only the first machine was given.
+/// An operator changes settings at any node. In the end all nodes and logs must have the last confirmed value, or one that was never
+/// confirmed. All nodes must run with the options that the first machine was given.
 /// </summary>
-internal sealed class SettingsWorld(World world, SeededRandom random) : IServerPart
+internal sealed class SettingsWorld(World world, SeededRandom random) : IWorldPart
 {
     private const SettingId Changed = SettingId.SlowLogMicroseconds;
     private const long LeastLimitBytes = 1L << 30;
@@ -21,14 +17,10 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IServerP
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
     private static readonly TimeSpan MostPause = TimeSpan.FromSeconds(3);
 
-    private readonly Dictionary<Machine, (Router Router, SettingsExchange Exchange)> parts = [];
     private readonly HashSet<long?> unconfirmed = [];
     private readonly HashSet<long?> withLimits = [];
     private long? confirmed;
     private long last;
-
-    /// <inheritdoc/>
-    public IReadOnlyList<string> Keys => [];
 
     /// <inheritdoc/>
     public int Judged { get; private set; }
@@ -37,44 +29,15 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IServerP
     public bool IsIdle => world.Machines.TrueForAll(HasFinalSettings);
 
     /// <inheritdoc/>
-    public ICallHandler Enter(SimulatedNode node)
-    {
-        var router = new Router(node.Time, node.Run, Timeout);
-        var nodes = new AllNodes(router, node.Machine.ApiAddress);
-        parts[node.Machine] = (router, new SettingsExchange(node.Settings!, router, nodes, () => node.Shard));
-        return new Questions(nodes);
-    }
-
-    /// <inheritdoc/>
-    public void Start(SimulatedNode node)
-    {
-        (Router router, SettingsExchange exchange) = parts[node.Machine];
-        exchange.Start();
-        Attach();
-
-        void Attach()
-        {
-            router.Attach(node.Cluster, node.Calls, () => node.Shard!.Status);
-            if (node.Cluster is null) node.Process.After(ClusterTimes.Tick, Attach);
-        }
-    }
-
-    /// <inheritdoc/>
-    public void Open(SimulatedNode node, KeyValueStore store)
-    {
-        // The last look reads the stores of the running members.
-    }
-
-    /// <inheritdoc/>
     public void Begin() => world.Scheduler.After(Timeout + random.Between(TimeSpan.Zero, MostPause), () =>
     {
-        if (world.IsHealed) return;
+        if (world.IsHealed || !world.Has(Features.Settings)) return;
         Machine machine = random.Pick(world.Machines);
 
         // A shard of an earlier level keeps settings only in memory.
         bool mayChange = world.Shards.TrueForAll(shard => shard.Leader?.Run?.Store is { FeatureLevel: >= FeatureLevels.Fourth });
-        if (mayChange && machine is { Process.IsRunning: true, Run: { Replica: not null, Cluster: not null } node })
-            node.Run(() => _ = ChangeAsync(node, parts[machine].Exchange, ++last));
+        if (mayChange && machine is { Process.IsRunning: true, Run: { Replica: not null } node })
+            node.Run(() => _ = ChangeAsync(node, node.Parts!.SettingsExchange, ++last));
         Begin();
     });
 
@@ -89,10 +52,11 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IServerP
     {
         ClusterSettings changes = ClusterSettings.None.With(Changed, value, date: 0);
         if (!world.Shards.TrueForAll(shard => shard.Leader?.Run?.Store is { FeatureLevel: >= FeatureLevels.Fifth })) return changes;
+        if (world.Has(Features.Eviction)) return changes; // its clients change the limit themselves
         withLimits.Add(value);
         return changes.With(SettingId.MaxStoreBytes, LeastLimitBytes + value, date: 0)
             .With(SettingId.IdleSeconds, value, date: 0)
-            .WithText(SettingId.SubscriberBuffer, new SubscriberBuffer(value).ToString(), date: 0)
+            .WithText(SettingId.SubscriberBuffer, new SubscriberBuffer(LeastLimitBytes + value).ToString(), date: 0)
             .WithText(SettingId.Evict, $"cache{value}:", date: 0);
     }
 
@@ -100,7 +64,7 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IServerP
     private bool UsesFinalLimits(SimulatedNode node, SettingValues values) => values.IdleSeconds is > 0 and var value
         ? (value >= confirmed || unconfirmed.Contains(value) || !withLimits.Contains(confirmed))
             && node.Shard!.Status.MaxStoreBytes == LeastLimitBytes + value
-            && values.SubscriberBuffer.HardBytes == value
+            && values.SubscriberBuffer.HardBytes == LeastLimitBytes + value
             && values.Evict?.ToString() == $"db0/cache{value}:*"
         : !withLimits.Contains(confirmed);
 
@@ -123,16 +87,7 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IServerP
         bool isStored = store.FeatureLevel < FeatureLevels.Fourth || store.Settings.Includes(live.Known.ForLevel(store.FeatureLevel));
         return isStored && value == other.Known.Cluster.ValueOf(Changed) && (value == confirmed || unconfirmed.Contains(value))
             && live.Values.IdleSeconds == other.Values.IdleSeconds && UsesFinalLimits(machine.Run, live.Values)
-            && OptionTexts.Of(live.Own.In(live.Known.Cluster)) == OptionTexts.Of(StartLines.Given)
-            && !parts[machine].Exchange.Options.Alarms().Any();
-    }
-
-    private sealed class Questions(AllNodes nodes) : ICallHandler
-    {
-        public void Handle(
-            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
-        {
-            if (kind == CallKind.Question) nodes.Handle(from, kind, body, answer, abandoned);
-        }
+            && (!world.Has(Features.TakenOptions) || OptionTexts.Of(live.Own.In(live.Known.Cluster)) == OptionTexts.Of(StartLines.Given))
+            && !machine.Run.Parts!.SettingsExchange.Options.Alarms().Any();
     }
 }

@@ -11,8 +11,8 @@ namespace Gache.Simulation.Watching;
 /// <param name="Revision">The revision in that shard.</param>
 /// <param name="Key">The key.</param>
 /// <param name="Kind">The kind of change.</param>
-/// <param name="Value">The new value in hexadecimal digits.</param>
-internal sealed record CommittedChange(int Slot, ulong Epoch, ulong Revision, string Key, KeyChangeKind Kind, string Value);
+/// <param name="Value">The new value in hexadecimal digits; null for a collection.</param>
+internal sealed record CommittedChange(int Slot, ulong Epoch, ulong Revision, string Key, KeyChangeKind Kind, string? Value);
 
 /// <summary>All changes of all shards, as reported by every replica that applies them. Watches must report the same.</summary>
 internal sealed class CommittedChanges(World world)
@@ -20,7 +20,8 @@ internal sealed class CommittedChanges(World world)
     private readonly Dictionary<(ShardId Shard, ulong Revision), CommittedChange> all = [];
 
     /// <summary>The changes in the order in which a watcher of any key must get them: by epoch, and by revision within each.</summary>
-    public IEnumerable<CommittedChange> InOrder => all.Values.OrderBy(change => change.Epoch).ThenBy(change => change.Revision);
+    public IEnumerable<CommittedChange> InOrder =>
+        all.Values.Where(change => change.Kind != KeyChangeKind.Message).OrderBy(change => change.Epoch).ThenBy(change => change.Revision);
 
     /// <summary>Returns an observer for a replica.</summary>
     public IChangeObserver ObserverOf(ShardId shard, KeyValueStore store) => new Observer(this, shard, store);
@@ -35,6 +36,6 @@ internal sealed class CommittedChanges(World world)
     {
         public void KeyChanged(in KeyChange change) => owner.See(shard, new CommittedChange(
             change.Slot, store.SlotAt(change.Slot).Epoch, change.Revision, Encoding.UTF8.GetString(change.Key), change.Kind,
-            Convert.ToHexString(change.Value)));
+            change.Collection is null && change.CopiedList.IsEmpty ? Convert.ToHexString(change.Value) : null));
     }
 }

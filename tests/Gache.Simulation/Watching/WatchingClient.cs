@@ -39,15 +39,6 @@ internal sealed class WatchingClient
         world.Scheduler.After(Again, Open);
     }
 
-    /// <summary>The number of changes that the client was told.</summary>
-    public int Told => stretches.Sum(stretch => stretch.Told.Count);
-
-    /// <summary>How often a watch continued from a cursor.</summary>
-    public int Resumed { get; private set; }
-
-    /// <summary>How often that failed because the history did not reach back far enough.</summary>
-    public int Compacted { get; private set; }
-
     /// <summary>Returns true if the client's cursor is past all committed changes.</summary>
     public bool HasSeenAll(CommittedChanges changes) => cursor is not null && TryPlaces(cursor, out List<SlotPlace> places)
         && changes.InOrder.Where(change => filter.Includes(change.Slot) && filter.Matches(Encoding.UTF8.GetBytes(change.Key)))
@@ -85,7 +76,8 @@ internal sealed class WatchingClient
         }
     }
 
-    private static bool IsTold(CommittedChange committed, CommittedChange told) => committed with { Epoch = 0 } == told;
+    private static bool IsTold(CommittedChange committed, CommittedChange told) =>
+        committed with { Epoch = 0, Value = committed.Value ?? told.Value } == told;
 
     private static bool IsBehind(List<SlotPlace> places, CommittedChange change)
     {
@@ -101,14 +93,14 @@ internal sealed class WatchingClient
     {
         int opened = ++watch;
         Machine machine = random.Pick(world.Machines);
-        if (machine.Process is not { IsAlive: true } process || machine.Run?.Cluster is not { } cluster)
+        if (machine.Process is not { IsAlive: true } process || machine.Run?.Parts?.Watches is not { } watches)
         {
             world.Scheduler.After(Again, Open);
             return;
         }
 
         process.Killed += () => Ended(opened);
-        process.After(Way, () => _ = WatchAsync(opened, process, cluster.Watches));
+        process.After(Way, () => _ = WatchAsync(opened, process, watches()));
     }
 
     private async Task WatchAsync(int opened, SimulatedProcess process, NodeWatches watches)
@@ -132,7 +124,7 @@ internal sealed class WatchingClient
             return;
         }
 
-        if (from is not null) Resumed++;
+        if (from is not null) world.Count("resumed watches");
         WatchEnd end = await watcher.RunAsync(new Sink(this, opened, process)).ConfigureAwait(false);
         if (opened != watch) return;
         if (end == WatchEnd.Compacted) NoteCompacted();
@@ -141,7 +133,7 @@ internal sealed class WatchingClient
 
     private void NoteCompacted()
     {
-        Compacted++;
+        world.Count("compacted watches");
         cursor = null;
     }
 
@@ -183,6 +175,7 @@ internal sealed class WatchingClient
             while (IsHeard && batch.TryTake(out WatchedChange change, out string? cursor))
             {
                 client.Take(cursor);
+                client.world.Count("watched changes");
                 client.stretches[^1].Told.Add(new CommittedChange(
                     change.Slot, 0, change.Revision, Encoding.UTF8.GetString(change.Key), change.Kind, Convert.ToHexString(change.Value)));
                 if (client.random.Chance(Leaves)) client.Ended(opened); // possibly in the middle of a batch

@@ -1,5 +1,4 @@
 using System.Text;
-using Gache.Cluster.Calls;
 using Gache.Raft.Log;
 using Gache.Replication;
 using Gache.Replication.Requests;
@@ -15,7 +14,7 @@ namespace Gache.Simulation.Workload;
 /// Keeps a leader busy with a random mix of plain writes, rehearsals and long requests. They fill a cache, and some of their keys expire.
 /// Each request must be proposed within <see cref="MostBatches"/> writes to the log.
 /// </summary>
-internal sealed class Contenders(World world, SeededRandom random) : IServerPart, ICallHandler
+internal sealed class Contenders(World world, SeededRandom random) : IWorldPart
 {
     /// <summary>Five clients may stand before a request. A round has a batch for each source, and some to free memory.</summary>
     private const int MostBatches = 48;
@@ -40,28 +39,7 @@ internal sealed class Contenders(World world, SeededRandom random) : IServerPart
     }
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> Keys { get; } = [];
-
-    /// <inheritdoc/>
     public int Judged { get; private set; }
-
-    /// <inheritdoc/>
-    public ICallHandler Enter(SimulatedNode node) => this;
-
-    /// <inheritdoc/>
-    public void Handle(
-        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
-        world.Fail(new("an unexpected call", $"{kind}"));
-
-    /// <inheritdoc/>
-    public void Start(SimulatedNode node)
-    {
-    }
-
-    /// <inheritdoc/>
-    public void Open(SimulatedNode node, KeyValueStore store)
-    {
-    }
 
     /// <inheritdoc/>
     public void Begin() => world.Scheduler.After(random.Between(2 * BurstTime, MostGap), () =>

@@ -3,6 +3,13 @@ namespace Gache.Simulation.Workload;
 /// <summary>The operations of the clients of a world. Values of type double are probabilities, 0 to 1.</summary>
 public sealed record WorkloadOptions
 {
+    /// <summary>Many readers that ask any member, with keys that expire soon.</summary>
+    public static WorkloadOptions ReadersAtAnyMember { get; } = new()
+    {
+        Clients = 12, MostThinking = TimeSpan.FromMilliseconds(300), Mix = [20, 5, 5, 65, 5], AsksLeader = 0.2,
+        LongestTtl = TimeSpan.FromMilliseconds(500),
+    };
+
     /// <summary>The number of clients. Each has one request at a time.</summary>
     public int Clients { get; init; } = 4;
 

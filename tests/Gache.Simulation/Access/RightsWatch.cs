@@ -2,26 +2,27 @@ using System.Text;
 using Gache.Cluster.Watches;
 using Gache.Replication.History;
 using Gache.Replication.Node;
+using Gache.Simulation.Nodes;
 using Gache.Simulation.Watching;
 
-namespace Gache.Simulation.Tests.Access;
+namespace Gache.Simulation.Access;
 
 /// <summary>A client that watches a key at one node until its right ends.</summary>
 /// <param name="node">The node.</param>
 /// <param name="permit">The right, as the node gave it.</param>
 /// <param name="told">Called when the client is told a change.</param>
-internal sealed class RightsWatch(RightsNode node, Permit permit, Action told) : IWatchSink
+internal sealed class RightsWatch(SimulatedNode node, Permit permit, Action told) : IWatchSink
 {
-    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan LookEvery = TimeSpan.FromMilliseconds(20);
 
     private readonly SimulatedPermit simulated = new(); // the callbacks of the real one would run on other threads
 
     /// <summary>Watches a key until the right or the watch ends.</summary>
     public async Task RunAsync(string key)
     {
-        if (node.Run.Cluster is not { } cluster) return;
         Look();
-        WatchStart start = await cluster.Watches.BeginAsync(simulated, WatchFilter.OfKey(Encoding.UTF8.GetBytes(key)), null).ConfigureAwait(false);
+        var filter = WatchFilter.OfKey(Encoding.UTF8.GetBytes(key));
+        WatchStart start = await node.Parts!.Watches!().BeginAsync(simulated, filter, null).ConfigureAwait(false);
         using Watcher? watcher = start.Watcher;
         if (watcher is not null) await watcher.RunAsync(this).ConfigureAwait(false);
     }
@@ -49,7 +50,7 @@ internal sealed class RightsWatch(RightsNode node, Permit permit, Action told) :
         // Nobody reads.
     }
 
-    private void Look() => node.Run.Process.After(LookEvery, () =>
+    private void Look() => node.Process.After(LookEvery, () =>
     {
         if (permit.Ended.IsCancellationRequested) simulated.End();
         else Look();

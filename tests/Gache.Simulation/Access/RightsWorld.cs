@@ -1,25 +1,29 @@
 using System.Text;
-using Gache.Cluster.Calls;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
+using Gache.Replication.Reads;
 using Gache.Simulation.Network;
 using Gache.Simulation.Nodes;
 using Gache.Simulation.Shards;
+using Gache.Simulation.Workload;
 using Gache.Store;
 using Gache.Store.Changes;
 using Gache.Store.Slots;
 
-namespace Gache.Simulation.Tests.Access;
+namespace Gache.Simulation.Access;
 
 /// <summary>
-/// Administrators who change rights, and visitors who use them at all nodes of a world. Each decision of a node is compared with a naive model of the
-/// committed documents (P13).
+/// Administrators who change rights, and visitors who use them at all nodes of a world. Each decision of a node is compared with a
+/// naive model of the committed documents (P13).
 /// </summary>
-internal sealed class RightsWorld : IServerPart
+internal sealed class RightsWorld(World world, SeededRandom random, WorkloadOptions workload) : IWorldPart
 {
-    /// <summary>The key of the document.</summary>
-    public const string Key = "\0gache/access";
+    /// <summary>The token of the Redis clients. Each document has it, with rights that never change.</summary>
+    public const string AppToken = "gache_app";
+
+    /// <summary>The key of all nodes.</summary>
+    public static readonly ClusterKey ClusterKey = ClusterKey.Create();
 
     private const int Users = 4;
     private const double OldTokens = 0.5;
@@ -33,35 +37,23 @@ internal sealed class RightsWorld : IServerPart
     private static readonly TimeSpan MostUntilChange = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan MostWait = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan MostUntilVisit = TimeSpan.FromMilliseconds(100);
-    private static readonly ClusterKey ClusterKey = ClusterKey.Create();
+    private static readonly AccessUser App = WithToken(AppToken) with { Read = [[]], Write = [[]] };
 
-    private readonly World world;
-    private readonly SeededRandom random;
-    private readonly string[] keys;
-    private readonly Dictionary<Machine, RightsNode> nodes = [];
-    private readonly List<(TimeSpan At, AccessDocument Document)> documents = [(TimeSpan.Zero, AccessDocument.Empty)]; // as the first replica applied them
+    private readonly string[] keys = [.. Enumerable.Range(0, workload.Keys).Select(workload.KeyOf)];
+    private readonly Dictionary<SimulatedNode, RightsNode> nodes = [];
+    private readonly List<(TimeSpan At, AccessDocument Document)> documents = [(TimeSpan.Zero, AccessDocument.Empty)]; // first applied
     private readonly List<AccessDocument> committed = [AccessDocument.Empty]; // after a recovery, two may have the same number
     private readonly List<(string User, string Token)> tokens = [];
-    private readonly AccessOptions options = new(() => ClusterKey);
     private bool isStopped;
 
-    /// <summary>Creates the part for a world.</summary>
-    public RightsWorld(World world, SeededRandom random, IEnumerable<string> keys) => (this.world, this.random, this.keys) = (world, random, [.. keys]);
-
     /// <inheritdoc/>
-    public IReadOnlyList<string> Keys { get; } = [Key];
+    public IReadOnlyList<string> Keys { get; } = [Encoding.UTF8.GetString(ReservedKeys.Access)];
 
     /// <inheritdoc/>
     public int Judged { get; private set; }
 
     /// <inheritdoc/>
-    public ICallHandler Enter(SimulatedNode node) => nodes[node.Machine] = new RightsNode(world, node, node.Time, node.Calls!, options);
-
-    /// <inheritdoc/>
-    public void Start(SimulatedNode node) => nodes[node.Machine].Start();
-
-    /// <inheritdoc/>
-    public void Open(SimulatedNode node, KeyValueStore store) => store.Observe(new Observer(this));
+    public void Open(KeyValueStore store) => store.Observe(new Observer(this));
 
     /// <inheritdoc/>
     public void Begin()
@@ -77,7 +69,7 @@ internal sealed class RightsWorld : IServerPart
     private void Look() => world.Scheduler.After(LookEvery, () =>
     {
         Machine? owner = FindOwner();
-        foreach (RightsNode node in nodes.Values.Where(node => node.Run.Process.IsAlive && node.Run.Replica is not null))
+        foreach (RightsNode node in Members())
         {
             TimeSpan now = world.Scheduler.Now;
             if (owner is null || !CanReach(node.Run.Machine, owner) || AsksOwnShard(node, owner)) node.ReachableSince = TimeSpan.MaxValue;
@@ -94,10 +86,11 @@ internal sealed class RightsWorld : IServerPart
     private void LookAt(RightsNode node, TimeSpan now)
     {
         ulong number = node.Keeper.Rules?.Document.Number ?? 0;
-        if (number < node.Number) world.Fail(new("a copy of the rights went back", $"{node.Run.Process.Name} has {number}, and had {node.Number}"));
+        if (number < node.Number)
+            world.Fail(new("a copy of the rights went back", $"{node.Run.Process.Name} has {number}, and had {node.Number}"));
         node.Number = number;
         if (IsSettled(node.ReachableSince, now) && IsSettled(node.RunningSince, now) && number < LeastAt(now))
-            world.Fail(new("a copy of the rights is old", $"{node.Run.Process.Name} has {number}, and {LeastAt(now)} was in force a second ago; it was confirmed {node.Keeper.Age} ago"));
+            world.Fail(new("a copy of the rights is old", $"{node.Run.Process.Name} has {number}, not {LeastAt(now)}: {node.Keeper.Age}"));
     }
 
     private static bool IsSettled(TimeSpan since, TimeSpan now) => since < now && now - since > Settling;
@@ -105,19 +98,21 @@ internal sealed class RightsWorld : IServerPart
     /// <summary>Returns the number of the document that was in force a second ago.</summary>
     private ulong LeastAt(TimeSpan now) => documents.FindLast(one => one.At <= now - Promised || one.At == TimeSpan.Zero).Document.Number;
 
-    /// <summary>Returns the leader that serves the rights, if all members of its shard can reach it; else null. With a slow disk it answers late.</summary>
+    /// <summary>Returns the leader that serves the rights, if its disk is fast and all its members can reach it; else null.</summary>
     private Machine? FindOwner()
     {
         if (world.Network.Conditions != NetworkConditions.Calm && world.Network.Conditions != NetworkConditions.Healed) return null;
         SimulatedShard? shard = world.Shards.Find(one => one.Leader?.Run?.Store?.PhaseOf(Slot) == SlotPhase.Owned);
-        return shard?.Leader is { Process.IsRunning: true } leader && leader.Speed.Slowness == TimeSpan.Zero && shard.Machines.TrueForAll(member => member.Process is { IsRunning: true } && CanReach(member, leader)) ? leader : null;
+        return shard?.Leader is { Process.IsRunning: true } leader && leader.Speed.Slowness == TimeSpan.Zero
+            && shard.Machines.TrueForAll(member => member.Process is { IsRunning: true } && CanReach(member, leader)) ? leader : null;
     }
 
     /// <summary>
-    /// Returns true if the node's shard owned the slot, and lost its majority before the node could apply that the slot moved. The node then asks its own
-    /// shard in vain.
+    /// Returns true if the node's shard owned the slot, and lost its majority before the node could apply that the slot moved.
+    /// The node then asks its own shard in vain.
     /// </summary>
-    private static bool AsksOwnShard(RightsNode node, Machine owner) => node.Run.Machine.Shard != owner.Shard && node.Run.Store?.PhaseOf(Slot) == SlotPhase.Owned;
+    private static bool AsksOwnShard(RightsNode node, Machine owner) =>
+        node.Run.Machine.Shard != owner.Shard && node.Run.Store?.PhaseOf(Slot) == SlotPhase.Owned;
 
     private bool CanReach(Machine one, Machine other) =>
         world.Network.Lines.IsOpen(one.RaftAddress, other.RaftAddress) && world.Network.Lines.IsOpen(other.RaftAddress, one.RaftAddress);
@@ -134,7 +129,7 @@ internal sealed class RightsWorld : IServerPart
     {
         try
         {
-            await node.Keeper.ChangeAsync(document => (change(document), null)).ConfigureAwait(false);
+            await node.Keeper.ChangeAsync(document => (change(document).With("app", App), null)).ConfigureAwait(false);
         }
 #pragma warning disable CA1031 // whatever it is, it is the node's failure and goes to the world
         catch (Exception exception)
@@ -151,14 +146,19 @@ internal sealed class RightsWorld : IServerPart
         switch (random.Next(4))
         {
             case 0: return document => document.With(name, null);
-            case 1: return document => document.With(name, (document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody) with { Tokens = new Dictionary<string, AccessToken>() });
-            case 2: return document => document.With(name, (document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody) with { Read = read });
+            case 1: return document => document.With(name, UserIn(document) with { Tokens = AccessUser.Nobody.Tokens });
+            case 2: return document => document.With(name, UserIn(document) with { Read = read });
             default:
                 string token = $"gache_{tokens.Count}";
                 tokens.Add((name, token));
-                return document => document.With(name, new AccessUser { Read = read, Tokens = new Dictionary<string, AccessToken> { ["1"] = new(AccessRules.HashOf(token), null) } });
+                return document => document.With(name, WithToken(token) with { Read = read });
         }
+
+        AccessUser UserIn(AccessDocument document) => document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody;
     }
+
+    private static AccessUser WithToken(string token) =>
+        new() { Tokens = new Dictionary<string, AccessToken> { ["1"] = new(AccessRules.HashOf(token), null) } };
 
     private void VisitSoon() => world.Scheduler.After(random.Between(TimeSpan.Zero, MostUntilVisit), () =>
     {
@@ -172,18 +172,28 @@ internal sealed class RightsWorld : IServerPart
         node.Run.Process.After(Way, () => _ = VisitAsync(node, token, key, isWatch, wait));
     });
 
-    /// <summary>
-    /// Asks a node for a permit as the HTTP server does for each request, and judges the decision. May then watch the key, or wait for a change of it.
-    /// </summary>
+    /// <summary>Asks for a permit as the HTTP server does, and judges the decision. May then watch the key, or wait for it.</summary>
     private async Task VisitAsync(RightsNode node, string token, string key, bool isWatch, TimeSpan wait)
     {
         if (node.Keeper.IsBehind) await node.Keeper.CatchUpAsync().ConfigureAwait(false);
         if (node.Keeper.Rules is not { } rules) return;
         Permit? permit = rules.Find(token)?.For(Rights.Read, Encoding.UTF8.GetBytes(key));
         Judge(node, token, key, permit is not null);
-        if (permit is not null && wait > TimeSpan.Zero && await node.AwaitChangeAsync(key, wait).ConfigureAwait(false) && await permit.HoldsAsync().ConfigureAwait(false))
-            Judge(node, token, key, isAllowed: true);
-        if (permit is not null && isWatch) await new RightsWatch(node, permit, () => Judge(node, token, key, isAllowed: true)).RunAsync(key).ConfigureAwait(false);
+        if (permit is null) return;
+        bool hasWaited = wait > TimeSpan.Zero && await AwaitChangeAsync(node.Run.Machine, key, wait).ConfigureAwait(false);
+        if (hasWaited && await permit.HoldsAsync().ConfigureAwait(false)) JudgeUse();
+        if (isWatch) await new RightsWatch(node.Run, permit, JudgeUse).RunAsync(key).ConfigureAwait(false);
+
+        void JudgeUse() => Judge(node, token, key, isAllowed: true);
+    }
+
+    /// <summary>Reads a key after its next change, as <c>?wait=</c> does. Returns false if the machine cannot read the key.</summary>
+    private static async Task<bool> AwaitChangeAsync(Machine machine, string key, TimeSpan wait)
+    {
+        using ReadAnswer first = await machine.ReadAsync(key, ReadLevel.Linearizable).ConfigureAwait(false);
+        ClientOperation next = new() { Client = 0, Invoked = 0, Kind = OperationKind.Read, Key = key, Known = first.Revision, Wait = wait };
+        using ReadAnswer changed = await machine.ReadAsync(next, CancellationToken.None).ConfigureAwait(false);
+        return changed.Refusal is null;
     }
 
     /// <summary>Checks a decision. It is right if one of the documents that were in force in the last second says the same.</summary>
@@ -195,17 +205,21 @@ internal sealed class RightsWorld : IServerPart
         if (isStrict) Judged++;
         if (committed.Exists(one => one.Number >= least && May(one, token, key) == isAllowed)) return;
         world.Fail(new("a wrong decision about a right",
-            $"{node.Run.Process.Name} {(isAllowed ? "allows" : "refuses")} {token} to read {key} by document {node.Keeper.Rules?.Document.Number}; in force is {documents[^1].Document.Number}"));
+            $"{node.Run.Process.Name} {(isAllowed ? "allows" : "refuses")} {token} to read {key} "
+            + $"by document {node.Keeper.Rules?.Document.Number}; in force is {documents[^1].Document.Number}"));
     }
 
     private static bool May(AccessDocument document, string token, string key) =>
-        document.Users.Values.Any(user => user.Tokens.Values.Any(one => one.Hash == AccessRules.HashOf(token)) && user.Read.Any(prefix => key.StartsWith(Encoding.UTF8.GetString(prefix), StringComparison.Ordinal)));
+        document.Users.Values.Any(user => user.Tokens.Values.Any(one => one.Hash == AccessRules.HashOf(token))
+            && user.Read.Any(prefix => key.StartsWith(Encoding.UTF8.GetString(prefix), StringComparison.Ordinal)));
 
-    private RightsNode? PickNode()
-    {
-        RightsNode[] ready = [.. nodes.Values.Where(node => node.Run.Process.IsAlive && node.Run.Replica is not null)];
-        return ready.Length == 0 ? null : random.Pick(ready);
-    }
+    private RightsNode[] Members() =>
+    [
+        .. world.Machines.Where(static machine => machine is { IsUp: true, Run.Replica: not null })
+            .Select(machine => nodes.GetValueOrDefault(machine.Run!) ?? (nodes[machine.Run!] = new RightsNode(machine.Run!))),
+    ];
+
+    private RightsNode? PickNode() => Members() is [_, ..] ready ? random.Pick(ready) : null;
 
     private void See(in KeyChange change)
     {
@@ -218,6 +232,18 @@ internal sealed class RightsWorld : IServerPart
 
         committed.Add(document);
         if (document.Number > documents[^1].Document.Number) documents.Add((world.Scheduler.Now, document));
+    }
+
+    /// <summary>A process, with the times since which it reaches the rights and runs, and the number of its last document.</summary>
+    private sealed record RightsNode(SimulatedNode Run)
+    {
+        public AccessKeeper Keeper => Run.Parts!.Access!;
+
+        public TimeSpan ReachableSince { get; set; } = TimeSpan.MaxValue;
+
+        public TimeSpan RunningSince { get; set; } = TimeSpan.MaxValue;
+
+        public ulong Number { get; set; }
     }
 
     private sealed class Observer(RightsWorld owner) : IChangeObserver
