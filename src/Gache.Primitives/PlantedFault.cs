@@ -181,6 +181,9 @@ public enum PlantedFault
     /// <summary>A silent voter is removed although nobody takes its place.</summary>
     RemovedWithoutSuccessor,
 
+    /// <summary>A silent voter keeps its vote until it counts as dead, so each successor raises the quorum.</summary>
+    SilentVoterKeepsItsVote,
+
     /// <summary>A member says that a request was not executed, although its ring has lost receipts. The write runs twice.</summary>
     MissingReceiptTrusted,
 

@@ -26,6 +26,17 @@ internal static partial class Events
     [LoggerMessage(EventId = 170, Level = LogLevel.Warning, Message = "repair: {Reason}")]
     public static partial void Repairs(this ILogger log, string reason);
 
+    [LoggerMessage(EventId = 185, Level = LogLevel.Information, Message = "voters: {Reason}")]
+    public static partial void ChangesVoters(this ILogger log, string reason);
+
+    [LoggerMessage(EventId = 186, Level = LogLevel.Warning,
+        Message = "--voters {Option} has no effect, because the shard has stored the size {Size}. "
+            + "Correct the option, or change the size with gache cluster voters")]
+    public static partial void StoredSizeWins(this ILogger log, int option, int size);
+
+    [LoggerMessage(EventId = 187, Level = LogLevel.Information, Message = "handing the lead to {Heir} at {Address}, because {Reason}")]
+    public static partial void HandsLeadOver(this ILogger log, NodeId heir, string address, string reason);
+
     [LoggerMessage(EventId = 160, Level = LogLevel.Warning, Message = "this node leads, but {Condition}")]
     public static partial void CommitsNothing(this ILogger log, string condition);
 

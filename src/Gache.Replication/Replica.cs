@@ -33,6 +33,9 @@ namespace Gache.Replication;
 /// So code that awaits an answer must never block.</remarks>
 public sealed class Replica : ITransportEvents
 {
+    /// <summary>The longest time for which a voter that stops waits until a successor has its vote.</summary>
+    public static readonly TimeSpan LongestVoteHandOver = TimeSpan.FromSeconds(5);
+
     private const int MaxArrivals = 8_192;
     private const long StatusEveryTicks = 10;
     private const long DiskEveryTicks = 50;
@@ -125,7 +128,12 @@ public sealed class Replica : ITransportEvents
         waits = new ConditionWaits(state, limits, answers, writes, ServeAgain);
         ItemWaits = new ItemWaits(state, answers);
 
-        members = new MemberKeeper(state, () => levels!.OfLog());
+        taker = new SnapshotTaker(parts.Snapshots, parts.Background, Post)
+        {
+            LastSizeBytes = parts.SnapshotBytes, MaxPreimageBytes = parts.Options.MaxPreimageBytes,
+        };
+        space = new SpaceWatch(state, taker, History, parts.FreeDiskBytes);
+        members = new MemberKeeper(state, space, () => levels!.OfLog());
         loan = new StoreLoan(parts.HandOver, () => guard.Signal());
         var freshness = new Freshness();
         followerReads = new FollowerReads(state, members, freshness, loan);
@@ -135,20 +143,15 @@ public sealed class Replica : ITransportEvents
         settings = new SettingsEntries(state, levels);
         links = new LinkEntries(state);
         calendar = new CalendarEntries(state);
-        transfer = new LeadershipTransfer(state, writes, answers, waits);
+        transfer = new LeadershipTransfer(state, members, writes, answers, waits);
         stall = new Stall(state, reads.Freshness);
-        slow = new SlowLeader(state, stall, transfer, parts.Time);
+        slow = new SlowLeader(state, members.Peers, stall, transfer, parts.Time);
         requests = new MemberRequests(state, members, transfer, levels);
 
-        taker = new SnapshotTaker(parts.Snapshots, parts.Background, Post)
-        {
-            LastSizeBytes = parts.SnapshotBytes, MaxPreimageBytes = parts.Options.MaxPreimageBytes,
-        };
         sender = new SnapshotSender(parts.Snapshots, parts.Background, parts.Transport, Post, parts.Identity.Node);
         files = new KeptFiles(parts.Snapshots, parts.Log, parts.Background, Post, ReplicaOptions.InTicks(parts.Options.CheckFilesEvery));
         foreach (LogDamage damage in parts.Damages) files.Note(damage);
         comparison = new StateComparison(state, members);
-        space = new SpaceWatch(state, taker, History, parts.FreeDiskBytes);
         missing = new MissingFiles(state, files, transfer, parts.FindMissingFile, TakeNoWrites);
         snapshots = new SnapshotSchedule(state, parts.Snapshots, taker, files, space, comparison);
         supply = new FollowerSupply(state, parts.Snapshots, sender, taker, files, comparison);
@@ -239,6 +242,11 @@ public sealed class Replica : ITransportEvents
         get => waits.TryDeclined;
         set => waits.TryDeclined = value;
     }
+
+    private MemberCondition OwnCondition =>
+        state.IsLeaving || state.IsStopping ? MemberCondition.Stopping
+        : slow.WasSlow || state.NoWrites is not null || overdueLoan.Alarm is not null ? MemberCondition.DeclinesLead
+        : MemberCondition.Serves;
 
     private bool HasRequests =>
         writes.Count > 0 || writes.Proposed.Count > 0 || reads.Count > 0 || !rehearser.IsIdle || proposer.HasInherited;
@@ -426,8 +434,14 @@ public sealed class Replica : ITransportEvents
     /// Removes a member for good, because an operator wants it. The member does not come back by itself, even if there is another leader by then.
     /// </summary>
     /// <param name="node">The member. If it is this node, it leads until the change is committed, and then ends (thesis §4.2.2).</param>
+    /// <param name="successor">The learner that gets its vote in the same change; none lets the shard choose.</param>
     /// <returns>The answer. It comes when the change is committed, or after five seconds if that is not known.</returns>
-    public Task<MemberAnswer> RemoveMemberAsync(NodeId node) => Signal(requests.Remove(node));
+    public Task<MemberAnswer> RemoveMemberAsync(NodeId node, NodeId successor = default) => Signal(requests.Remove(node, successor));
+
+    /// <summary>States the number of voters that the shard keeps, because an operator wants it.</summary>
+    /// <param name="voters">A size that <see cref="ShardSize.IsValid"/> accepts.</param>
+    /// <returns>The answer. It comes when the change is committed, or after five seconds if that is not known.</returns>
+    public Task<MemberAnswer> StateSizeAsync(int voters) => Signal(requests.StateSize(voters));
 
     /// <summary>Hands leadership over while this node keeps running. Proposed writes commit first, and new ones wait.</summary>
     /// <param name="to">The voter that is to lead, or none for the one that has most of the log.</param>
@@ -451,6 +465,15 @@ public sealed class Replica : ITransportEvents
         var handedOver = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         Post(() => transfer.HandOver(handedOver, withinTicks));
         return handedOver.Task;
+    }
+
+    /// <summary>Waits after <see cref="HandOverAsync"/> has begun, until a successor has this node's vote or none can take it.</summary>
+    /// <returns>A task that completes within <see cref="LongestVoteHandOver"/>.</returns>
+    public Task AwaitReleaseAsync()
+    {
+        var released = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        Post(() => members.Vote.AwaitRelease(released, state.NowTick + ReplicaOptions.InTicks(LongestVoteHandOver)));
+        return released.Task;
     }
 
     /// <summary>Refuses new requests, lets those under way commit, and hands leadership over.</summary>
@@ -799,7 +822,7 @@ public sealed class Replica : ITransportEvents
         waits.Expire();
         writes.AdaptBound();
         taker.Tick(passed);
-        members.Tick(now);
+        if (members.Tick(now) is { } better) transfer.Offer(better);
         state.RunDue();
         sender.Tick(now, core.Term, state.IsLeader);
         slow.Tick();
@@ -813,6 +836,7 @@ public sealed class Replica : ITransportEvents
         snapshots.Look(isNeededNow: supply.NeedSnapshotNow());
         bool isDiskDue = now / DiskEveryTicks != before / DiskEveryTicks;
         if (isDiskDue) LookAtTheDisk();
+        else if (space.OwnMaxGroupBytes == 0) space.Look(); // the first report decides whether this node is fit to vote
         if (isDiskDue && !state.IsLoading) History.StoreUnlessBusy();
         outgoing.Report = new MemberReport(
             state.AppliedIndex, comparison.Latest.Index, comparison.Latest.Checksum, space.ReportedLimitBytes, space.IsOwnLow)
@@ -858,6 +882,7 @@ public sealed class Replica : ITransportEvents
             stall.Hear(message.Term, arrived.Condition);
             status.Hear(message.Term, arrived.Space);
             members.Silences.Hear(message.Term, arrived.Attendance);
+            if (message.Term >= core.Term) members.Vote.Hear(arrived.CanReleaseVoter);
         }
 
         bool isAnswer = message.Kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
@@ -865,6 +890,7 @@ public sealed class Replica : ITransportEvents
         {
             space.Take(from, arrived.Report);
             comparison.Take(from, arrived.Report);
+            if (message.Kind == MessageKind.HeartbeatAnswer) members.Watch.Hear(from, arrived.MemberCondition);
         }
 
         ulong answered = core.ReadIndex.Round;
@@ -1019,6 +1045,7 @@ public sealed class Replica : ITransportEvents
 
         if (state.IsLeader) (outgoing.StoreTimeMilliseconds, outgoing.ShardCommitIndex) = (state.Clock.Now(), core.HasCommittedInTerm ? core.CommitIndex : 0);
         (outgoing.Condition, outgoing.Space, outgoing.Attendance) = (stall.Leader, status.OwnSpace, members.Silences.Attendance);
+        (outgoing.CanReleaseVoter, outgoing.MemberCondition) = (members.CanReleaseVoter, OwnCondition);
         if (members.Own.IsMute) outputs.Messages.Clear();
         foreach (Message message in outputs.Messages) outgoing.Add(message, core.DurableWrite);
         foreach (ConfirmedReads confirmed in outputs.Reads) reads.Confirm(confirmed);
@@ -1050,6 +1077,7 @@ public sealed class Replica : ITransportEvents
         {
             observedConfiguration = core.ConfigurationIndex;
             members.ConfigurationChanged();
+            space.ConfigurationChanged();
             RememberMembers();
             Status = status.Describe(); // refusals name the leader from now on, and the node must find it here to forward them
         }

@@ -42,6 +42,9 @@ public sealed record MemberStatus(NodeId Node, string RaftAddress, string ApiAdd
     /// <summary>True for a learner that gets a vote only when the shard needs it.</summary>
     public bool IsSpare { get; init; }
 
+    /// <summary>The <c>--priority</c> that the member told when it dialled this one; the default before that.</summary>
+    public int Priority { get; init; } = Transport.PeerIdentity.DefaultPriority;
+
     /// <summary>Why this node could not connect to the member, if nobody leads and the member is not reachable. Null if that is not known.</summary>
     public string? Fault { get; init; }
 
@@ -118,6 +121,9 @@ public sealed record ReplicaStatus
 
     /// <summary>The number of voters that repairs keep; 0 below feature level 5.</summary>
     public int Size { get; init; }
+
+    /// <summary>The reason why this new member has no place in its shard yet; null once it has a vote or is a spare (P17).</summary>
+    public string? Unplaced { get; init; }
 
     /// <summary>How many more machines of the shard may fail before it stops; 0 without a leader.</summary>
     public int FailuresTolerated { get; init; }

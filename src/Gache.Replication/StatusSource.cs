@@ -98,6 +98,7 @@ internal sealed class StatusSource(
             IsStalled = stall.IsStalled,
             Members = [.. configuration.Members.Select(Describe)],
             Size = figures.Level >= FeatureLevels.Fifth ? configuration.Size : 0,
+            Unplaced = members.Vote.Unplaced,
             FailuresTolerated = core.IsLeaderHeard ? Placement.FailuresTolerated(configuration, IsAlive) : 0,
             MaintenanceLeft = members.Maintenance.Left,
             FirstIndex = core.FirstIndex,
@@ -196,7 +197,8 @@ internal sealed class StatusSource(
             IsMissing = isMissing, Fault = fault, FeatureLevel = members.Peers.LevelOf(member.Id),
             Zone = Placement.ZoneOf(members.Peers.WithPresentZone(member)),
             IsSpare = member.IsSpare && core.Configuration.IsLearner(member.Id),
-            Options = (member.Id == core.Id ? state.Identity : members.Peers.Find(member.Id))?.Options ?? SharedOptions.None,
+            Priority = members.Peers.PriorityOf(member.Id),
+            Options = members.Peers.ProcessOf(member.Id)?.Options ?? SharedOptions.None,
         };
     }
 

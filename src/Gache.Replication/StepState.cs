@@ -60,6 +60,9 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
     /// <summary>True while a large command is rehearsed, replicated or applied here. Other requests wait.</summary>
     public bool IsBusyWithLargeCommand { get; set; }
 
+    /// <summary>True once the node hands over its lead and its vote, because it will stop. It still takes requests.</summary>
+    public bool IsLeaving { get; set; }
+
     /// <summary>True once the replica takes no more requests, because the node stops.</summary>
     public bool IsStopping { get; set; }
 

@@ -381,7 +381,7 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     public MemberAnswer MemberAnswer { get; set; } = new(null, MemberRefusal.None, "");
 
-    public Task<MemberAnswer> RemoveMemberAsync(NodeId node)
+    public Task<MemberAnswer> RemoveMemberAsync(NodeId node, NodeId successor = default)
     {
         Wishes.Add(("remove", node));
         return Task.FromResult(MemberAnswer);
@@ -398,6 +398,8 @@ internal sealed class MemoryShard : IShard, IDisposable
         Wishes.Add(($"hold {time}", default));
         return Task.FromResult(MemberAnswer);
     }
+
+    public Task<MemberAnswer> StateSizeAsync(int voters) => Task.FromResult(MemberAnswer);
 
     public LevelAnswer LevelAnswer { get; set; } = new(null, 1, 2);
 

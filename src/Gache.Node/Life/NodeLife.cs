@@ -55,6 +55,8 @@ internal sealed class NodeLife : IAsyncDisposable
             Zone = options.Zone,
             IsSpare = options.IsSpare,
             Options = OptionTexts.WithTaken(options.Shared, settings?.Own.Taken ?? []),
+            Priority = options.Priority,
+            Voters = options.Voters,
         };
         standing = new Standing(first, Lineage: null);
     }
@@ -232,8 +234,9 @@ internal sealed class NodeLife : IAsyncDisposable
             await Seeker.JoinAsync(Identity, joining.ApiAddresses, former, stopping.Token).ConfigureAwait(false);
         RunningMember member = Open(who);
         Begin(member);
+        bool mayWait = options.IsSpare || options.Voters > 0;
         if (hasCreated) logger.Founded(who.Shard, who.Cluster, who.Node);
-        else logger.Joined(who.Shard, who.Cluster, who.Node, options.IsSpare ? "the shard needs it" : "it has caught up");
+        else logger.Joined(who.Shard, who.Cluster, who.Node, mayWait ? "the shard needs it" : "it has caught up");
         await AnnounceAsync(member, loaded: null).ConfigureAwait(false);
     }
 

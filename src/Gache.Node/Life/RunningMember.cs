@@ -83,8 +83,10 @@ internal sealed class RunningMember : IDisposable
     /// <summary>Starts the threads.</summary>
     public void Start() => Threads.Start(Replica);
 
-    /// <summary>Hands leadership over, and waits for that at most the given time.</summary>
-    public Task HandOverAsync(TimeSpan within) => WaitAsync(Replica.HandOverAsync((int)(within / ReplicaOptions.Tick)), within);
+    /// <summary>Hands the lead over within the given time, and the vote within <see cref="Replica.LongestVoteHandOver"/>.</summary>
+    public Task HandOverAsync(TimeSpan within) => Task.WhenAll(
+        WaitAsync(Replica.HandOverAsync((int)(within / ReplicaOptions.Tick)), within),
+        WaitAsync(Replica.AwaitReleaseAsync(), Replica.LongestVoteHandOver));
 
     /// <summary>
     /// Lets pending requests commit and hands leadership over. <see cref="Dispose"/> answers what is left after the time.

@@ -147,6 +147,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
             LastTerm = status?.LastTerm ?? 0,
             LastIndex = status?.LastIndex ?? 0,
             FeatureLevel = status?.FeatureLevel ?? 0,
+            Size = status?.Size ?? 0,
+            IsSpare = options.IsSpare && status?.Role == ReplicaRole.Learner,
             Members = status is null ? [] : [.. status.Members.Select(member => (member.Node, member.ApiAddress))],
         };
     }
@@ -273,8 +275,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public Task<MemberAnswer> RemoveMemberAsync(NodeId node) =>
-        Replica is { } replica ? replica.RemoveMemberAsync(node) : Task.FromResult(MemberAnswer.Not(Outside()));
+    public Task<MemberAnswer> RemoveMemberAsync(NodeId node, NodeId successor = default) =>
+        Replica is { } replica ? replica.RemoveMemberAsync(node, successor) : Task.FromResult(MemberAnswer.Not(Outside()));
 
     /// <inheritdoc/>
     public Task<MemberAnswer> TransferLeadershipAsync(NodeId to) =>
@@ -285,11 +287,15 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         Replica is { } replica ? replica.HoldRepairsAsync(time) : Task.FromResult(MemberAnswer.Not(Outside()));
 
     /// <inheritdoc/>
+    public Task<MemberAnswer> StateSizeAsync(int voters) =>
+        Replica is { } replica ? replica.StateSizeAsync(voters) : Task.FromResult(MemberAnswer.Not(Outside()));
+
+    /// <inheritdoc/>
     public Task<LevelAnswer> UpgradeAsync() =>
         Replica is { } replica ? replica.UpgradeAsync() : Task.FromResult(new LevelAnswer(Outside(), 0, 0));
 
     /// <summary>
-    /// Hands leadership over at once and keeps answering until <see cref="StopAsync"/>. See <see cref="Replica.HandOverAsync"/>.
+    /// Hands the lead and the vote over, and keeps answering until <see cref="StopAsync"/>. See <see cref="Replica.HandOverAsync"/>.
     /// </summary>
     public Task HandOverAsync(TimeSpan within) =>
         life.Phase.Member is { } member && !life.Ended.IsCompleted ? member.HandOverAsync(within) : Task.CompletedTask;

@@ -61,6 +61,12 @@ public sealed record ShardNodeOptions
     /// <summary>True if the node joins as a spare. It then founds no shard.</summary>
     public bool IsSpare { get; init; }
 
+    /// <inheritdoc cref="PeerIdentity.Priority"/>
+    public byte Priority { get; init; } = PeerIdentity.DefaultPriority;
+
+    /// <inheritdoc cref="PeerIdentity.Voters"/>
+    public int Voters { get; init; }
+
     /// <summary>The node's zone, in lower case; empty if its host is its zone.</summary>
     public string Zone { get; init; } = "";
 

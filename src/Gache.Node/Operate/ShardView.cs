@@ -155,8 +155,11 @@ internal sealed record MemberView(
     /// <summary>The member's zone. That is its host, unless it was given a name.</summary>
     public string Zone { get => string.IsNullOrEmpty(field) ? Host : field; init; }
 
-    /// <summary>True if the member is a learner that gets a vote only in the place of a dead voter.</summary>
+    /// <summary>True if the member is a learner that gets a vote only in the place of another voter.</summary>
     public bool IsSpare { get; init; }
+
+    /// <summary>The member's <c>--priority</c>; the default for a member of another shard.</summary>
+    public int Priority { get; init; } = Replication.Transport.PeerIdentity.DefaultPriority;
 
     /// <summary>How the member treats its clients, as far as gossip tells.</summary>
     public NodeTraits Traits { get; init; }
@@ -176,7 +179,7 @@ internal sealed record MemberView(
             member.IsReachable ?? gossip?.IsAlive)
         {
             IsMissing = member.IsMissing, Fill = own ?? NodeFill.Of(gossip?.Load), FeatureLevel = member.FeatureLevel,
-            Traits = gossip?.Record.Traits ?? NodeTraits.None, Zone = member.Zone, IsSpare = member.IsSpare,
+            Traits = gossip?.Record.Traits ?? NodeTraits.None, Zone = member.Zone, IsSpare = member.IsSpare, Priority = member.Priority,
         };
     }
 

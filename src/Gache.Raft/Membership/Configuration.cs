@@ -29,6 +29,7 @@ public sealed class Configuration : IEquatable<Configuration>
     private const byte Format = 1;
     private const byte FormatWithRemoved = 2;
     private const byte FormatWithRepairs = 3; // from feature level 5 on
+    private const byte FormatWithStatedSize = 4; // from feature level 6 on; the same fields
 
     /// <summary>Creates a configuration. Every voter and learner must be a member.</summary>
     public Configuration(
@@ -71,6 +72,9 @@ public sealed class Configuration : IEquatable<Configuration>
     /// <summary>The number of voters that repairs keep. It is odd.</summary>
     public int Size { get; private init; } = 1;
 
+    /// <summary>True if an operator has stated <see cref="Size"/>. It then does not follow the number of members.</summary>
+    public bool IsSizeStated { get; private init; }
+
     /// <summary>The date until which an operator holds repairs, in milliseconds since 1970; 0 for none.</summary>
     public ulong HeldUntil { get; private init; }
 
@@ -110,6 +114,9 @@ public sealed class Configuration : IEquatable<Configuration>
 
     /// <summary>Returns a copy whose size is this number of voters, or one less if the number is even.</summary>
     public Configuration WithSize(int voters) => With(size: Math.Max(0, voters - 1) | 1);
+
+    /// <summary>Returns a copy with a size that an operator has stated. It must be odd and above 1.</summary>
+    public Configuration WithStatedSize(int voters) => With(size: voters, statesSize: true);
 
     /// <summary>Returns a copy with another <see cref="HeldUntil"/>.</summary>
     public Configuration WithHold(ulong until) => With(heldUntil: until);
@@ -158,7 +165,7 @@ public sealed class Configuration : IEquatable<Configuration>
     public void EncodeTo(ByteWriter writer)
     {
         bool hasRepairs = Size > 1 || HeldUntil != 0 || !Dropped.IsEmpty || Members.Any(m => m.IsSpare || m.Zone.Length > 0);
-        byte format = hasRepairs ? FormatWithRepairs : Removed.IsEmpty ? Format : FormatWithRemoved;
+        byte format = IsSizeStated ? FormatWithStatedSize : hasRepairs ? FormatWithRepairs : Removed.IsEmpty ? Format : FormatWithRemoved;
         writer.WriteByte(format);
         writer.WriteByte((byte)Members.Length);
         foreach (Member member in Members)
@@ -184,8 +191,8 @@ public sealed class Configuration : IEquatable<Configuration>
     {
         configuration = Empty;
         byte format = reader.ReadByte();
-        if (format is not (Format or FormatWithRemoved or FormatWithRepairs)) return false;
-        bool hasRepairs = format == FormatWithRepairs;
+        if (format is < Format or > FormatWithStatedSize) return false;
+        bool hasRepairs = format >= FormatWithRepairs;
         int count = reader.ReadByte();
         if (count > MaxMembers) return false;
         var members = new List<Member>(count);
@@ -205,7 +212,10 @@ public sealed class Configuration : IEquatable<Configuration>
         List<NodeId> removed = format == Format ? [] : ReadIds(ref reader), dropped = hasRepairs ? ReadIds(ref reader) : [];
         (int size, ulong heldUntil) = hasRepairs ? (reader.ReadByte(), reader.ReadUInt64()) : (1, 0);
         if (!reader.IsValid || removed.Count > MaxRemoved || dropped.Count > MaxRemoved) return false;
-        configuration = new(members, voters, outgoing, learners, removed) { Dropped = [.. dropped], Size = size, HeldUntil = heldUntil };
+        configuration = new(members, voters, outgoing, learners, removed)
+        {
+            Dropped = [.. dropped], Size = size, HeldUntil = heldUntil, IsSizeStated = format == FormatWithStatedSize,
+        };
         return true;
     }
 
@@ -222,7 +232,7 @@ public sealed class Configuration : IEquatable<Configuration>
     public bool Equals(Configuration? other) =>
         other is not null && Members.SequenceEqual(other.Members) && Voters.SequenceEqual(other.Voters)
         && Outgoing.SequenceEqual(other.Outgoing) && Learners.SequenceEqual(other.Learners) && Removed.SequenceEqual(other.Removed)
-        && Dropped.SequenceEqual(other.Dropped) && Size == other.Size && HeldUntil == other.HeldUntil;
+        && Dropped.SequenceEqual(other.Dropped) && Size == other.Size && HeldUntil == other.HeldUntil && IsSizeStated == other.IsSizeStated;
 
     /// <inheritdoc/>
     public override bool Equals(object? obj) => Equals(obj as Configuration);
@@ -253,9 +263,10 @@ public sealed class Configuration : IEquatable<Configuration>
     private Configuration With(
         IEnumerable<Member>? members = null, IEnumerable<NodeId>? voters = null, IEnumerable<NodeId>? outgoing = null,
         IEnumerable<NodeId>? learners = null, IEnumerable<NodeId>? removed = null, IEnumerable<NodeId>? dropped = null,
-        int? size = null, ulong? heldUntil = null) =>
+        int? size = null, ulong? heldUntil = null, bool statesSize = false) =>
         new(members ?? Members, voters ?? Voters, outgoing ?? Outgoing, learners ?? Learners, removed ?? Removed)
         {
             Dropped = [.. dropped ?? Dropped], Size = size ?? Size, HeldUntil = heldUntil ?? HeldUntil,
+            IsSizeStated = IsSizeStated || statesSize,
         };
 }

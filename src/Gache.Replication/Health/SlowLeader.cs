@@ -7,7 +7,7 @@ using Gache.Replication.Transport;
 namespace Gache.Replication.Health;
 
 /// <summary>Hands leadership over if another voter would be much faster. Owned by the step. See DESIGN.md, "A slow leader".</summary>
-internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfer transfer, TimeProvider time)
+internal sealed class SlowLeader(StepState state, KnownPeers peers, Stall stall, LeadershipTransfer transfer, TimeProvider time)
 {
     private const long SecondTicks = 100;
     private const long PauseTicks = 5 * SecondTicks; // after a test that found no faster voter
@@ -32,6 +32,9 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
 
     /// <summary>The warning for operators after this node has handed over, for ten minutes. Null otherwise.</summary>
     public string? Alarm => last is null ? null : $"this node handed leadership over in the last ten minutes: {last.Why}";
+
+    /// <summary>True for those ten minutes. A successor of lower priority must not hand the lead back meanwhile.</summary>
+    public bool WasSlow => last is not null;
 
     /// <summary>True while a large command makes progress. Its time says nothing about this node: a successor would repeat it.</summary>
     private bool IsExcused => state.IsBusyWithLargeCommand && !stall.IsStalled;
@@ -140,7 +143,7 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
         TimeSpan sync = tester.PendingWrite;
         TimeSpan ofFollowers = sync - (state.Since(uncommittedTick) * ReplicaOptions.Tick);
         bool isAloneBehind = core.CommitIndex == core.LastIndex && core.DurableIndex < core.LastIndex;
-        if (sync >= HangingSync && isAloneBehind && IsMuchFaster(ofFollowers, than: sync) && core.TransferLeadership())
+        if (sync >= HangingSync && isAloneBehind && IsMuchFaster(ofFollowers, than: sync) && transfer.TryNow())
             return Begin(sync, $"a sync of its disk has run for {InMilliseconds(sync)}. Check the disk");
 
         if (wins.Count == 0 || FindHeir() is not { IsNone: false } heir) return null;
@@ -151,14 +154,14 @@ internal sealed class SlowLeader(StepState state, Stall stall, LeadershipTransfe
         return Begin(test.Time, $"its commits took {InMilliseconds(test.Time)} or more, and node {heir} is much faster. {cause}");
     }
 
-    /// <summary>Returns the voter with the longest log among those that have won enough tests and keep up, or none.</summary>
+    /// <summary>Returns the voter with the best priority and log of those that have won enough tests and keep up, or none.</summary>
     private NodeId FindHeir()
     {
         int needed = stall.IsStalled ? 1 : WinsInARow;
         return core.Followers
             .Where(follower => wins.GetValueOrDefault(follower.Node) is var win && win.LastTest == test.Number && win.Count >= needed)
             .Where(follower => follower.Match >= test.AppliedIndex && core.Configuration.IsVoter(follower.Node))
-            .OrderByDescending(follower => follower.Match)
+            .OrderByDescending(follower => (peers.PriorityOf(follower.Node), follower.Match))
             .FirstOrDefault().Node;
     }
 

@@ -17,6 +17,12 @@ public sealed record JoinRequest(string RaftAddress, NodeId Node, string? ApiAdd
 
     /// <summary>The slots that the joiner expects the shard to have; null for any. This is checked only for a node with an empty folder.</summary>
     public SlotSet? Slots { get; init; }
+
+    /// <summary>
+    /// The number of living members that the joiner saw when it chose this shard for its vacancy; 0 if it joins in any case. The leader
+    /// refuses if it knows more. So two joiners never get the same vacancy.
+    /// </summary>
+    public int SeenMembers { get; init; }
 }
 
 /// <summary>Why a join was refused for good. The same request cannot succeed later.</summary>

@@ -3,12 +3,14 @@ using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Membership;
 using Gache.Replication.Transport;
+using Gache.Store.Commands;
 using Gache.Store.Slots;
 
 namespace Gache.Replication.Membership;
 
 /// <summary>Checks and carries out the joins of new members, and the changes of members' addresses. Owned by the leader's step.</summary>
-internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers peers, Func<SlotSet> slots, Func<uint> level)
+internal sealed class Joins(
+    RaftCore core, PeerIdentity identity, KnownPeers peers, MemberWatch watch, Func<SlotSet> slots, Func<uint> level)
 {
     private const int MaxJoins = 64;
     private const long DeadlineTicks = 500;
@@ -25,6 +27,11 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
         RefusalCode.LeadershipLost, "leadership changed while the join was being committed. /cluster tells whether the node is a member. It is safe to try again");
 
     private static readonly Refusal NoSpares = new(RefusalCode.MemberTooOld, JoinRequest.NoSpares, RetryAfter: TimeSpan.FromSeconds(5));
+
+    private static readonly Refusal NoVacancy = new(
+        RefusalCode.NotServing,
+        "the leader still hears the missing member, or has given its place to another node",
+        RetryAfter: TimeSpan.FromSeconds(1));
 
     private readonly List<JoinWork> joins = [];
 
@@ -62,7 +69,7 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
         {
             JoinWork join = joins[i];
             if (join.Index == 0 || join.Index > index) continue;
-            join.Answer(Welcome(join.Met!.Node));
+            join.Answer(Welcome(join.Met!));
             joins.RemoveAt(i--);
         }
     }
@@ -79,8 +86,8 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
     }
 
     /// <summary>Proposes the next joiner as a learner, or a member's changed address. Returns false if nothing was proposed.</summary>
-    /// <param name="hasSpares">True if the shard's feature level allows spares.</param>
-    public bool AdmitNext(bool hasSpares)
+    /// <param name="appliedLevel">The feature level of the store.</param>
+    public bool AdmitNext(uint appliedLevel)
     {
         foreach (JoinWork join in joins)
         {
@@ -105,14 +112,22 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
                 continue;
             }
 
-            if (join.Met.IsSpare && !hasSpares && present.Find(join.Met.Node) is null)
+            if (join.Met.IsSpare && appliedLevel < FeatureLevels.Fifth && present.Find(join.Met.Node) is null)
             {
                 join.Answer(new JoinAnswer(NoSpares, JoinRefusal.None, NoSpares.Detail));
                 continue;
             }
 
+            if (join.Request.SeenMembers > 0 && present.Find(join.Met.Node) is null && watch.CountPresent() > join.Request.SeenMembers)
+            {
+                join.Answer(new JoinAnswer(NoVacancy, JoinRefusal.None, NoVacancy.Detail));
+                continue;
+            }
+
+            // The rules mark a new spare when it may be ready. But a leader of an earlier version would give an unmarked one a vote.
             // A dropped member has lost its place, unless nobody has taken it.
-            bool isSpare = join.Met.IsSpare || (present.Dropped.Contains(join.Met.Node) && !Repairs.LacksVoters(present));
+            bool isSpare = (join.Met.IsSpare && (appliedLevel < FeatureLevels.Sixth || join.Met.Priority == 0))
+                || (present.Dropped.Contains(join.Met.Node) && present.Voters.Length >= ShardSize.VotersOf(present));
             Member member = (present.Find(join.Met.Node) ?? new Member(join.Met.Node, "", "") { IsSpare = isSpare }) with
             {
                 RaftAddress = join.Request.RaftAddress,
@@ -162,7 +177,7 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
         else if (holder is not null && peers.IsAlive(holder.Id))
             join.Refuse(JoinRefusal.AddressInUse, $"member {holder.Id} uses the address {holder.RaftAddress} and was heard a moment ago");
         else if (same is not null && same.RaftAddress == join.Request.RaftAddress && same.ApiAddress == api && core.ConfigurationIndex <= core.CommitIndex)
-            join.Answer(Welcome(joiner.Node)); // it asked again
+            join.Answer(Welcome(joiner)); // it asked again
         else if (same is not null && same.RaftAddress != join.Request.RaftAddress)
             peers.IfNobodyIsAt(same.RaftAddress, joiner, () => TakeMoved(join, joiner, same.RaftAddress), () => join.Refuse(JoinRefusal.AddressInUse, CopyWords(joiner, same.RaftAddress)));
         else join.Met = joiner;
@@ -189,9 +204,11 @@ internal sealed class Joins(RaftCore core, PeerIdentity identity, KnownPeers pee
     private JoinRefusal AddressRefusal(string address) =>
         core.Configuration.Members.Any(m => m.RaftAddress == address) ? JoinRefusal.AddressInUse : JoinRefusal.NotReachable;
 
-    private JoinAnswer Welcome(NodeId node)
+    private JoinAnswer Welcome(PeerIdentity joiner)
     {
-        string when = core.Configuration.Find(node) is { IsSpare: true } ? "the shard needs it" : "it has caught up";
+        NodeId node = joiner.Node;
+        bool waits = joiner.IsSpare || core.Configuration.IsSizeStated || core.Configuration.Find(node) is { IsSpare: true };
+        string when = waits ? "the shard needs it" : "it has caught up";
         string words = string.Create(CultureInfo.InvariantCulture, $"node {node} is a member. It becomes a voter by itself when {when}");
         return new JoinAnswer(null, JoinRefusal.None, words, identity.Cluster, identity.Shard, node) { Slots = slots() };
     }

@@ -30,6 +30,12 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
     /// <summary>Returns the latest process of a node that dialled this one, or null if there is none.</summary>
     public PeerIdentity? Find(NodeId node) => met.GetValueOrDefault(node);
 
+    /// <summary>Returns the latest process of a member, which may be this node. Null if it is not known.</summary>
+    public PeerIdentity? ProcessOf(NodeId member) => member == identity.Node ? identity : Find(member);
+
+    /// <summary>Returns the priority that a member's latest process has stated.</summary>
+    public int PriorityOf(NodeId member) => ProcessOf(member)?.Priority ?? PeerIdentity.DefaultPriority;
+
     /// <summary>Advances the clock.</summary>
     public void Tick(long tick)
     {
@@ -47,11 +53,11 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
     }
 
     /// <summary>Returns the latest feature level that a member's program knows. Null if none of its processes has dialled since this process began.</summary>
-    public uint? LevelOf(NodeId member) => (member == identity.Node ? identity : met.GetValueOrDefault(member))?.FeatureLevel;
+    public uint? LevelOf(NodeId member) => ProcessOf(member)?.FeatureLevel;
 
     /// <summary>Returns a member with the zone that its latest process has stated.</summary>
     public Member WithPresentZone(Member member) =>
-        (member.Id == identity.Node ? identity : Find(member.Id)) is { } process && process.Zone != member.Zone
+        ProcessOf(member.Id) is { } process && process.Zone != member.Zone
             ? member with { Zone = process.Zone } : member;
 
     /// <summary>Describes the members that cannot apply commands of a level, or of which it is unknown.</summary>

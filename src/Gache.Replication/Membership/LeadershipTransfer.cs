@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Raft;
+using Gache.Raft.Membership;
 using Gache.Replication.Proposals;
 using Gache.Replication.Requests;
 using Gache.Replication.Space;
@@ -7,23 +8,24 @@ using Gache.Replication.Waiting;
 
 namespace Gache.Replication.Membership;
 
-/// <summary>Hands leadership over, because an operator wants it, or because the node stops or is slow. Owned by the step.</summary>
-internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Answers answers, ConditionWaits waits)
+/// <summary>Hands leadership over, for an operator, for a better leader, or because the node stops. Owned by the step.</summary>
+internal sealed class LeadershipTransfer(StepState state, MemberKeeper members, WriteQueue writes, Answers answers, ConditionWaits waits)
 {
     private const long WishTicks = 100;
+    private const long OfferEveryTicks = 3_000; // writes wait during each try
     private const long OwnWishTicks = 300; // the queue takes no more writes than a slow leader can commit in this time
 
     private readonly RaftCore core = state.Core;
     private readonly HashSet<NodeId> formerHeirs = []; // who got the leadership since this node began to stop: if one gives it back, it is stopping as well
-    private bool isHandingOver;
+    private (ulong Term, long Tick) lastOffer;
     private Wish? wish;
 
     /// <summary>True while new writes wait instead of being proposed. Writes that are proposed already commit first, because after a change of
     /// leaders their result would be unknown to the clients. The waiting writes are then sent to the next leader.</summary>
-    public bool HoldsProposals => (isHandingOver || wish is not null) && !state.IsStopping && HasHeir;
+    public bool HoldsProposals => (state.IsLeaving || wish is not null) && !state.IsStopping && HasHeir;
 
     /// <summary>True while this node hands leadership over, or would do so if it led.</summary>
-    public bool IsUnderWay => wish is not null || isHandingOver || core.IsTransferring;
+    public bool IsUnderWay => wish is not null || state.IsLeaving || core.IsTransferring;
 
     /// <summary>True if no write is under way. An heir would need too long to catch up with a large command.</summary>
     private bool IsSettled => writes.Proposed.Count == 0 && !state.IsBusyWithLargeCommand;
@@ -31,9 +33,18 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
     private bool HasHeir => core.IsTransferring || core.Followers.Any(IsHeir);
 
     /// <summary>Hands leadership over at once, if this node leads and another can.</summary>
-    public void TryNow()
+    /// <returns>False if no transfer has begun.</returns>
+    public bool TryNow() => state.HasOtherVoters && core.TransferLeadership(FindHeir());
+
+    /// <summary>Starts a transfer to a better leader. If it fails, this node goes on leading, and tries again much later.</summary>
+    public void Offer(Member heir)
     {
-        if (state.HasOtherVoters) core.TransferLeadership();
+        if (IsUnderWay || state.IsBusyWithLargeCommand) return;
+        if (lastOffer.Term == core.Term && state.Since(lastOffer.Tick) < OfferEveryTicks) return;
+        lastOffer = (core.Term, state.NowTick);
+        wish = new Wish(heir.Id, state.NowTick + WishTicks, answer: null);
+        bool isByPriority = members.Peers.PriorityOf(heir.Id) > state.Identity.Priority;
+        state.Logger.HandsLeadOver(heir.Id, heir.ApiAddress, isByPriority ? "its --priority is higher" : "this node must give up its vote");
     }
 
     /// <summary>Starts a transfer that an operator wants.</summary>
@@ -46,7 +57,7 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
             to == state.Identity.Node ? MemberAnswer.Done($"node {to} leads already")
             : IsUnderWay ? MemberAnswer.ChangeUnderWay
             : !isVoter && core.Configuration.Find(to) is null ? MemberAnswer.No(MemberRefusal.UnknownNode, $"node {to} is not a member of shard {state.Identity.Shard}")
-            : !isVoter ? MemberAnswer.No(MemberRefusal.NoVoter, $"node {to} cannot lead, because it does not vote yet. It becomes a voter by itself when it has caught up")
+            : !isVoter ? MemberAnswer.No(MemberRefusal.NoVoter, $"node {to} cannot lead, because it has no vote")
             : core.Configuration.Voters.Length == 1 ? MemberAnswer.No(MemberRefusal.LastVoter, $"shard {state.Identity.Shard} has no other voter that could lead")
             : !(to.IsNone ? HasHeir : core.FindFollower(to) is { SilentTicks: < SpaceWatch.RecentTicks }) ? MemberAnswer.Not(Refusals.NoHeir)
             : null;
@@ -55,7 +66,7 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
     }
 
     /// <summary>Starts a transfer that this node wants, because it is slow. If its writes do not commit in time, it resigns.</summary>
-    public void Begin(NodeId to) => wish = new Wish(to, state.NowTick + OwnWishTicks, answer: null);
+    public void Begin(NodeId to) => wish = new Wish(to, state.NowTick + OwnWishTicks, answer: null) { Resigns = true };
 
     /// <summary>Continues a transfer that was begun. Called in every step.</summary>
     public void Continue()
@@ -67,12 +78,12 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
         }
         else if (state.NowTick >= now.UntilTick || (now.IsBegun && !core.IsTransferring))
         {
-            if (now.Answer is null) core.Resign(now.To);
+            if (now.Resigns) core.Resign(now.To);
             End(MemberAnswer.Not(state.IsBusyWithLargeCommand ? Refusals.Busy : Refusals.NoHeir));
         }
         else if (!now.IsBegun && IsSettled)
         {
-            now.IsBegun = core.TransferLeadership(now.To);
+            now.IsBegun = core.TransferLeadership(now.To.IsNone ? FindHeir() : now.To);
         }
     }
 
@@ -89,7 +100,7 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
     /// <param name="withinTicks">The longest time until then.</param>
     public void HandOver(TaskCompletionSource done, int withinTicks)
     {
-        isHandingOver = true;
+        state.IsLeaving = true;
         if (!state.IsLeader) done.TrySetResult();
         KeepHandingOver(done, state.NowTick + withinTicks);
     }
@@ -101,14 +112,21 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
     public void HandOverWhenIdle(TaskCompletionSource done, long untilTick, Func<bool> isIdle)
     {
         bool isNow = isIdle();
-        if (isNow && state.IsLeader && !core.IsTransferring) core.TransferLeadership();
+        if (isNow && state.IsLeader && !core.IsTransferring) TryNow();
         bool isDone = isNow && (!state.IsLeader || !core.IsTransferring);
         if (isDone || state.NowTick >= untilTick || state.HasEnded) done.TrySetResult();
         else state.AtNextTick(() => HandOverWhenIdle(done, untilTick, isIdle));
     }
 
     private bool IsHeir(FollowerStatus follower) =>
-        core.Configuration.IsVoter(follower.Node) && follower.SilentTicks < SpaceWatch.RecentTicks && !formerHeirs.Contains(follower.Node);
+        core.Configuration.Voters.Contains(follower.Node) && follower.SilentTicks < SpaceWatch.RecentTicks
+        && !formerHeirs.Contains(follower.Node) && members.Watch.ConditionOf(follower.Node) != MemberCondition.Stopping;
+
+    /// <summary>Returns the voter that can take over best, or none. A priority counts only if the voter is up to date.</summary>
+    private NodeId FindHeir() => core.Followers
+        .Where(IsHeir)
+        .OrderByDescending(one => (one.Match >= core.CommitIndex, members.Peers.PriorityOf(one.Node), one.Match, -one.SilentTicks))
+        .FirstOrDefault().Node;
 
     private void KeepHandingOver(TaskCompletionSource done, long untilTick)
     {
@@ -118,9 +136,9 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
             return;
         }
 
-        if (state.IsLeader && IsSettled && !core.IsTransferring && HasHeir)
+        if (state.IsLeader && IsSettled && !core.IsTransferring && !core.IsConfigurationChanging && HasHeir)
         {
-            NodeId heir = core.Followers.Where(IsHeir).MaxBy(follower => follower.Match).Node;
+            NodeId heir = FindHeir();
             if (core.TransferLeadership(heir)) formerHeirs.Add(heir);
         }
 
@@ -142,6 +160,8 @@ internal sealed class LeadershipTransfer(StepState state, WriteQueue writes, Ans
         public long UntilTick => untilTick;
 
         public TaskCompletionSource<MemberAnswer>? Answer => answer;
+
+        public bool Resigns { get; init; }
 
         public bool IsBegun { get; set; }
     }

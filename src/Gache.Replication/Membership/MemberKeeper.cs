@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Membership;
+using Gache.Replication.Space;
 using Gache.Replication.Transport;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
@@ -11,26 +12,29 @@ namespace Gache.Replication.Membership;
 /// <summary>Keeps the members of the shard. The leader proposes one change at a time, the most urgent first. Owned by the step.</summary>
 internal sealed class MemberKeeper
 {
+    private const long RulesEveryTicks = 5;
+
     private readonly StepState state;
     private readonly RaftCore core;
     private readonly PeerIdentity identity;
     private readonly ILogger logger;
-    private readonly CatchUp catchUp;
-    private readonly Repairs repairs;
+    private long rulesTick;
+    private ulong termWithoutSuccessor; // a new leader does not know that yet, and no member that stops may leave on a guess
 
-    public MemberKeeper(StepState state, Func<uint> level)
+    public MemberKeeper(StepState state, SpaceWatch space, Func<uint> level)
     {
         (this.state, core, identity, logger) = (state, state.Core, state.Identity, state.Logger);
         var pace = new NoticePace();
         Lost = new LostMembers(core, state.Transport, identity, pace, () => Peers!.Connect());
         Peers = new KnownPeers(core, state.Transport, identity, Lost, state.Post);
         Own = new OwnStanding(core, state.Transport, identity, Peers, pace);
-        Joins = new Joins(core, identity, Peers, () => state.IsLoading ? new SlotSet() : state.Store.ServedSlots(), level);
-        Removal = new MemberRemoval(core, identity, Peers, Lost, logger);
         Silences = new Silences(core);
+        Watch = new MemberWatch(state, Peers, Lost, Silences, space);
+        Vote = new OwnVote(state, Watch, space);
+        Joins = new Joins(core, identity, Peers, Watch, () => state.IsLoading ? new SlotSet() : state.Store.ServedSlots(), level);
+        Removal = new MemberRemoval(state, Peers, Lost, Watch);
         Maintenance = new Maintenance(state);
-        catchUp = new CatchUp(core);
-        repairs = new Repairs(state, Silences, catchUp);
+        Changes = new OperatorChanges(state, Maintenance);
     }
 
     /// <summary>Whether this node may take part.</summary>
@@ -54,6 +58,18 @@ internal sealed class MemberKeeper
     /// <summary>Whether an operator holds repairs.</summary>
     public Maintenance Maintenance { get; }
 
+    /// <summary>An operator's change of the maintenance or the size.</summary>
+    public OperatorChanges Changes { get; }
+
+    /// <summary>The health of the members, at the leader.</summary>
+    public MemberWatch Watch { get; }
+
+    /// <summary>The beginning and the end of this node's vote.</summary>
+    public OwnVote Vote { get; }
+
+    /// <summary>True at a leader that may soon take the vote of a member that stops. Its heartbeats say so.</summary>
+    public bool CanReleaseVoter => termWithoutSuccessor != core.Term || core.IsConfigurationChanging;
+
     /// <summary>True if the configuration may have a size, spares and zones. Earlier versions cannot read those.</summary>
     private bool MakesRepairs => !state.IsLoading && state.Store.FeatureLevel >= FeatureLevels.Fifth;
 
@@ -62,15 +78,14 @@ internal sealed class MemberKeeper
     {
         Peers.Connect();
         Silences.ConfigurationChanged();
-        catchUp.Restart();
+        Watch.ConfigurationChanged();
         if (core.Configuration.Members.Length > 0) logger.ConfigurationChanged(core.Configuration, core.ConfigurationIndex); // otherwise the configuration is not known yet
     }
 
     /// <summary>Forgets what earlier leaderships knew, because this node begins to lead.</summary>
     public void StartLeading()
     {
-        catchUp.Restart();
-        repairs.StartLeading();
+        Watch.StartLeading();
         Lost.Clear();
     }
 
@@ -78,14 +93,15 @@ internal sealed class MemberKeeper
     public void StopLeading(Refusal refusal)
     {
         Joins.StopLeading(refusal);
-        Maintenance.Continue(isLeader: false);
+        Changes.Continue(isLeader: false);
         Lost.Clear();
         Removal.End(whyNot: new Refusal(
             RefusalCode.LeadershipLost, "leadership changed while the member was being removed. /cluster tells whether it is still a member. If it is, try again"));
     }
 
     /// <summary>Does the work that is due by now.</summary>
-    public void Tick(long tick)
+    /// <returns>The voter to which this leader should hand the lead, or null.</returns>
+    public Member? Tick(long tick)
     {
         Peers.Tick(tick);
         Own.Tick(tick);
@@ -93,48 +109,39 @@ internal sealed class MemberKeeper
         Joins.Tick(tick);
         Silences.Tick(tick);
         if (Own.IsMute) Own.TellMembers(tick);
-        if (core.Role != Role.Leader) return;
+        Vote.Tick();
+        if (core.Role != Role.Leader) return null;
         Lost.Tick(tick);
-        Maintenance.Continue(isLeader: true);
-        catchUp.Tick(tick);
-        if (!core.HasCommittedInTerm || core.IsConfigurationChanging || !core.TakesProposals) return;
-        if (Own.NotServing is not null) return; // this address may be another shard's: it must stay new, and nobody may join here
-        _ = Lost.Replace() || Promote() || Joins.AdmitNext(MakesRepairs) || CorrectOwnAddress()
-            || (MakesRepairs && (RecordZone() || RaiseSize() || EndMaintenance() || Repair()));
-    }
-
-    /// <summary>
-    /// Makes a learner a voter if it keeps up. If it has the raft address of a voter, the same change removes that one. Only then does a
-    /// spare get its vote here.
-    /// </summary>
-    private bool Promote()
-    {
-        Configuration present = core.Configuration;
-        foreach (NodeId id in present.Learners)
+        Changes.Continue(isLeader: true);
+        Watch.Tick(tick);
+        VoterRules? rules = null;
+        if (tick >= rulesTick && !state.IsLoading && !core.IsConfigurationChanging)
         {
-            if (Lost.Contains(id) || !catchUp.IsCaughtUp(id)) continue;
-            Member learner = present.Find(id)!;
-            NodeId[] staying = [.. present.Voters.Where(v => present.Find(v)!.RaftAddress != learner.RaftAddress)];
-            if (learner.IsSpare && staying.Length == present.Voters.Length) continue;
-            Configuration next = present.ChangeVoters([.. staying, id]);
-            if (core.ProposeConfiguration(MakesRepairs ? WithRaisedSize(next) : next) == 0) return false;
-            logger.Promotes(id);
-            return true;
+            (rules, rulesTick) = (Watch.Rules(), tick + RulesEveryTicks);
+            termWithoutSuccessor = rules.CanReleaseVoter ? 0 : core.Term;
         }
 
-        return false;
+        Vote.Hear(CanReleaseVoter);
+        if (!core.HasCommittedInTerm || core.IsConfigurationChanging || !core.TakesProposals) return null;
+        if (Own.NotServing is not null) return null; // this address may be another shard's: it must stay new, and nobody may join here
+        if (!state.IsTermApplied) rules = null; // the feature level may be higher than this store says
+        bool hasProposed = Lost.Replace() || (MakesRepairs && (RecordZone() || EndMaintenance())) || Propose(rules?.Next())
+            || Joins.AdmitNext(state.IsLoading ? FeatureLevels.First : state.Store.FeatureLevel) || CorrectOwnAddress();
+        return hasProposed ? null : rules?.FindBetterLeader();
     }
 
-    /// <summary>Returns the configuration with a larger size if more of its voters are heard together.</summary>
-    private Configuration WithRaisedSize(Configuration next)
+    private bool Propose(VoterChange? change)
     {
-        int heard = 0;
-        foreach (NodeId voter in next.Voters) heard += core.Hears(voter) ? 1 : 0;
-        return heard >= next.Size + 2 ? next.WithSize(heard) : next;
+        Configuration before = core.Configuration;
+        if (change is null || core.ProposeConfiguration(change.Next) == 0) return false;
+        if (change.Reason is null)
+        {
+            foreach (NodeId learner in change.Next.Voters.Except(before.Voters)) logger.Promotes(learner);
+        }
+        else if (change.IsRepair) logger.Repairs(change.Reason);
+        else logger.ChangesVoters(change.Reason);
+        return true;
     }
-
-    private bool RaiseSize() =>
-        WithRaisedSize(core.Configuration) is var next && next.Size != core.Configuration.Size && core.ProposeConfiguration(next) != 0;
 
     /// <summary>Writes the zone that a member's process states into the configuration. Its zone must be known when it is dead.</summary>
     private bool RecordZone()
@@ -149,13 +156,6 @@ internal sealed class MemberKeeper
     }
 
     private bool EndMaintenance() => Maintenance.IsOver && core.ProposeConfiguration(core.Configuration.WithHold(0)) != 0;
-
-    private bool Repair()
-    {
-        if (repairs.Next() is not { } repair || core.ProposeConfiguration(repair.Next) == 0) return false;
-        logger.Repairs(repair.Reason);
-        return true;
-    }
 
     /// <summary>
     /// Corrects this node's address in the configuration. A lone voter that returned at another address leads, so no other node can do it.

@@ -2,12 +2,11 @@ using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Membership;
 using Gache.Replication.Transport;
-using Microsoft.Extensions.Logging;
 
 namespace Gache.Replication.Membership;
 
 /// <summary>Removes a member because an operator wants it, one at a time. Owned by the leader's step.</summary>
-internal sealed class MemberRemoval(RaftCore core, PeerIdentity identity, KnownPeers peers, LostMembers lost, ILogger logger)
+internal sealed class MemberRemoval(StepState state, KnownPeers peers, LostMembers lost, MemberWatch watch)
 {
     private const long DeadlineTicks = 500;
 
@@ -17,25 +16,42 @@ internal sealed class MemberRemoval(RaftCore core, PeerIdentity identity, KnownP
     private static readonly Refusal NotKnownRemoved = new(
         RefusalCode.Timeout, "the removal is in the log, but it may not be committed. /cluster tells whether the node is still a member");
 
+    private static readonly Refusal SuccessorNotReady = new(
+        RefusalCode.NotServing,
+        "the successor cannot vote now. It must have caught up, have disk and memory for the data, and be no --spare of --priority 0",
+        RetryAfter: TimeSpan.FromSeconds(1));
+
+    private readonly RaftCore core = state.Core;
+    private readonly PeerIdentity identity = state.Identity;
     private (NodeId Node, TaskCompletionSource<MemberAnswer> Answer, long DeadlineTick)? removal;
 
     /// <summary>Starts to remove a member, because an operator wants it.</summary>
-    public void Begin(NodeId node, TaskCompletionSource<MemberAnswer> answer, long tick)
+    /// <remarks>The named successor gets the vote in the same change. Without one, a waiting node does if the shard needs it.</remarks>
+    public void Begin(NodeId node, NodeId successor, TaskCompletionSource<MemberAnswer> answer, long tick)
     {
         Configuration present = core.Configuration;
         Member? member = present.Find(node);
-        if (removal is not null || !core.HasCommittedInTerm || core.IsConfigurationChanging || !core.TakesProposals) answer.SetResult(MemberAnswer.ChangeUnderWay);
+        if (removal is not null || state.IsLoading || !core.HasCommittedInTerm || core.IsConfigurationChanging || !core.TakesProposals)
+            answer.SetResult(MemberAnswer.ChangeUnderWay);
         else if (member is null && present.Removed.Contains(node)) answer.SetResult(MemberAnswer.Done($"node {node} was already removed"));
         else if (member is null && !present.Dropped.Contains(node))
             answer.SetResult(MemberAnswer.No(MemberRefusal.UnknownNode, $"node {node} is not a member of shard {identity.Shard}"));
-        else if (present.IsVoter(node) && present.Voters.Length == 1) answer.SetResult(MemberAnswer.No(MemberRefusal.LastVoter, $"node {node} is the only voter of shard {identity.Shard}. Without it, the shard's data would be lost"));
-        else if (present.IsVoter(node) && !WouldHaveQuorum(present.Voters.Where(v => v != node))) answer.SetResult(MemberAnswer.Not(NoQuorumLeft));
+        else if (!successor.IsNone && (successor == node || present.Find(successor) is null))
+            answer.SetResult(MemberAnswer.No(MemberRefusal.NoVoter, $"node {successor} is no other member of shard {identity.Shard}"));
+        else if (VotersWithout(node, successor) is not { } voters) answer.SetResult(MemberAnswer.Not(SuccessorNotReady));
+        else if (voters.Length == 0)
+        {
+            string words = $"node {node} is the only voter of shard {identity.Shard}. Without it, the shard's data would be lost";
+            answer.SetResult(MemberAnswer.No(MemberRefusal.LastVoter, words));
+        }
+        else if (present.IsVoter(node) && !WouldHaveQuorum(voters)) answer.SetResult(MemberAnswer.Not(NoQuorumLeft));
         else
         {
-            Configuration next = present.IsVoter(node) ? present.ChangeVoters(present.Voters.Remove(node)) : present.WithoutLearner(node);
+            Configuration next = present.IsVoter(node) ? present.ChangeVoters(voters) : present.WithoutLearner(node);
 
             // Spares may fill the place, so they count.
-            if (member is not null && next.Members.Length < next.Size) next = next.WithSize(next.Members.Length);
+            int left = present.Members.Length - 1;
+            if (member is not null && !next.IsSizeStated && left < next.Size) next = next.WithSize(left);
             if (core.ProposeConfiguration(next.WithRemoved(node)) == 0)
             {
                 answer.SetResult(MemberAnswer.ChangeUnderWay);
@@ -44,7 +60,7 @@ internal sealed class MemberRemoval(RaftCore core, PeerIdentity identity, KnownP
 
             if (member is not null) lost.NoteRemoval(member);
             removal = (node, answer, tick + DeadlineTicks);
-            logger.Removes(node);
+            state.Logger.Removes(node);
         }
     }
 
@@ -59,6 +75,17 @@ internal sealed class MemberRemoval(RaftCore core, PeerIdentity identity, KnownP
         else if (whyNot is not null) work.Answer.TrySetResult(MemberAnswer.Not(whyNot));
         else return;
         removal = null;
+    }
+
+    /// <summary>Returns the voters after a removal; null if the named successor cannot vote.</summary>
+    private NodeId[]? VotersWithout(NodeId node, NodeId successor)
+    {
+        Configuration present = core.Configuration;
+        NodeId[] others = [.. present.Voters.Remove(node)];
+        if (!present.IsVoter(node) || present.IsVoter(successor)) return others;
+        VoterRules rules = watch.Rules();
+        if (!successor.IsNone) return rules.Health[successor].CanVote ? [.. others, successor] : null;
+        return rules.FindSuccessor(present.Find(node)!) is { } waiting ? [.. others, waiting.Id] : others;
     }
 
     /// <summary>Returns true if a majority of these voters is alive. Otherwise the second half of a change could not be committed and the shard would

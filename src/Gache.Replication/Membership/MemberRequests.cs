@@ -22,13 +22,17 @@ internal sealed class MemberRequests(StepState state, MemberKeeper members, Lead
     }
 
     /// <summary>Queues an operator's wish to remove a member. Wake the step after this call.</summary>
-    public Task<MemberAnswer> Remove(NodeId node) => Queue(answer => members.Removal.Begin(node, answer, state.NowTick));
+    public Task<MemberAnswer> Remove(NodeId node, NodeId successor) =>
+        Queue(answer => members.Removal.Begin(node, successor, answer, state.NowTick));
 
     /// <summary>Queues an operator's wish to hand leadership to a member. Wake the step after this call.</summary>
     public Task<MemberAnswer> Transfer(NodeId node) => Queue(answer => transfer.Begin(node, answer));
 
     /// <summary>Queues an operator's wish to hold repairs. Wake the step after this call.</summary>
-    public Task<MemberAnswer> HoldRepairs(TimeSpan time) => Queue(answer => members.Maintenance.Begin(time, answer));
+    public Task<MemberAnswer> HoldRepairs(TimeSpan time) => Queue(answer => members.Changes.HoldRepairs(time, answer));
+
+    /// <summary>Queues an operator's wish to state the size. Wake the step after this call.</summary>
+    public Task<MemberAnswer> StateSize(int voters) => Queue(answer => members.Changes.StateSize(voters, answer));
 
     /// <summary>Queues an operator's wish to raise the feature level. Wake the step after this call.</summary>
     public Task<LevelAnswer> Upgrade()

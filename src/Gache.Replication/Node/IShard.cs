@@ -108,13 +108,16 @@ public interface IShard
     Task<JoinAnswer> JoinAsync(JoinRequest request);
 
     /// <summary>Removes a member for good; see <see cref="Replica.RemoveMemberAsync"/>.</summary>
-    Task<MemberAnswer> RemoveMemberAsync(NodeId node);
+    Task<MemberAnswer> RemoveMemberAsync(NodeId node, NodeId successor = default);
 
     /// <summary>Transfers leadership to another member; see <see cref="Replica.TransferLeadershipAsync"/>.</summary>
     Task<MemberAnswer> TransferLeadershipAsync(NodeId to);
 
     /// <summary>Holds the replacement of silent members for a time; see <see cref="Replica.HoldRepairsAsync"/>.</summary>
     Task<MemberAnswer> HoldRepairsAsync(TimeSpan time);
+
+    /// <summary>States the number of voters; see <see cref="Replica.StateSizeAsync"/>.</summary>
+    Task<MemberAnswer> StateSizeAsync(int voters);
 
     /// <summary>Lets the shard use all commands that this version knows; see <see cref="Replica.UpgradeAsync"/>.</summary>
     Task<LevelAnswer> UpgradeAsync();

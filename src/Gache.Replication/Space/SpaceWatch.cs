@@ -96,10 +96,14 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The largest group of entries that all live members can take, in bytes.</summary>
     public long MaxGroupBytes => core.Followers
         .Where(static follower => follower.SilentTicks < RecentTicks)
+        .Where(follower => core.Configuration.IsVoter(follower.Node) || !IsLowAt(follower.Node))
         .Select(follower => reports.GetValueOrDefault(follower.Node).MaxGroupBytes)
         .Where(static bytes => bytes > 0)
         .Append(OwnMaxGroupBytes)
         .Min();
+
+    /// <summary>True if this node's limit left space beside the data at the last check.</summary>
+    public bool HasOwnMemoryForData { get; private set; } = true;
 
     /// <summary>True if commands that need memory are refused.</summary>
     public bool IsFull => WritableBytes <= 0;
@@ -125,6 +129,33 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         MemberReport last = reports.GetValueOrDefault(from);
         reports[from] = report;
         hasNewLimit |= limitIndex > 0 && LimitOf(report) != LimitOf(last);
+    }
+
+    /// <summary>Forgets the reports of nodes that are no members any more.</summary>
+    public void ConfigurationChanged()
+    {
+        foreach (NodeId node in reports.Keys)
+        {
+            if (core.Configuration.Find(node) is null) reports.Remove(node);
+        }
+    }
+
+    /// <summary>Returns true if a follower has told its present limit.</summary>
+    public bool HasReportOf(NodeId follower) =>
+        reports.GetValueOrDefault(follower) is { MaxMemoryBytes: > 0 } report && report.AppliedIndex >= limitIndex;
+
+    /// <summary>Returns true if the disk of a member is nearly full.</summary>
+    public bool IsLowAt(NodeId member) => member == core.Id ? IsOwnLow : reports.GetValueOrDefault(member).IsSpaceLow;
+
+    /// <summary>Returns false if a learner's vote would make the shard refuse writes that these voters can take.</summary>
+    public bool IsFit(NodeId learner, NodeId[] livingVoters)
+    {
+        if (IsLowAt(learner) && !livingVoters.Any(IsLowAt)) return false;
+        long limit = LimitOf(reports.GetValueOrDefault(learner));
+        long poorest = livingVoters.Select(voter => LimitOf(reports.GetValueOrDefault(voter))).Append(OwnLimitBytes).Min();
+
+        // A cache is always full, and machines of one type differ a little. Eviction makes up for that.
+        return HoldsData(limit) || limit >= (state.Evictor is null ? poorest : poorest - (poorest / 16));
     }
 
     /// <summary>Records that bytes were written to the disk.</summary>
@@ -174,9 +205,12 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
         if (isLow && !IsLow) LowSinceTick = state.NowTick;
         (MemoryBoundBytes, IsLow) = (bound, isLow);
+        if (!state.IsLoading) HasOwnMemoryForData = HoldsData(OwnLimitBytes);
         if (!state.IsLoading) Answers.Look(store.Bytes + LeastHistoryBytes, bound);
         if (!state.IsLoading && state.NowTick - trimTick >= QuietTicks) TrimMemoryIfQuiet();
     }
+
+    private bool HoldsData(long limitBytes) => store.Bytes + LeastHistoryBytes < limitBytes - (limitBytes / 16);
 
     /// <summary>Gives up the memory that only makes a busy replica faster.</summary>
     private void TrimMemoryIfQuiet()

@@ -28,6 +28,12 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
     /// <summary>The attendance that a leader's heartbeats carry.</summary>
     public Attendance Attendance { get; set; }
 
+    /// <inheritdoc cref="CoreMessage.CanReleaseVoter"/>
+    public bool CanReleaseVoter { get; set; }
+
+    /// <inheritdoc cref="CoreMessage.MemberCondition"/>
+    public MemberCondition MemberCondition { get; set; }
+
     /// <summary>The report that a follower's answers carry.</summary>
     public MemberReport Report { get; set; }
 
@@ -78,6 +84,8 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
             Condition = message.Kind == MessageKind.Heartbeat ? Condition : default,
             Space = message.Kind == MessageKind.Heartbeat ? Space : default,
             Attendance = message.Kind == MessageKind.Heartbeat ? Attendance : default,
+            CanReleaseVoter = message.Kind == MessageKind.Heartbeat && CanReleaseVoter,
+            MemberCondition = message.Kind == MessageKind.HeartbeatAnswer ? MemberCondition : default,
             Report = isAnswer ? Report : default,
         });
     }

@@ -16,6 +16,9 @@ public sealed record PeerIdentity(NodeId Node, ShardId Shard, ClusterId Cluster,
     /// <summary>The most characters of a <see cref="Zone"/>.</summary>
     public const int MaxZoneLength = 63;
 
+    /// <summary>The <see cref="Priority"/> of a node that was given none, or that runs an earlier version.</summary>
+    public const byte DefaultPriority = 1;
+
     /// <summary>
     /// The latest commands that the node can apply (<see cref="FeatureLevels"/>). It is sent as the newest version of the peer protocol that the node
     /// speaks.
@@ -36,6 +39,12 @@ public sealed record PeerIdentity(NodeId Node, ShardId Shard, ClusterId Cluster,
 
     /// <summary>True if the node joins as a spare.</summary>
     public bool IsSpare { get; init; }
+
+    /// <summary>The node's claim to lead. A leader hands over to a voter with a higher one. A spare with 0 never votes.</summary>
+    public byte Priority { get; init; } = DefaultPriority;
+
+    /// <summary>The size that the node was given for its shard; 0 for none.</summary>
+    public int Voters { get; init; }
 
     /// <summary>Returns true if the node can read a message.</summary>
     public bool Knows(PeerMessage message) => message switch

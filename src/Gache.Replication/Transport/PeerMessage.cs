@@ -44,6 +44,12 @@ public sealed record CoreMessage : PeerMessage
     /// <summary>The members that the leader hears; set in its heartbeats.</summary>
     public Attendance Attendance { get; init; }
 
+    /// <summary>True if the leader may soon take the vote of a member that stops; set in its heartbeats.</summary>
+    public bool CanReleaseVoter { get; init; }
+
+    /// <summary>A follower's own view of itself; set in its answers to heartbeats.</summary>
+    public MemberCondition MemberCondition { get; init; }
+
     /// <summary>The report of a follower; set in its answers.</summary>
     public MemberReport Report { get; init; }
 }

@@ -27,6 +27,8 @@ internal static class NodeStart
             RaftAddress = options.AdvertisedRaft?.ToString(),
             ApiAddress = options.AdvertisedApi.ToString(),
             IsSpare = options.IsSpare,
+            Voters = options.Voters,
+            Priority = options.Priority,
             Zone = options.Zone,
             Plan = options.Plan,
             JoinAddresses = options.Plan?.OwnShard ?? [.. options.RaftJoin.Select(address => address.ToString())],

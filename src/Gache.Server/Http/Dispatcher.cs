@@ -211,7 +211,7 @@ internal sealed partial class Dispatcher
             case "/watch":
                 return watch.AnswerAsync(context, grant, node.Shard, node.Watches, target.Query.ToString());
             case "/cluster/move" or "/cluster/moves" or "/cluster/adopt" or "/cluster/forget" or "/cluster/members":
-            case "/cluster/transfer" or "/cluster/upgrade" or "/cluster/maintenance":
+            case "/cluster/transfer" or "/cluster/upgrade" or "/cluster/maintenance" or "/cluster/voters":
                 return operators.AnswerAsync(context, grant, Judged(permit), node.Shard, target.Path, target.Query);
             case "/access/me" when access is null && gate is not null:
                 return Page.RefuseUnlessRead(context) ?? AccessEndpoint.TellMeAsync(context, grant);

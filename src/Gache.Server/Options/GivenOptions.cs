@@ -74,6 +74,12 @@ internal abstract record GivenOptions
     /// <summary>True if the node joins as a spare.</summary>
     public bool IsSpare { get; set; }
 
+    /// <summary>The number of voters of the node's shard; 0 if it follows the members.</summary>
+    public int Voters { get; set; }
+
+    /// <summary>The node's claim to lead.</summary>
+    public byte Priority { get; set; } = Replication.Transport.PeerIdentity.DefaultPriority;
+
     /// <summary>The node's zone, in lower case; empty if its host is its zone.</summary>
     public string Zone { get; set; } = "";
 

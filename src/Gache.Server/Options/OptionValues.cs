@@ -5,6 +5,7 @@ using Gache.Log;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Replication.Membership;
 using Gache.Replication.Transport;
 using Gache.Store.Eviction;
 using Gache.Store.Slots;
@@ -140,6 +141,20 @@ internal static class OptionValues
     }
 
     public static string? Spare(OptionsDraft draft, string value) => Switch(value, isOn => draft.IsSpare = isOn);
+
+    public static string? Voters(OptionsDraft draft, string value)
+    {
+        if (!ShardSize.TryParse(value, out int size)) return $"use {ShardSize.Form}";
+        draft.Voters = size;
+        return null;
+    }
+
+    public static string? Priority(OptionsDraft draft, string value)
+    {
+        if (!byte.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out byte priority)) return "use a number from 0 to 255";
+        draft.Priority = priority;
+        return null;
+    }
 
     public static string? Zone(OptionsDraft draft, string value)
     {

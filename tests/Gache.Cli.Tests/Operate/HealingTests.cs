@@ -88,23 +88,28 @@ public sealed class HealingTests : IDisposable
     }
 
     [Fact]
-    public async Task Replace_does_not_wait_for_a_spare_to_vote()
+    public async Task Replace_swaps_a_voter_and_a_spare_in_one_request()
     {
-        Said known = await TypeAsync("replace", "1111", "--with", "b:7", "--yes");
-        Assert.Empty(node.Changes);
+        string page = TwoShards.Replace("\"b\",\"reachable\":false", "\"b\"", StringComparison.Ordinal);
+        node.Answers("GET /cluster", 200, page.Replace("a:1", node.At, StringComparison.Ordinal));
+        node.Answers("POST /cluster/members", 200, "{}");
 
-        node.Answers("GET /cluster", 200, TwoShards.Replace("\"b:7\"", "\"x:7\"", StringComparison.Ordinal), WithoutLeader());
-        node.Answers("POST /cluster/members", 202, "{}");
-        Said joined = await TypeAsync("replace", "1111", "--with", "b:7", "--yes");
-        Assert.Single(node.Changes);
+        Assert.Equal(0, (await TypeAsync("replace", "1111", "--with", "b:7", "--yes")).ExitCode);
+        Assert.EndsWith(
+            $$"""{"remove":"11110000000000000000000000000001","shard":"{{A}}","with":"22220000000000000000000000000002"}""",
+            Assert.Single(node.Changes),
+            StringComparison.Ordinal);
+    }
 
-        foreach (Said said in (Said[])[known, joined])
-        {
-            Assert.Equal(1, said.ExitCode);
-            Assert.Contains("22220000 (b:1) is a spare", said.Errors, StringComparison.Ordinal);
-        }
+    [Fact]
+    public async Task Voters_goes_to_every_shard_or_to_the_named_one()
+    {
+        node.Answers("POST /cluster/voters", 200, "{}");
 
-        static string WithoutLeader() => TwoShards.Replace("\"leader\":\"a:1\"", "\"leader\":\"\"", StringComparison.Ordinal);
+        Assert.Equal(0, (await TypeAsync("voters", " 5 ", "--yes")).ExitCode);
+        Assert.Equal(0, (await TypeAsync("voters", "5", "--shard", "abbb", "--yes")).ExitCode);
+        Assert.Contains("an odd number", (await TypeAsync("voters", "4", "--yes")).Errors, StringComparison.Ordinal);
+        Assert.Equal([.. new[] { A, B, B }.Select(shard => $$"""POST /cluster/voters {"voters":5,"shard":"{{shard}}"}""")], node.Changes);
     }
 
     public void Dispose() => node.Dispose();

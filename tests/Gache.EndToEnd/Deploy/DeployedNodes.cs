@@ -67,13 +67,17 @@ internal sealed class DeployedNodes : IAsyncDisposable
     public async Task StartMoreAsync(int count)
     {
         int first = processes.Count;
-        for (int i = first; i < first + count; i++)
-        {
-            Dictionary<string, string> environment = nodes[i].Environment.ToDictionary(variable => variable.Key, variable => Here(i, variable.Value));
-            processes.Add(new ChildProcess(nodes[i].Host, ServerBinary.Path, nodes[i].Arguments.Select(argument => Here(i, argument)), folder.Path, environment));
-        }
-
+        for (int i = first; i < first + count; i++) processes.Add(Start(i));
         for (int i = first; i < processes.Count; i++) await IsReadyAsync(i);
+    }
+
+    /// <summary>Starts a stopped node with another line, and waits until it is ready.</summary>
+    public async Task StartAgainAsync(int node, DeployedNode changed)
+    {
+        await processes[node].DisposeAsync();
+        nodes[node] = changed;
+        processes[node] = Start(node);
+        await IsReadyAsync(node);
     }
 
     /// <summary>Runs a command of the file, such as a health check, and returns its exit code.</summary>
@@ -133,6 +137,13 @@ internal sealed class DeployedNodes : IAsyncDisposable
     /// <summary>Kills a node for good.</summary>
     public Task KillAsync(int node) => processes[node].KillAsync();
 
+    /// <summary>Sends SIGTERM to a node and returns its exit code.</summary>
+    public Task<int> StopAsync(int node)
+    {
+        processes[node].Send(UnixSignal.Terminate);
+        return processes[node].ExitAsync();
+    }
+
     /// <summary>Sends SIGTERM to all nodes and returns their exit codes.</summary>
     public async Task<int[]> StopAsync(TimeSpan within)
     {
@@ -146,6 +157,13 @@ internal sealed class DeployedNodes : IAsyncDisposable
         Client.Dispose();
         folder.Dispose();
     }
+
+    private ChildProcess Start(int node) => new(
+        nodes[node].Host,
+        ServerBinary.Path,
+        nodes[node].Arguments.Select(argument => Here(node, argument)),
+        folder.Path,
+        nodes[node].Environment.ToDictionary(variable => variable.Key, variable => Here(node, variable.Value)));
 
     private string Address(int node) => string.Create(CultureInfo.InvariantCulture, $"{network}.{node + 1}");
 

@@ -101,7 +101,7 @@ public sealed class RepairTests : IDisposable
         room.Tick(200);
         Assert.Null(cutOff.End);
         Assert.Contains("when the shard needs it", AskBack(cutOff).Detail, StringComparison.Ordinal);
-        room.Tick(200);
+        room.Tick(700);
         Assert.Equal((true, true, 3), (Present.IsVoter(id), Present.Find(spare.Node)!.IsSpare, Present.Voters.Length));
         Assert.True(Present.IsLearner(spare.Node));
     }
@@ -169,12 +169,12 @@ public sealed class RepairTests : IDisposable
     }
 
     [Fact]
-    public void With_zero_nobody_is_replaced_and_all_members_warn()
+    public void With_zero_nobody_is_dropped_and_all_members_warn()
     {
         Use(Room.With(4, Options with { ReplaceAfter = TimeSpan.Zero }));
         Follower.Kill();
         room.Tick(15_000);
-        Assert.Equal(4, Present.Voters.Length);
+        Assert.Equal((4, 3), (Present.Members.Length, Present.Voters.Length));
         Assert.All(room.Seats.Where(seat => seat.IsUp), seat => Assert.True(seat.Replica.Status.Has(AlarmCode.MemberMissing)));
     }
 

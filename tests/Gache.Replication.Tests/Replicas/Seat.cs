@@ -93,6 +93,12 @@ internal sealed class Seat(Room room, string name) : IBackground
     /// <summary>Whether it joins as a spare.</summary>
     public bool IsSpare { get; set; }
 
+    /// <summary>Its <c>--priority</c>, from the next start on.</summary>
+    public byte Priority { get; set; } = PeerIdentity.DefaultPriority;
+
+    /// <summary>Its <c>--voters</c>, from the next start on.</summary>
+    public int Voters { get; set; }
+
     /// <summary>The level of commands that its store allows.</summary>
     public uint FeatureLevel => start!.Store.FeatureLevel;
 
@@ -112,13 +118,13 @@ internal sealed class Seat(Room room, string name) : IBackground
 
     /// <summary>Starts with an empty disk, answers probes under a new id, and asks a member to join.</summary>
     /// <returns>The member's answer.</returns>
-    public Task<JoinAnswer> AskToJoin(Seat member)
+    public Task<JoinAnswer> AskToJoin(Seat member, int seenMembers = 0)
     {
         Identity = new PeerIdentity(NodeId.New(room.Random), default, default, room.NextNonce(), RaftAddress, ApiAddress)
         {
-            FeatureLevel = KnownLevel, IsSpare = IsSpare,
+            FeatureLevel = KnownLevel, IsSpare = IsSpare, Priority = Priority,
         };
-        return member.Replica.JoinAsync(new JoinRequest(RaftAddress, Node, ApiAddress, default, default));
+        return member.Replica.JoinAsync(new JoinRequest(RaftAddress, Node, ApiAddress, default, default) { SeenMembers = seenMembers });
     }
 
     /// <summary>Starts as the member that the answer describes.</summary>
@@ -136,7 +142,7 @@ internal sealed class Seat(Room room, string name) : IBackground
         FolderIdentity who = Data.ReadIdentity() ?? throw new InvalidOperationException($"the folder of {name} names no shard");
         Identity = new PeerIdentity(who.Node, who.Shard, who.Cluster, room.NextNonce(), RaftAddress, ApiAddress)
         {
-            FeatureLevel = KnownLevel, Zone = Zone, IsSpare = IsSpare,
+            FeatureLevel = KnownLevel, Zone = Zone, IsSpare = IsSpare, Priority = Priority, Voters = Voters,
         };
         End = null;
         start = ReplicaStart.OpenOrStaySilent(Disk, Data, who, Room.LogSizes, Room.CoreSizes, room.Random);

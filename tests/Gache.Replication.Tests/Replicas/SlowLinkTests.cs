@@ -19,7 +19,7 @@ public sealed class SlowLinkTests : IDisposable
     public SlowLinkTests()
     {
         far = room.Seats[2];
-        far.Kill();
+        room.LeaveBehind(far);
         while (written < 2 * Keys) Write();
     }
 

@@ -3,6 +3,7 @@ using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Messages;
 using Gache.Replication.Health;
+using Gache.Replication.Membership;
 using Gache.Replication.Transport;
 using Gache.Replication.Transport.Wire;
 using Xunit;
@@ -202,10 +203,12 @@ public sealed class FrameTests
                     RestTicks = IsHeartbeat(kind) ? (int)(numbers[5] % int.MaxValue) : 0,
                     Round = numbers[6],
                     IsRejected = isRejected,
-                    IsTransfer = isTransfer,
+                    IsTransfer = isTransfer && (MessageKind)kind != MessageKind.Heartbeat,
                     Entries = entries.Where(_ => !IsHeartbeat(kind))
                         .Select((e, i) => new Entry(numbers[1] + (ulong)i + 1, e.Term, (EntryKind)e.Kind, e.Payload)).ToArray(),
                 },
+                CanReleaseVoter = isTransfer && (MessageKind)kind == MessageKind.Heartbeat,
+                MemberCondition = (MessageKind)kind == MessageKind.HeartbeatAnswer ? (MemberCondition)(numbers[2] % 3) : default,
             });
 
     private static bool IsAnswer(byte kind) => (MessageKind)kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;

@@ -131,6 +131,7 @@ public sealed class AccessTests
     [InlineData("POST", "/key/a/1", "value")]
     [InlineData("POST", "/cluster/upgrade", "{}")]
     [InlineData("POST", "/cluster/maintenance", """{"for":"30m"}""")]
+    [InlineData("POST", "/cluster/voters", """{"voters":3}""")]
     public async Task Rights_that_end_while_a_body_arrives_are_not_used(string method, string path, string body)
     {
         await using TestNode node = await SecuredNode.StartAsync(("boss", new AccessUser { Roles = Rights.Admin, Read = [[]], Write = [[]] }));

@@ -128,6 +128,7 @@ public sealed class PauseTests : IAsyncLifetime
     [InlineData("POST", "/txn", """{"then":[{"op":"set","key":"a2","value":"1"}]}""")]
     [InlineData("POST", "/cluster/upgrade", "{}")]
     [InlineData("POST", "/cluster/maintenance", """{"for":"30m"}""")]
+    [InlineData("POST", "/cluster/voters", """{"voters":3}""")]
     public async Task A_request_whose_body_arrives_after_the_pause_is_refused(string method, string target, string body)
     {
         using RawConnection slow = await node.ConnectAsync();

@@ -7,7 +7,7 @@ using Spectre.Console;
 
 namespace Gache.Cli.Operate.Act;
 
-/// <summary>Waits until a new member votes, then removes the old one. Updates a line on a terminal. Elsewhere writes JSON lines.</summary>
+/// <summary>Waits for a new member, then removes the old one. Updates a line on a terminal. Elsewhere writes JSON lines.</summary>
 internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, TimeProvider clock, Replacement goal)
 {
     private static readonly TimeSpan ScreenInterval = TimeSpan.FromMilliseconds(250);
@@ -16,10 +16,12 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
     /// <remarks>Catching up has no time limit: a snapshot takes as long as it needs, and nothing reports its progress.</remarks>
     private static readonly TimeSpan StandstillBound = TimeSpan.FromSeconds(30);
 
+    private const int MaxCaughtUpPolls = 20;
     private const string Again = ". Nothing is lost: type the same line again to continue";
 
     private readonly ShardSight sight = new(asked, goal.Shard, goal.Staying);
     private readonly ProgressLines lines = new(terminal, clock);
+    private int caughtUpPolls;
 
     /// <summary>Follows the replacement to its end.</summary>
     /// <returns>The exit code.</returns>
@@ -30,7 +32,6 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
             (ReplaceJson last, Reply? refused) = terminal.IsScreen
                 ? await DrawAsync(end).ConfigureAwait(false)
                 : await LoopAsync(ProgressLines.Interval, seen => lines.Write(seen, Wire.Default.ReplaceJson), end).ConfigureAwait(false);
-            if (last.State == States.Spare) return terminal.Refuse(ToolExitCode.Failed, last.Waits!);
             if (last.State != States.Replaced) return terminal.Refuse(refused?.ExitCode ?? ToolExitCode.Failed, $"{goal.OldName} is not replaced yet: {last.Waits}{Again}");
             if (terminal.IsScreen) terminal.Output.WriteLine(Printable.Line($"done: {goal.Address} votes, and {goal.OldName} is no longer a member"));
             return ToolExitCode.Done;
@@ -50,7 +51,7 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
             (ReplaceJson seen, Reply? refused) = await StepAsync(end).ConfigureAwait(false);
             if (seen.Waits is null) moved = clock.GetTimestamp();
             show(seen);
-            if (seen.State is States.Replaced or States.Spare) return (seen, refused);
+            if (seen.State == States.Replaced) return (seen, refused);
             if (refused is { IsForNow: false } || clock.GetElapsedTime(moved) > StandstillBound) return (seen, refused);
             await Task.Delay(interval, clock, end).ConfigureAwait(false);
         }
@@ -64,13 +65,17 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
         if (shard is null) return (new ReplaceJson(States.Joining, null, null, null, WhyBlind(last)), last.IsSuccess ? null : last);
         if (goal.NewIn(shard) is not { } fresh)
             return (new ReplaceJson(States.Joining, null, null, null, $"no new member at {goal.Address} is listed in shard {ClusterView.Name(shard)}"), null);
-        if (fresh.Spare) return (Seen(States.Spare, fresh, Replacement.DescribeSpare(fresh, goal.Old)), null);
         string? waits = shard.Leader.Length == 0 ? $"shard {ClusterView.Name(shard)} has no leader now" : Unheard(fresh);
-        if (!MemberSubcommands.IsVoter(fresh)) return (Seen(States.CatchingUp, fresh, waits), null);
+
+        // A joiner without space for the data stays a learner. The swap is then refused, and says why.
+        bool votes = MemberSubcommands.IsVoter(fresh);
+        caughtUpPolls = fresh.Lag == 0 ? caughtUpPolls + 1 : caughtUpPolls;
+        bool maySwap = fresh.Spare || (caughtUpPolls > MaxCaughtUpPolls && goal.IsOldIn(shard));
+        if (!votes && !maySwap) return (Seen(States.CatchingUp, fresh, waits), null);
         if (!goal.IsOldIn(shard)) return (Seen(States.Replaced, fresh, null), null);
         if (waits is not null) return (Seen(States.Removing, fresh, waits), null);
 
-        Reply reply = await sight.SendAsync(goal.Removal, end).ConfigureAwait(false);
+        Reply reply = await sight.SendAsync(votes ? goal.Removal : goal.SwapWith(fresh), end).ConfigureAwait(false);
         bool isOut = reply.IsSuccess || reply.Code == RemoveProgress.Unknown; // the shard may just have replaced it by itself
         return isOut ? (Seen(States.Replaced, fresh, null), null) : (Seen(States.Removing, fresh, reply.Words), reply);
     }
@@ -97,7 +102,6 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
     {
         public const string Joining = "joining";
         public const string CatchingUp = "catching-up";
-        public const string Spare = "spare";
         public const string Removing = "removing";
         public const string Replaced = "replaced";
     }

@@ -1,4 +1,5 @@
 using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.Commands;
 using Gache.Cli.Operate.View;
 
 namespace Gache.Cli.Operate.Act;
@@ -17,10 +18,9 @@ internal sealed record Replacement(string Shard, MemberJson Old, string Address,
     /// <summary>Returns true if the old member is listed.</summary>
     public bool IsOldIn(ShardJson shard) => shard.Members.Any(member => member.Id == Old.Id);
 
-    /// <summary>Returns why a spare cannot be the new member, and what to do instead.</summary>
-    public static string DescribeSpare(MemberJson spare, MemberJson old) =>
-        $"{ClusterView.Name(spare)} is a spare, and gets a vote only from its shard. Stop or remove {ClusterView.Name(old)}, and a spare "
-        + "takes its place after --replace-after. Or name a node that was started without --spare";
+    /// <summary>Returns the request that removes the old member and gives its vote to a spare, in one change.</summary>
+    public Request SwapWith(MemberJson spare) =>
+        Request.Post(MemberSubcommands.Path, new MembersRequest(Remove: Old.Id, Shard: Shard, With: spare.Id), Wire.Default.MembersRequest);
 
     /// <summary>The old member's name for the user.</summary>
     public string OldName => ClusterView.Name(Old);

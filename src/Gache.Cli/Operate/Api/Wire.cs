@@ -53,6 +53,9 @@ internal sealed record MemberJson
     /// <summary>True if the leader has not heard from it for a minute.</summary>
     public bool Missing { get; init; }
 
+    /// <summary>Its <c>--priority</c>; null for the default.</summary>
+    public int? Priority { get; init; }
+
     /// <summary>True if it shows a Redis Cluster, but never answers <c>MOVED</c>. Older versions do not report it.</summary>
     public bool HidesMoves { get; init; }
 
@@ -174,7 +177,7 @@ internal sealed record AdoptRequest(string Lost, string To);
 internal sealed record AdoptedJson(int? Restored, int? Begun);
 
 /// <summary>The body of <c>POST /cluster/members</c>: either Add or Remove. Shard names a shard other than that of the node that gets the request.</summary>
-internal sealed record MembersRequest(string? Add = null, string? Remove = null, string? Shard = null);
+internal sealed record MembersRequest(string? Add = null, string? Remove = null, string? Shard = null, string? With = null);
 
 /// <summary>The body of <c>POST /cluster/transfer</c>.</summary>
 internal sealed record TransferRequest(string Shard, string? To);
@@ -184,6 +187,9 @@ internal sealed record UpgradeRequest(string Shard);
 
 /// <summary>The body of <c>POST /cluster/maintenance</c>.</summary>
 internal sealed record MaintenanceRequest(string For, string Shard);
+
+/// <summary>The body of <c>POST /cluster/voters</c>.</summary>
+internal sealed record VotersRequest(int Voters, string Shard);
 
 /// <summary>The answer to <c>POST /cluster/upgrade</c>.</summary>
 internal sealed record UpgradedJson(uint? Before, uint? After);
@@ -257,6 +263,7 @@ internal sealed record TokenRequest(string? Ttl, string? Password = null);
 [JsonSerializable(typeof(UpgradeRequest))]
 [JsonSerializable(typeof(UpgradedJson))]
 [JsonSerializable(typeof(MaintenanceRequest))]
+[JsonSerializable(typeof(VotersRequest))]
 [JsonSerializable(typeof(AccessJson))]
 [JsonSerializable(typeof(TokenJson))]
 [JsonSerializable(typeof(UserJson))]

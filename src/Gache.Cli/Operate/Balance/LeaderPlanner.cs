@@ -1,5 +1,6 @@
 using Gache.Cli.Operate.Api;
 using Gache.Primitives;
+using Gache.Replication.Transport;
 
 namespace Gache.Cli.Operate.Balance;
 
@@ -66,9 +67,15 @@ internal static class LeaderPlanner
         /// <summary>The host that has it in the plan so far.</summary>
         public string Host { get; set; } = HostOf(shard.Leader);
 
-        /// <summary>The members that can lead, by their hosts.</summary>
-        public ILookup<string, MemberJson> Members { get; } =
-            shard.Members.Where(member => member.Api == shard.Leader || CanLead(member)).ToLookup(static member => HostOf(member.Api!));
+        /// <summary>The members that can lead, by their hosts. One of a lower priority would hand the lead back.</summary>
+        public ILookup<string, MemberJson> Members { get; } = shard.Members
+            .Where(member => member.Api == shard.Leader || (CanLead(member) && !IsOutranked(member, shard)))
+            .ToLookup(static member => HostOf(member.Api!));
+
+        private static bool IsOutranked(MemberJson member, ShardJson shard) =>
+            shard.Members.Any(other => (other.Api == shard.Leader || CanLead(other)) && PriorityOf(other) > PriorityOf(member));
+
+        private static int PriorityOf(MemberJson member) => member.Priority ?? PeerIdentity.DefaultPriority;
 
         private static bool CanLead(MemberJson member) =>
             member is { Role: "voter", Api.Length: > 0, Missing: false, Reachable: not false, Late: not true };

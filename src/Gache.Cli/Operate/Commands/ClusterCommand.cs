@@ -42,6 +42,7 @@ internal sealed class ClusterCommand
             MemberSubcommands.Add(common).WithExamples("gache cluster add 127.0.0.1:7004"),
             MemberSubcommands.Remove(common).WithExamples("gache cluster remove 127.0.0.1:8003"),
             ReplaceSubcommand.Create(common).WithExamples("gache cluster replace 127.0.0.1:8003 --with 127.0.0.1:7004"),
+            VotersSubcommand.Create(common).WithExamples("gache cluster voters 5"),
             MaintenanceSubcommand.Create(common).WithExamples("gache cluster maintenance 30m", "gache cluster maintenance off"),
             UpgradeSubcommand.Create(common).WithExamples("gache cluster upgrade --dry-run"),
             ForgetSubcommand.Create(common).WithExamples("gache cluster forget 3f2a"),

@@ -26,7 +26,7 @@ internal static class MaintenanceSubcommand
     {
         string text = TypedText.Clean(result.Tokens[0].Value);
         if (text.Equals("off", StringComparison.OrdinalIgnoreCase)) return Over;
-        if (MaintenanceEndpoint.TryParse(text, out TimeSpan time)) return time == TimeSpan.Zero ? Over : text;
+        if (HealingEndpoints.TryParse(text, out TimeSpan time)) return time == TimeSpan.Zero ? Over : text;
         result.AddError($"'{text}' is not valid: give a time from 1s to 7d, as in 30m or 2h, or off");
         return Over;
     }
@@ -38,7 +38,7 @@ internal static class MaintenanceSubcommand
         string span = char.IsAsciiLetter(time[^1]) ? time : $"{time}s";
         return new Intention
         {
-            Does = [ends ? "lets all shards replace silent members again" : $"no shard replaces a silent member for {span}"],
+            Does = [ends ? "lets all shards replace silent members again" : $"for {span}, no member is dropped and no --spare gets a vote"],
             Needs = ["a leader in every shard; a shard without one stays as it is, and you can repeat the command"],
             Requests = [],
             NeedsConsent = false,

@@ -18,7 +18,7 @@ internal static class ReplaceSubcommand
         Option<string?> with = Address.Option("--with", "HOST:RAFTPORT", "Raft address of the new member");
         with.Required = true;
         return common.Acting(
-            "replace", "Replaces a member: adds the new one, waits until it votes, and removes the old one",
+            "replace", "Replaces a member: adds the new one, waits until it has caught up, and removes the old one",
             (parse, _, view) => Replace(view, parse.GetRequiredValue(node), parse.GetValue(with)!), node, with);
     }
 
@@ -40,7 +40,6 @@ internal static class ReplaceSubcommand
             return Plan.Refused($"{address} is the address of {ClusterView.Name(old.Member)} itself, which is running: stop it, and start the new node there with an empty folder");
 
         MemberJson? present = others.FirstOrDefault().Member;
-        if (present is { Spare: true }) return Plan.Refused(Replacement.DescribeSpare(present, old.Member));
         Removal going = Removal.Of(old.Shard, old.Member);
         return new Intention
         {
@@ -55,6 +54,7 @@ internal static class ReplaceSubcommand
     {
         yield return present is null ? $"adds the node at {address} to shard {ClusterView.Name(shard)} as a learner; it becomes a voter when it has caught up"
             : MemberSubcommands.IsVoter(present) ? $"{address} is {ClusterView.Name(present)} already, which votes in shard {ClusterView.Name(shard)}"
+            : present.Spare ? $"{address} is {ClusterView.Name(present)} already, a spare: it gets the vote of the old member"
             : $"{address} is {ClusterView.Name(present)} already, a learner of shard {ClusterView.Name(shard)}: waits until it votes";
         string what = $"removes {ClusterView.Name(old)}, {ClusterView.RoleOf(old)}, from the shard; its copy of the shard no longer counts";
         yield return present is not null && MemberSubcommands.IsVoter(present) ? what : $"when the new member votes, {what}";

@@ -41,43 +41,11 @@ internal static class PlannedCluster
     public static string[] FindUnasked(IReadOnlyList<ListedEntry> heard) =>
     [
         .. ReportsOf(heard).SelectMany(static report => report.Members.Select(static one => one.ApiAddress).Concat(report.OtherShards))
-            .Except(heard.Select(static entry => entry.Address)),
+            .Except(heard.SelectMany(static entry => entry.Answers.Select(static answer => answer.Address).Append(entry.Address))),
     ];
 
-    /// <summary>Chooses the shard for a node that the list does not have.</summary>
-    /// <param name="plan">The plan.</param>
-    /// <param name="heard">The answers from the list, and from all nodes that the answers name.</param>
-    /// <param name="ownAddress">This node's API address. A shard that has a member there wants this node back.</param>
-    /// <param name="random">Chooses between shards that lack as many members, so that two new nodes may choose differently.</param>
-    /// <returns>The API addresses of the shard's living members; empty if no shard lacks a member.</returns>
-    public static string[] FindVacancy(ClusterPlan plan, IReadOnlyList<ListedEntry> heard, string ownAddress, Random random)
-    {
-        FolderReport[][] shards =
-        [
-            .. ReportsOf(heard).Where(static report => !report.Shard.IsNone).DistinctBy(static report => report.Node)
-                .GroupBy(static report => report.Shard).Select(static group => group.ToArray()),
-        ];
-        random.Shuffle(shards);
-        FolderReport[]? chosen = Array.Find(shards, KnowsOwnAddress)
-            ?? shards.Where(IsOfPlan)
-                .Where(shard => CountPresent(shard) < plan.ShardSize && shard.Any(one => one.IsLeaderHeard)).MinBy(CountPresent);
-        return [.. chosen?.Select(static report => report.ApiAddress) ?? []];
-
-        // A shard that was added later may be meant to have fewer members.
-        bool IsOfPlan(FolderReport[] shard) => shard.Any(report => report.Plan == plan.Text || Has(plan.List, report));
-
-        bool KnowsOwnAddress(FolderReport[] shard) =>
-            shard.SelectMany(static report => report.Members).Any(member => BootstrapRule.Same(member.ApiAddress, ownAddress));
-
-        // A listed node that answers without a shard is about to join its own.
-        int CountPresent(FolderReport[] shard) => shard.Length + plan.List.Chunk(plan.ShardSize)
-            .Where(part => shard.Any(report => Has(part, report)))
-            .Sum(part => ReportsOf(heard).DistinctBy(static one => one.Node).Count(one => one.Shard.IsNone && Has(part, one)));
-
-        static bool Has(IEnumerable<string> part, FolderReport report) => part.Any(entry => BootstrapRule.Same(entry, report.ApiAddress));
-    }
-
-    private static IEnumerable<FolderReport> ReportsOf(IEnumerable<ListedEntry> heard) =>
+    /// <summary>Returns the reports of all nodes that have answered.</summary>
+    public static IEnumerable<FolderReport> ReportsOf(IEnumerable<ListedEntry> heard) =>
         heard.SelectMany(static entry => entry.Answers).Where(static answer => answer.Silence is null).Select(static one => one.Report!);
 
     private static string NotEmpty(FolderReport report) => report == FolderReport.NeedsPassword ? report.Objection!

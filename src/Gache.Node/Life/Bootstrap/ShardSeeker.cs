@@ -138,15 +138,20 @@ internal sealed class ShardSeeker
         ShardId shard = (hasHeardOfShard ? null : folder.ReadFounding()) ?? ShardId.New(options.Random);
         var rule = new BootstrapRule(self.ApiAddress, self.Node, shard, options.Plan?.Text);
         FoundingPermit? permit = null;
+        ClusterPlan? unlisted = options.Plan is { IsUnlisted: true } ? options.Plan : null;
+        var vacancies = new Vacancies(unlisted, options.ApiAddress, options.Replica.ReplaceAfter, options.Random);
+        bool choosesShard = was.IsNone && unlisted is not null;
+        long began = options.Time.GetTimestamp();
         while (true)
         {
-            if (was.IsNone && options.Plan is { IsUnlisted: true } plan) known = await AwaitVacancyAsync(plan, stop).ConfigureAwait(false);
+            TimeSpan waited = options.Time.GetElapsedTime(began);
 
             // Members of an existing shard had their time to dial this address. Everybody is asked again after that.
             bool hasListened = listening.IsCompleted;
             DateTimeOffset asked = options.Time.GetUtcNow();
             IReadOnlyList<ListedEntry> heard = await listed.AskAsync(options.JoinAddresses, stop).ConfigureAwait(false);
-            IReadOnlyList<ListedEntry> others = await listed.AskAsync(OtherAddresses(known), stop).ConfigureAwait(false);
+            IReadOnlyList<ListedEntry> others =
+                await listed.AskAsync(OtherAddresses(choosesShard ? unlisted?.List ?? known : known), stop).ConfigureAwait(false);
             BootstrapDecision decision = rule.Decide(heard, others, Veto());
             objection = !hasListened ? "it first waits for calls from an existing shard that knows its address"
                 : decision.At is [string full, ..] ? $"the data folder of the node at {full} may have data" : null;
@@ -163,12 +168,22 @@ internal sealed class ShardSeeker
                 if (decision.Action == BootstrapAction.Create && TryBeginBootstrap()) return (Found(self, shard, permit), true);
             }
 
+            choosesShard |= was.IsNone && options is { IsSpare: false, Slots: null or { Count: 0 } } && Vacancies.HasSeveralShards(heard);
+            if (choosesShard)
+            {
+                others = await AskAllNamedAsync([.. heard, .. others], stop).ConfigureAwait(false);
+                Vacancy? vacancy = vacancies.Find(others, waited);
+                request = request with { SeenMembers = vacancy?.SeenMembers ?? 0 };
+                decision = new BootstrapDecision(BootstrapAction.Ask, vacancy?.Members ?? [], Describe(vacancy, others));
+            }
+
             string words = decision.Text;
             foreach (string address in decision.At)
             {
                 FolderReport member = heard.Concat(others)
                     .SelectMany(entry => entry.Answers)
-                    .First(one => one.Address == address && one.Silence is null).Report!;
+                    .Where(one => one.Silence is null)
+                    .First(one => (choosesShard ? one.Report!.ApiAddress : one.Address) == address).Report!;
                 if (member == FolderReport.NeedsPassword) continue; // the decision's text says so, and its shard is unknown
                 if (!was.IsNone && member.Shard != was && (member.Stopped is not null || member.Succeeds.All(old => old.Shard != was)))
                 {
@@ -206,32 +221,26 @@ internal sealed class ShardSeeker
             // this may take long, so ask everybody once more
             if (decision.Action == BootstrapAction.Create && hasListened && permit is null)
                 permit = await PermitAsync(shard, stop).ConfigureAwait(false);
-            else await Task.Delay(TimeSpan.FromMilliseconds(250), options.Time, stop).ConfigureAwait(false);
+            else await Task.Delay(TimeSpan.FromMilliseconds(choosesShard ? 750 : 250), options.Time, stop).ConfigureAwait(false);
         }
     }
 
-    /// <summary>Waits until a shard of the list lacks a member, and returns the API addresses of its other members.</summary>
-    private async Task<string[]> AwaitVacancyAsync(ClusterPlan plan, CancellationToken stop)
+    /// <summary>Adds the answers of all nodes that the answers name. A whole shard may have addresses that the list lacks.</summary>
+    private async Task<IReadOnlyList<ListedEntry>> AskAllNamedAsync(IReadOnlyList<ListedEntry> heard, CancellationToken stop)
     {
-        for (bool wasVacant = false; ;)
-        {
-            IReadOnlyList<ListedEntry> heard = [];
-            for (string[] next = [.. OtherAddresses(plan.List)]; next.Length > 0; next = PlannedCluster.FindUnasked(heard))
-                heard = [.. heard, .. await listed.AskAsync(next, stop).ConfigureAwait(false)];
-            string[] members = PlannedCluster.FindVacancy(plan, heard, options.ApiAddress, options.Random);
-            if (members.Length > 0 && wasVacant) return members;
-            wasVacant = members.Length > 0;
-            waiting.Report(wasVacant
-                ? $"the shard of {members[0]} lacks a member"
-                : PlannedCluster.WrongPasswords(heard)
-                    + $"this node's address ({options.ApiAddress}) is not in --raft-join, so it waits until a shard lacks a member. "
-                    + "If the cluster is new, the list must have exactly this address (--advertise). "
-                    + "To join a certain shard now, leave out --shards and give --raft-join the addresses of that shard's members");
-
-            // New nodes that started together pause differently, so that the later one sees the choice of the earlier one.
-            await Task.Delay(Listen * (0.25 + options.Random.NextDouble()), options.Time, stop).ConfigureAwait(false);
-        }
+        while (PlannedCluster.FindUnasked(heard) is { Length: > 0 } next)
+            heard = [.. heard, .. await listed.AskAsync(next, stop).ConfigureAwait(false)];
+        return heard;
     }
+
+    private string Describe(Vacancy? vacancy, IReadOnlyList<ListedEntry> heard) =>
+        vacancy is not null ? $"the shard of {vacancy.Members[0]} lacks a member; "
+        : PlannedCluster.WrongPasswords(heard) + (options.Plan is { IsUnlisted: true }
+            ? $"this node's address ({options.ApiAddress}) is not in --raft-join, so it waits until a shard lacks a member. "
+                + "If the cluster is new, the list must have exactly this address (--advertise). "
+            : "--raft-join has nodes of several shards, so this node waits until a shard lacks a member. ")
+            + "A member that stops after this node's start counts only after --replace-after. "
+            + "To join a certain shard now, leave out --shards and give --raft-join the addresses of that shard's members; ";
 
     /// <summary>
     /// Returns false if this node heard of another shard at the last moment. Otherwise it agrees to no other founding from here on.

@@ -101,6 +101,12 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     /// <summary>The feature level of the node's shard; 0 without a shard, or from an earlier version.</summary>
     public uint FeatureLevel { get; init; }
 
+    /// <summary>The number of voters that the node's shard keeps; 0 without a shard, or from an earlier version.</summary>
+    public int Size { get; init; }
+
+    /// <summary>True if the node runs with <c>--spare</c> and has no vote. It does not count for <see cref="Size"/>.</summary>
+    public bool IsSpare { get; init; }
+
     /// <summary>Returns true if the node's shard takes no more writes because another one, which it was recovered from, continues.</summary>
     internal bool HasGivenWayTo(ShardId old) => Stopped is not null && (StoppedFor.IsNone || StoppedFor == old);
 

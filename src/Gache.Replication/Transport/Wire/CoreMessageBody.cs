@@ -29,13 +29,15 @@ internal static class CoreMessageBody
     {
         Message message = core.Message;
         MemberReport report = message.Kind == MessageKind.Heartbeat ? InPlaceOfReport(core.Space, core.Attendance) : core.Report;
+        bool isTransfer = message.Kind == MessageKind.Heartbeat ? core.CanReleaseVoter : message.IsTransfer;
+        byte condition = message.Kind == MessageKind.Heartbeat ? (byte)core.Condition : (byte)core.MemberCondition;
         writer.WriteByte((byte)message.Kind);
-        writer.WriteByte((byte)((message.IsRejected ? Bits.Rejected : Bits.None) | (message.IsTransfer ? Bits.Transfer : Bits.None)
+        writer.WriteByte((byte)((message.IsRejected ? Bits.Rejected : Bits.None) | (isTransfer ? Bits.Transfer : Bits.None)
             | (report.IsSpaceLow ? Bits.SpaceLow : Bits.None)));
         writer.WriteUInt64(message.Term);
         // Heartbeats and their answers use places that earlier versions ignore in them.
         writer.WriteUInt64(message.Kind == MessageKind.Heartbeat ? (ulong)message.RoundTripTicks : message.LogIndex);
-        writer.WriteUInt64(IsHeartbeat(message.Kind) ? ((ulong)message.SentTick << 8) | (byte)core.Condition : message.LogTerm);
+        writer.WriteUInt64(IsHeartbeat(message.Kind) ? ((ulong)message.SentTick << 8) | condition : message.LogTerm);
         writer.WriteUInt64(message.Commit);
         writer.WriteUInt64(message.Kind == MessageKind.ReadIndexAnswer ? core.Date : message.HintIndex);
         writer.WriteUInt64(IsHeartbeat(message.Kind) ? (ulong)message.RestTicks : message.HintTerm);
@@ -95,7 +97,7 @@ internal static class CoreMessageBody
                 RestTicks = isHeartbeat ? (int)Math.Min(hintTerm, int.MaxValue) : 0,
                 SentTick = isHeartbeat ? (long)(logTerm >> 8) : 0,
                 RoundTripTicks = isLeadersBeat ? (int)Math.Min(logIndex, int.MaxValue) : 0,
-                IsTransfer = (bits & Bits.Transfer) != 0,
+                IsTransfer = !isLeadersBeat && (bits & Bits.Transfer) != 0,
             },
             StoreTimeMilliseconds = storeTime,
             Date = hasDate ? hintIndex : 0,
@@ -103,6 +105,8 @@ internal static class CoreMessageBody
             Condition = isLeadersBeat ? (LeaderCondition)(byte)logTerm : LeaderCondition.Serves,
             Space = isLeadersBeat ? new ShardSpace(report.MaxMemoryBytes, report.AppliedIndex != 0, report.IsSpaceLow) : default,
             Attendance = isLeadersBeat ? new Attendance(report.ChecksumIndex, (ulong)report.Checksum) : default,
+            CanReleaseVoter = isLeadersBeat && (bits & Bits.Transfer) != 0,
+            MemberCondition = isHeartbeat && !isLeadersBeat ? (MemberCondition)(byte)logTerm : MemberCondition.Serves,
             Report = isLeadersBeat ? default : report,
         };
         return true;

@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Primitives;
+using Gache.Replication.Membership;
 using Gache.Store.Commands;
 
 namespace Gache.Replication.Transport.Wire;
@@ -82,6 +83,8 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         writer.WriteText(identity.Options.Text);
         writer.WriteText(identity.Zone);
         writer.WriteBoolean(identity.IsSpare);
+        writer.WriteByte(identity.Priority);
+        writer.WriteByte((byte)identity.Voters);
     }
 
     internal static PeerIdentity? ReadIdentity(ref ByteReader reader, ushort maxVersion)
@@ -97,6 +100,8 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         ReadOnlySpan<byte> options = reader.Remaining > 0 ? reader.ReadBlob() : default;
         ReadOnlySpan<byte> zone = reader.Remaining > 0 ? reader.ReadBlob() : default;
         bool isSpare = reader.Remaining > 0 && reader.ReadBoolean();
+        byte priority = reader.Remaining > 0 ? reader.ReadByte() : PeerIdentity.DefaultPriority;
+        int voters = reader.Remaining > 0 ? reader.ReadByte() : 0;
         if (zone.Length > PeerIdentity.MaxZoneLength || zone.ContainsAnyExceptInRange((byte)'!', (byte)'~')) return null;
         if (!reader.IsValid || node.IsNone || raftAddress.Length > MaxAddressBytes || apiAddress.Length > MaxAddressBytes) return null;
         return new PeerIdentity(node, shard, cluster, nonce, Encoding.UTF8.GetString(raftAddress), Encoding.UTF8.GetString(apiAddress))
@@ -107,6 +112,8 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
             Options = new SharedOptions(Encoding.UTF8.GetString(options)),
             Zone = Encoding.UTF8.GetString(zone),
             IsSpare = isSpare,
+            Priority = priority,
+            Voters = ShardSize.IsValid(voters) ? voters : 0,
         };
     }
 }

@@ -11,6 +11,7 @@ using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Replication.Node;
 using Gache.Replication.Past;
+using Gache.Replication.Transport;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
@@ -122,6 +123,7 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         else json.WriteNull("reachable");
         json.WriteString("zone", member.Zone);
         if (member.IsSpare) json.WriteBoolean("spare", true);
+        if (member.Priority != PeerIdentity.DefaultPriority) json.WriteNumber("priority", member.Priority);
         if (member.IsMissing) json.WriteBoolean("missing", true);
         if (member.Traits.HasFlag(NodeTraits.HidesMoves)) json.WriteBoolean("hidesMoves", true);
         if (member.Fill is { } fill) WriteFill(json, fill);

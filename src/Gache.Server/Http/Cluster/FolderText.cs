@@ -30,6 +30,8 @@ internal static class FolderText
                 json.WriteNumber("lastTerm", report.LastTerm);
                 json.WriteNumber("lastIndex", report.LastIndex);
                 if (report.FeatureLevel != 0) json.WriteNumber("featureLevel", report.FeatureLevel);
+                if (report.Size != 0) json.WriteNumber("size", report.Size);
+                if (report.IsSpare) json.WriteBoolean("spare", true);
                 if (report.Clock != default) json.WriteString("clock", report.Clock);
                 if (report.Members.Count > 0)
                 {
@@ -93,6 +95,8 @@ internal static class FolderText
             IsLeaderHeard = IsTrue(root, "leader"), IsSilent = IsTrue(root, "silent"),
             Conflict = Text(root, "conflict"), LastTerm = Number(root, "lastTerm"), LastIndex = Number(root, "lastIndex"),
             FeatureLevel = (uint)Math.Min(Number(root, "featureLevel"), uint.MaxValue),
+            Size = (int)Math.Min(Number(root, "size"), byte.MaxValue),
+            IsSpare = root.TryGetProperty("spare", out JsonElement spare) && spare.ValueKind == JsonValueKind.True,
             Succeeds = root.TryGetProperty("succeeds", out JsonElement old) ? ReadSucceeded(old) : [],
             Recovers = root.TryGetProperty("recovers", out JsonElement claim) ? ReadClaim(claim) : null,
             Outlived = root.TryGetProperty("outlived", out JsonElement outlived) && outlived.ValueKind == JsonValueKind.Array ? [.. outlived.EnumerateArray().Select(ReadShard).Where(one => !one.IsNone)] : [],

@@ -24,6 +24,7 @@ internal static class JoinText
             if (request.ApiAddress is { } api) json.WriteString("api", api);
             if (!request.Cluster.IsNone) json.WriteString("cluster", request.Cluster.ToString());
             if (!request.Shard.IsNone) json.WriteString("shard", request.Shard.ToString());
+            if (request.SeenMembers > 0) json.WriteNumber("seenMembers", request.SeenMembers);
             if (request.Slots is { } slots)
             {
                 json.WritePropertyName("slots");
@@ -52,6 +53,7 @@ internal static class JoinText
             string? api = null;
             string address = "";
             SlotSet? slots = null;
+            int seen = 0;
             foreach (JsonProperty field in json.RootElement.EnumerateObject())
             {
                 if (field.NameEquals("slots"))
@@ -60,6 +62,9 @@ internal static class JoinText
                     continue;
                 }
 
+                bool isNumber = field.Value.ValueKind == JsonValueKind.Number;
+                if (field.NameEquals("seenMembers") && !(isNumber && field.Value.TryGetInt32(out seen)))
+                    return "'seenMembers' must be a whole number";
                 if (!IsKnown(field)) continue;
                 if (field.Value.ValueKind != JsonValueKind.String) return $"'{field.Name}' must be a string";
                 string text = field.Value.GetString()!;
@@ -74,7 +79,7 @@ internal static class JoinText
                 }
             }
 
-            request = new JoinRequest(address, node, api, cluster, shard) { Slots = slots };
+            request = new JoinRequest(address, node, api, cluster, shard) { Slots = slots, SeenMembers = seen };
             return AddressWords(request);
         }
         catch (Exception broken) when (broken is JsonException or InvalidOperationException)

@@ -146,7 +146,8 @@ internal static class Operations
         new("lag", "integer|null", "how many entries it is behind; null if this node does not know") { IsRequired = true },
         new("reachable", "boolean|null", "whether it was heard from lately; null if this node does not know") { IsRequired = true },
         new("zone", "string", "its zone: the name that it was given, or else its host"),
-        new("spare", "boolean", "true for a learner that gets a vote only in the place of a dead voter; else missing"),
+        new("spare", "boolean", "true for a learner that gets a vote only in the place of another voter; else missing"),
+        new("priority", "integer", "its --priority; missing if that is 1, and for members of other shards"),
         new("missing", "boolean", "true if the leader has not heard from it for a minute"),
         new("hidesMoves", "boolean", "true if it has a cluster port and shows a Redis Cluster, but never answers MOVED; else missing"),
         new("keys", "integer", "the number of keys in its store, if this node knows it"), new("storeBytes", "integer", "the memory of its store, if this node knows it"),
@@ -415,11 +416,22 @@ internal static class Operations
         },
         new("POST", "/cluster/maintenance", Rights.Operate, Cluster, "Hold the repairs of a shard for a time")
         {
-            Words = "The shard replaces no silent member meanwhile. A later request replaces the time of an earlier one.",
+            Words = "Meanwhile the shard drops no member, and no --spare gets a vote. A later request replaces the time.",
             Body = OperatorForms.ToHoldRepairs,
             Answers =
             [
                 new(200, "it is in force", new Content(Json, "the shard and the time", OperatorForms.LedShard, OperatorForms.HeldSeconds)),
+                Elsewhere,
+            ],
+            Problems = [.. OfOperators, ShardUnknown, ChangeUnderWay, MemberTooOld],
+        },
+        new("POST", "/cluster/voters", Rights.Operate, Cluster, "Set the number of voters of a shard")
+        {
+            Words = "Further members wait without a vote. The shard gives and takes the votes after this answer.",
+            Body = OperatorForms.ToStateSize,
+            Answers =
+            [
+                new(200, "it is stored", new Content(Json, "the shard and its size", OperatorForms.LedShard, OperatorForms.Voters)),
                 Elsewhere,
             ],
             Problems = [.. OfOperators, ShardUnknown, ChangeUnderWay, MemberTooOld],
@@ -612,6 +624,8 @@ internal static class Operations
         new("process", "string", "a random number of its process; two processes with the same node id run from copies of one folder"), new("up", "integer", "for how many milliseconds that process runs"), new("leader", "boolean", "whether it hears a leader of its shard"),
         new("lastTerm", "integer", "the term of the last entry of its log"), new("lastIndex", "integer", "the index of the last entry of its log"),
         new("featureLevel", "integer", "the feature level of its shard"),
+        new("size", "integer", "the number of voters that its shard keeps"),
+        new("spare", "boolean", "true if it runs with --spare and has no vote; else missing"),
         new("succeeds", "array", "the shards that its own shard was recovered from"), new("recovers", "object", "the shard that it is about to recover"),
         new("succeededBy", "object", "the shard that replaced its own: it neither votes nor serves"), new("leaderTimes", "array", "when it heard a leader: each time has since and last"),
         new("clock", "string", "its time"), new("silent", "boolean", "true if it lost data, and takes no part until it is replaced"),

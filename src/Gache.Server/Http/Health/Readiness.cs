@@ -72,6 +72,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
             else if (reasons.Count == 0) reasons.Add("in no shard yet");
         }
 
+        if (reasons.Count == 0 && status.Unplaced is { } unplaced) reasons.Add(unplaced);
         return new Readiness(reasons);
     }
 

@@ -119,9 +119,36 @@ public sealed class PlannedClusterTests
         Assert.Empty(Vacancy([.. first, Member(4, 2), Empty(5), Member(6, 2)]));
         Assert.Empty(Vacancy([.. first, Member(4, 2), null, Member(6, 2), Member(8, 2)]));
         Assert.Empty(Vacancy([.. first, Member(9, 3) with { Plan = "--add-to" }]));
-        Assert.Equal(List[..3], Vacancy([remembering, .. first[1..], Member(4, 2), null, Member(6, 2)]));
+        Assert.Equal(List[..2], Vacancy([remembering, first[1], null, Member(4, 2), null, Member(6, 2)]));
+        Assert.Equal(List[..3], Vacancy([remembering, .. first[1..], Member(4, 2), Member(5, 2), Member(6, 2)]));
+        Assert.Equal([Api(4), Api(6)], Vacancy([remembering, .. first[1..], Member(4, 2), null, Member(6, 2)]));
 
-        static string[] Vacancy(FolderReport?[] reports) => PlannedCluster.FindVacancy(Plan, Heard(reports), Api(7), new Random(1));
+        static string[] Vacancy(FolderReport?[] reports) =>
+            new Vacancies(Plan, Api(7), TimeSpan.Zero, new Random(1)).Find(Heard(reports), TimeSpan.Zero)?.Members ?? [];
+    }
+
+    [Fact]
+    public void A_successor_prefers_a_shard_without_a_member_on_its_host()
+    {
+        ListedEntry[] heard = Heard(Member(1, 1), Member(2, 1), null, Member(4, 2), Member(5, 2), null);
+        for (int seed = 0; seed < 10; seed++)
+        {
+            Vacancy chosen = new Vacancies(Plan, "n1:8001", TimeSpan.Zero, new Random(seed)).Find(heard, TimeSpan.Zero)!;
+            Assert.Equal((Api(4), 2), (chosen.Members[0], chosen.SeenMembers));
+        }
+    }
+
+    [Fact]
+    public void A_node_that_was_waiting_takes_a_restart_for_no_vacancy()
+    {
+        (NodeId, string)[] second = [.. Enumerable.Range(4, 3).Select(node => (new NodeId((ulong)node), Api(node)))];
+        FolderReport[] all = [.. Enumerable.Range(1, 6).Select(node => Member(node, (node + 2) / 3) with { Size = 3 })];
+        all[3] = all[3] with { Members = second };
+        var vacancies = new Vacancies(plan: null, Api(7), TimeSpan.FromMinutes(2), new Random(1));
+
+        Assert.Null(vacancies.Find(Heard(all), TimeSpan.FromSeconds(5)));
+        Assert.Null(vacancies.Find(Heard(all[..5]), TimeSpan.FromSeconds(100)));
+        Assert.Equal([Api(4), Api(5)], vacancies.Find(Heard(all[..5]), TimeSpan.FromSeconds(125))!.Members);
     }
 
     private static string Api(int node) => ListedWorld.Api(node);

@@ -9,7 +9,7 @@ using Gache.Server.Http.Problems;
 namespace Gache.Server.Http.Cluster.Operate;
 
 /// <summary><c>POST /cluster/members</c>: adds a member to a shard, as <c>/join</c> does, or removes one.</summary>
-/// <remarks>To replace a member, add another, wait until it votes, and then remove the first. So there is never one voter less.</remarks>
+/// <remarks>To replace a member, add another, and then remove the first <c>with</c> it. So there is never one voter less.</remarks>
 internal sealed class MembersEndpoint(OperatorForwarding forwarding, Router router)
 {
     private const string Form = """the body must be {"add":"HOST:RAFTPORT"} or {"remove":"NODE"}, optionally with "shard":"SHARD"; ids have 32 hexadecimal digits""";
@@ -22,6 +22,13 @@ internal sealed class MembersEndpoint(OperatorForwarding forwarding, Router rout
         if ((add is null) == (body.Fields.Text(OperatorForms.Remove) is null) || !body.Fields.TryNode(OperatorForms.Remove, out NodeId node) || !body.Fields.TryShard(OperatorForms.Shard, out ShardId named))
         {
             await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, Form).ConfigureAwait(false);
+            return;
+        }
+
+        if (!body.Fields.TryNode(OperatorForms.With, out NodeId successor) || (add is not null && !successor.IsNone))
+        {
+            const string Words = "'with' needs 'remove', and is an id of 32 hexadecimal digits";
+            await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, Words).ConfigureAwait(false);
             return;
         }
 
@@ -43,10 +50,11 @@ internal sealed class MembersEndpoint(OperatorForwarding forwarding, Router rout
 
         if (await forwarding.TryPassOnAsync(context, permit, shard, concerned, body.Bytes).ConfigureAwait(false)) return;
         if (add is not null) await JoinEndpoint.SendAsync(context, await shard.JoinAsync(join).ConfigureAwait(false)).ConfigureAwait(false);
-        else await RemoveAsync(context, permit, shard, concerned, node, body.Bytes).ConfigureAwait(false);
+        else await RemoveAsync(context, permit, shard, concerned, node, successor, body.Bytes).ConfigureAwait(false);
     }
 
-    private async Task RemoveAsync(HttpContext context, Permit permit, IShard shard, ShardId concerned, NodeId node, ReadOnlyMemory<byte> body)
+    private async Task RemoveAsync(
+        HttpContext context, Permit permit, IShard shard, ShardId concerned, NodeId node, NodeId successor, ReadOnlyMemory<byte> body)
     {
         // A leader that is to be removed first transfers leadership. The next leader then answers new requests, and removes it. If no other member can take over,
         // the leader removes itself (thesis §4.2.2), or says why it cannot.
@@ -55,7 +63,7 @@ internal sealed class MembersEndpoint(OperatorForwarding forwarding, Router rout
             if (await forwarding.TryPassOnAsync(context, permit, shard, concerned, body).ConfigureAwait(false)) return;
         }
 
-        MemberAnswer answer = await shard.RemoveMemberAsync(node).ConfigureAwait(false);
+        MemberAnswer answer = await shard.RemoveMemberAsync(node, successor).ConfigureAwait(false);
         await (Declined.Of(answer) is { } declined
             ? declined.SendAsync(context)
             : Page.SendAsync(context, Headers.Json, OperatorText.One(OperatorForms.Removed, node.ToString()))).ConfigureAwait(false);

@@ -49,6 +49,10 @@ internal sealed record OperatorBody(ReadOnlyMemory<byte> Bytes, OperatorFields F
                 {
                     if (JoinText.ReadSlots(field.Value, out slots) is { } words) return words;
                 }
+                else if (field.NameEquals(OperatorForms.Voters.Name))
+                {
+                    if (!texts.TryAdd(field.Name, field.Value.ToString())) return $"'{field.Name}' must appear once";
+                }
                 else if (field.Value.ValueKind != JsonValueKind.String || !texts.TryAdd(field.Name, field.Value.GetString()!))
                 {
                     return $"'{field.Name}' must be a string and appear once";

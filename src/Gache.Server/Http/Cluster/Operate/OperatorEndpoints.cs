@@ -16,7 +16,7 @@ internal sealed class OperatorEndpoints(OperatorForwarding forwarding, Router ro
     private readonly MembersEndpoint members = new(forwarding, router);
     private readonly TransferEndpoint transfer = new(forwarding, router);
     private readonly UpgradeEndpoint upgrade = new(forwarding, router);
-    private readonly MaintenanceEndpoint maintenance = new(forwarding);
+    private readonly HealingEndpoints healing = new(forwarding);
 
     /// <summary>Answers the request.</summary>
     public Task AnswerAsync(
@@ -38,7 +38,8 @@ internal sealed class OperatorEndpoints(OperatorForwarding forwarding, Router ro
             "/cluster/forget" => forget.AnswerAsync(context),
             "/cluster/members" => members.AnswerAsync(context, permit, shard),
             "/cluster/upgrade" => upgrade.AnswerAsync(context, permit, shard),
-            "/cluster/maintenance" => maintenance.AnswerAsync(context, permit, shard),
+            "/cluster/maintenance" => healing.HoldRepairsAsync(context, permit, shard),
+            "/cluster/voters" => healing.StateSizeAsync(context, permit, shard),
             _ => transfer.AnswerAsync(context, permit, shard),
         };
     }

@@ -1,4 +1,5 @@
 using Gache.Node.Operate;
+using Gache.Replication.Membership;
 using Gache.Server.Http.Parameters;
 using Gache.Store.Slots;
 
@@ -43,6 +44,9 @@ internal static class OperatorForms
 
     public static readonly Field For = new("for", "string", "how long, as in 30m, from 1s to 7d; 0 ends it") { IsRequired = true };
     public static readonly Field HeldSeconds = new("seconds", "integer", "how long it holds its repairs from now on") { IsRequired = true };
+    public static readonly Field Voters = new("voters", "integer", $"the number of voters: {ShardSize.Form}") { IsRequired = true };
+    public static readonly Field With =
+        new("with", "string", "with remove: the id of a member that gets the vote at once") { Pattern = QueryParameters.IdPattern };
 
     public static readonly Field MovedSlot = new("slot", "integer", "the slot") { IsRequired = true };
     public static readonly Field Source = new("from", "string", "the id of the shard that gives it away") { IsRequired = true };
@@ -69,9 +73,13 @@ internal static class OperatorForms
     };
 
     /// <summary><c>POST /cluster/members</c>.</summary>
-    public static readonly Content ToChangeMembers = new(Type, "the node to add or to remove", Add, Remove, Shard)
+    public static readonly Content ToChangeMembers = new(Type, "the node to add or to remove", Add, Remove, Shard, With)
     {
-        Examples = ["""{"add":"127.0.0.1:7004"}""", $$"""{"remove":"{{ExampleNode}}","shard":"{{ExampleShard}}"}"""],
+        Examples =
+        [
+            """{"add":"127.0.0.1:7004"}""", $$"""{"remove":"{{ExampleNode}}","shard":"{{ExampleShard}}"}""",
+            $$"""{"remove":"{{ExampleNode}}","with":"{{ExampleShard}}"}""",
+        ],
     };
 
     /// <summary><c>POST /cluster/transfer</c>.</summary>
@@ -84,6 +92,12 @@ internal static class OperatorForms
     public static readonly Content ToHoldRepairs = new(Type, "how long, and which shard", For, Shard)
     {
         Examples = ["""{"for":"30m"}""", $$"""{"for":"0","shard":"{{ExampleShard}}"}"""],
+    };
+
+    /// <summary><c>POST /cluster/voters</c>.</summary>
+    public static readonly Content ToStateSize = new(Type, "how many voters, and which shard", Voters, Shard)
+    {
+        Examples = ["""{"voters":3}""", $$"""{"voters":5,"shard":"{{ExampleShard}}"}"""],
     };
 
     /// <summary><c>POST /cluster/forget</c>.</summary>

@@ -34,6 +34,13 @@ internal static class OperatorText
         json.WriteNumber(OperatorForms.HeldSeconds.Name, (long)Math.Ceiling(time.TotalSeconds));
     });
 
+    /// <summary>Writes the size that a shard has stored.</summary>
+    public static byte[] Sized(ShardId shard, int voters) => Write(json =>
+    {
+        json.WriteString(OperatorForms.LedShard.Name, shard.ToString());
+        json.WriteNumber(OperatorForms.Voters.Name, voters);
+    });
+
     /// <summary>Writes an object with strings.</summary>
     public static byte[] Of(params (Field Field, string Value)[] fields) => Write(json =>
     {

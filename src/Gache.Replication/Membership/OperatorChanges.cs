@@ -1,0 +1,57 @@
+using Gache.Raft;
+using Gache.Raft.Membership;
+using Gache.Store.Commands;
+
+namespace Gache.Replication.Membership;
+
+/// <summary>Commits an operator's change of the maintenance or the size, one at a time. Owned by the leader's step.</summary>
+internal sealed class OperatorChanges(StepState state, Maintenance maintenance)
+{
+    private const long DeadlineTicks = 500;
+
+    private static readonly Refusal NotKnown = new(
+        RefusalCode.Timeout, "the change is in the log, but it may not be committed. It is safe to try again");
+
+    private static readonly Refusal NoRepairs = new(
+        RefusalCode.MemberTooOld, "this shard makes no repairs before gache cluster upgrade, so it has none to hold");
+
+    private static readonly Refusal NoStatedSize = new(
+        RefusalCode.MemberTooOld, "a shard stores a number of voters from feature level 6 on. Type gache cluster upgrade first");
+
+    private readonly RaftCore core = state.Core;
+    private (ulong Index, string Result, TaskCompletionSource<MemberAnswer> Answer, long DeadlineTick)? change;
+
+    /// <summary>Holds repairs from now on for a time. Zero ends the maintenance.</summary>
+    public void HoldRepairs(TimeSpan time, TaskCompletionSource<MemberAnswer> answer)
+    {
+        bool holds = time > TimeSpan.Zero;
+        if (IsBelow(FeatureLevels.Fifth)) answer.SetResult(holds ? MemberAnswer.Not(NoRepairs) : MemberAnswer.Done(NoRepairs.Detail));
+        else Begin(core.Configuration.WithHold(maintenance.EndOf(time)), holds ? "holds its repairs" : "makes repairs again", answer);
+    }
+
+    /// <summary>States the size. The votes follow in later changes.</summary>
+    public void StateSize(int voters, TaskCompletionSource<MemberAnswer> answer)
+    {
+        if (IsBelow(FeatureLevels.Sixth)) answer.SetResult(MemberAnswer.Not(NoStatedSize));
+        else Begin(core.Configuration.WithStatedSize(voters), $"keeps {voters} voters", answer);
+    }
+
+    /// <summary>Answers the operator when the change is committed, when the time is up, or when this node no longer leads.</summary>
+    public void Continue(bool isLeader)
+    {
+        if (change is not { } work) return;
+        bool isCommitted = isLeader && core.CommitIndex >= work.Index;
+        if (isLeader && !isCommitted && state.NowTick < work.DeadlineTick) return;
+        work.Answer.TrySetResult(isCommitted ? MemberAnswer.Done(work.Result) : MemberAnswer.Not(NotKnown));
+        change = null;
+    }
+
+    private bool IsBelow(uint level) => state.IsTermApplied && state.Store.FeatureLevel < level;
+
+    private void Begin(Configuration next, string result, TaskCompletionSource<MemberAnswer> answer)
+    {
+        if (change is null && state.IsTermApplied && core.ProposeConfiguration(next) is > 0 and ulong index)
+            change = (index, $"shard {state.Identity.Shard} {result}", answer, state.NowTick + DeadlineTicks);
+        else answer.SetResult(MemberAnswer.ChangeUnderWay);
+    }
+}
