@@ -68,11 +68,13 @@ public class PlantedFaultsTests
         // These need a write at the moment of a hand-over. Few writes have idempotency keys, because their answers slow a move down.
         HandedSlotServed or TakenWithoutChecksum => ShardSeedsTests.Options with
         {
+            Faults = [],
             Workload = new() { Clients = 10, Keys = 8, Tags = 2, MostThinking = TimeSpan.FromMilliseconds(150), Keyed = 0.05 },
         },
         LateReleaseErases => MixedWorld.Of(Features.Shards, seconds: 120) with { Faults = [], Workload = new() { Clients = 1, Tags = 1 } },
-        KeptWithoutNewEpoch or OlderStreamTakesOver or FirstCallerJoined => ShardSeedsTests.Options,
-        RecoveredSlotsTaken or HandedToLostStays => DisasterSeedsTests.Options,
+        OlderStreamTakesOver => ShardSeedsTests.Options with { Faults = [], HasForeigners = false },
+        KeptWithoutNewEpoch or FirstCallerJoined => ShardSeedsTests.Options,
+        RecoveredSlotsTaken or HandedToLostStays => DisasterSeedsTests.Options with { Faults = [], HasForeigners = false },
         RevokedTokenWorks => MixedWorld.Of(Features.Users),
         RightsFromBeforePause => MixedWorld.Of(Features.Users | Features.Shards) with { Faults = [FaultKind.Pause], MovesSlots = false },
         >= UnansweredEntriesRepeated and <= EquallySlowHeirTaken => SickLeaderSeedsTests.Options,
@@ -80,8 +82,9 @@ public class PlantedFaultsTests
         ImportDropsItems => MixedWorld.Of(Features.Tallies | Features.Workers | Features.Shards) with { Faults = [] },
         WaitMissesEarlierPush => MixedWorld.Of(Features.Workers) with { Faults = [], Plot = RedisPlot.Calm },
         (>= RehearsedBeforeApplied and <= RehearsedRevisionKept) or WriteOvertakesLocalRead => RedisSeedsTests.Options,
-        ReadJoinsSentQuestion or OverdueKeyHidden => MixedWorld.Of(Features.FollowerReads, seconds: 120),
-        ReadConfirmedByEarlierRound => new() { Workload = WorkloadOptions.ReadersAtAnyMember with { AsksLeader = 0.7 } },
+        ReadJoinsSentQuestion or OverdueKeyHidden =>
+            MixedWorld.Of(Features.FollowerReads, seconds: 60) with { Workload = WorkloadOptions.ReadersAtAnyMember with { Clients = 24 } },
+        ReadConfirmedByEarlierRound => new() { Workload = WorkloadOptions.ReadersAtAnyMember with { Clients = 12, AsksLeader = 0.7 } },
         >= IncompleteGroupApplied and <= SnapshotInsideGroup => MixedWorld.Of(Features.LargeCommands),
         ChangeDuringReadMissed => MixedWorld.Of(Features.Tracking),
         RehearsalTakesWholeBatch => FairnessSeedsTests.Options,
@@ -96,7 +99,7 @@ public class PlantedFaultsTests
             Replica = RedisSeedsTests.Options.Replica with { MaxReceiptBytes = 0 },
         },
         CalendarNeverCorrected => MixedWorld.Of(Features.Past | Features.Tallies) with { Faults = [FaultKind.Clock, FaultKind.Kill] },
-        DamagedMemberVotes => RotSeedsTests.Options,
+        DamagedMemberVotes => RotSeedsTests.Options with { Faults = [FaultKind.Rot, FaultKind.Rot, FaultKind.BlackOut] },
         NotAppliedOnTruncation => new() { Machines = 5, Faults = [FaultKind.Split, FaultKind.OneWayCut, FaultKind.AtMessage] },
         RecoveredTailTrusted => new() { Faults = [FaultKind.KillThenPowerLoss, FaultKind.SlowDisk, FaultKind.AtMessage] },
 

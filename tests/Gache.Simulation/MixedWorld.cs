@@ -24,7 +24,8 @@ public static class MixedWorld
         if (seed % 2 == 0) drawn |= Features.DefaultTimes;
         KeepApart(Features.Eviction, MuchData);
         KeepApart(Features.TakenOptions, Features.Notifications | Features.Eviction); // they need their option from the first moment
-        return Of(drawn);
+        if (drawn.HasFlag(Features.DefaultTimes) && random.Chance(0.5)) drawn &= ~Features.Deaths; // such a world lasts for minutes
+        return Of(drawn, seconds: 30) with { HasForeigners = random.Chance(0.2) };
 
         void KeepApart(Features one, Features others)
         {
@@ -48,6 +49,7 @@ public static class MixedWorld
             Features = features,
             Shards = (features & (Features.Shards | Features.PlannedShards)) != 0 ? 2 : 1,
             HasDeaths = hasDeaths,
+            HasForeigners = false,
             Replica = replica,
             Duration = TimeSpan.FromSeconds(seconds),
             MostHealing = TimeSpan.FromMinutes(1) + (hasDeaths ? 3 * replica.ReplaceAfter : TimeSpan.Zero),

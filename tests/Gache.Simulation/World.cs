@@ -82,7 +82,7 @@ public sealed class World
         if (Has(Features.Watchers)) Changes = new CommittedChanges(this);
         nemesis = new Nemesis(this, random.Fork(), this.options.Faults);
         if (IsCluster) echoes = new SlotEchoes(this, random.Fork());
-        if (IsCluster) foreigners = new ForeignCluster(this, random.Fork());
+        if (IsCluster && this.options.HasForeigners) foreigners = new ForeignCluster(this, random.Fork());
         if (Has(Features.Users)) Parts.Add(new RightsWorld(this, random.Fork(), this.options.Workload));
         if (Has(Features.Settings | Features.TakenOptions)) Parts.Add(new SettingsWorld(this, random.Fork()));
         if (Has(Features.Contenders)) Parts.Add(new Contenders(this, random.Fork()));
@@ -514,6 +514,8 @@ public sealed class World
         }
 
         if (DurableAnswers.See(message, disk, process.Name) is Violation early) Fail(early);
+        if (run.IsSilent && message is { Kind: MessageKind.VoteAnswer or MessageKind.PreVoteAnswer, IsRejected: false })
+            Fail(new("a member without its data votes", process.Name));
         nemesis.Sent(run.Machine, message);
     }
 

@@ -32,6 +32,9 @@ public sealed record WorldOptions
     /// <summary>False if the slots of a cluster stay where they are, and no shard joins later.</summary>
     public bool MovesSlots { get; init; } = true;
 
+    /// <summary>True if another cluster calls the nodes of a cluster, and a node that only routes comes and goes.</summary>
+    public bool HasForeigners { get; init; } = true;
+
     /// <summary>The kinds of faults; null to draw them from the seed.</summary>
     public IReadOnlyList<FaultKind>? Faults { get; init; }
 

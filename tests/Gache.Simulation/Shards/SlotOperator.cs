@@ -62,10 +62,9 @@ internal sealed class SlotOperator
     private void Move()
     {
         int slot = random.Pick(slots);
-        SimulatedShard source = random.Pick(world.Shards);
+        if (world.Shards.Find(shard => shard.Leader?.Run!.Store!.PhaseOf(slot) == SlotPhase.Owned) is not { } source) return;
         SimulatedShard target = random.Pick(world.Shards);
         if (source == target || target.Id.IsNone || source.Leader is not { } leader) return;
-        if (leader.Run!.Store!.PhaseOf(slot) != SlotPhase.Owned) return; // only to skip most useless requests; the log decides
         if (!MayMove(source, target) && !random.Chance(OverlooksLevels)) return; // as a request to a node is refused
         ShardId to = random.Chance(AsksForNobody) ? ShardId.New(random) : target.Id;
         int last = random.Chance(MovesNeighbours) ? Math.Min(slot + random.Next(MostNeighbours), Slot.Count - 1) : slot;

@@ -6,7 +6,7 @@ public sealed record WorkloadOptions
     /// <summary>Many readers that ask any member, with keys that expire soon.</summary>
     public static WorkloadOptions ReadersAtAnyMember { get; } = new()
     {
-        Clients = 12, MostThinking = TimeSpan.FromMilliseconds(300), Mix = [20, 5, 5, 65, 5], AsksLeader = 0.2,
+        Clients = 6, MostThinking = TimeSpan.FromMilliseconds(300), Mix = [20, 5, 5, 65, 5], AsksLeader = 0.2,
         LongestTtl = TimeSpan.FromMilliseconds(500),
     };
 
