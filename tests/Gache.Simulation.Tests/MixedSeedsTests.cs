@@ -44,6 +44,14 @@ public class MixedSeedsTests
     [Fact]
     public void A_shard_grows_under_all_kinds_of_clients() => PlayedSeeds.Play(MixedWorld.Of(Most), 1);
 
+    [Fact]
+    public void Reads_after_READONLY_are_fresh_at_a_node_with_a_leader_and_WAIT_counts_real_copies()
+    {
+        IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(MixedWorld.Of(FollowerReads | Features.Tallies, seconds: 25), 2);
+        reports.HaveEach(20, RedisCounts.ReplicaReads);
+        reports.HaveEach(5, RedisCounts.ReplicaWaits);
+    }
+
     [ThoroughFact]
     public void The_same_seed_gives_the_same_history()
     {

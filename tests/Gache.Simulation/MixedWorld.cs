@@ -101,6 +101,7 @@ public enum Features
     Past = 1 << 10,
 
     /// <summary>Followers answer the linearizable reads of single keys, and do not redirect them.</summary>
+    /// <remarks>With <see cref="Tallies"/>, Redis clients also send <c>READONLY</c> and <c>WAIT</c>. Spares read stale.</remarks>
     FollowerReads = 1 << 11,
 
     /// <summary>Clients watch keys.</summary>

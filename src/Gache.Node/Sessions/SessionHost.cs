@@ -92,6 +92,9 @@ internal abstract class SessionHost : IDisposable
     /// <summary>Finds the connections that get the invalidations of others.</summary>
     public abstract Redirects Redirects { get; }
 
+    /// <summary>Waits for the followers of any shard.</summary>
+    public abstract ReplicaWaits ReplicaWaits { get; }
+
     /// <summary>The clock of deadlines. It must be cheap to read, and may be coarse.</summary>
     public abstract long NowMilliseconds { get; }
 

@@ -38,6 +38,7 @@ internal class NodeParts
         settings.Levels.Map = () => Router.Cluster?.Map;
         AllNodes = new AllNodes(Router, settings.AdvertisedApi);
         Router.OtherShards = new OtherShardWrites(Router, AllNodes, () => Shard);
+        ReplicaWaits = new ReplicaWaits(Router, AllNodes, () => Shard);
         Top = new NodeTop(settings.AdvertisedApi, Router, () => Shard);
         Commands = new CommandParts(settings.Memory, log)
         {
@@ -92,6 +93,9 @@ internal class NodeParts
 
     /// <summary>Asks all living nodes.</summary>
     public AllNodes AllNodes { get; }
+
+    /// <summary>Waits for the followers of any shard.</summary>
+    public ReplicaWaits ReplicaWaits { get; }
 
     /// <summary>Returns the node's watches; null while the node starts. Call it only when a request needs them.</summary>
     public Func<NodeWatches>? Watches => watches;

@@ -80,7 +80,6 @@ internal sealed class RedisServer : SessionHost
         Statistics = new InfoStatistics(this);
         Redirects = new Redirects(this, AllNodes);
         Shards = new ShardProbe(Router, AllNodes, () => node.Shard?.Status, settings);
-        ReplicaWaits = new ReplicaWaits(Router, AllNodes, () => Shard);
         FlushCommands.Serve(this);
         if (settings.IsJoinable) SessionIdBase = node.Commands.Random.NextInt64(MaxSessionIdBase); // no other process has these ids
     }
@@ -163,8 +162,8 @@ internal sealed class RedisServer : SessionHost
     /// <summary>Finds the present leaders and members of all shards.</summary>
     public ShardProbe Shards { get; }
 
-    /// <summary>Waits for the followers of any shard.</summary>
-    public ReplicaWaits ReplicaWaits { get; }
+    /// <inheritdoc/>
+    public override ReplicaWaits ReplicaWaits => node.ReplicaWaits;
 
     /// <summary>The time since the node began to listen.</summary>
     public long UptimeMilliseconds => Environment.TickCount64 - began;

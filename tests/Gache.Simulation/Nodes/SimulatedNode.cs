@@ -184,6 +184,7 @@ internal sealed class SimulatedNode : INodeThreads
         {
             AdvertisedApi = Machine.ApiAddress,
             IsJoinable = true,
+            HasStaleReplicaReads = Machine.IsSpare,
             MaxValueBytes = RedisPart.Options.MaxValueBytes,
             UpgradedValueBytes = RedisPart.Options.MaxValueBytes,
             Memory = new(64 << 20),

@@ -14,6 +14,9 @@ internal static class RedisCounts
     public const string Messages = "messages received";
     public const string Notifications = "notifications received";
     public const string SplitWrites = "MSETs across shards";
+    public const string ReplicaReads = "fresh reads after READONLY";
+    public const string StaleReads = "stale reads after READONLY";
+    public const string ReplicaWaits = "waits for replicas";
     public const string Orders = "orders";
     public const string Expiries = "expiries";
     public const string Flushes = "flushes";

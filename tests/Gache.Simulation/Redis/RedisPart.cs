@@ -4,6 +4,7 @@ using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Commands;
+using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Node.Tracking;
 using Gache.Node.Wiring;
@@ -39,8 +40,11 @@ internal sealed class RedisPart(SimulatedNode node, NodeParts parts)
             reply.Bulk(TrackingCommands.ChooseCaching(session, args) ?? "OK"),
     };
 
-    private static readonly CommandIndex<RedisCommand> AllRows =
-        new([.. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All, FlushRow, LoadRow, ClientRow]);
+    private static readonly CommandIndex<RedisCommand> AllRows = new(
+    [
+        .. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All, .. WaitCommands.All,
+        FlushRow, LoadRow, ClientRow,
+    ]);
 
     /// <summary>The process.</summary>
     public SimulatedProcess Process => node.Process;
@@ -50,6 +54,9 @@ internal sealed class RedisPart(SimulatedNode node, NodeParts parts)
 
     /// <inheritdoc/>
     public override Redirects Redirects => throw new NotSupportedException("simulated clients do not redirect");
+
+    /// <inheritdoc/>
+    public override ReplicaWaits ReplicaWaits => parts.ReplicaWaits;
 
     /// <summary>The machine on which it runs.</summary>
     public Machine Machine => node.Machine;

@@ -61,6 +61,9 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     /// <summary>Does what <c>CLIENT STANDALONE</c> does.</summary>
     public void BecomeStandalone() => session.BecomeStandalone();
 
+    /// <summary>Does what <c>READONLY</c> does.</summary>
+    public void BecomeReadOnly() => session.BecomeReadOnly();
+
     /// <summary>Forgets the watched keys.</summary>
     public void Unwatch() => session.Unwatch();
 

@@ -43,6 +43,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.Tracking)) workloads.Add(new CachingClients(this, random.Fork()));
         if (world.Has(Features.SplitWrites)) workloads.Add(new SplitWrites(this, random.Fork()));
         if (world.Has(Features.LargeCommands)) workloads.Add(new LargeTransactions(this, random.Fork()));
+        if (world.Has(Features.FollowerReads) && world.Has(Features.Tallies)) workloads.Add(new ReplicaClients(this, random.Fork()));
         if (!world.Has(Features.Commands)) return;
         modelled = new ModelledKeys(this, random.Fork());
         workloads.AddRange(

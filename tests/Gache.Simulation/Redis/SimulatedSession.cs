@@ -70,6 +70,9 @@ internal sealed class SimulatedSession : IClientConnection
     /// <summary>Does what <c>CLIENT STANDALONE</c> does.</summary>
     public void BecomeStandalone() => session.IsStandalone = true;
 
+    /// <summary>Does what <c>READONLY</c> does.</summary>
+    public void BecomeReadOnly() => session.IsReadOnly = true;
+
     /// <summary>Forgets the watched keys.</summary>
     public void Unwatch() => session.Watch.Clear();
 

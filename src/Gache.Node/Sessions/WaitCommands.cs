@@ -1,8 +1,7 @@
 using Gache.Commands;
-using Gache.Node.Sessions;
 using Gache.Primitives;
 
-namespace Gache.Server.Resp;
+namespace Gache.Node.Sessions;
 
 /// <summary>Commands that wait for replicas. A follower reports only what it has synced (P2), so both count the same.</summary>
 internal static class WaitCommands
@@ -20,7 +19,7 @@ internal static class WaitCommands
     private static void AnswerInTransaction(RedisSession session, in RespArgs args, RespWriter reply)
     {
         if (Parse(args, out _, out _) is { } error) reply.Error(error);
-        else Write(args, ShardsOf(session).Min(session.Server.ReplicaWaits.CertainIn), reply);
+        else Write(args, ShardsOf(session).Min(session.Host.ReplicaWaits.CertainIn), reply);
     }
 
     private static async Task WaitAsync(RedisSession session, RespArgs args, RespWriter reply)
@@ -31,10 +30,10 @@ internal static class WaitCommands
         else reply.Error(BlockedClient.Unblocked);
 
         Task<int[]> CountAsync(CancellationToken until) => Task.WhenAll(
-            ShardsOf(session).Select(shard => session.Server.ReplicaWaits.WaitAsync(shard, wanted, endsWithAll: timeout == 0, until)));
+            ShardsOf(session).Select(shard => session.Host.ReplicaWaits.WaitAsync(shard, wanted, endsWithAll: timeout == 0, until)));
     }
 
-    private static ShardId[] ShardsOf(RedisSession session) => session.Written.Present(session.Server.Shard?.Status.Shard ?? default);
+    private static ShardId[] ShardsOf(RedisSession session) => session.Written.Present(session.Host.Shard?.Status.Shard ?? default);
 
     private static bool HasLocal(in RespArgs args) => args.Count == 4;
 
