@@ -88,7 +88,7 @@ public sealed class World
         if (Has(Features.Contenders)) Parts.Add(new Contenders(this, random.Fork()));
         if (new RedisWorld(this, random.Fork(), this.options.Plot) is { HasClients: true } redis) Parts.Add(redis);
         if (IsCluster && this.options.HasDisasters) disasters = new Disasters(this, random.Fork(), this.options.Workload);
-        if (HasDeaths) deaths = new Deaths(this, random.Fork());
+        if (HasDeaths && !this.options.HasRollouts) deaths = new Deaths(this, random.Fork());
         if (ReplicaOptions.Past is not null) Past = new PastMoments(this, random.Fork());
         Network.Sent = SeeSent;
     }
@@ -109,7 +109,10 @@ public sealed class World
     internal List<Machine> Machines { get; } = [];
 
     /// <inheritdoc cref="WorldOptions.HasDeaths"/>
-    internal bool HasDeaths => options.HasDeaths;
+    internal bool HasDeaths => options.HasDeaths || options.HasRollouts;
+
+    /// <summary>The value of <c>--voters</c>; 0 for none. Half of the worlds whose machines come and go have it.</summary>
+    internal int Voters { get; private set; }
 
     /// <summary>The states in which nodes have loaded the data of a member.</summary>
     internal HashSet<NodeState> LoadedIn { get; } = [];
@@ -252,6 +255,7 @@ public sealed class World
         var shard = new SimulatedShard(this, Shards.Count + 1, owned);
         Shards.Add(shard);
         int count = options.Machines != 0 ? options.Machines : IsCluster || random.Chance(0.7) ? 3 : 5;
+        if (HasDeaths && shard.Number == 1 && random.Chance(0.5)) Voters = count;
         for (int i = 0; i < count; i++) AddMachine(shard);
         return shard;
     }
@@ -321,6 +325,7 @@ public sealed class World
         nemesis.Begin();
         disasters?.Begin();
         deaths?.Begin();
+        if (options.HasRollouts) new Rollouts(this, random.Fork()).Begin();
         Past?.Begin();
         RunFor(options.Duration);
         nemesis.StopAndHeal();

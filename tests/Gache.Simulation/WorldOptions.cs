@@ -49,6 +49,9 @@ public sealed record WorldOptions
     /// <summary>True if machines die for good, successors and spares join, and zones are cut off.</summary>
     public bool HasDeaths { get; init; }
 
+    /// <summary>True if an operator replaces machines as fast as P17 allows.</summary>
+    public bool HasRollouts { get; init; }
+
     /// <summary>True if many keys repeatedly expire at the same time.</summary>
     public bool HasExpiryBursts { get; init; } = true;
 

@@ -21,7 +21,8 @@ internal static class SafeRepairs
         if (next.Size < before.Size && next.Removed.SequenceEqual(before.Removed)) return new("the size fell by itself", change);
         NodeId[] dropped = [.. next.Dropped.Except(before.Dropped)];
         if (dropped.Length > 0 && before.HeldUntil != 0) return new("a repair during maintenance", change);
-        if (!dropped.Any(before.IsVoter)) return null;
+        bool takesVote = before.Voters.Any(voter => dropped.Contains(voter) || next.Find(voter) is { IsSpare: true });
+        if (!takesVote) return null;
         if (next.Voters.Length < Math.Min(before.Voters.Length, Math.Max(before.Size, 3))) return new("a repair shrank the shard", change);
 
         // Each leader measures anew, so the successor must have reached an entry of this term.

@@ -46,6 +46,7 @@ internal sealed class Machine : IEndpoint
         this.random = random;
         Name = $"n{number}";
         Zone = !world.HasDeaths ? "" : $"zone-{(isOfTheBeginning ? number % 3 : random.Next(3))}";
+        Priority = (byte)(world.HasDeaths && random.Chance(0.25) ? 0 : 1);
         Clock = new MachineClock(world.Scheduler);
         Speed = new DiskSpeed(random.Fork());
         Disk = new SimulatedFileSystem(random.Fork());
@@ -64,6 +65,12 @@ internal sealed class Machine : IEndpoint
 
     /// <summary>The value of <c>--spare</c>.</summary>
     public bool IsSpare { get; set; }
+
+    /// <summary>The value of <c>--priority</c>. No spare has 0, because the shards count on their spares.</summary>
+    public byte Priority => IsSpare ? (byte)1 : field;
+
+    /// <summary>True if <c>--raft-join</c> has the machines of all shards. The node must find its shard by itself.</summary>
+    public bool ListsAllShards { get; set; }
 
     /// <summary>True from a death or a disaster until the machine is started again.</summary>
     public bool IsGone { get; set; }
@@ -139,6 +146,7 @@ internal sealed class Machine : IEndpoint
     /// <remarks>The machine that creates a shard needs no list, and neither does one whose folder knows the others.</remarks>
     public IReadOnlyList<string> ChooseJoinList()
     {
+        if (ListsAllShards) return [.. world.Machines.Select(machine => machine.ApiAddress)];
         oldContact ??= Shard.Machines.Find(machine => machine != this)?.ApiAddress;
         if (world.HasDeaths && Folder is not null && !leavesOutList && !IsSpare && oldContact is not null) return [oldContact];
         bool needsNone = Folder is not null || (this == Shard.Machines[0] && !Shard.IsFounded);

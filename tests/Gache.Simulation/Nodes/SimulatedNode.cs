@@ -33,6 +33,7 @@ internal sealed class SimulatedNode : INodeThreads
     private static readonly TimeSpan MostStartTime = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MostEndTime = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan MostRepair = TimeSpan.FromSeconds(5);
+    private static readonly TimeSpan HandOverTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan StopTimeout = TimeSpan.FromSeconds(5);
 
     private readonly World world;
@@ -158,8 +159,10 @@ internal sealed class SimulatedNode : INodeThreads
     {
         if (isStopping || Member is null) return;
         isStopping = true;
-        Run(() => _ = Shard!.StopAsync(StopTimeout).ContinueWith(
-            _ => CloseAndRestart(), CancellationToken.None, TaskContinuationOptions.HideScheduler, Scheduler));
+        Run(() => After(Shard!.HandOverAsync(HandOverTimeout), () => After(Shard.StopAsync(StopTimeout), CloseAndRestart)));
+
+        void After(Task task, Action then) =>
+            _ = task.ContinueWith(_ => then(), CancellationToken.None, TaskContinuationOptions.HideScheduler, Scheduler);
     }
 
     private void Start()
@@ -234,6 +237,8 @@ internal sealed class SimulatedNode : INodeThreads
         JoinAddresses = JoinList = Machine.ChooseJoinList(),
         Slots = world.IsCluster && Machine == Machine.Shard.Machines[0] && !Machine.Shard.IsFounded ? Machine.Shard.Slots : null,
         IsSpare = Machine.IsSpare,
+        Priority = Machine.Priority,
+        Voters = world.Voters,
         Zone = Machine.Zone,
         KnownLevel = KnownLevel,
         BootstrapLevel = Machine.FoundsAt,
