@@ -84,7 +84,7 @@ internal sealed class SimulatedMember : IMemberThreads
         int Take()
         {
             int taken = passed;
-            passed = 0;
+            (passed, sleep) = (0, sleep - taken); // a step in between does not delay the ticker
             return taken;
         }
     }
