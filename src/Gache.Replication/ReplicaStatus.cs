@@ -42,6 +42,9 @@ public sealed record MemberStatus(NodeId Node, string RaftAddress, string ApiAdd
     /// <summary>True for a learner that gets a vote only when the shard needs it.</summary>
     public bool IsSpare { get; init; }
 
+    /// <summary>True if the member is silent and has no vote, as a replaced machine until it is dropped.</summary>
+    public bool IsGone { get; init; }
+
     /// <summary>The <c>--priority</c> that the member told when it dialled this one; the default before that.</summary>
     public int Priority { get; init; } = Transport.PeerIdentity.DefaultPriority;
 
@@ -124,6 +127,9 @@ public sealed record ReplicaStatus
 
     /// <summary>The reason why this new member has no place in its shard yet; null once it has a vote or is a spare (P17).</summary>
     public string? Unplaced { get; init; }
+
+    /// <summary>True once the node was told to stop. It may still serve.</summary>
+    public bool IsLeaving { get; init; }
 
     /// <summary>How many more machines of the shard may fail before it stops; 0 without a leader.</summary>
     public int FailuresTolerated { get; init; }

@@ -98,6 +98,7 @@ internal sealed class StatusSource(
             IsStalled = stall.IsStalled,
             Members = [.. configuration.Members.Select(Describe)],
             Size = figures.Level >= FeatureLevels.Fifth ? configuration.Size : 0,
+            IsLeaving = state.IsLeaving,
             Unplaced = members.Vote.Unplaced,
             FailuresTolerated = core.IsLeaderHeard ? Placement.FailuresTolerated(configuration, IsAlive) : 0,
             MaintenanceLeft = members.Maintenance.Left,
@@ -149,7 +150,7 @@ internal sealed class StatusSource(
         if (!core.HasCommittedInTerm) return null;
         if (index == 0) index = core.CommitIndex;
         int synced = core.Followers.Count(one => one.Match >= index && one.SilentTicks < SpaceWatch.RecentTicks && !one.HasDenied);
-        return new EntryCopies(index, synced, core.Followers.Count());
+        return new EntryCopies(index, synced, core.Followers.Count(one => !members.Watch.IsGone(one.Node)));
     }
 
     private ulong HighestEpoch()
@@ -197,6 +198,7 @@ internal sealed class StatusSource(
             IsMissing = isMissing, Fault = fault, FeatureLevel = members.Peers.LevelOf(member.Id),
             Zone = Placement.ZoneOf(members.Peers.WithPresentZone(member)),
             IsSpare = member.IsSpare && core.Configuration.IsLearner(member.Id),
+            IsGone = members.Watch.IsGone(member.Id),
             Priority = members.Peers.PriorityOf(member.Id),
             Options = members.Peers.ProcessOf(member.Id)?.Options ?? SharedOptions.None,
         };

@@ -124,6 +124,10 @@ internal sealed class Router
         }
     }
 
+    /// <summary>Returns the API addresses of the members that <see cref="OtherMembers"/> leaves out, because they are gone.</summary>
+    public IEnumerable<string> GoneMembers() =>
+        CanCall ? ownStatus!().Members.Where(static member => member.IsGone).Select(static member => member.ApiAddress) : [];
+
     /// <summary>Returns the other nodes that lead a shard or may come to, each with true if it leads now.</summary>
     public IEnumerable<(ClusterPeer Peer, bool IsLeader)> OtherMembers()
     {
@@ -131,7 +135,10 @@ internal sealed class Router
         ReplicaStatus status = ownStatus!();
         bool isMember = status.Role != ReplicaRole.Outside;
         foreach (MemberStatus member in isMember ? status.Members : [])
-            if (member.Node != status.Node && NodeAt(member.ApiAddress) is { } peer) yield return (peer, member.Node == status.Leader);
+        {
+            if (member.Node == status.Node || member.IsGone) continue;
+            if (NodeAt(member.ApiAddress) is { } peer) yield return (peer, member.Node == status.Leader);
+        }
 
         foreach (NodeView view in Cluster?.View.Nodes ?? [])
         {

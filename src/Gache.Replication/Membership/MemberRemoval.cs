@@ -49,8 +49,8 @@ internal sealed class MemberRemoval(StepState state, KnownPeers peers, LostMembe
         {
             Configuration next = present.IsVoter(node) ? present.ChangeVoters(voters) : present.WithoutLearner(node);
 
-            // Spares may fill the place, so they count.
-            int left = present.Members.Length - 1;
+            // Living spares may fill the place, so they count.
+            int left = present.Members.Count(other => other.Id != node && !watch.IsGone(other.Id));
             if (member is not null && !next.IsSizeStated && left < next.Size) next = next.WithSize(left);
             if (core.ProposeConfiguration(next.WithRemoved(node)) == 0)
             {

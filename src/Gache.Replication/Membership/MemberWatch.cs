@@ -5,7 +5,7 @@ using Gache.Replication.Space;
 
 namespace Gache.Replication.Membership;
 
-/// <summary>Collects the health of the members for <see cref="VoterRules"/>. Owned by the leader's step.</summary>
+/// <summary>Collects the health of the members for <see cref="VoterRules"/>. Owned by the step.</summary>
 internal sealed class MemberWatch(StepState state, KnownPeers peers, LostMembers lost, Silences silences, SpaceWatch space)
 {
     private const long LeastSilentTicks = 200;
@@ -21,6 +21,12 @@ internal sealed class MemberWatch(StepState state, KnownPeers peers, LostMembers
 
     /// <summary>The number of ticks without an answer after which a member is silent.</summary>
     public long SilentAfterTicks => Math.Max(LeastSilentTicks, core.MaxElectionTicks);
+
+    /// <summary>Returns true if the leaders have not heard a member for that time. Followers know this, too.</summary>
+    public bool IsSilent(NodeId member) => silences.TicksOf(member) >= SilentAfterTicks;
+
+    /// <summary>Returns true for a silent member without a vote. It is usually a replaced machine, so nothing may wait for it.</summary>
+    public bool IsGone(NodeId member) => core.Configuration.IsLearner(member) && IsSilent(member);
 
     /// <summary>Forgets what earlier leaderships knew, because this node begins to lead.</summary>
     public void StartLeading()

@@ -12,9 +12,9 @@ internal sealed class OwnVote(StepState state, MemberWatch watch, SpaceWatch spa
     private int checkedSize;
     private long awaitUntilTick;
 
-    /// <summary>The reason why the next machine must not stop yet; null once this process has had a vote or was a spare.</summary>
+    /// <summary>The reason why the next machine must not stop yet; null if this node has its place.</summary>
     public string? Unplaced =>
-        hasPlace || IsPlaced ? null
+        (hasPlace || IsPlaced) && !MissesVote ? null
         : space.IsOwnLow ? "this node has no vote, and its disk has too little free space for the data. Give it a larger disk"
         : !space.HasOwnMemoryForData ? "this node has no vote, and too little memory for the data. Give it a larger --max-memory"
         : state.Identity.IsSpare ? "this spare waits until all voters answer, or until it has replaced a silent one after --replace-after"
@@ -22,6 +22,10 @@ internal sealed class OwnVote(StepState state, MemberWatch watch, SpaceWatch spa
 
     private bool IsPlaced =>
         !core.IsConfigurationChanging && (core.Configuration.IsVoter(core.Id) || core.Configuration.Find(core.Id) is { IsSpare: true });
+
+    /// <summary>True for a waiting node that has not taken a silent voter's place. It may have become unfit since it was ready.</summary>
+    private bool MissesVote =>
+        core.Configuration.IsLearner(core.Id) && !state.Identity.IsSpare && core.Configuration.Voters.Any(watch.IsSilent);
 
     /// <summary>Notes this node's place in a committed configuration.</summary>
     public void Tick()

@@ -24,6 +24,8 @@ internal enum Hearing
 /// </summary>
 internal sealed class Processes(RaftCore core)
 {
+    private const int MaxKnown = 256; // each replaced machine leaves one behind
+
     private readonly Dictionary<NodeId, (ulong Order, ulong HeardInTerm)> latest = [];
 
     /// <summary>Decides what to do with a message to this leader.</summary>
@@ -34,6 +36,7 @@ internal sealed class Processes(RaftCore core)
         (ulong known, ulong heardInTerm) = latest.GetValueOrDefault(message.From);
         if (order < known) return Hearing.NotHeard; // the next process may have lost what an old one acknowledged
         if (order == known && heardInTerm == core.Term) return Hearing.Heard;
+        if (latest.Count >= MaxKnown) latest.Remove(latest.Keys.First(node => core.Configuration.Find(node) is null));
         latest[message.From] = (order, 0);
         if (core.FindFollower(message.From) is { Match: > 0 } follower)
         {

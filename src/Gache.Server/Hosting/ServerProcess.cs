@@ -219,8 +219,12 @@ internal sealed partial class ServerProcess(
             {
                 // Transfer leadership before waiting for requests: a slow client must not keep the shard without a reachable leader.
                 host.AnnounceStop();
+                long began = TimeProvider.System.GetTimestamp();
                 await node.HandOverAsync(HandOverDeadline).ConfigureAwait(false);
-                await host.StopAsync(RequestsDeadline).ConfigureAwait(false);
+
+                // Requests went on while the node waited for a successor. After a long wait they must leave time to close the log.
+                bool hasWaited = TimeProvider.System.GetElapsedTime(began) > 2 * HandOverDeadline;
+                await host.StopAsync(hasWaited ? RequestsDeadline / 4 : RequestsDeadline).ConfigureAwait(false);
                 wired.StopGossip();
                 await calls.StopAsync(ClusterDeadline).ConfigureAwait(false);
                 await node.StopAsync(NodeDeadline).ConfigureAwait(false);

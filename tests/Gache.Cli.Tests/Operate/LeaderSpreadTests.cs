@@ -48,7 +48,7 @@ public sealed class LeaderSpreadTests : IDisposable
         MemberJson[] unfit =
         [
             other with { Role = "learner" }, other with { Role = "spare" }, other with { Reachable = false },
-            other with { Missing = true }, other with { Late = true },
+            other with { Missing = true }, other with { Late = true }, other with { Priority = 0 },
         ];
         Assert.Single(LeaderPlanner.Plan(shards));
         Assert.All(unfit, one => Assert.Empty(LeaderPlanner.Plan([shards[0], shards[1] with { Members = [shards[1].Members[0], one] }])));

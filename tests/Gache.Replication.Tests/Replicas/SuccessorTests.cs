@@ -113,6 +113,31 @@ public sealed class SuccessorTests : IDisposable
     }
 
     [Fact]
+    public void A_waiting_node_that_cannot_take_a_silent_vote_is_not_ready_any_more()
+    {
+        room.Write("order");
+        Seat waiting = AddReady(voters: 3);
+        waiting.FreeDiskBytes = () => 1;
+        Follower.Kill();
+        room.Tick(FiveSeconds);
+        Assert.Contains("disk", waiting.Replica.Status.Unplaced, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_replaced_machine_does_not_keep_the_size_up_when_an_operator_removes_a_voter()
+    {
+        Use(Room.OfVoters(5));
+        Seat replaced = Follower;
+        replaced.Kill();
+        AddReady();
+        room.Tick(FiveSeconds);
+        Assert.Equal(replaced.Node, Assert.Single(Follower.Replica.Status.Members, member => member.IsGone).Node);
+
+        Assert.True(room.Answered(room.Leader.Replica.RemoveMemberAsync(Follower.Node)).IsDone);
+        Assert.Equal(3, Present.Size);
+    }
+
+    [Fact]
     public void A_successor_is_fit_if_the_voters_have_no_more_space()
     {
         room.Write("order");

@@ -22,6 +22,7 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
     private readonly ShardSight sight = new(asked, goal.Shard, goal.Staying);
     private readonly ProgressLines lines = new(terminal, clock);
     private int caughtUpPolls;
+    private bool staysSpare; // another node already has the old member's vote
 
     /// <summary>Follows the replacement to its end.</summary>
     /// <returns>The exit code.</returns>
@@ -33,7 +34,9 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
                 ? await DrawAsync(end).ConfigureAwait(false)
                 : await LoopAsync(ProgressLines.Interval, seen => lines.Write(seen, Wire.Default.ReplaceJson), end).ConfigureAwait(false);
             if (last.State != States.Replaced) return terminal.Refuse(refused?.ExitCode ?? ToolExitCode.Failed, $"{goal.OldName} is not replaced yet: {last.Waits}{Again}");
-            if (terminal.IsScreen) terminal.Output.WriteLine(Printable.Line($"done: {goal.Address} votes, and {goal.OldName} is no longer a member"));
+            string role = staysSpare ? "waits as a spare" : "votes";
+            if (terminal.IsScreen)
+                terminal.Output.WriteLine(Printable.Line($"done: {goal.Address} {role}, and {goal.OldName} is no longer a member"));
             return ToolExitCode.Done;
         }
         catch (OperationCanceledException)
@@ -72,6 +75,7 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
         caughtUpPolls = fresh.Lag == 0 ? caughtUpPolls + 1 : caughtUpPolls;
         bool maySwap = fresh.Spare || (caughtUpPolls > MaxCaughtUpPolls && goal.IsOldIn(shard));
         if (!votes && !maySwap) return (Seen(States.CatchingUp, fresh, waits), null);
+        staysSpare = !votes && !shard.Members.Any(one => one.Id == goal.Old.Id && MemberSubcommands.IsVoter(one));
         if (!goal.IsOldIn(shard)) return (Seen(States.Replaced, fresh, null), null);
         if (waits is not null) return (Seen(States.Removing, fresh, waits), null);
 

@@ -70,7 +70,8 @@ internal static class MemberSubcommands
         if (voters > 1 && node.Member.Api is { Length: > 0 } api && api == node.Shard.Leader)
             does.Add("it leads, so it hands over to another voter first, and the new leader removes it; requests wait during the change");
         if (IsVoter(node.Member)) does.Add(Left(voters - 1, voters));
-        if (IsVoter(node.Member) && node.Shard.Size is { } size) does.Add(DescribeSize(size, node.Shard.Members.Length - 1));
+        int members = node.Shard.Members.Count(static one => IsVoter(one) || one.Reachable != false);
+        if (IsVoter(node.Member) && node.Shard.Size is { } size) does.Add(DescribeSize(size, members - 1));
         List<string> needs = ["a majority of the current voters, and a majority of the voters that remain"];
         if (IsVoter(node.Member) && voters == 1) needs.Add("another voter, or the shard would be lost: add a member first. Or move its slots away (rebalance --drain) and stop the node");
         return new Intention { Does = does, Needs = needs, Requests = [], Removal = Removal.Of(node.Shard, node.Member) };

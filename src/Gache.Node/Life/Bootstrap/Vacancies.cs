@@ -16,7 +16,7 @@ internal sealed record Vacancy(string[] Members, int SeenMembers);
 /// <param name="random">Chooses between equal shards, so that nodes that start together rarely ask the same leader.</param>
 internal sealed class Vacancies(ClusterPlan? plan, string ownAddress, TimeSpan replaceAfter, Random random)
 {
-    /// <summary>The old machine may still be shutting down when its successor starts.</summary>
+    /// <summary>The old machine may get its signal a moment after its successor has started.</summary>
     private static readonly TimeSpan Overlap = TimeSpan.FromSeconds(1);
 
     private readonly Dictionary<NodeId, TimeSpan> lastSeen = [];
@@ -35,7 +35,7 @@ internal sealed class Vacancies(ClusterPlan? plan, string ownAddress, TimeSpan r
 
         // A cloud gives the address of a dead machine to any new one. So that address counts only if no other shard needs this node.
         FolderReport[][] lacking = [.. shards.Where(shard => CountLacking(shard, heard) > 0)];
-        if (Array.Find(lacking.Length > 0 ? lacking : shards, KnowsOwnAddress) is { } own) return new(AddressesOf(own), SeenMembers: 0);
+        if (Array.Find(lacking.Length > 0 ? lacking : shards, KnowsOwnAddress) is { } own) return new(AddressesOf(own), own.Length);
         FolderReport[]? best = lacking
             .Where(static shard => shard.Any(static report => report.IsLeaderHeard))
             .MinBy(shard => (shard.Any(report => HostOf(report.ApiAddress) == HostOf(ownAddress)), -CountLacking(shard, heard)));
@@ -49,7 +49,7 @@ internal sealed class Vacancies(ClusterPlan? plan, string ownAddress, TimeSpan r
         HashSet<ShardId> lost = [.. members.SelectMany(static report => report.Succeeds).Select(static old => old.Shard)];
         return
         [
-            .. members.Where(report => !lost.Contains(report.Shard)).DistinctBy(static report => report.Node)
+            .. members.Where(report => !lost.Contains(report.Shard) && !report.IsStopping).DistinctBy(static report => report.Node)
                 .GroupBy(static report => report.Shard, static (_, shard) => shard.ToArray()),
         ];
     }

@@ -107,6 +107,9 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     /// <summary>True if the node runs with <c>--spare</c> and has no vote. It does not count for <see cref="Size"/>.</summary>
     public bool IsSpare { get; init; }
 
+    /// <summary>True if the node was told to stop. Its place in the shard is as good as vacant.</summary>
+    public bool IsStopping { get; init; }
+
     /// <summary>Returns true if the node's shard takes no more writes because another one, which it was recovered from, continues.</summary>
     internal bool HasGivenWayTo(ShardId old) => Stopped is not null && (StoppedFor.IsNone || StoppedFor == old);
 

@@ -31,6 +31,7 @@ internal static class FolderText
                 json.WriteNumber("lastIndex", report.LastIndex);
                 if (report.FeatureLevel != 0) json.WriteNumber("featureLevel", report.FeatureLevel);
                 if (report.Size != 0) json.WriteNumber("size", report.Size);
+                if (report.IsStopping) json.WriteBoolean("stopping", true);
                 if (report.IsSpare) json.WriteBoolean("spare", true);
                 if (report.Clock != default) json.WriteString("clock", report.Clock);
                 if (report.Members.Count > 0)
@@ -96,6 +97,7 @@ internal static class FolderText
             Conflict = Text(root, "conflict"), LastTerm = Number(root, "lastTerm"), LastIndex = Number(root, "lastIndex"),
             FeatureLevel = (uint)Math.Min(Number(root, "featureLevel"), uint.MaxValue),
             Size = (int)Math.Min(Number(root, "size"), byte.MaxValue),
+            IsStopping = root.TryGetProperty("stopping", out JsonElement stopping) && stopping.ValueKind == JsonValueKind.True,
             IsSpare = root.TryGetProperty("spare", out JsonElement spare) && spare.ValueKind == JsonValueKind.True,
             Succeeds = root.TryGetProperty("succeeds", out JsonElement old) ? ReadSucceeded(old) : [],
             Recovers = root.TryGetProperty("recovers", out JsonElement claim) ? ReadClaim(claim) : null,

@@ -625,6 +625,7 @@ internal static class Operations
         new("lastTerm", "integer", "the term of the last entry of its log"), new("lastIndex", "integer", "the index of the last entry of its log"),
         new("featureLevel", "integer", "the feature level of its shard"),
         new("size", "integer", "the number of voters that its shard keeps"),
+        new("stopping", "boolean", "true if it was told to stop; else missing"),
         new("spare", "boolean", "true if it runs with --spare and has no vote; else missing"),
         new("succeeds", "array", "the shards that its own shard was recovered from"), new("recovers", "object", "the shard that it is about to recover"),
         new("succeededBy", "object", "the shard that replaced its own: it neither votes nor serves"), new("leaderTimes", "array", "when it heard a leader: each time has since and last"),

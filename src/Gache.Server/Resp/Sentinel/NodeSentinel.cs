@@ -68,7 +68,8 @@ internal sealed class NodeSentinel(SentinelOptions options, ApiSettings settings
         foreach (MemberStatus member in node.Shard?.Status.Members ?? [])
         {
             if (member.Node == master.Node || !HostPort.TryParse(member.ApiAddress, out HostPort address)) continue;
-            members.Add(new SentinelPeer(member.Node, address, Others.Any(other => other.Node == member.Node && other.IsDown)));
+            bool isDown = member.IsGone || Others.Any(other => other.Node == member.Node && other.IsDown);
+            members.Add(new SentinelPeer(member.Node, address, isDown));
         }
 
         return members;

@@ -116,6 +116,7 @@ public sealed class PlannedClusterTests
 
         Assert.Equal([Api(4), Api(6)], Vacancy([.. first, Member(4, 2), null, Member(6, 2)]));
         Assert.Empty(Vacancy([.. first, Member(4, 2), Member(5, 2), Member(6, 2)]));
+        Assert.Equal([Api(4), Api(6)], Vacancy([.. first, Member(4, 2), Member(5, 2) with { IsStopping = true }, Member(6, 2)]));
         Assert.Empty(Vacancy([.. first, Member(4, 2), Empty(5), Member(6, 2)]));
         Assert.Empty(Vacancy([.. first, Member(4, 2), null, Member(6, 2), Member(8, 2)]));
         Assert.Empty(Vacancy([.. first, Member(9, 3) with { Plan = "--add-to" }]));
