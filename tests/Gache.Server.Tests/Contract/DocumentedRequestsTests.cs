@@ -246,12 +246,13 @@ public sealed class DocumentedRequestsTests
         DateTimeOffset then = DateTimeOffset.UnixEpoch.AddDays(1);
         ReplicaStatus status = MemoryShard.Leading() with { Alarms = [new Alarm(AlarmCode.ImportUnfinished, "why")], Size = 1 };
         MemberStatus missing = new(new NodeId(8), "127.0.0.1:7002", "127.0.0.1:8002", "voter", 0, false) { IsMissing = true };
-        MemberStatus spare = new(new NodeId(9), "127.0.0.1:7003", "127.0.0.1:8003", "learner", 0, true) { IsSpare = true };
+        MemberStatus spare = new(new NodeId(9), "127.0.0.1:7003", "127.0.0.1:8003", "learner", 0, true) { IsSpare = true, Priority = 0 };
         node.Shard.Status = status with { Shard = shard, Members = [.. status.Members, missing, spare], EarliestDate = 1_000 };
         node.Shard.Folder = new FolderReport(MemoryShard.Node, "127.0.0.1:8001", false, shard, "127.0.0.1:8001")
         {
             Plan = "--add-to", CallAddress = "127.0.0.1:7001", IsGossiping = true, OtherShards = ["127.0.0.1:8004"], FeatureLevel = 5,
             Settings = ClusterSettings.None.With(SettingId.SlowLogLength, 9, date: 1),
+            Size = 3, IsSpare = true, IsStopping = true,
             Objection = "why", Consent = new FoundingConsent(shard, MemoryShard.Node, "127.0.0.1:8001"), Process = 1, IsLeaderHeard = true, IsSilent = true, Conflict = "why", LastTerm = 1, LastIndex = 1,
             Succeeds = [new SucceededShard(shard, then, ["127.0.0.1:8001"])], Stopped = "why", StoppedFor = shard, Outlived = [shard], Members = [(new NodeId(4), "127.0.0.1:8001")], Up = TimeSpan.FromSeconds(5), SucceededBy = new Successor(shard, then, "127.0.0.1:8001"),
             Leader = new LeaderTimes([new LedTime(then, then)]), Clock = then, Recovers = new RecoveryClaim(shard, 1, 1, true),
