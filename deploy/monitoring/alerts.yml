@@ -35,7 +35,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} has a warning"
-          description: "Its log and gache cluster show have the text: for example a nearly full disk or memory, a move without progress, or a slot with two owners."
+          description: "Its log and gache cluster show have the text: for example a nearly full disk or memory, a move without progress, or a slot with two owners. docs/alarms.md has each remedy."
       - alert: GacheSlotsWithoutOwner
         expr: gache_slots_unassigned > 0 or gache_slots_unreachable > 0
         for: 1m
