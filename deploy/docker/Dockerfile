@@ -9,6 +9,23 @@ COPY . .
 RUN dotnet publish src/Programs.proj -c Release -o /app -a $TARGETARCH -p:GacheCode=ahead -p:GacheInstalled=true -p:RunAnalyzers=false -p:GenerateDocumentationFile=false
 RUN cp LICENSE /app/ && bash deploy/notices >/app/THIRD-PARTY-NOTICES.txt
 
+# In place of Redis's image: docker build --target redis
+FROM mcr.microsoft.com/dotnet/aspnet:10.0 AS redis
+# Redis's volumes belong to 999. This comes first, because the package would give the user another number.
+RUN groupadd -r -o -g 999 redis && useradd -r -o -u 999 -g redis redis && mkdir -p /data && chown redis:redis /data
+RUN apt-get update && apt-get install -y --no-install-recommends redis-tools && rm -rf /var/lib/apt/lists/*
+COPY --from=build /app /app
+COPY deploy/docker/redis-entrypoint /usr/local/bin/docker-entrypoint.sh
+RUN cd /usr/local/bin && chmod 755 docker-entrypoint.sh && ln -sf /usr/bin/redis-cli valkey-cli \
+    && for name in gache redis-server valkey-server; do ln -sf /app/gache $name; done
+ENV DOTNET_EnableDiagnostics=0 GACHE_PROTECTED_MODE=no
+VOLUME /data
+WORKDIR /data
+EXPOSE 6379
+ENTRYPOINT ["docker-entrypoint.sh"]
+CMD ["redis-server"]
+
+# The last target is the default.
 FROM mcr.microsoft.com/dotnet/aspnet:10.0
 # A volume mounted at /data starts with its owner. Nothing else is written to, so the root file system may be read-only.
 RUN mkdir /data && chown 1654:1654 /data

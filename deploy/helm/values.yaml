@@ -16,7 +16,7 @@ manualRestart: false
 nodeSelector: {}
 tolerations: []
 
-# The store may use a quarter of the memory limit, unless extraArgs has --max-memory.
+# The store may use what requests and connections leave of the memory limit, unless extraArgs has --max-memory.
 resources:
   requests: {cpu: 500m, memory: 1Gi}
   limits: {memory: 2Gi}

@@ -60,6 +60,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>Returns the text of INFO for a script.</summary>
     public Func<RespArgs, string>? DescribeNode { get; init; }
 
+    /// <summary>The commands that have another name or none; null if all have their own.</summary>
+    public RenamedCommands? Renamed { get; init; }
+
     /// <summary>Takes the stored keys that scripts read with commands that only read; null if the client does not track them.</summary>
     public KeyList? ReadByScripts { get; set; }
 

@@ -56,8 +56,9 @@ public static class MissingCommands
 
     private static string? HintFor(in RespArgs args, out string name)
     {
-        ReadOnlySpan<byte> given = args.Span(0);
+        ReadOnlySpan<byte> given = args.Span(0).TrimEnd(RenamedCommands.OffMark);
         name = Encoding.UTF8.GetString(given[..Math.Min(given.Length, CommandErrors.ShownNameBytes)]);
+        if (given.Length < args.Span(0).Length) return "this name is turned off; see rename-command in the server's settings";
         return name.Contains('.', StringComparison.Ordinal) ? NoModules : ByName.GetValueOrDefault(name.ToUpperInvariant()); // as JSON.GET
     }
 }

@@ -25,7 +25,11 @@ public sealed class RdbAssembler(Action<ReadOnlySpan<byte>> write)
     }
 
     /// <summary>Returns the first bytes of the file. Call it after the last record.</summary>
-    public byte[] Head() => Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"REDIS{version:D4}"));
+    public byte[] Head() => HeadOf(version);
+
+    /// <summary>Returns the first bytes of a file of a version.</summary>
+    internal static byte[] HeadOf(int version) =>
+        Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"REDIS{version:D4}"));
 
     /// <summary>Adds a library of functions.</summary>
     public void AddLibrary(ReadOnlySpan<byte> code)

@@ -62,7 +62,7 @@ public static class RdbPayload
     /// <param name="value">The value. The items of a hash are enumerated twice.</param>
     public static byte[] Write(RdbValue value)
     {
-        long? earliest = value.Kind == RdbKind.Hash ? value.Items.Min(static item => ((RdbField)item).ExpiresAt) : null;
+        long? earliest = ValueEncoder.EarliestExpiryOf(value);
         (RdbOutput head, RdbOutput body) = spareOutputs ?? (new(), new());
         spareOutputs = null;
         head.Clear();
@@ -72,11 +72,8 @@ public static class RdbPayload
         RdbCode code = encoder.Finish(keepsCounters: true);
         head.Write(code);
         encoder.WriteHead(head);
-        int version = code == RdbCode.HashWithDates ? RdbVersions.WithFieldExpiry
-            : code == RdbCode.StreamWithCounters ? RdbVersions.WithFunctions
-            : RdbVersions.Common;
         if (body.Written.Length <= MaxSpareBytes) spareOutputs = (head, body);
-        return Seal(head.Written, body.Written, version);
+        return Seal(head.Written, body.Written, ValueEncoder.VersionOf(code));
     }
 
     /// <summary>Returns the payload that holds the code of these libraries.</summary>

@@ -18,18 +18,37 @@ public enum RdbLoss
     NewerServers,
 }
 
-/// <summary>Writes a file of version 9, which Redis 5 to 8 and Valkey load. It cannot hold functions.</summary>
+/// <summary>Writes a file of version 9, which Redis 5 to 8 and Valkey load. <see cref="WriteWhole"/> may need a later one.</summary>
 /// <param name="write">Takes the bytes of the file.</param>
 /// <param name="openSpool">Returns an empty stream that can seek. A large key waits there, because its count precedes its items.</param>
 public sealed class RdbWriter(Action<ReadOnlySpan<byte>> write, Func<Stream> openSpool)
 {
-    private const int MaxHeldBytes = 16 << 20;
+    private const int MaxHeldBytes = 2 << 20;
     private const int FlushBytes = 64 * 1024;
 
     private readonly RdbOutput output = Begin();
     private readonly RdbOutput body = new();
     private ulong checksum;
     private int database = -1;
+    private int version = RdbVersions.Common;
+    private bool keepsAll;
+
+    /// <summary>Writes keys and libraries as a file that loses nothing, in the oldest version that holds them.</summary>
+    /// <param name="file">An empty stream that can seek and read, because the version is known only at the end.</param>
+    /// <param name="records">The keys and libraries. The items of a hash are enumerated twice.</param>
+    /// <param name="openSpool">As for the constructor.</param>
+    public static void WriteWhole(Stream file, IEnumerable<RdbRecord> records, Func<Stream> openSpool)
+    {
+        var writer = new RdbWriter(file.Write, openSpool) { keepsAll = true };
+        foreach (RdbRecord record in records)
+        {
+            if (record is RdbLibrary library) writer.WriteLibrary(library.Code);
+            else writer.Write((RdbKey)record);
+        }
+
+        if (writer.version != RdbVersions.Common) writer.CorrectVersion(file);
+        writer.Finish();
+    }
 
     /// <summary>Writes a key. If its items throw, nothing of it is written, and further keys may follow.</summary>
     /// <param name="key">The key. A server refuses a file that has a key, a field or a member twice.</param>
@@ -40,7 +59,7 @@ public sealed class RdbWriter(Action<ReadOnlySpan<byte>> write, Func<Stream> ope
         try
         {
             body.Clear();
-            var encoder = new ValueEncoder(key.Value.Kind, body, earliestFieldExpiry: null);
+            var encoder = new ValueEncoder(key.Value.Kind, body, keepsAll ? ValueEncoder.EarliestExpiryOf(key.Value) : null);
             bool hasItems = false;
             foreach (RdbItem item in key.Value.Items)
             {
@@ -52,7 +71,9 @@ public sealed class RdbWriter(Action<ReadOnlySpan<byte>> write, Func<Stream> ope
             }
 
             if (!hasItems) return null;
-            WriteHead(output, key, encoder.Finish(keepsCounters: false), ref database);
+            RdbCode code = encoder.Finish(keepsCounters: keepsAll);
+            version = Math.Max(version, ValueEncoder.VersionOf(code));
+            WriteHead(output, key, code, ref database);
             encoder.WriteHead(output);
             if (spool is not null) Copy(spool);
             Append(body.Written);
@@ -102,6 +123,24 @@ public sealed class RdbWriter(Action<ReadOnlySpan<byte>> write, Func<Stream> ope
 
         output.Write(code);
         output.WriteString(key.Name);
+    }
+
+    private void WriteLibrary(byte[] code)
+    {
+        version = Math.Max(version, RdbVersions.WithFunctions);
+        output.Write(RdbCode.Library);
+        output.WriteString(code);
+    }
+
+    private void CorrectVersion(Stream file)
+    {
+        file.Write(output.Written);
+        output.Clear();
+        byte[] head = RdbAssembler.HeadOf(version), buffer = new byte[FlushBytes];
+        file.Position = 0;
+        file.Write(head);
+        checksum = RdbChecksum.Of(head);
+        for (int count; (count = file.Read(buffer)) > 0;) checksum = RdbChecksum.Of(buffer.AsSpan(0, count), checksum);
     }
 
     private void Copy(Stream spool)

@@ -22,6 +22,19 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     /// <summary>When the process started. It does not know which limit of the store it had before.</summary>
     public DateTimeOffset StartedAt { get; init; }
 
+    /// <summary>True if a start undoes what clients have set before it, as in Redis. Only for a node that is alone.</summary>
+    public bool ForgetsAtStart { get; init; }
+
+    /// <summary>True if no key is evicted while the store has only its default limit, as in Redis without <c>maxmemory</c>.</summary>
+    public bool EvictsOnlyAtSetLimit { get; init; }
+
+    /// <summary>True if an option has set the limit of the store.</summary>
+    public bool HasLimitOption { get; init; }
+
+    /// <summary>False while <see cref="EvictsOnlyAtSetLimit"/> keeps all keys.</summary>
+    public bool MayEvict =>
+        !EvictsOnlyAtSetLimit || (known.Cluster.ValueOf(SettingId.MaxStoreBytes) is { } bytes ? bytes > 0 : HasLimitOption);
+
     /// <summary>The values in force.</summary>
     public SettingValues Values => values;
 
@@ -85,9 +98,16 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     internal void NoteStored(ClusterSettings applied)
     {
         if (applied == stored) return;
-        Merge(applied);
+        Merge(ForgetsAtStart ? WithoutEarlierRuns(applied) : applied);
         stored = applied;
     }
+
+    /// <summary>Gives each setting of an earlier run a later version without a value, so that it is never in force.</summary>
+    /// <remarks>A lone node knows its own changes before its log has them. So it needs no clock to tell them from earlier ones.</remarks>
+    private ClusterSettings WithoutEarlierRuns(ClusterSettings applied) => applied.Ids
+        .Where(id => id != SettingId.LastBackup && ClusterOption.All.All(option => option.Id != id))
+        .Where(id => applied.TextOf(id) is not null && !known.Cluster.Includes(applied.Only(one => one == id)))
+        .Aggregate(applied, static (all, id) => all.With(id, value: null, date: 0));
 
     /// <summary>A limit that is too high leaves the present one. Going back to a lower option instead would evict keys.</summary>
     /// <remarks>After a restart that limit is unknown, so the node holds all it can. Both values fit, so clocks may differ.</remarks>

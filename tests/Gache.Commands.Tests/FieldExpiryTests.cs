@@ -37,6 +37,8 @@ public sealed class FieldExpiryTests : IDisposable
     [InlineData("EXPIRE h 9 => :1 | HEXPIRE h 5 FIELDS 1 a => *1 :1 | TTL h => :9 | PERSIST h => :1 | HTTL h FIELDS 1 a => *1 :5")]
     [InlineData("HSCAN h 0 NOVALUES MATCH [ab] => *2 0 *2 a b")]
     [InlineData($"HEXPIRE h 1 NX FIELDS 1 => {Mismatch} | HTTL h FIELDS 1 a b => {Mismatch} | HGETDEL h FIELDS 2 a => {Mismatch}")]
+    [InlineData("HSETEX o FIELDS 1 EX 1 ex 9 FNX => :1 | HSETEX o FIELDS 1 EX 2 FNX => :0 | HTTL o FIELDS 1 EX => *1 :9")]
+    [InlineData("HSET o a 1 => :1 | HEXPIRE o 5 FIELDS 1 a XX => *1 :0 | HGETEX o FIELDS 1 a EX 7 => *1 1 | HTTL o FIELDS 1 a => *1 :7")]
     [InlineData("HEXPIRE h -1 FIELDS 1 a => -ERR invalid expire time, must be >= 0")]
     [InlineData("HPEXPIREAT h 70368744177664 FIELDS 1 a => -ERR invalid expire time in 'hpexpireat' command")]
     [InlineData("HSETEX h FIELDS 2 a 1 => -ERR wrong number of arguments | HGETEX h KEEPTTL FIELDS 1 a => -ERR unknown argument")]

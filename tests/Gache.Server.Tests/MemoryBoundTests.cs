@@ -11,6 +11,19 @@ public sealed class MemoryBoundTests : IDisposable
     public void Dispose() => Directory.Delete(folder, recursive: true);
 
     [Theory]
+    [InlineData("/slice/limited", 200)]
+    [InlineData("/slice/other", long.MaxValue)]
+    [InlineData("/of/the/host", 900)]
+    public void A_limit_that_other_services_share_is_not_the_own_one(string path, long limit)
+    {
+        Write("memory.max", "900");
+        Write("slice/memory.max", "300");
+        Write("slice/limited/memory.max", "200");
+        Write("slice/other/memory.max", "max");
+        Assert.Equal(limit, MemoryBound.CgroupLimit(folder, Write("cgroup", $"0::{path}\n"), onlyOwn: true));
+    }
+
+    [Theory]
     [InlineData("4:memory:/a/b\n0::/\n", 500)]
     [InlineData("5:cpu:/a/b\n4:hugetlb,memory:/a\n0::/a/b\n", 1_000)]
     [InlineData("4:memory:/docker/of-the-host\n", 9_223_372_036_854_771_712)] // the root is the container's own

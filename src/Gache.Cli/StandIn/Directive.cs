@@ -24,7 +24,10 @@ internal sealed record Directive(string Place, string Name, string[] Values)
         ?? throw Refuse($"use {string.Join(" or ", choices)}");
 
     /// <summary>Returns the exception that stops the start. It has no value, because that may be a password.</summary>
-    public StartException Refuse(string why) => new($"{Place}: {Name}: {why}");
+    public StartException Refuse(string why) => new(Say(why));
+
+    /// <summary>Returns a message about this directive.</summary>
+    public string Say(string text) => $"{Place}: {Name}: {text}";
 
     /// <summary>Stops the start if there is an error.</summary>
     public void Check(string? error)
@@ -35,5 +38,6 @@ internal sealed record Directive(string Place, string Name, string[] Values)
     /// <summary>Returns a line that is read as this directive.</summary>
     public string ToLine() => string.Join(' ', Values.Select(Quote).Prepend(Name));
 
-    private static string Quote(string value) => $"\"{string.Concat(Encoding.UTF8.GetBytes(value).Select(static b => $"\\x{b:x2}"))}\"";
+    /// <summary>Returns a value in a form that Redis reads back, whatever it holds.</summary>
+    public static string Quote(string value) => $"\"{string.Concat(Encoding.UTF8.GetBytes(value).Select(static b => $"\\x{b:x2}"))}\"";
 }

@@ -18,7 +18,7 @@ internal static class DumpLoader
     private static readonly TimeSpan StartTimeout = TimeSpan.FromMinutes(1);
     private static readonly TimeSpan StartPoll = TimeSpan.FromMilliseconds(10);
 
-    /// <summary>Replaces a folder by one that has all keys of a file.</summary>
+    /// <summary>Replaces a folder by one that has all keys of a file. Only a cache that exceeds the memory loses some.</summary>
     /// <exception cref="StartException">A key is missing. The folder is deleted.</exception>
     public static async Task LoadAsync(string file, string folder, ServerOptions options)
     {
@@ -26,7 +26,11 @@ internal static class DumpLoader
         if (Directory.Exists(folder)) Directory.Delete(folder, recursive: true);
         using var hidden = new TemporaryFolder();
         string socket = Path.Combine(hidden.FullName, "s");
-        using Process node = StartNode(folder, socket, options);
+
+        // The path of a socket is short. Linux has a short name for the working folder of a process.
+        bool isTooLong = OperatingSystem.IsLinux() && OptionValues.UnixSocket(new OptionsDraft(), socket) is not null;
+        using Process node = StartNode(folder, isTooLong ? "/proc/self/cwd/s" : socket, hidden.FullName, options);
+        if (isTooLong) socket = $"/proc/{node.Id}/cwd/s";
         bool isWhole;
         try
         {
@@ -46,12 +50,19 @@ internal static class DumpLoader
             ServerExitCode.DamagedData);
     }
 
-    private static Process StartNode(string folder, string socket, ServerOptions options)
+    private static Process StartNode(string folder, string socket, string workingFolder, ServerOptions options)
     {
         List<string> args = [FirstOption, "--port=0", "--unix-socket", socket, "--raft-dir", folder, "--keep-log=0", "--log-level=error"];
-        if (options.MaxMemoryBytes is { } memory) args.Add($"--max-memory={memory}");
-        if (options.MaxValueBytes is { } value) args.Add($"--max-value={value}");
-        var start = new ProcessStartInfo(Environment.ProcessPath!, args) { RedirectStandardInput = true };
+        var plan = MemoryPlan.OfProcess(options);
+        args.Add($"--max-value={plan.MaxValueBytes}");
+        if (options.MaxMemoryBytes is not null)
+        {
+            // Redis loads a file whatever maxmemory says. Afterwards the node evicts, or refuses writes.
+            args.Add($"--max-memory={plan.FindStoreCapacity()}");
+            if (options.Defaults.Evict is { } cache) args.Add($"--evict={cache}");
+        }
+
+        var start = new ProcessStartInfo(Environment.ProcessPath!, args) { RedirectStandardInput = true, WorkingDirectory = workingFolder };
         foreach (OptionRow row in OptionTable.Rows) start.Environment.Remove(row.Variable);
         start.Environment.Remove(ServiceNotices.Variable);
         InheritedSignals.Reset();

@@ -42,7 +42,6 @@ internal static class FixedDirectives
     [
         ("user", null, $"gache does not read Redis's ACL rules: {UseUsers}"),
         ("aclfile", "", $"gache does not read Redis's ACL rules: {UseUsers}"),
-        ("rename-command", null, $"gache cannot hide a command: {UseUsers}"),
         ("tls-port", "0", "for TLS, start gache with --cluster-key and --api-certificate"),
         ("replicaof slaveof", "no one", $"gache import --from URL --follow copies a running Redis; {UseMembers}"),
         ("min-replicas-to-write min-slaves-to-write", "0", $"this node has no replicas: {UseMembers}"),
@@ -52,35 +51,46 @@ internal static class FixedDirectives
         ("enable-debug-command enable-module-command", "no", $"gache has neither DEBUG nor modules: {Remove}"),
         ("enable-protected-configs", "no", $"CONFIG SET cannot move the data: {Remove}"),
         ("aof-load-truncated", "yes", $"gache loads a file that was cut off, and warns: check it with redis-check-aof, and {Remove}"),
-        ("shutdown-on-sigint shutdown-on-sigterm", "default", $"gache saves nothing at its end: use appendonly yes, and {Remove}"),
-        ("syslog-enabled", "no", "gache logs to stderr or to a file: use logfile"),
+        ("shutdown-on-sigint shutdown-on-sigterm", "default", $"gache saves at its end if it has save points or appendonly yes: {Remove}"),
         ("oom-score-adj", "no", "use OOMScoreAdjust= of systemd instead"),
         ("unixsocketgroup", "", "run gache with that group instead"),
         ("locale-collate", "", $"gache compares the bytes of strings: {Remove}"),
-        ("latency-monitor-threshold", "0", $"gache has SLOWLOG and /metrics in place of the latency monitor: {Remove}"),
-        ("maxmemory-clients", "0", $"gache sizes the buffers of clients by its memory: {Remove}"),
-        ("client-query-buffer-limit", "1gb", $"gache sizes the buffers of clients by its memory: {Remove}"),
     ];
 
-    /// <summary>Returns if gache keeps the meaning of a directive, and else stops the start.</summary>
+    /// <summary>These pass with any value, because they touch neither data nor access. Another value than this gets a warning.</summary>
+    private static readonly (string Name, string Kept, string Instead)[] Warned =
+    [
+        ("latency-monitor-threshold", "0", "gache has SLOWLOG and /metrics in place of the latency monitor"),
+        ("syslog-enabled", "no", "gache logs to stderr, or to the logfile"),
+        ("maxmemory-clients", "0", "gache sizes the buffers of clients by its memory"),
+        ("client-query-buffer-limit", "1gb", "gache sizes the buffers of clients by its memory"),
+    ];
+
+    /// <summary>Stops the start if gache cannot run with a directive. Else it returns a warning, or null.</summary>
     /// <param name="directive">The directive.</param>
     /// <param name="translated">The names of all other settings, to find a misspelt one.</param>
-    public static void Check(Directive directive, IEnumerable<string> translated)
+    public static string? Check(Directive directive, IEnumerable<string> translated)
     {
+        if (directive.Name == "locale-collate" && directive.Value.ToUpperInvariant() is "C" or "POSIX" or "C.UTF-8" or "C.UTF8")
+            return null; // these compare bytes
+
+        if (Array.Find(Warned, row => row.Name == directive.Name) is (not null, var usual, var instead))
+            return directive.Value.Equals(usual, StringComparison.OrdinalIgnoreCase) ? null : directive.Say($"it has no effect: {instead}");
+
         foreach ((string names, string? kept, string remedy) in Limited)
         {
             if (!names.Split(' ').Contains(directive.Name)) continue;
-            if (string.Join(' ', directive.Values).Equals(kept, StringComparison.OrdinalIgnoreCase)) return;
+            if (string.Join(' ', directive.Values).Equals(kept, StringComparison.OrdinalIgnoreCase)) return null;
             throw directive.Refuse(remedy);
         }
 
         // A pattern must not let "tls-prot" or "replica-of" pass.
-        string[] known = [.. translated, .. Limited.SelectMany(static row => row.Names.Split(' '))];
+        string[] known = [.. translated, .. Limited.SelectMany(static row => row.Names.Split(' ')), .. Warned.Select(row => row.Name)];
         bool matches = Passing.Any(pattern => FileSystemName.MatchesSimpleExpression(pattern, directive.Name));
         if (matches && !known.Any(name => IsSlip(directive.Name, name)))
         {
             if (directive.Values.Length == 0) throw directive.Refuse("its value is missing");
-            return;
+            return null;
         }
 
         throw directive.Refuse(

@@ -11,15 +11,27 @@ internal static class RedisBind
     private const string Protected =
         "protected mode lets in only clients of this machine. For others, set requirepass, or protected-mode no";
 
+    private const string OnlyLoopback = $"this node listens only on loopback: {Protected}";
+
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Sets the addresses of a draft that has its port and its password.</summary>
-    public static void Apply(OptionsDraft draft, Directive? bind, bool isProtected)
+    public static void Apply(OptionsDraft draft, Directive? bind, Directive? protection)
     {
         if (bind is { Items: [] }) draft.Port = 0;
-        if (draft.Port == 0 || (bind is null && draft.Given.Contains("--listen"))) return;
-        bool isLocal = isProtected && !draft.HasPassword && draft.ClusterKeyFile is null;
-        if (bind is null && isLocal) return;
+        bool isLocal = protection is not { IsOn: false } && !draft.HasPassword && draft.ClusterKeyFile is null;
+        if (draft.Port == 0) return;
+        if (bind is null && draft.Given.Contains("--listen"))
+        {
+            if (protection is null || !isLocal) return; // the variable wins over a default, but never over a line
+            bind = new Directive("GACHE_LISTEN", "bind", [.. draft.Listen.Select(static address => $"{address}")]);
+        }
+
+        if (bind is null && isLocal)
+        {
+            draft.Warnings = [.. draft.Warnings, OnlyLoopback];
+            return;
+        }
 
         bind ??= new Directive("the default", "bind", ["*", "-::*"]);
         IPAddress[] addresses = [.. bind.Items.SelectMany(item => AddressesOf(bind, item))];
@@ -28,7 +40,7 @@ internal static class RedisBind
         {
             addresses = [.. addresses.Select(LoopbackOfWildcard).Where(IPAddress.IsLoopback).Where(Exists)];
             if (addresses.Length == 0) throw bind.Refuse(Protected);
-            draft.Warnings = [.. draft.Warnings, $"this node listens only on loopback: {Protected}"];
+            draft.Warnings = [.. draft.Warnings, OnlyLoopback];
         }
 
         if (addresses.Contains(IPAddress.IPv6Any) && !addresses.Contains(IPAddress.Any))

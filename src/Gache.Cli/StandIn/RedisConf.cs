@@ -1,9 +1,13 @@
 using System.Collections;
 using System.Security.Cryptography;
 using System.Text;
+using Gache.Commands;
+using Gache.Node.Saves;
 using Gache.Primitives;
+using Gache.Primitives.Files;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
+using Gache.Server.Resp;
 
 namespace Gache.Cli.StandIn;
 
@@ -12,6 +16,10 @@ internal sealed class RedisConf
 {
     private const int DefaultPort = 6379;
     private const string OutputBuffers = "client-output-buffer-limit";
+    private const int MaxAclBytes = 1 << 20;
+
+    private const string NoEviction =
+        "maxmemory-policy evicts nothing without maxmemory, as in Redis. A full store refuses writes: set maxmemory for a cache";
 
     private readonly OptionsDraft draft = new() { Port = DefaultPort, AllowsRedisFlush = true, LogFormat = LogFormat.Plain };
     private readonly HashSet<string> translated = [OutputBuffers, "include"];
@@ -42,17 +50,36 @@ internal sealed class RedisConf
             if (Take(names.Split(' ')) is { } line) set(draft, line);
 
         foreach (Directive line in directives.Where(static line => line.Name == OutputBuffers)) RedisOptions.SetOutputBuffers(draft, line);
-        SetAddresses();
-        RedisFolder folder = ChooseFolder();
+        SetAddresses(environment);
+        long[] points = ReadSavePoints();
+        RedisFolder folder = ChooseFolder(hasSavePoints: points.Length > 0);
+        RenamedCommands? renamed = RenameCommands();
         string supervisor = Take("supervised")?.OneOf("no", "auto", "systemd") ?? "no";
         bool isDaemon = Take("daemonize") is { IsOn: true } && (supervisor == "no" || environment[ServiceNotices.Variable] is null);
         (Directive? log, Directive? pid) = (Take("logfile"), Take("pidfile"));
         foreach (Directive line in directives.Where(line => !IsDefaultUser(line)).Reverse().DistinctBy(static line => line.Name).Reverse())
-            if (!translated.Contains(line.Name)) FixedDirectives.Check(line, translated);
+        {
+            if (translated.Contains(line.Name) || IsEmptyAclFile(line)) continue;
+            if (FixedDirectives.Check(line, translated) is { } warning) draft.Warnings = [.. draft.Warnings, warning];
+        }
 
+        // The variable is gache's own option, and needs no limit.
+        bool hasPolicy = Take("maxmemory-policy") is not null || !draft.Given.Contains("--evict");
         if (draft is { Port: 0, UnixSocket: null }) throw new StartException("there is nothing to listen on: set port, or unixsocket");
         if (OptionsCheck.Complete(draft, out ServerOptions options) is { } wrong) throw new StartException(wrong);
-        return new StandInNode(options) { Folder = folder, IsDaemon = isDaemon, LogPath = CreateLog(log), PidPath = PathOf(pid) };
+        if (hasPolicy && options is { MaxMemoryBytes: null, Defaults.Evict: not null })
+            options = options with { Warnings = [.. options.Warnings, NoEviction] };
+
+        return new StandInNode(options)
+        {
+            Folder = folder,
+            SavePoints = points,
+            Renamed = renamed,
+            EvictsOnlyAtSetLimit = hasPolicy,
+            IsDaemon = isDaemon,
+            LogPath = CreateLog(log),
+            PidPath = PathOf(pid),
+        };
     }
 
     private Directive? Take(params string[] names)
@@ -73,24 +100,73 @@ internal sealed class RedisConf
         return rules.Except(["sanitize-payload", "alldbs"]).ToHashSet().SetEquals(["on", login, "~*", "&*", "+@all"]);
     }
 
-    private void SetAddresses()
+    /// <summary>Returns true for a file of users that has no rule. Some applications ship one.</summary>
+    private bool IsEmptyAclFile(Directive line)
     {
+        try
+        {
+            return line.Name == "aclfile" && PathOf(line) is { } path && string.IsNullOrWhiteSpace(UserFile.ReadText(path, MaxAclBytes));
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            return false;
+        }
+    }
+
+    private RenamedCommands? RenameCommands()
+    {
+        if (Take("rename-command") is not { Name: var setting }) return null;
+        var renamed = new RenamedCommands();
+        foreach (Directive line in directives.Where(line => line.Name == setting))
+        {
+            if (line.Values is not [var name, var newName]) throw line.Refuse("give a command, and its new name or \"\" to turn it off");
+            if (!Exists(name)) throw line.Refuse("there is no such command, or an earlier line has renamed it");
+            if (Exists(newName) && !newName.Equals(name, StringComparison.OrdinalIgnoreCase)) throw line.Refuse("the new name is in use");
+            renamed.Rename(name, newName);
+        }
+
+        return renamed;
+
+        bool Exists(string name)
+        {
+            byte[] sent = Encoding.UTF8.GetBytes(name), real = renamed.RealNameOf(sent) ?? sent;
+            return RedisCommands.Find(real) is not null
+                || (!real.Contains((byte)'.') && MissingCommands.FindInRedis(Encoding.UTF8.GetString(real).ToUpperInvariant()) is not null);
+        }
+    }
+
+    /// <summary>Each line adds its points, and an empty one removes those before it.</summary>
+    private long[] ReadSavePoints()
+    {
+        if (Take("save") is null) return [3600, 1, 300, 100, 60, 10_000];
+        long[] all = [];
+        foreach (Directive line in directives.Where(static line => line.Name == "save"))
+        {
+            long[] points = SaveSchedule.ParsePoints(string.Join(' ', line.Values)) ?? throw line.Refuse(SaveSchedule.PointsForm);
+            all = points is [] ? [] : [.. all, .. points];
+        }
+
+        return all;
+    }
+
+    private void SetAddresses(IDictionary environment)
+    {
+        const string Protection = "protected-mode", Variable = Server.Options.CommandLine.ProtectedModeVariable;
+        Directive? preset = TypedText.Clean(environment[Variable] as string ?? "") is { Length: > 0 } value
+            ? new(Variable, Protection, [value])
+            : null;
         if (Take("unixsocket") is { } socket && PathOf(socket) is { } path) socket.Check(OptionValues.UnixSocket(draft, path));
-        RedisBind.Apply(draft, Take("bind"), isProtected: Take("protected-mode") is not { IsOn: false });
+        RedisBind.Apply(draft, Take("bind"), Take(Protection) ?? preset);
         if (draft.Listen.All(Addresses.IsWildcard)) draft.AdvertiseHost ??= "127.0.0.1";
     }
 
-    private RedisFolder ChooseFolder()
+    private RedisFolder ChooseFolder(bool hasSavePoints)
     {
         if (Take("dir") is { } named && !Directory.Exists(dir)) throw named.Refuse($"there is no folder {dir}: create it");
-        Directive? save = Take("save");
-        if (save is { Items: var points } && (points.Length % 2 != 0 || !points.All(static point => point.All(char.IsAsciiDigit))))
-            throw save.Refuse("give pairs of seconds and changes, or an empty value to keep no data");
-
         var folder = new RedisFolder(
             dir, NameOf("dbfilename") ?? "dump.rdb", NameOf("appenddirname") ?? "appendonlydir",
             NameOf("appendfilename") ?? "appendonly.aof", IsAppendOnly: Take("appendonly") is { IsOn: true });
-        draft.IsTemporary = save is { Items: [] } && !folder.IsAppendOnly;
+        draft.IsTemporary = !hasSavePoints && !folder.IsAppendOnly;
         if (draft.IsTemporary && Directory.Exists(folder.Home))
             draft.Warnings = [.. draft.Warnings, $"this node is temporary, and does not read {folder.Home}: add appendonly yes for that"];
         return folder;

@@ -10,9 +10,14 @@ internal sealed class RedisConfReader
 {
     private const int MaxFileBytes = 4 << 20;
     private const int MaxDepth = 16;
+    private const int MaxTotalChars = 8 << 20;
+    private const int MaxFiles = 10_000;
 
     private readonly List<Directive> directives = [];
+    private readonly HashSet<string> open = [];
     private string folder;
+    private int totalChars;
+    private int files;
 
     private RedisConfReader(string folder) => this.folder = folder;
 
@@ -64,6 +69,7 @@ internal sealed class RedisConfReader
 
     private void ReadFile(string path, Directive? include, int depth)
     {
+        if (!open.Add(path) || depth > MaxDepth) throw include!.Refuse("the files include each other without end: remove this line");
         string text;
         try
         {
@@ -75,6 +81,9 @@ internal sealed class RedisConfReader
             throw include?.Refuse(why) ?? new StartException(why);
         }
 
+        if ((totalChars += text.Length) > MaxTotalChars || ++files > MaxFiles)
+            throw new StartException($"{include?.Place ?? path}: the included files are too large or too many: include each only once");
+
         int number = 0;
         foreach (string whole in text.Split(["\r\n", "\n", "\r"], StringSplitOptions.None))
         {
@@ -83,6 +92,8 @@ internal sealed class RedisConfReader
             string[] parts = Split(line, place);
             Add(new Directive(place, parts[0].ToLowerInvariant(), parts[1..]), depth);
         }
+
+        open.Remove(path);
     }
 
     private void Add(Directive directive, int depth)
@@ -92,6 +103,9 @@ internal sealed class RedisConfReader
         if (directive.Values.Any(static value => value.AsSpan().ContainsAny('\0', '\uFFFD')))
             throw directive.Refuse("its value is not UTF-8 text: save the file as UTF-8");
 
+        if (directive.Name == "dir" && string.IsNullOrWhiteSpace(directive.Value))
+            throw directive.Refuse("its value is empty, as from a variable that is not set: name a folder");
+
         // Redis changes its working folder at once, so this also moves the includes that follow.
         if (directive.Name == "dir") directive = directive with { Values = [folder = Path.GetFullPath(directive.Value, folder)] };
         if (directive.Name == "include") Include(directive, depth + 1);
@@ -100,7 +114,6 @@ internal sealed class RedisConfReader
 
     private void Include(Directive include, int depth)
     {
-        if (depth > MaxDepth) throw include.Refuse("the files include each other without end: remove this line");
         try
         {
             string path = Path.GetFullPath(include.Value, folder);

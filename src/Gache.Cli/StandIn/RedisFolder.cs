@@ -1,12 +1,11 @@
-using Gache.Log.Files;
+using System.Text;
 using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Server.Hosting;
-using Gache.Server.Options;
 
 namespace Gache.Cli.StandIn;
 
-/// <summary>Redis's <c>dir</c>. Its files are loaded once, or stop the start, and are never changed. See DESIGN.md.</summary>
+/// <summary>Names and finds the files in Redis's <c>dir</c>.</summary>
 /// <param name="Dir">The absolute path.</param>
 /// <param name="DumpName">The value of <c>dbfilename</c>.</param>
 /// <param name="AppendFolderName">The value of <c>appenddirname</c>.</param>
@@ -17,10 +16,46 @@ internal sealed record RedisFolder(string Dir, string DumpName, string AppendFol
     /// <summary>The name of the data folder in <see cref="Home"/>.</summary>
     public const string NodeName = "node";
 
-    /// <summary>The folder for all that gache writes. As in Redis, it does not depend on the port.</summary>
+    private const string GuardStart = "# The newest data is in ";
+    private const int MaxGuardBytes = 1024;
+
+    /// <summary>The folder for gache's own files. As in Redis, it does not depend on the port.</summary>
     public string Home => Path.Combine(Dir, $"gache-{(DumpName.EndsWith(".rdb", StringComparison.Ordinal) ? DumpName[..^4] : DumpName)}");
 
-    private string Dump => Path.Combine(Dir, DumpName);
+    /// <summary>The node's data folder.</summary>
+    public string NodeFolder => Path.Combine(Home, NodeName);
+
+    /// <summary>The path of the dump.</summary>
+    public string Dump => Path.Combine(Dir, DumpName);
+
+    /// <summary>The path of the list of append-only files.</summary>
+    public string Manifest => Path.Combine(AppendFolder, $"{AppendName}.manifest");
+
+    /// <summary>The path of the append-only file that gache writes.</summary>
+    public string BaseFile => Path.Combine(AppendFolder, $"{AppendName}.1.base.rdb");
+
+    /// <summary>The path of the only append-only file of Redis 6.</summary>
+    public string SingleFile => Path.Combine(Dir, AppendName);
+
+    /// <summary>A manifest that names a missing file. Redis would start empty without a manifest, but does not start on this one.</summary>
+    public byte[] Guard => Encoding.UTF8.GetBytes($"{GuardStart}{Path.GetFileName(Home)}\nfile start-and-stop-gache-first seq 1 type b\n");
+
+    private string AppendFolder => Path.Combine(Dir, AppendFolderName);
+
+    /// <summary>Returns the exception that stops a start because of the folder.</summary>
+    public static StartException Refuse(string why) => new(why, ServerExitCode.FolderNotUsable);
+
+    /// <summary>Returns the name of the folder that a <see cref="Guard"/> stands for; null for any other file.</summary>
+    public static string? GuardedHomeOf(string path) =>
+        new FileInfo(path).Length <= MaxGuardBytes && File.ReadAllText(path).Split('\n')[0] is var line
+        && line.StartsWith(GuardStart, StringComparison.Ordinal) ? line[GuardStart.Length..] : null;
+
+    /// <summary>Returns a manifest that names only <see cref="BaseFile"/>.</summary>
+    public byte[] ManifestOfBase()
+    {
+        string name = Path.GetFileName(BaseFile);
+        return Encoding.UTF8.GetBytes($"file {(name.AsSpan().ContainsAny(" \t\"'\\") ? Directive.Quote(name) : name)} seq 1 type b\n");
+    }
 
     /// <summary>Creates <see cref="Home"/>, and keeps other servers out of it.</summary>
     public FolderLock LockHome() =>
@@ -28,64 +63,56 @@ internal sealed record RedisFolder(string Dir, string DumpName, string AppendFol
             ? throw Refuse($"{why}. With --save \"\" and no appendonly, a server keeps no data and needs no such folder")
             : held!;
 
-    /// <summary>Creates a data folder from Redis's files, if there are any. An existing one must have come from these files.</summary>
-    /// <exception cref="StartException">The node would lack keys that the files have.</exception>
-    public async Task LoadAsync(string data, ServerOptions options)
-    {
-        try
-        {
-            if (!options.IsTemporary) RealFileSystem.Instance.SyncFolder(Dir); // the node syncs only the folders below
-            string[] appended = FindAppendOnlyFiles(), all = File.Exists(Dump) ? [.. appended, Dump] : appended;
-            if (all.Length == 0) return;
-
-            string home = Path.GetDirectoryName(data)!, note = Path.Combine(home, "loaded"), draft = Path.Combine(home, "loading");
-            if (FolderLock.DataIn(data).Any())
-            {
-                string[] loaded = File.Exists(note) ? File.ReadAllLines(note) : [];
-                if (Array.Find(all, file => !loaded.Contains(FingerprintOf(file))) is not { } unknown) return;
-                throw Refuse($"{unknown} is new or has changed, but gache has data of its own in {home}. Move one of them away: "
-                    + "the other one is then used. gache import adds a file to a running node");
-            }
-
-            if (appended.Length > 0 && !IsAppendOnly)
-                throw Refuse($"{appended[0]} is not loaded without appendonly yes: add that setting, or move the append-only files away");
-
-            string[] fingerprints = [.. all.Select(FingerprintOf)];
-            await DumpLoader.LoadAsync(all[0], draft, options).ConfigureAwait(false);
-            UserFile.WriteText(note, string.Join('\n', fingerprints), isSecret: false);
-            if (Directory.Exists(data)) Directory.Delete(data, recursive: true); // it has only a lock
-            Directory.Move(draft, data);
-            RealFileSystem.Instance.SyncFolder(home);
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            throw Refuse($"the data in {Dir} cannot be loaded: {failure.Message}");
-        }
-    }
-
-    private static StartException Refuse(string why) => new(why, ServerExitCode.FolderNotUsable);
-
-    /// <summary>Describes a file by its content, because a copy of the folder has other times.</summary>
-    private static string FingerprintOf(string path)
-    {
-        using FileStream file = UserFile.OpenRead(path);
-        byte[] buffer = new byte[64 * 1024];
-        uint sum = 0;
-        for (int count; (count = file.Read(buffer)) > 0;) sum = Crc32C.Compute(buffer.AsSpan(0, count), sum);
-        return $"{sum:x8} {file.Length} {Path.GetFileName(path)}";
-    }
-
-    /// <summary>Returns this server's append-only files. The first one is the manifest, or the single file of Redis 6.</summary>
-    private string[] FindAppendOnlyFiles()
+    /// <summary>Returns this server's append-only files. The manifest comes first.</summary>
+    public string[] FindAppendOnlyFiles()
     {
         // Unlike a test for one file, a listing fails if this user may not enter the folder.
         string[] entries = Directory.GetFileSystemEntries(Dir);
-        string folder = Path.Combine(Dir, AppendFolderName), start = Path.Combine(folder, AppendName), manifest = $"{start}.manifest";
-        string[] parts = entries.Contains(folder) ? Directory.GetFiles(folder) : [];
+        string start = Path.Combine(AppendFolder, AppendName);
+        string[] parts = entries.Contains(AppendFolder) ? Directory.GetFiles(AppendFolder) : [];
         parts = Array.FindAll(parts, path => path == start || path.StartsWith($"{start}.", StringComparison.Ordinal));
-        if (parts.Length == 0) return Array.FindAll(entries, path => path == Path.Combine(Dir, AppendName));
-        return parts.Contains(manifest)
-            ? [.. parts.Prepend(manifest).Distinct()]
-            : throw Refuse($"{manifest} is missing: put it back, or move {folder} away");
+        return parts.Length == 0 ? Array.FindAll(entries, path => path == SingleFile) : [.. parts.OrderBy(path => path != Manifest)];
+    }
+
+    /// <summary>Returns the file to load; null if there is none.</summary>
+    /// <param name="appended">The append-only files that count.</param>
+    /// <exception cref="StartException">The node would lack keys that the folder has.</exception>
+    public string? ChooseFile(string[] appended)
+    {
+        if (appended is not [var first, ..]) return File.Exists(Dump) ? Dump : null;
+        if (appended.Select(GuardedHomeOf).OfType<string>().FirstOrDefault() is { } home)
+        {
+            throw Refuse($"{first} has no keys: they are in {Path.Combine(Dir, home)}, whose server still runs or did not stop in order. "
+                + "Start and stop gache with that folder and its dbfilename, or give this server another appendfilename. "
+                + $"To load the older {DumpName} instead, move the append-only files away");
+        }
+
+        if (first != Manifest && first != SingleFile) throw Refuse($"{Manifest} is missing: put it back, or move {AppendFolder} away");
+        return IsAppendOnly
+            ? first
+            : throw Refuse($"{first} is not loaded without appendonly yes: add that setting, or move the append-only files away");
+    }
+}
+
+/// <summary>A file of Redis, as it was read.</summary>
+/// <param name="FullName">Its path.</param>
+/// <param name="Fingerprint">Its checksum, length and name. A copy of the folder has the same ones.</param>
+internal sealed record RedisFile(string FullName, string Fingerprint)
+{
+    /// <summary>Reads a whole file.</summary>
+    public static RedisFile Read(string path)
+    {
+        using FileStream file = UserFile.OpenRead(path);
+        return Of(path, file);
+    }
+
+    /// <summary>Describes the file that a path has, or will have, with this content.</summary>
+    public static RedisFile Of(string path, Stream content)
+    {
+        byte[] buffer = new byte[64 * 1024];
+        uint sum = 0;
+        content.Position = 0;
+        for (int count; (count = content.Read(buffer)) > 0;) sum = Crc32C.Compute(buffer.AsSpan(0, count), sum);
+        return new RedisFile(path, $"{sum:x8} {content.Length} {Path.GetFileName(path)}");
     }
 }

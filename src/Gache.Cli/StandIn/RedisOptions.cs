@@ -47,15 +47,31 @@ internal static class RedisOptions
 
     private static void SetEviction(OptionsDraft draft, Directive line)
     {
-        string policy = line.OneOf(CacheKeys.NoPolicy, CacheKeys.VolatileLru, CacheKeys.AllKeysLru);
+        string named = line.OneOf(
+            CacheKeys.NoPolicy, CacheKeys.VolatileLru, "volatile-lfu", "volatile-lrm", "volatile-random", "volatile-ttl",
+            CacheKeys.AllKeysLru, "allkeys-lfu", "allkeys-lrm", "allkeys-random");
+        string policy = named == CacheKeys.NoPolicy ? named : $"{named.Split('-')[0]}-lru";
+        if (policy != named) draft.Warnings = [.. draft.Warnings, line.Say($"{named} becomes {policy}, which evicts among the same keys")];
         line.Check(OptionValues.Evict(draft, CacheKeys.ListOfPolicy(policy)!));
     }
 
     private static Action<OptionsDraft, Directive> SetterOf(SettingRow row) => (draft, line) =>
     {
-        line.Check(row.Give(draft, line.Value));
+        line.Check(row.Give(draft, NearestLimit(draft, row.Id, line) ?? line.Value));
         if (row.Id == SettingId.Events && draft.Defaults.Events.HasFlag(KeyEvents.Misses)) throw line.Refuse("leave out the letter m");
     };
+
+    /// <summary>Returns the nearest value if Redis takes a limit of the slow log or of scripts, but gache does not; else null.</summary>
+    private static string? NearestLimit(OptionsDraft draft, SettingId id, Directive line)
+    {
+        if (id is not (SettingId.SlowLogLength or SettingId.MaxCommandTime)) return null;
+        if (!long.TryParse(line.Value, NumberStyles.None, CultureInfo.InvariantCulture, out long number)) return null;
+        (long least, long most) = SettingValues.RangeOf(id);
+        long nearest = number == 0 && id == SettingId.MaxCommandTime ? most : Math.Clamp(number, least, most); // 0 means no limit
+        if (nearest == number) return null;
+        draft.Warnings = [.. draft.Warnings, line.Say($"{number} becomes {nearest}, the nearest value that gache has")];
+        return $"{nearest}";
+    }
 
     private static void SetLogLevel(OptionsDraft draft, Directive line)
     {

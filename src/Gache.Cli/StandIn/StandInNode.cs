@@ -1,6 +1,10 @@
 using System.Globalization;
 using System.Text;
+using Gache.Commands;
+using Gache.Node.Saves;
 using Gache.Primitives.Files;
+using Gache.Replication;
+using Gache.Replication.Node;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
 
@@ -13,8 +17,19 @@ internal sealed record StandInNode(ServerOptions Options)
     /// <summary>The text on stdout that tools wait for.</summary>
     public const string ReadyText = "Ready to accept connections";
 
+    private static readonly TimeSpan SavePoll = TimeSpan.FromMilliseconds(250);
+
     /// <summary>The place of Redis's data; null for <c>gache --temporary</c>.</summary>
     public RedisFolder? Folder { get; init; }
+
+    /// <inheritdoc cref="SaveSchedule.Points"/>
+    public long[] SavePoints { get; init; } = [];
+
+    /// <inheritdoc cref="StandInParts.Renamed"/>
+    public RenamedCommands? Renamed { get; init; }
+
+    /// <inheritdoc cref="StandInParts.EvictsOnlyAtSetLimit"/>
+    public bool EvictsOnlyAtSetLimit { get; init; }
 
     /// <summary>The file for the log; null for stderr.</summary>
     public string? LogPath { get; init; }
@@ -34,8 +49,9 @@ internal sealed record StandInNode(ServerOptions Options)
             using TemporaryFolder? temporary = Options.IsTemporary ? new TemporaryFolder() : null;
             using FolderLock? held = temporary is null ? Folder!.LockHome() : null;
             string data = Path.Combine(temporary?.FullName ?? Folder!.Home, RedisFolder.NodeName);
-            if (Folder is not null) await Folder.LoadAsync(data, Options).ConfigureAwait(false);
-            exitCode = await ServeAsync(data).ConfigureAwait(false);
+            using RedisLogFile? log = LogPath is null ? null : new RedisLogFile(LogPath);
+            FolderTurn? turn = Folder is null ? null : await LoadAsync(Folder, data, log).ConfigureAwait(false);
+            exitCode = await ServeAsync(data, turn, log).ConfigureAwait(false);
         }
         catch (StartException refusal)
         {
@@ -59,20 +75,83 @@ internal sealed record StandInNode(ServerOptions Options)
         }
     }
 
-    private async Task<int> ServeAsync(string data)
+    /// <summary>Fills the data folder. Returns null for a temporary node, which loads the dump at each start.</summary>
+    private async Task<FolderTurn?> LoadAsync(RedisFolder folder, string data, RedisLogFile? log)
     {
-        using RedisLogFile? log = LogPath is null ? null : new RedisLogFile(LogPath);
+        try
+        {
+            if (Options.IsTemporary)
+            {
+                if (folder.ChooseFile(folder.FindAppendOnlyFiles()) is { } dump) await Load(dump, data).ConfigureAwait(false);
+                return null;
+            }
+
+            var turn = new FolderTurn(folder, TimeProvider.System, warning => ServerProcess.Warn(Options, log, warning));
+            await turn.OpenAsync(Load).ConfigureAwait(false);
+            return turn;
+        }
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        {
+            throw RedisFolder.Refuse($"the data in {folder.Dir} cannot be loaded: {failure.Message}");
+        }
+
+        Task Load(string file, string target) => DumpLoader.LoadAsync(file, target, Options);
+    }
+
+    private async Task<int> ServeAsync(string data, FolderTurn? turn, RedisLogFile? log)
+    {
+        TimeProvider clock = TimeProvider.System;
+        Action<string> warn = warning => ServerProcess.Warn(Options, log, warning);
+        DumpSaver? saver = Folder is null ? null : new(Folder, turn, clock, warn);
+        SaveSchedule? saves = saver is null ? null : new(Folder!.Dump, saver.SaveAsync, clock, warn) { Points = SavePoints };
+        ulong markedSnapshot = 0;
         bool wasReady = false;
-        int exitCode = await ServerProcess.RunAsync(Options with { RaftDir = data }, Announce, hasShutdown: true, log)
-            .ConfigureAwait(false);
+        using ITimer timer = clock.CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        var parts = new StandInParts(TakeOver, Announce)
+        {
+            Saves = saves,
+            Renamed = Renamed,
+            LogFile = log,
+            EvictsOnlyAtSetLimit = EvictsOnlyAtSetLimit,
+        };
+        int exitCode = await ServerProcess.RunAsync(Options with { RaftDir = data }, parts).ConfigureAwait(false);
 
         // After a failed start these files may belong to another server.
         if (wasReady && File.Exists(PidPath) && UserFile.IsPlain(PidPath)) Try(() => File.Delete(PidPath));
         if (wasReady && File.Exists(Options.UnixSocket)) Try(() => File.Delete(Options.UnixSocket));
         return exitCode;
 
+        string? TakeOver(IShard shard)
+        {
+            try
+            {
+                turn?.TakeOver();
+                saver?.Shard = shard;
+                return null;
+            }
+            catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+            {
+                return $"gache must be able to replace Redis's files in {Folder!.Dir}: {failure.Message}";
+            }
+        }
+
+        void Poll()
+        {
+            // The log notices old segments among its own. But after a snapshot it needs none of them, and would pass over a backup.
+            ReplicaStatus status = saver!.Shard!.Status;
+            if (Interlocked.Exchange(ref markedSnapshot, status.SnapshotIndex) != status.SnapshotIndex) Try(() => turn?.MoveMark());
+            saves!.Poll(status.Revision);
+        }
+
         void Announce()
         {
+            if (saves is not null)
+            {
+                saves.Begin(saver!.Shard!.Status.Revision, turn is { HasUnsavedWrites: true });
+                if (turn is { IsDumpOutdated: true }) _ = saves.SaveAsync(new(SaveKind.WhileServing));
+                timer.Change(SavePoll, SavePoll);
+            }
+
             wasReady = true;
             if (PidPath is not null) Try(() => File.WriteAllText(PidPath, $"{Environment.ProcessId}\n"));
             string time = TimeProvider.System.GetUtcNow().ToString("dd MMM yyyy HH:mm:ss.fff", CultureInfo.InvariantCulture);

@@ -213,6 +213,7 @@ internal sealed class ScriptRun
         (args, row) = (default, null);
         if (arguments.IsEmpty) return "ERR Please specify at least one argument for this redis lib call";
         if (!TryEncode(arguments, out args)) return "ERR Lua redis lib command arguments must be strings or integers";
+        if (context.Renamed is { } renamed) args = renamed.Translate(args);
         row = CallableCommands.Find(args.Span(0));
         if (row is null) return MissingCommands.ErrorInScript(args);
         if (!row.Takes(args.Count)) return "ERR Wrong number of args calling Redis command from script";

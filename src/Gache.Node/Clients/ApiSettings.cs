@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Batches;
+using Gache.Node.Saves;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication;
@@ -183,6 +184,12 @@ internal sealed record ApiSettings
 
     /// <summary>Ends the process for SHUTDOWN; null if the node does not have that command.</summary>
     public Action? Shutdown { get; init; }
+
+    /// <summary>Writes Redis's files; null unless the node runs in place of redis-server.</summary>
+    public SaveSchedule? Saves { get; init; }
+
+    /// <inheritdoc cref="CommandContext.Renamed"/>
+    public RenamedCommands? Renamed { get; init; }
 
     /// <summary>True if the data goes with the process.</summary>
     public bool IsTemporary { get; init; }

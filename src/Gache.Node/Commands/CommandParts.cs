@@ -53,6 +53,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <inheritdoc cref="CommandContext.DescribeNode"/>
     public Func<RespArgs, string>? DescribeNode { get; set; }
 
+    /// <inheritdoc cref="CommandContext.Renamed"/>
+    public RenamedCommands? Renamed { get; init; }
+
     /// <summary>The stops of the shard while this node leads it.</summary>
     public ShardStops Stops { get; } = new(log);
 

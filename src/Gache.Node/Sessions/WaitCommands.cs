@@ -18,15 +18,15 @@ internal static class WaitCommands
 
     private static void AnswerInTransaction(RedisSession session, in RespArgs args, RespWriter reply)
     {
-        if (Parse(args, out _, out _) is { } error) reply.Error(error);
-        else Write(args, ShardsOf(session).Min(session.Host.ReplicaWaits.CertainIn), reply);
+        if (Parse(session, args, out _, out _) is { } error) reply.Error(error);
+        else Write(session, args, ShardsOf(session).Min(session.Host.ReplicaWaits.CertainIn), reply);
     }
 
     private static async Task WaitAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
-        if (Parse(args, out long wanted, out long timeout) is { } error) reply.Error(error);
+        if (Parse(session, args, out long wanted, out long timeout) is { } error) reply.Error(error);
         else if (await BlockedClient.WaitAsync(session, timeout, CountAsync).ConfigureAwait(false) is { } counts)
-            Write(args, counts.Min(), reply);
+            Write(session, args, counts.Min(), reply);
         else reply.Error(BlockedClient.Unblocked);
 
         Task<int[]> CountAsync(CancellationToken until) => Task.WhenAll(
@@ -38,7 +38,7 @@ internal static class WaitCommands
     private static bool HasLocal(in RespArgs args) => args.Count == 4;
 
     /// <summary>Reads the arguments. Returns the error, or null.</summary>
-    private static string? Parse(in RespArgs args, out long replicas, out long timeout)
+    private static string? Parse(RedisSession session, in RespArgs args, out long replicas, out long timeout)
     {
         (replicas, timeout, long local) = (0, 0, 0);
         if (HasLocal(args) && !Numbers.TryParse(args.Span(1), out local)) return CommandErrors.NotANumber;
@@ -46,15 +46,17 @@ internal static class WaitCommands
         if (local is not (0 or 1)) return "ERR value is out of range, value must between 0 and 1";
         if (HasLocal(args) && replicas < 0) return CommandErrors.NegativeCount;
         if (!Numbers.TryParse(args.Span(args.Count - 1), out timeout)) return "ERR timeout is not an integer or out of range";
+        if (local == 1 && session.Host.Settings.IsTemporary)
+            return "ERR WAITAOF cannot be used when numlocal is set but appendonly is disabled.";
         return timeout < 0 ? "ERR timeout is negative" : null;
     }
 
-    private static void Write(in RespArgs args, int replicas, RespWriter reply)
+    private static void Write(RedisSession session, in RespArgs args, int replicas, RespWriter reply)
     {
         if (HasLocal(args))
         {
             reply.Array(2);
-            reply.Number(1);
+            reply.Number(session.Host.Settings.IsTemporary ? 0 : 1);
         }
 
         reply.Number(replicas);

@@ -48,6 +48,7 @@ internal class NodeParts
                 HasFreeMemory = runtime.HasFreeMemory,
             },
             AllowsLongStrings = settings.AllowsLongStrings,
+            Renamed = settings.Renamed,
             IsStandalone = () => settings.RedisMode == RedisMode.Standalone,
             Clock = timer.ExactClock,
             Random = runtime.Random,

@@ -22,6 +22,9 @@ public static partial class UserFile
     private const int KeepsLink = 0x100;
     private const uint WantsOwner = 8;
     private const int OwnerWord = 10;
+    private const uint WantsInodeAndChange = 0x180;
+    private const int InodeLong = 4;
+    private const int ChangeLong = 12;
 
     /// <summary>Returns false for a pipe, a FIFO, a socket, a device and an open descriptor. Returns true for a missing file.</summary>
     public static bool IsPlain(string path)
@@ -48,6 +51,16 @@ public static partial class UserFile
         return OperatingSystem.IsLinux() && Status(WorkingFolder, path, KeepsLink, WantsOwner, status) == 0
             ? MemoryMarshal.Cast<ushort, uint>(status[OwnerWord..])[0]
             : null;
+    }
+
+    /// <summary>Returns a file's inode, and the nanosecond of its last change of any kind. Only Linux can tell; else both are 0.</summary>
+    public static (ulong Inode, long ChangedAt) IdentityOf(string path)
+    {
+        Span<long> status = stackalloc long[StatusWords / 4];
+        if (!OperatingSystem.IsLinux()) return default;
+        return Status(WorkingFolder, path, 0, WantsInodeAndChange, MemoryMarshal.Cast<long, ushort>(status)) == 0
+            ? ((ulong)status[InodeLong], (status[ChangeLong] * 1_000_000_000) + (uint)status[ChangeLong + 1])
+            : default;
     }
 
     /// <summary>Returns true for the names of stdout.</summary>

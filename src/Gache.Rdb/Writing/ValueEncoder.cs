@@ -12,6 +12,15 @@ internal sealed class ValueEncoder(RdbKind kind, RdbOutput body, long? earliestF
     /// <summary>The part of the value that was left out.</summary>
     public RdbLoss Loss { get; private set; }
 
+    /// <summary>Returns the earliest expiry among the fields of a hash; null if there is none. It enumerates the items.</summary>
+    public static long? EarliestExpiryOf(RdbValue value) =>
+        value.Kind == RdbKind.Hash ? value.Items.Min(static item => ((RdbField)item).ExpiresAt) : null;
+
+    /// <summary>Returns the oldest version that has an encoding of <see cref="Finish"/>.</summary>
+    public static int VersionOf(RdbCode code) => code == RdbCode.HashWithDates ? RdbVersions.WithFieldExpiry
+        : code == RdbCode.StreamWithCounters ? RdbVersions.WithFunctions
+        : RdbVersions.Common;
+
     /// <summary>Adds the next item.</summary>
     public void Add(RdbItem item)
     {

@@ -65,7 +65,7 @@ internal sealed class Evictor
     /// <summary>Gives the step the evictor for the keys that the settings name. It is cheap while they stay the same.</summary>
     public static void Follow(StepState state, SpaceWatch space, Rehearser rehearser)
     {
-        CacheKeys? wanted = state.Settings.Values.Evict ?? state.Options.Evict;
+        CacheKeys? wanted = state.Settings.MayEvict ? state.Settings.Values.Evict ?? state.Options.Evict : null;
         bool isOutgrown = space.OwnLimitBytes / 2 > state.Evictor?.plannedBytes;
         if (wanted?.ToString() == state.Evictor?.keys.ToString() && !isOutgrown) return;
         if (state.Evictor is { } old) state.Store.StopObserving(old.cold);

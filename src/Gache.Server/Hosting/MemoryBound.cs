@@ -17,6 +17,15 @@ internal static class MemoryBound
         ResourceLimits.Get(ResourceLimits.AddressSpace),
         GC.GetGCMemoryInfo().TotalAvailableMemoryBytes);
 
+    /// <summary>Returns true if the limit is that of this process's container, service or heap. Others share any other limit.</summary>
+    public static bool IsOwn()
+    {
+        long machineBytes = MachineMemory(MachineFile), systemBytes = Math.Min(machineBytes, CgroupLimit(CgroupRoot, MembershipFile));
+        if (ResourceLimits.Get(ResourceLimits.AddressSpace) < systemBytes) return false; // the runtime reserves much of that space
+        bool hasHeapLimit = OfProcess() < systemBytes / 100 * 99; // the runtime rounds
+        return hasHeapLimit || (systemBytes < machineBytes && CgroupLimit(CgroupRoot, MembershipFile, onlyOwn: true) == systemBytes);
+    }
+
     /// <summary>Returns the lowest of the limits, in bytes.</summary>
     /// <param name="systemBytes">The memory of the machine or of the container.</param>
     /// <param name="addressBytes">The limit of the address space.</param>
@@ -76,7 +85,7 @@ internal static class MemoryBound
     /// <c>memory.high</c> counts as a limit, because the kernel throttles the process above it.
     /// In a container the path may be the host's, which does not exist there. The root is then the container's own cgroup.
     /// </remarks>
-    internal static long CgroupLimit(string root, string membershipFile)
+    internal static long CgroupLimit(string root, string membershipFile, bool onlyOwn = false)
     {
         long least = long.MaxValue;
         try
@@ -84,8 +93,9 @@ internal static class MemoryBound
             foreach (string line in File.ReadLines(membershipFile))
             {
                 if (line.Split(':', 3) is not [_, var controllers, var path]) continue;
-                if (controllers.Length == 0) least = Math.Min(least, LeastUpwards(root, path, "memory.max", "memory.high"));
-                else if (controllers.Split(',').Contains("memory")) least = Math.Min(least, LeastUpwards($"{root}/memory", path, "memory.limit_in_bytes"));
+                if (controllers.Length == 0) least = Math.Min(least, LeastUpwards(root, path, onlyOwn, "memory.max", "memory.high"));
+                else if (controllers.Split(',').Contains("memory"))
+                    least = Math.Min(least, LeastUpwards($"{root}/memory", path, onlyOwn, "memory.limit_in_bytes"));
             }
         }
         catch (Exception unreadable) when (unreadable is IOException or UnauthorizedAccessException)
@@ -116,7 +126,7 @@ internal static class MemoryBound
         return GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
     }
 
-    private static long LeastUpwards(string root, string own, params string[] names)
+    private static long LeastUpwards(string root, string own, bool onlyOwn, params string[] names)
     {
         long least = long.MaxValue;
         for (string path = own.TrimEnd('/'); ; path = path[..Math.Max(0, path.LastIndexOf('/'))])
@@ -129,7 +139,7 @@ internal static class MemoryBound
                     least = Math.Min(least, limit); // "max" is no number
             }
 
-            if (path.Length == 0) return least;
+            if (path.Length == 0 || (onlyOwn && Directory.Exists(root + path))) return least;
         }
     }
 }

@@ -158,8 +158,22 @@ internal sealed class MemoryPlan
     private long ConnectionBytes => (4L * BufferBytes) + tlsBytes;
 
     /// <summary>Makes the plan for a node of this program.</summary>
-    public static MemoryPlan Of(long limitBytes, ServerOptions options) =>
-        Of(limitBytes, options.MaxMemoryBytes, options.MaxValueBytes, options.ClusterKeyFile is not null, ProgramBytes);
+    /// <param name="limitBytes">The memory that the process may have.</param>
+    /// <param name="options">The node's options.</param>
+    /// <param name="isOwnLimit">True if that memory is meant for this node alone.</param>
+    public static MemoryPlan Of(long limitBytes, ServerOptions options, bool isOwnLimit = false)
+    {
+        MemoryPlan usual = With(options.MaxMemoryBytes);
+        if (!isOwnLimit || options.MaxMemoryBytes is not null || usual.Warning is not null) return usual;
+        long mostBytes = MiB * Boundary(usual.Replica.MaxStoreBytes / MiB, limitBytes / MiB, store =>
+            With(store) is { Warning: null } plan && plan.MaxValueBytes == usual.MaxValueBytes && plan.Connections >= usual.Connections);
+        return mostBytes > usual.Replica.MaxStoreBytes ? With(mostBytes) : usual;
+
+        MemoryPlan With(long? store) => Of(limitBytes, store, options.MaxValueBytes, options.ClusterKeyFile is not null, ProgramBytes);
+    }
+
+    /// <summary>Makes the plan for a node in this process.</summary>
+    public static MemoryPlan OfProcess(ServerOptions options) => Of(MemoryBound.OfProcess(), options, MemoryBound.IsOwn());
 
     /// <summary>Makes a plan. It keeps the operator's options even if they do not fit, and then has a <see cref="Warning"/>.</summary>
     /// <param name="limitBytes">The memory that the process may have.</param>

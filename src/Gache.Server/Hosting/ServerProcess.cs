@@ -7,6 +7,7 @@ using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Life;
 using Gache.Node.Requests;
+using Gache.Node.Saves;
 using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Primitives.Files;
@@ -48,6 +49,7 @@ internal sealed partial class ServerProcess(
     private static readonly TimeSpan EndDeadline = TimeSpan.FromSeconds(1);
 
     private static readonly TimeSpan ReadyPoll = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan SlowReadyPoll = TimeSpan.FromMilliseconds(100);
 
     private readonly ILogger events = log.CreateLogger<ServerProcess>();
     private NodeEnd? ended;
@@ -56,24 +58,22 @@ internal sealed partial class ServerProcess(
     public static string Version { get; } =
         typeof(ServerProcess).Assembly.GetCustomAttribute<AssemblyInformationalVersionAttribute>()!.InformationalVersion.Split('+')[0];
 
-    private Action? OnReady { get; init; }
+    private StandInParts? StandIn { get; init; }
 
     private Action? Shutdown { get; init; }
 
     /// <summary>Runs with the process's own signals, log and stderr.</summary>
     /// <param name="options">The operator's options.</param>
-    /// <param name="onReady">Called once when the node serves keys.</param>
-    /// <param name="hasShutdown">True if SHUTDOWN makes this method return. The node still runs then, so end the process.</param>
-    /// <param name="logFile">Gets the log in place of stderr.</param>
-    public static async Task<int> RunAsync(ServerOptions options, Action? onReady = null, bool hasShutdown = false, Stream? logFile = null)
+    /// <param name="standIn">With these parts SHUTDOWN makes this method return. The node still runs then, so end the process.</param>
+    public static async Task<int> RunAsync(ServerOptions options, StandInParts? standIn = null)
     {
-        var memory = MemoryPlan.Of(MemoryBound.OfProcess(), options);
+        var memory = MemoryPlan.OfProcess(options);
         MemoryBound.LimitHeap(memory.HeapBytes);
         using var signals = new Signals();
         if (options.StopsWithStdin) signals.StopWhenEnds(Console.OpenStandardInput());
         using var errors = new StringWriter();
         int exitCode;
-        Stream lines = logFile ?? Console.OpenStandardError();
+        Stream lines = standIn?.LogFile ?? Console.OpenStandardError();
         using (var log = new ServerLog(options.LogLevel, options.LogFormat, lines, !Console.IsErrorRedirected, TimeProvider.System))
         using (var notices = new ServiceNotices(
             Environment.GetEnvironmentVariable(ServiceNotices.Variable), TimeProvider.System, log.Factory.CreateLogger<ServiceNotices>()))
@@ -81,8 +81,8 @@ internal sealed partial class ServerProcess(
             var shutdown = new TaskCompletionSource<int>(TaskCreationOptions.RunContinuationsAsynchronously);
             var process = new ServerProcess(options, memory, errors, log.Factory, notices)
             {
-                OnReady = onReady,
-                Shutdown = hasShutdown ? () => shutdown.TrySetResult(ServerExitCode.Stopped) : null,
+                StandIn = standIn,
+                Shutdown = standIn is not null ? () => shutdown.TrySetResult(ServerExitCode.Stopped) : null,
             };
             exitCode = await Task.WhenAny(process.RunAsync(signals.Stop), shutdown.Task).Unwrap().ConfigureAwait(false);
             if (shutdown.Task.IsCompleted) LogShutdown(process.events);
@@ -90,6 +90,15 @@ internal sealed partial class ServerProcess(
 
         await Console.Error.WriteAsync(errors.ToString()).ConfigureAwait(false); // after the log, so that the reason is the last line
         return exitCode;
+    }
+
+    /// <summary>Writes one line in the form of a node's log, also before that node runs. Without a file it goes to stderr.</summary>
+    public static void Warn(ServerOptions options, Stream? logFile, string warning)
+    {
+        Stream lines = logFile ?? Console.OpenStandardError();
+        using var log = new ServerLog(options.LogLevel, options.LogFormat, lines, !Console.IsErrorRedirected, TimeProvider.System);
+        ILogger events = log.Factory.CreateLogger<ServerProcess>();
+        LogWithoutEffect(events, warning);
     }
 
     /// <summary>Runs until <paramref name="stop"/> completes, or until the node must end by itself.</summary>
@@ -124,6 +133,8 @@ internal sealed partial class ServerProcess(
         {
             Memory = new ByteBudget(memory.RequestBytes),
             Shutdown = Shutdown,
+            Saves = StandIn?.Saves,
+            Renamed = StandIn?.Renamed,
             IsTemporary = options.IsTemporary,
             UnixSocket = options.UnixSocket,
             BufferBytes = memory.BufferBytes,
@@ -132,6 +143,9 @@ internal sealed partial class ServerProcess(
             Live = new LiveSettings(options.Defaults, options.Taken)
             {
                 StartedAt = TimeProvider.System.GetUtcNow(),
+                ForgetsAtStart = StandIn is not null,
+                EvictsOnlyAtSetLimit = StandIn is { EvictsOnlyAtSetLimit: true },
+                HasLimitOption = options.MaxMemoryBytes is not null,
                 StoreCapacityBytes = NodeStart.RoutesOnly(options) ? null : memory.FindStoreCapacity(),
             },
             UpgradedValueBytes = options.MaxValueBytes is null ? memory.MaxValueBytes : null,
@@ -190,6 +204,12 @@ internal sealed partial class ServerProcess(
 
         using WiredNode wired = opened;
         ShardNode node = wired.Shard;
+        if (StandIn?.BeforeServing(node) is { } obstacle)
+        {
+            await node.DisposeAsync().ConfigureAwait(false);
+            return Refuse(ServerExitCode.FolderNotUsable, obstacle);
+        }
+
         using var idleMemory = new IdleMemory(TimeProvider.System);
         IReadOnlyCollection<string> addresses = host.Addresses;
         LogServing(events, addresses, options.AdvertisedApi, options.RaftDir, Version);
@@ -198,12 +218,15 @@ internal sealed partial class ServerProcess(
         notices.TellReady(host.ReadyLine);
 
         Task end = Task.WhenAny(stop, node.Ended);
-        if (OnReady is not null)
-        {
-            while (!end.IsCompleted && !host.Dispatcher.JudgeReadiness().IsReady) await Task.Delay(ReadyPoll).ConfigureAwait(false);
-            if (!end.IsCompleted) OnReady();
-        }
+        TimeSpan poll = StandIn is null ? SlowReadyPoll : ReadyPoll;
+        while (!end.IsCompleted && !host.Dispatcher.JudgeReadiness().IsReady)
+            await Task.WhenAny(end, Task.Delay(poll)).ConfigureAwait(false);
 
+        if (!end.IsCompleted) StandIn?.OnReady();
+
+        // This waits for readiness, because a start passes through all earlier settings in its log.
+        var overridden = new OverriddenOptions(options);
+        host.Parts.Live.Follow(values => Array.ForEach(overridden.FindNew(values), warning => LogWithoutEffect(events, warning)));
         await end.ConfigureAwait(false);
         return await (node.Ended.IsCompleted ? EndAsync(host, node) : StopAsync(host, calls, wired, stop.Result)).ConfigureAwait(false);
     }
@@ -213,9 +236,11 @@ internal sealed partial class ServerProcess(
         ShardNode node = wired.Shard;
         LogStopping(events, signal);
         notices.TellStopping($"{signal}: stopping");
+        TimeSpan left = StopDeadline;
+        string? unsaved = StandIn?.Saves is null ? null : "the stop took too long, so Redis's files were not written";
         try
         {
-            await Task.Run(async () =>
+            await RunInTimeAsync(async () =>
             {
                 // Transfer leadership before waiting for requests: a slow client must not keep the shard without a reachable leader.
                 host.AnnounceStop();
@@ -225,11 +250,19 @@ internal sealed partial class ServerProcess(
                 // Requests went on while the node waited for a successor. After a long wait they must leave time to close the log.
                 bool hasWaited = TimeProvider.System.GetElapsedTime(began) > 2 * HandOverDeadline;
                 await host.StopAsync(hasWaited ? RequestsDeadline / 4 : RequestsDeadline).ConfigureAwait(false);
+            }).ConfigureAwait(false);
+
+            // A save takes as long as the data needs. A second signal still ends the process.
+            if (StandIn?.Saves is { } saves)
+                unsaved = await saves.SaveAsync(new(SaveKind.AfterClients, saves.Points.Length > 0)).ConfigureAwait(false);
+
+            await RunInTimeAsync(async () =>
+            {
                 wired.StopGossip();
                 await calls.StopAsync(ClusterDeadline).ConfigureAwait(false);
                 await node.StopAsync(NodeDeadline).ConfigureAwait(false);
                 await node.DisposeAsync().ConfigureAwait(false);
-            }).WaitAsync(StopDeadline).ConfigureAwait(false);
+            }).ConfigureAwait(false);
             LogStopped(events);
         }
         catch (TimeoutException)
@@ -237,7 +270,14 @@ internal sealed partial class ServerProcess(
             LogCutOff(events); // this is as safe as kill -9, and no safer
         }
 
-        return ServerExitCode.Stopped;
+        return unsaved is null ? ServerExitCode.Stopped : Refuse(ServerExitCode.DiskFailed, unsaved);
+
+        async Task RunInTimeAsync(Func<Task> part)
+        {
+            long began = TimeProvider.System.GetTimestamp();
+            await Task.Run(part).WaitAsync(left > TimeSpan.Zero ? left : TimeSpan.Zero).ConfigureAwait(false);
+            left -= TimeProvider.System.GetElapsedTime(began);
+        }
     }
 
     private async Task<int> EndAsync(ApiHost host, ShardNode node)

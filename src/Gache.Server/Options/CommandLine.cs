@@ -20,6 +20,9 @@ internal sealed record CommandLineResult(ServerOptions? Options, string Text, in
 /// <summary>Reads the command line and the environment by the table of options.</summary>
 internal static class CommandLine
 {
+    /// <summary>Gives <c>gache redis-server</c> its default for <c>protected-mode</c>. Other nodes pass over it.</summary>
+    public const string ProtectedModeVariable = "GACHE_PROTECTED_MODE";
+
     /// <summary>Reads the arguments. Options that they leave out are read from the environment.</summary>
     public static CommandLineResult Read(string[] args, IDictionary environment, string version)
     {
@@ -109,7 +112,7 @@ internal static class CommandLine
         foreach (string name in environment.Keys.Cast<string>().Order(StringComparer.Ordinal))
         {
             if (!name.StartsWith(OptionTable.VariablePrefix, StringComparison.Ordinal)) continue;
-            if (name is LockToken or Login.Variable or Passwords.Variable or Addresses.Variable) continue;
+            if (name is LockToken or Login.Variable or Passwords.Variable or Addresses.Variable or ProtectedModeVariable) continue;
             if (OptionTable.Rows.Any(row => row.Variable == name))
             {
                 if (environment[name] is not string value || !value.StartsWith("tcp://", StringComparison.Ordinal)) continue;

@@ -62,7 +62,7 @@ internal abstract record GivenOptions
     /// <summary>The largest value in bytes; null if it follows the memory and the feature level.</summary>
     public int? MaxValueBytes { get; set; }
 
-    /// <summary>The limit of the store's memory in bytes; null for a quarter of the available memory.</summary>
+    /// <summary>The limit of the store's memory in bytes; null for the default of the memory plan.</summary>
     public long? MaxMemoryBytes { get; set; }
 
     /// <summary>How long a request may take before it is answered 503 or 504.</summary>

@@ -9,9 +9,10 @@ namespace Gache.Server.Options;
 internal sealed record ServerOptions : GivenOptions
 {
     /// <summary>Copies the options of a draft that apply as given.</summary>
-    public ServerOptions(OptionsDraft draft) : base(draft)
-    {
-    }
+    public ServerOptions(OptionsDraft draft) : base(draft) => GivenFlags = [.. draft.Given];
+
+    /// <summary>The options that the operator has named.</summary>
+    public IReadOnlyList<string> GivenFlags { get; }
 
     /// <summary>Where clients and other nodes reach the API.</summary>
     public required HostPort AdvertisedApi { get; init; }

@@ -16,7 +16,7 @@ internal static class SettingTable
     public static IReadOnlyList<SettingRow> Rows { get; } =
     [
         new(SettingId.MaxStoreBytes, ["maxmemory"], values => values.MaxStoreBytes, ParseMemory,
-            new("max-memory", "SIZE", "a quarter of the machine's or container's memory",
+            new("max-memory", "SIZE", "a quarter of the machine's memory; in a container with a limit, as much as fits",
                 "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory))
         { FileNames = [], NeedsObserve = true, IsLimit = true },
         new(SettingId.Evict, ["evict"], ClusterOption.Evict.Write, ParseCache,

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Unicode;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Saves;
 using Gache.Node.Sessions;
 using Gache.Node.Settings;
 using Gache.Primitives;
@@ -30,6 +31,7 @@ internal sealed class ConfigChange(RedisSession session)
 
     private readonly SettingsExchange exchange = session.Server.SettingsExchange;
     private ClusterSettings changes = ClusterSettings.None;
+    private long[]? savePoints;
 
     /// <summary>Answers the command.</summary>
     public static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
@@ -72,6 +74,9 @@ internal sealed class ConfigChange(RedisSession session)
 
     private RespError? Add(ConfigRow row, string value)
     {
+        if (row.Name == ConfigTable.Save && session.Server.Settings.Saves is not null)
+            return (savePoints = SaveSchedule.ParsePoints(value)) is null ? Failed(row.Name, SaveSchedule.PointsForm) : null;
+
         if (row.Setting is not { Id: var id } setting) return IsPresent(row, value) ? null : ErrorOfFixed(row.Name);
         ClusterSettings change = ClusterSettings.None.With(id, value: null, date: 0);
         bool isReset = value.Equals("default", StringComparison.OrdinalIgnoreCase);
@@ -123,6 +128,7 @@ internal sealed class ConfigChange(RedisSession session)
         }
 
         session.LogOperation("CONFIG", "SET");
+        if (savePoints is not null) session.Server.Settings.Saves!.Points = savePoints;
         if (changes.Ids.Count > 0 && !await exchange.ChangeAsync(changes, () => session.Deadline.LeftToStart).ConfigureAwait(false))
             reply.Error(Unconfirmed, true);
         else if (tooSmall is not null)

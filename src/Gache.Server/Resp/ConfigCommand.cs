@@ -10,6 +10,9 @@ internal static class ConfigCommand
     private static readonly RespError NoRewrite =
         new(ErrorKind.UnsupportedSetting, "ERR CONFIG has only GET, SET and RESETSTAT here: a setting is stored at once");
 
+    private static readonly RespError FileWins = new(
+        ErrorKind.UnsupportedSetting, "ERR CONFIG has only GET, SET and RESETSTAT here: edit the file, or a restart forgets a setting");
+
     /// <summary>Answers SET and RESETSTAT, which wait for other nodes.</summary>
     public static Task AnswerLaterAsync(RedisSession session, RespArgs args, RespWriter reply) =>
         args.Is(1, "SET"u8) ? ConfigChange.AnswerAsync(session, args, reply) : InfoStatistics.ResetAsync(session, reply);
@@ -17,7 +20,7 @@ internal static class ConfigCommand
     /// <summary>Answers the other subcommands.</summary>
     public static void Answer(RedisSession session, in RespArgs args, RespWriter reply)
     {
-        if (args.Is(1, "REWRITE"u8)) reply.Error(NoRewrite);
+        if (args.Is(1, "REWRITE"u8)) reply.Error(session.Server.Settings.Saves is null ? NoRewrite : FileWins);
         else if (args.Is(1, "RESETSTAT"u8)) reply.Error(CommandErrors.WrongCount("CONFIG|RESETSTAT"));
         else if (!args.Is(1, "GET"u8)) reply.Error(RedisCommands.UnknownSubcommand(args));
         else if (args.Count == 2) reply.Error(CommandErrors.WrongCount("CONFIG|GET"));

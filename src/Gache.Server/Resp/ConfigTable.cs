@@ -19,6 +19,9 @@ internal static class ConfigTable
     /// <summary>The name of Redis's policy, which gache derives from the list of <c>--evict</c>.</summary>
     public const string Policy = "maxmemory-policy";
 
+    /// <summary>The name of the save points, which only a node in place of redis-server has.</summary>
+    public const string Save = "save";
+
     /// <summary>Redis's tuning of encodings, with its defaults. The position gives the id in the log, so add only at the end.</summary>
     private static readonly (string Name, long Default, string? OldName)[] OfEncodings =
     [
@@ -46,7 +49,7 @@ internal static class ConfigTable
         string isCluster = session.SeenAs(grant).IsCluster ? "yes" : "no";
         yield return new("replica-read-only", isCluster); // a node that appears as one server forwards each write
         yield return new("slave-read-only", isCluster);
-        yield return new("save", "");
+        yield return new(Save, string.Join(' ', server.Settings.Saves?.Points ?? []));
         yield return new("appendonly", server.Settings.IsTemporary ? "no" : "yes");
         yield return new("appendfsync", server.Settings.IsTemporary ? "no" : "always");
         yield return new("port", server.AdvertisedPort);
@@ -54,6 +57,12 @@ internal static class ConfigTable
         yield return new("maxclients", Text(server.MaxClients));
         bool mayObserve = grant.For(Rights.Observe) is not null;
         if (mayObserve) yield return new("unixsocket", server.Settings.UnixSocket ?? "");
+        if (mayObserve && server.Settings.Saves is { DumpPath: var dump })
+        {
+            yield return new("dir", Path.GetDirectoryName(dump)!);
+            yield return new("dbfilename", Path.GetFileName(dump));
+        }
+
         yield return new("proto-max-bulk-len", Text(server.Settings.MaxValueBytes));
         yield return new("max-key-len", Text(Databases.MaxNameBytes(0, takesLongKeys: !server.Settings.Levels.IsAnyBelowFifth)));
         yield return new("latency-monitor-threshold", "0");

@@ -3,6 +3,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
+using Gache.Node.Saves;
 using Gache.Node.Sessions;
 using Gache.Primitives;
 using Gache.Replication;
@@ -151,12 +152,12 @@ internal sealed class InfoText
     {
         Line("loading", server.IsLoading ? 1 : 0);
         Line("async_loading", 0);
-        if (grant.For(Rights.Observe) is not null)
-            Line("rdb_changes_since_last_save", status is null ? 0 : Math.Max(0, (long)status.AppliedIndex - (long)status.SnapshotIndex));
-
-        Line("rdb_bgsave_in_progress", 0);
-        Line("rdb_last_save_time", server.Live.Values.LastBackupSeconds);
-        Line("rdb_last_bgsave_status", "ok"); // a backup that fails leaves the time of the last one
+        SaveSchedule? saves = server.Settings.Saves;
+        long changes = status is null ? 0 : saves?.ChangesAt(status.Revision) ?? ((long)status.AppliedIndex - (long)status.SnapshotIndex);
+        if (grant.For(Rights.Observe) is not null) Line("rdb_changes_since_last_save", Math.Max(0, changes));
+        Line("rdb_bgsave_in_progress", saves is { IsSaving: true } ? 1 : 0);
+        Line("rdb_last_save_time", saves?.LastSaveSeconds ?? server.Live.Values.LastBackupSeconds);
+        Line("rdb_last_bgsave_status", saves is { HasFailed: true } ? "err" : "ok"); // a backup that fails leaves the time of the last one
         Line("aof_enabled", server.Settings.IsTemporary ? 0 : 1);
         Line("aof_rewrite_in_progress", 0);
         Line("aof_last_write_status", "ok"); // a failed write ends the process (P3)

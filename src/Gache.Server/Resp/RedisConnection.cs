@@ -330,6 +330,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         RespFound found = Gather();
         mayMoreFollow = at < bytes.Length || (calls.Count > 1 && at > PacketBytes);
         if (calls is not [.., var last]) return found;
+        if (server.Settings.Renamed is { } renamed)
+            for (int i = 0; i < calls.Count; i++) calls[i] = renamed.Translate(calls[i]);
 
         // The client has sent a whole command and waits for its reply, so it is not slow. The memory stays reserved.
         if (sender?.TryEnd() is false) session.IsEnding = true;

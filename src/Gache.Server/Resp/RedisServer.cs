@@ -37,7 +37,7 @@ internal sealed class RedisServer : SessionHost
     /// <param name="node">The parts of the node.</param>
     /// <param name="meter">Shows the counters.</param>
     public RedisServer(ApiSettings settings, ServerParts node, Meter meter)
-        : this(settings, node, ShutdownCommand.CommandsOf(settings), new Outage(node, settings.CloseClientsAfter, node.Router.Time))
+        : this(settings, node, StandInCommands.CommandsOf(settings), new Outage(node, settings.CloseClientsAfter, node.Router.Time))
     {
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
         meter.CreateObservableCounter("gache.redis.command_time", Counters.ReadSeconds, "s", "the time of these commands by name");

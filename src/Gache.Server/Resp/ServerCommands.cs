@@ -59,7 +59,7 @@ internal static class ServerCommands
         Of("LASTSAVE", "", 1, "returns the time of the last `gache backup`, in seconds since 1970; 0 if there was none", Fast) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
-                reply.Number(session.Server.Live.Values.LastBackupSeconds),
+                reply.Number(session.Server.Settings.Saves?.LastSaveSeconds ?? session.Server.Live.Values.LastBackupSeconds),
         },
         Of("TIME", "", 1, "returns the node's time: seconds since 1970, and microseconds", Fast) with
         {

@@ -40,6 +40,9 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     /// <summary>True if the replies of the last command have no end.</summary>
     public bool IsEndless => !TakesMany && Subscribes;
 
+    /// <inheritdoc cref="CommandContext.Renamed"/>
+    public RenamedCommands? Renamed { get; init; }
+
     /// <summary>True if the last command surely changes nothing.</summary>
     public bool OnlyReads =>
         row is null or { IsOnKeys: true, IsOnValues: true, IsWrite: false } || IsEndless || ReadsOfNode.Contains(row.Name);
@@ -95,7 +98,7 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
             args.Add(decoded);
         }
 
-        row = rows.Find(args[0].Span);
+        row = Find(args[0].Span);
 
         // An empty body is a value if the command needs one. Otherwise /set/key?NX would store "NX".
         bool lacksValue = path.Length > 1 && row is { IsWrite: true } && Math.Abs(row.Arity) == path.Length + 1;
@@ -110,6 +113,8 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
 
         return null;
     }
+
+    private RedisCommand? Find(ReadOnlySpan<byte> name) => rows.Find(Renamed?.RealNameOf(name) ?? name);
 
     private static Declined Malformed(string why) => new(ProblemTable.BodyMalformed, $"{why}; nothing was done");
 
@@ -188,7 +193,7 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     private string? Check(int index, ReadOnlySpan<byte> argument)
     {
         if (index > 1) return null;
-        if (index == 0) row = rows.Find(argument);
+        if (index == 0) row = Find(argument);
         if (index == 0 && argument.Contains((byte)' ')) return """give each argument on its own, as in ["SET","a",1]""";
         return RemedyFor(index == 1 ? argument : default) is { } remedy ? $"{row!.Name} is not possible here: {remedy}" : null;
     }

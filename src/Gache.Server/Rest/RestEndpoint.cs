@@ -42,7 +42,10 @@ internal sealed class RestEndpoint(RedisServer server)
         var connection = new RestConnection(context, server.FlushAt);
         try
         {
-            var commands = new RestCommands(connection.Commands, route, server.Rows, server.Settings.MaxRequestBytes);
+            var commands = new RestCommands(connection.Commands, route, server.Rows, server.Settings.MaxRequestBytes)
+            {
+                Renamed = server.Settings.Renamed,
+            };
             if (!await TryStartAsync(context, grant, route, connection, commands).ConfigureAwait(false)) return;
             if (commands.IsEndless && !await IsRefusedAsync(connection).ConfigureAwait(false))
             {

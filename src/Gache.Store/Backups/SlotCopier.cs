@@ -37,6 +37,12 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
     /// <summary>True to copy slots that were handed over, too. Their new owner may have changed them since.</summary>
     public bool TakesHanded { get; init; }
 
+    /// <summary>True if the copy fails when the old records exceed their limit, instead of going on at a later index.</summary>
+    public bool NeedsOneIndex { get; init; }
+
+    /// <summary>The first slot that is not complete; null before the first page and after the last. Read it between pages.</summary>
+    public int? NextSlot => capture?.NextSlot;
+
     /// <summary>Copies the next page, with about half a millisecond of work.</summary>
     /// <param name="store">The state.</param>
     /// <param name="now">The shard's store time, in milliseconds.</param>
@@ -45,7 +51,7 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
     {
         ArgumentNullException.ThrowIfNull(store);
         ArgumentNullException.ThrowIfNull(target);
-        if (capture is { HasEnded: true }) return CopyState.Failed;
+        if (capture is { HasEnded: true } || (NeedsOneIndex && capture is { IsOvertaken: true })) return CopyState.Failed;
         if (capture is null or { IsOvertaken: true })
         {
             int from = capture?.NextSlot ?? 0;

@@ -1,6 +1,7 @@
 using System.Collections;
 using System.Text;
 using Gache.Cli.StandIn;
+using Gache.Server.Hosting;
 using Gache.Server.Options;
 using Xunit;
 
@@ -72,7 +73,10 @@ public sealed class RedisConfTests : IDisposable
     [Theory]
     [InlineData("user default on >secret ~* +@all", "gache access")]
     [InlineData("aclfile users.acl", "gache access")]
-    [InlineData("rename-command FLUSHALL secret", "cannot hide")]
+    [InlineData("rename-command FLUSHAL secret", "no such command")]
+    [InlineData("rename-command FLUSHALL get", "in use")]
+    [InlineData("aclfile a.conf", "gache access")]
+    [InlineData("dir ''", "empty")]
     [InlineData("tls-port 6380", "--cluster-key")]
     [InlineData("tls-prot 6380", "knows tls-port")]
     [InlineData("replicaof old 6379", "--follow")]
@@ -86,7 +90,7 @@ public sealed class RedisConfTests : IDisposable
     [InlineData("appendonly true", "yes or no")]
     [InlineData("save 60", "pairs")]
     [InlineData("databases 100000", "from 1 to")]
-    [InlineData("maxmemory-policy allkeys-lfu", "allkeys-lru")]
+    [InlineData("maxmemory-policy all-lfu", "allkeys-lru")]
     [InlineData("dir missing", "create it")]
     [InlineData("dbfilename ../dump.rdb", "without a folder")]
     [InlineData("logfile missing/log", "another file")]
@@ -131,6 +135,77 @@ public sealed class RedisConfTests : IDisposable
 
         environment["GACHE_RAFT_DIR"] = folder;
         Assert.Contains("GACHE_RAFT_DIR", Assert.Throws<StartException>(() => Translate()).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("3600 1 300 100 60 10000", "")]
+    [InlineData("9 1 5 2", "save 1 1\nsave ''\nsave 9 1\nsave '5 2'")]
+    public void Save_points_add_up(string points, string lines)
+    {
+        Write("a.conf", lines);
+        Assert.Equal(points, string.Join(' ', Translate("a.conf").SavePoints));
+    }
+
+    [Theory]
+    [InlineData("maxmemory-policy volatile-ttl", "becomes volatile-lru")]
+    [InlineData("maxmemory-policy ALLKEYS-RANDOM", "becomes allkeys-lru")]
+    [InlineData("maxmemory-policy volatile-lru", "evicts nothing")]
+    [InlineData("slowlog-max-len 10000", "becomes 1024")]
+    [InlineData("lua-time-limit 0", "becomes 300000")]
+    [InlineData("latency-monitor-threshold 100", "no effect")]
+    [InlineData("aclfile empty\nlocale-collate C\nrename-command DEBUG ''\nrename-command SAVE a\nrename-command a b", "protected mode")]
+    public void A_usual_line_starts_and_the_log_says_what_differs(string lines, string warning)
+    {
+        Write("empty", "\r\n");
+        Write("a.conf", lines);
+        Assert.Contains(warning, string.Join('\n', Translate("a.conf").Options.Warnings), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("GACHE_LISTEN", "0.0.0.0", "--port 1", "0.0.0.0")]
+    [InlineData("GACHE_LISTEN", "0.0.0.0", "--protected-mode yes", "127.0.0.1")]
+    [InlineData("GACHE_PROTECTED_MODE", "no", "--bind *", "0.0.0.0")]
+    [InlineData("GACHE_PROTECTED_MODE", "no", "--bind * --protected-mode yes", "127.0.0.1")]
+    public void No_variable_wins_over_a_line_that_guards_access(string variable, string value, string line, string addresses)
+    {
+        environment[variable] = value;
+        Assert.Equal(addresses, string.Join(',', Translate(line.Split(' ')).Options.Listen));
+    }
+
+    [Fact]
+    public void Includes_have_a_bound_in_all()
+    {
+        Write("large.conf", new string('#', 1 << 20));
+        Write("a.conf", string.Concat(Enumerable.Repeat("include large.conf\n", 9)));
+        Assert.Contains("too large", Assert.Throws<StartException>(() => Translate("a.conf")).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData(256, 64)]
+    [InlineData(4096, 1500)]
+    [InlineData(16384, 12000)]
+    public void Under_its_own_limit_the_store_takes_what_values_and_connections_leave(long limitMiB, long leastMiB)
+    {
+        ServerOptions options = Translate().Options;
+        MemoryPlan shared = MemoryPlan.Of(limitMiB << 20, options), own = MemoryPlan.Of(limitMiB << 20, options, isOwnLimit: true);
+
+        Assert.Equal(limitMiB / 4, shared.Replica.MaxStoreBytes >> 20);
+        Assert.InRange(own.Replica.MaxStoreBytes >> 20, leastMiB, limitMiB);
+        Assert.Equal((shared.MaxValueBytes, shared.Connections), (own.MaxValueBytes, own.Connections));
+        Assert.InRange(own.SumBytes, 0, limitMiB << 20);
+    }
+
+    [Fact]
+    public void An_option_that_a_setting_overrides_is_named_once()
+    {
+        (environment["GACHE_IDLE_TIMEOUT"], environment["GACHE_MAX_MEMORY"]) = ("5", "1GiB");
+        ServerOptions options = Translate().Options;
+        var overridden = new OverriddenOptions(options);
+        Store.Settings.SettingValues set = options.Defaults with { IdleSeconds = 9, MaxCommandTime = TimeSpan.FromSeconds(1) };
+
+        Assert.Empty(overridden.FindNew(options.Defaults));
+        Assert.StartsWith("--idle-timeout has no effect", Assert.Single(overridden.FindNew(set)), StringComparison.Ordinal);
+        Assert.Empty(overridden.FindNew(set));
     }
 
     private void Write(string name, string text) => File.WriteAllText(Path.Combine(folder, name), text);

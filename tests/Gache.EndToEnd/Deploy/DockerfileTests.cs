@@ -16,7 +16,7 @@ public sealed class DockerfileTests
     {
         string[] from = [.. Lines.Where(line => line.StartsWith("FROM ", StringComparison.Ordinal)).Select(line => line.Split(' ').First(word => word.Contains('/')))];
 
-        Assert.Equal(["mcr.microsoft.com/dotnet/sdk:10.0", "mcr.microsoft.com/dotnet/aspnet:10.0"], from);
+        Assert.Equal(["mcr.microsoft.com/dotnet/sdk:10.0", "mcr.microsoft.com/dotnet/aspnet:10.0"], from.Distinct());
         Assert.Contains("<TargetFramework>net10.0</TargetFramework>", File.ReadAllText(Path.Combine(ServerBinary.Root, "Directory.Build.props")), StringComparison.Ordinal);
     }
 
@@ -58,5 +58,8 @@ public sealed class DockerfileTests
         await node.AllServeAsync();
     }
 
-    private static string One(string instruction) => Assert.Single(Lines, line => line.StartsWith(instruction, StringComparison.Ordinal))[instruction.Length..];
+    /// <summary>Returns an instruction of the default target, which is the last one.</summary>
+    private static string One(string instruction) => Assert.Single(
+        Lines[Array.FindLastIndex(Lines, static line => line.StartsWith("FROM ", StringComparison.Ordinal))..],
+        line => line.StartsWith(instruction, StringComparison.Ordinal))[instruction.Length..];
 }

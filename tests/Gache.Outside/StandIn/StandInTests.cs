@@ -72,15 +72,13 @@ public sealed class StandInTests : IDisposable
     [Theory]
     [InlineData("no")]
     [InlineData("yes")]
-    public async Task The_files_of_Redis_are_loaded_once_and_later_ones_stop_the_start(string appendOnly)
+    public async Task The_files_of_Redis_go_to_gache_and_back(string appendOnly)
     {
         string[] args = ["--port", "0", "--unixsocket", "s", "--appendonly", appendOnly];
         await ServeAsync("redis-server", args, ("MSET a 1 b 2", "OK"), ("-n 3 RPUSH list x", "1"));
         await ServeAsync(link, args, ("GET a", "1"), ("-n 3 LPOP list", "x"), ("DEL b", "1"));
-        await ServeAsync(link, args, ("GET a", "1"), ("EXISTS b", "0"));
-
-        await ServeAsync("redis-server", args, ("INCR b", "3"));
-        Assert.Contains("has changed", await RunAsync(73, link, args), StringComparison.Ordinal);
+        await ServeAsync("redis-server", args, ("INCR b", "1"));
+        await ServeAsync(link, args, ("GET b", "1"));
     }
 
     [Fact]

@@ -1,12 +1,8 @@
 using Gache.Cli.Transfer.Model;
-using Gache.Commands;
-using Gache.Commands.Types.Dumps;
-using Gache.Primitives;
 using Gache.Rdb;
 using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Effects;
-using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Time;
 
@@ -18,7 +14,32 @@ namespace Gache.Cli.Transfer.Files;
 /// <param name="countsDowntime">True if it goes on from the start of the backup instead.</param>
 internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool countsDowntime)
 {
-    private const long EndlessWork = 1L << 56;
+    /// <summary>Small slots leave the store together, after this much of the backup. Each removal passes all slots.</summary>
+    private const int BytesBetweenRemovals = 1 << 20;
+
+    /// <summary>Loads one slot after the other, and returns the store while it has that slot.</summary>
+    /// <param name="backup">The backup, at its start.</param>
+    /// <param name="copiesLeft">How often the backup has each wanted slot. Only the last copy counts.</param>
+    public static IEnumerable<(KeyValueStore Store, int Slot)> LoadSlots(BackupReader backup, int[] copiesLeft)
+    {
+        using var store = new KeyValueStore();
+        var loader = new BackupLoader(store, SlotSet.All, backup.Begun);
+        (SlotSet loaded, long removedAt) = (new SlotSet(), 0);
+        for (BackupFrameKind kind; (kind = Next(backup)) != BackupFrameKind.End;)
+        {
+            if (kind == BackupFrameKind.Records && copiesLeft[backup.Slot] == 1) loader.Take(kind, backup);
+            if (kind != BackupFrameKind.Slots) continue;
+            CopiedSlots copied = backup.Slots;
+            for (int slot = copied.First; slot <= copied.Last; slot++) copiesLeft[slot]--;
+            if (copied.Checksum == 0 || copiesLeft[copied.First] != 0) continue; // only empty slots share a frame
+            loader.Take(kind, backup);
+            yield return (store, copied.First);
+            loaded.Add(copied.First);
+            if (backup.Length - removedAt < BytesBetweenRemovals) continue;
+            loader.Withdraw(loaded);
+            (loaded, removedAt) = (new SlotSet(), backup.Length);
+        }
+    }
 
     /// <summary>Returns the chosen keys. Users, scripts and functions are no keys.</summary>
     /// <exception cref="TransferException">The backup is damaged or incomplete.</exception>
@@ -65,57 +86,13 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
 
     private IEnumerable<SourceKey> ReadSlots(KeySelection selection)
     {
-        int[] copiesLeft = CountCopies(selection);
+        int[] copies = CountCopies(selection);
         BackupReader backup = Open();
-        using var store = new KeyValueStore();
-        var loader = new BackupLoader(store, SlotSet.All, backup.Begun);
-        for (BackupFrameKind kind; (kind = Next(backup)) != BackupFrameKind.End;)
+        foreach ((KeyValueStore store, int slot) in LoadSlots(backup, copies))
         {
-            if (kind == BackupFrameKind.Records && copiesLeft[backup.Slot] == 1) loader.Take(kind, backup);
-            if (kind != BackupFrameKind.Slots) continue;
-            CopiedSlots copied = backup.Slots;
-            for (int slot = copied.First; slot <= copied.Last; slot++) copiesLeft[slot]--;
-            if (copied.Checksum == 0 || copiesLeft[copied.First] != 0) continue; // only empty slots share a frame
-            loader.Take(kind, backup);
-            foreach (SourceKey key in KeysOf(store, copied.First, selection, backup.Begun)) yield return key;
-            loader.Withdraw(SlotSet.Of(copied.First, copied.Last));
-        }
-    }
-
-    private IEnumerable<SourceKey> KeysOf(KeyValueStore store, int slot, KeySelection selection, DateTimeOffset begun)
-    {
-        var keys = new AppliedKeys(store);
-        keys.Begin(new Moment(0, (ulong)(countsDowntime ? begun : clock.GetUtcNow()).ToUnixTimeMilliseconds()));
-        keys.BeginCommand(slot, outdated: null);
-        keys.AllowWork(EndlessWork);
-        var context = new CommandContext(keys, ReplyBuffer.Unbudgeted(keys, 0));
-        for (int database = 0; database < Databases.Count; database++)
-        {
-            if ((selection.Database ?? database) != database || store.KeyCountOf(slot, database) == 0) continue;
-            context.Keys = context.Keys.In(database);
-            foreach (byte[] name in NamesIn(store, slot, database, selection.Prefix))
-            {
-                Expiry expiry = context.Keys.Find(name).Expiry;
-                if (DumpedValue.Read(context, name) is not { } value) continue;
-                SourceKey key = RdbItems.ToKey(new RdbKey(database, name, DumpedValue.DateOf(expiry, keys.Date), value));
-                yield return key with { IsExpiryAssumed = !countsDowntime && expiry.Kind != ExpiryKind.AtDate };
-            }
-        }
-    }
-
-    private static IEnumerable<byte[]> NamesIn(KeyValueStore store, int slot, int database, byte[] start)
-    {
-        byte[] prefix = Databases.PrefixOf(database).ToArray();
-        for (var from = new ScanPosition(slot, default); from.Slot == slot;)
-        {
-            var query = new ScanQuery(prefix, from, slot, ScanQuery.MaxKeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false);
-            ScanPage page = store.Scan(query);
-            Invariant.Holds(page.End != ScanEnd.NotServed, "a loaded slot is not served");
-            foreach (ScannedKey found in page.Keys)
-                if (Databases.Of(found.Key.Span) == database && Databases.NameOf(found.Key.Span).StartsWith(start))
-                    yield return Databases.NameOf(found.Key.Span).ToArray();
-
-            from = page.Next;
+            var now = new Moment(0, (ulong)(countsDowntime ? backup.Begun : clock.GetUtcNow()).ToUnixTimeMilliseconds());
+            foreach ((RdbKey key, ExpiryKind expiry) in new SlotKeys(store, slot, now).Read(selection))
+                yield return RdbItems.ToKey(key) with { IsExpiryAssumed = !countsDowntime && expiry != ExpiryKind.AtDate };
         }
     }
 }

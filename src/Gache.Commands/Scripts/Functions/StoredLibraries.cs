@@ -73,6 +73,10 @@ public static class StoredLibraries
     /// <summary>Returns the command whose reply is an array: the encoded entries of all libraries, and perhaps each text.</summary>
     public static Invocation Reading(bool withTexts) => StoredScripts.Of(Read, Flag(withTexts));
 
+    /// <summary>Returns the text of each library.</summary>
+    public static IEnumerable<byte[]> TextsIn(CommandContext context) =>
+        Parse(context, context.Stored.Find(Index).Value).Select(library => context.Stored.Find(KeyOfText(library.Name)).Value.ToArray());
+
     private static byte[] Flag(bool isSet) => [isSet ? (byte)1 : (byte)0];
 
     private static ReadOnlyMemory<byte> Shortened(ReadOnlyMemory<byte> name) => name[..Math.Min(name.Length, LibraryHead.MaxNameBytes + 1)];

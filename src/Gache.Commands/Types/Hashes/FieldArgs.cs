@@ -1,3 +1,4 @@
+using System.Text;
 using Gache.Store.Effects;
 
 namespace Gache.Commands.Types.Hashes;
@@ -7,6 +8,29 @@ internal static class FieldArgs
 {
     /// <summary>The latest expiry of a field in Redis, in milliseconds since 1970. So every field can be exported to it.</summary>
     private const long MaxDate = (1L << 46) - 1;
+
+    private static readonly string[] Options = ["NX", "XX", "GT", "LT", "FNX", "FXX", "EX", "PX", "EXAT", "PXAT", "KEEPTTL", "PERSIST"];
+
+    /// <summary>Returns a command with its options before <c>FIELDS</c>. Redis 8.8 also takes and logs them after the fields.</summary>
+    /// <param name="args">The command.</param>
+    /// <param name="width">The number of arguments for each field.</param>
+    public static RespArgs WithFieldsLast(in RespArgs args, int width)
+    {
+        int at = 2;
+        while (at + 2 < args.Count && !args.Is(at, "FIELDS"u8)) at++;
+        if (!Numbers.TryParse(args.Span(at + 1), out long count) || count < 1 || count > args.Count) return args;
+        int end = at + 2 + ((int)count * width);
+        if (end >= args.Count) return args;
+        foreach (string option in Options)
+        {
+            if (!Ascii.EqualsIgnoreCase(args.Span(end), option)) continue;
+            return args.Only([.. Range(1, at), .. Range(end, args.Count), .. Range(at, end)]);
+        }
+
+        return args;
+
+        static IEnumerable<int> Range(int from, int before) => Enumerable.Range(from, before - from);
+    }
 
     /// <summary>Checks the list of fields that begins with <c>FIELDS</c> at an index.</summary>
     public static string? CheckFields(in RespArgs args, int index, string badCount = "ERR Number of fields must be a positive integer") =>

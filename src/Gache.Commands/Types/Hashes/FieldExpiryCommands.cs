@@ -35,7 +35,7 @@ internal static class FieldExpiryCommands
 
     private static CommandRow Expiring(string name, string time, string summary, ExpiryUnit unit) => Row(
         name, $"key {time} [NX \\| XX \\| GT \\| LT] {Fields}", -6, summary, ReadWrite,
-        (context, in args) => Expire(context, args, unit), Fast | SetsExpiry);
+        (context, in args) => Expire(context, FieldArgs.WithFieldsLast(args, width: 1), unit), Fast | SetsExpiry);
 
     private static CommandRow Telling(string name, string summary, ExpiryUnit unit) =>
         Row(name, $"key {Fields}", -5, summary, Read, (context, in args) => Tell(context, args, unit), Fast);
@@ -98,8 +98,9 @@ internal static class FieldExpiryCommands
         if (hasChanged) Notify(context, args, Expiry.Never);
     }
 
-    private static void SetWithExpiry(CommandContext context, in RespArgs args)
+    private static void SetWithExpiry(CommandContext context, in RespArgs sent)
     {
+        RespArgs args = FieldArgs.WithFieldsLast(sent, width: 2);
         if (!context.Passes(FieldOptions.Parse(context, args, isSet: true, out FieldOptions options))) return;
         if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
         for (int i = options.FieldsAt + 2; options.MustExist is not null && i < args.Count && !context.Keys.IsRefused; i += 2)
@@ -117,8 +118,9 @@ internal static class FieldExpiryCommands
         Notify(context, args, expiry);
     }
 
-    private static void GetAndExpire(CommandContext context, in RespArgs args)
+    private static void GetAndExpire(CommandContext context, in RespArgs sent)
     {
+        RespArgs args = FieldArgs.WithFieldsLast(sent, width: 1);
         if (Hash.TryOpen(context, args[1], out _) && context.Passes(FieldOptions.Parse(context, args, isSet: false, out var options)))
             GetAndChange(context, args, options.FieldsAt + 2, options.Expiry ?? Expiry.Keep);
     }

@@ -1,0 +1,252 @@
+using System.Text;
+using Gache.Cli.StandIn;
+using Xunit;
+
+namespace Gache.Cli.Tests.StandIn;
+
+/// <summary>Plays starts, saves and kills on real files. A word stands for all keys, in Redis's files and in the node's folder.</summary>
+public sealed class FolderTurnTests : IDisposable
+{
+    // The tests sync thousands of times, which costs nothing in memory.
+    private readonly string root = Path.Combine(Directory.Exists("/dev/shm") ? "/dev/shm" : Path.GetTempPath(), $"gache-{Guid.NewGuid()}");
+    private readonly List<string> warnings = [];
+    private RedisFolder folder;
+    private int changesUntilKill = -1;
+
+    public FolderTurnTests() => folder = new(NewDir(), "dump.rdb", "appendonlydir", "appendonly.aof", IsAppendOnly: false);
+
+    private string Keys
+    {
+        get => File.ReadAllText(Path.Combine(folder.NodeFolder, "keys"));
+        set => Put(Path.Combine(folder.NodeFolder, "keys"), value);
+    }
+
+    private string[] SetAside =>
+        [.. Directory.GetFiles(Path.Combine(folder.Home, "aside"), "*", SearchOption.AllDirectories).Select(File.ReadAllText)];
+
+    public void Dispose() => Directory.Delete(root, recursive: true);
+
+    [Theory]
+    [InlineData("dump")]
+    [InlineData("manifest")]
+    [InlineData("single")]
+    public async Task A_kill_after_any_change_loses_nothing_and_leaves_Redis_no_old_append_only_file(string form)
+    {
+        for (int changes = 0; ; changes++)
+        {
+            folder = folder with { Dir = NewDir(), IsAppendOnly = form != "dump" };
+            string latest = LeaveFiles(form, "first");
+            changesUntilKill = changes;
+            try
+            {
+                FolderTurn turn = await StartAsync();
+                Keys = "saved";
+                latest = Keys;
+                Save(turn, isLast: false);
+                latest = Keys = "stopped";
+                Save(turn, isLast: true);
+                Assert.Equal(latest, ReadAsRedis());
+                Save(await StartAsync(), isLast: true);
+                latest = LeaveFiles(form, "put back");
+                await StartAsync();
+                Assert.True(changes > 20);
+                return;
+            }
+            catch (OperationCanceledException)
+            {
+                if (folder.IsAppendOnly) Assert.Equal(latest, ReadAsRedis() ?? latest);
+                Save(await StartAsync(), isLast: true);
+                Assert.Equal((latest, latest), (Keys, ReadAsRedis()));
+                Assert.Contains("first", SetAside);
+                if (latest == "put back") Assert.Contains("stopped", SetAside);
+            }
+        }
+    }
+
+    [Theory]
+    [InlineData("other", "has changed")]
+    [InlineData("saved", "put back")]
+    [InlineData(null, "is gone")]
+    public async Task After_a_kill_a_changed_dump_stops_the_start_until_the_operator_chooses(string? content, string reason)
+    {
+        await SaveAndWriteMoreAsync();
+        File.Delete(folder.Dump);
+        if (content is not null) Put(folder.Dump, content);
+        if (content is not null) File.SetLastWriteTimeUtc(folder.Dump, DateTime.UnixEpoch);
+
+        await AssertStopsAsync(reason);
+        Put(Path.Combine(folder.Home, "keep"), "");
+        await StartAsync();
+        Assert.Equal("newer", Keys);
+
+        Put(folder.Dump, "again");
+        await AssertStopsAsync("has changed");
+    }
+
+    [Fact]
+    public async Task After_a_kill_a_copy_of_the_whole_folder_opens_and_the_last_dump_is_kept()
+    {
+        await SaveAndWriteMoreAsync();
+        folder = folder with { Dir = Copy(folder.Dir, NewDir()) };
+
+        Save(await StartAsync(), isLast: true);
+
+        Assert.Equal("newer", Keys);
+        Assert.Contains("is not loaded", warnings[0], StringComparison.Ordinal);
+        Assert.Contains("saved", SetAside);
+    }
+
+    [Fact]
+    public async Task A_deleted_dump_gives_an_empty_node_after_an_orderly_stop()
+    {
+        Save(await SaveAndWriteMoreAsync(), isLast: true);
+        File.Delete(folder.Dump);
+
+        await StartAsync();
+
+        Assert.Equal("", Keys);
+        Assert.Contains("newer", SetAside);
+    }
+
+    [Fact]
+    public async Task A_dump_that_arrives_while_the_node_runs_is_set_aside()
+    {
+        FolderTurn turn = await SaveAndWriteMoreAsync();
+        Put(folder.Dump, "backup");
+
+        Save(turn, isLast: true);
+
+        Assert.Equal(["backup"], SetAside);
+    }
+
+    [Fact]
+    public async Task An_archive_over_the_present_folder_stops_the_start()
+    {
+        FolderTurn turn = await SaveAndWriteMoreAsync();
+        string archive = Copy(folder.Dir, NewDir());
+        Save(turn, isLast: true);
+        Copy(archive, folder.Dir);
+
+        await AssertStopsAsync("two times");
+    }
+
+    [Fact]
+    public async Task With_appendonly_another_dbfilename_keeps_the_data_or_stops_the_start()
+    {
+        folder = folder with { IsAppendOnly = true };
+        FolderTurn turn = await SaveAndWriteMoreAsync();
+        folder = folder with { DumpName = "other.rdb" };
+        await AssertStopsAsync("gache-dump");
+
+        turn.Save(static file => file.Write("newer"u8), writesDump: false, isLast: true);
+        await StartAsync();
+        Assert.Equal("newer", Keys);
+    }
+
+    [Fact]
+    public async Task A_dump_beside_append_only_files_is_loaded_only_without_appendonly()
+    {
+        folder = folder with { IsAppendOnly = true };
+        Save(await SaveAndWriteMoreAsync(), isLast: true);
+        Put(folder.Dump, "backup");
+        await AssertStopsAsync("would not load it");
+
+        folder = folder with { IsAppendOnly = false };
+        await StartAsync();
+        Assert.Equal("backup", Keys);
+        Assert.Empty(folder.FindAppendOnlyFiles());
+    }
+
+    [Fact]
+    public async Task A_node_that_goes_on_after_a_failed_last_save_guards_the_files_again()
+    {
+        folder = folder with { IsAppendOnly = true };
+        FolderTurn turn = await SaveAndWriteMoreAsync();
+        changesUntilKill = 4;
+        Assert.Throws<OperationCanceledException>(() => Save(turn, isLast: true));
+        Assert.Equal("newer", ReadAsRedis());
+
+        turn.Resume();
+
+        Assert.Null(ReadAsRedis());
+    }
+
+    [Fact]
+    public async Task A_folder_of_version_0_3_opens_with_its_own_data_and_only_under_its_name()
+    {
+        LeaveFiles("manifest", "old");
+        IEnumerable<RedisFile> files = folder.FindAppendOnlyFiles().Append(folder.Dump).Select(RedisFile.Read);
+        Put(Path.Combine(folder.Home, "loaded"), string.Join('\n', files.Select(static file => file.Fingerprint)));
+        Keys = "newer";
+        folder = folder with { DumpName = "other.rdb", IsAppendOnly = true };
+        await AssertStopsAsync("gache-dump");
+
+        folder = folder with { DumpName = "dump.rdb" };
+        Assert.True((await StartAsync()).IsDumpOutdated);
+        Assert.Equal("newer", Keys);
+        Assert.Null(ReadAsRedis());
+    }
+
+    private static void Put(string path, string text)
+    {
+        Directory.CreateDirectory(Path.GetDirectoryName(path)!);
+        File.WriteAllText(path, text);
+    }
+
+    private static string Copy(string from, string to)
+    {
+        foreach (string file in Directory.GetFiles(from, "*", SearchOption.AllDirectories))
+            Put(Path.Combine(to, Path.GetRelativePath(from, file)), File.ReadAllText(file));
+
+        return to;
+    }
+
+    private string NewDir() => Directory.CreateDirectory(Path.Combine(root, Path.GetRandomFileName())).FullName;
+
+    private string LeaveFiles(string form, string keys)
+    {
+        Put(folder.Dump, keys);
+        if (form == "single") Put(folder.SingleFile, keys);
+        if (form != "manifest") return keys;
+        Put(folder.Manifest, "file appendonly.aof.7.base.rdb seq 7 type b");
+        Put(Path.Combine(folder.Dir, "appendonlydir/appendonly.aof.7.base.rdb"), keys);
+        return keys;
+    }
+
+    /// <summary>Returns the keys with which Redis would start; null if it would refuse.</summary>
+    private string? ReadAsRedis() => Read(!folder.IsAppendOnly ? folder.Dump : folder.FindAppendOnlyFiles()[0]);
+
+    private string? Read(string path) => RedisFolder.GuardedHomeOf(path) is not null ? null
+        : File.ReadAllText(path == folder.Manifest ? Path.Combine(path, "..", File.ReadAllText(path).Split(' ')[1]) : path);
+
+    private async Task<FolderTurn> StartAsync()
+    {
+        Directory.CreateDirectory(folder.Home);
+        var turn = new FolderTurn(folder, TimeProvider.System, warnings.Add)
+        {
+            AfterChange = () => new CancellationToken(canceled: changesUntilKill-- == 0).ThrowIfCancellationRequested(),
+        };
+        await turn.OpenAsync((file, data) =>
+        {
+            Put(Path.Combine(data, "keys"), Read(file)!);
+            return Task.CompletedTask;
+        });
+        if (!Directory.Exists(folder.NodeFolder)) Keys = "";
+        turn.TakeOver();
+        return turn;
+    }
+
+    private void Save(FolderTurn turn, bool isLast) => turn.Save(file => file.Write(Encoding.UTF8.GetBytes(Keys)), true, isLast);
+
+    private async Task<FolderTurn> SaveAndWriteMoreAsync()
+    {
+        FolderTurn turn = await StartAsync();
+        Keys = "saved";
+        Save(turn, isLast: false);
+        Keys = "newer";
+        return turn;
+    }
+
+    private async Task AssertStopsAsync(string reason) =>
+        Assert.Contains(reason, (await Assert.ThrowsAsync<StartException>(StartAsync)).Message, StringComparison.Ordinal);
+}
