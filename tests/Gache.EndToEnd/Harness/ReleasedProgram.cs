@@ -17,8 +17,11 @@ internal sealed class ReleasedProgram
     /// <summary>The name of the third released version. It has scripts, channels and collections.</summary>
     public const string Third = "263a64d";
 
-    /// <summary>The name of the latest released version, 0.2.0. Only the long form <see cref="OlderVersions"/> builds the others.</summary>
-    public const string Latest = "2630461";
+    /// <summary>The name of the fourth released version, 0.2.0. It has large commands and settings.</summary>
+    public const string Fourth = "2630461";
+
+    /// <summary>The name of the latest released version, 0.3.0. Only the long form <see cref="OlderVersions"/> builds the others.</summary>
+    public const string Latest = "b4e37f7";
 
     private static readonly ReleasedProgram[] All =
     [
@@ -26,6 +29,7 @@ internal sealed class ReleasedProgram
         new("a04fc7d4b10ddc73b7f77ecfbfdb664a716b643a", FeatureLevels.Second, "src/Gache.Server"),
         new("263a64db5c18fb6f4493aa68538a85c4cf5e6b51", FeatureLevels.Third, "src/Gache.Cli"),
         new("2630461781ca31612faffdff27cc48faa1359ac2", FeatureLevels.Fourth, "src/Gache.Cli"),
+        new("b4e37f7b2eb9caf4a83e15156df9a987e7715c8e", FeatureLevels.Fifth, "src/Gache.Cli"),
     ];
 
     private static readonly string[] Sources =

@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Gache.Store.Commands;
 using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
@@ -54,7 +55,7 @@ public sealed class MixedLevelsTests
             Assert.Contains("has 3 keys", taken, StringComparison.Ordinal);
             await RunAsync(cluster, 0, present, "backup", "--verify", "late");
             string why = await RunAsync(cluster, NotRestorable, old, "backup", "--verify", "late");
-            Assert.Contains("feature level 4", why, StringComparison.Ordinal);
+            Assert.Contains($"feature level {FeatureLevels.Latest}", why, StringComparison.Ordinal);
         }
 
         Node second = cluster.Nodes[1];

@@ -47,6 +47,7 @@ public sealed partial class UpgradeTests
 
     [Theory]
     [InlineData(ReleasedProgram.Latest)]
+    [OlderVersionsData(ReleasedProgram.Fourth)]
     [OlderVersionsData(ReleasedProgram.Third)]
     [OlderVersionsData(ReleasedProgram.Second)]
     public async Task A_shard_changes_to_the_present_version_and_back_and_is_then_upgraded_with_users_and_Redis_clients(string version)
@@ -101,6 +102,7 @@ public sealed partial class UpgradeTests
     [OlderVersionsData(ReleasedProgram.First, false)]
     [OlderVersionsData(ReleasedProgram.Second, true)]
     [OlderVersionsData(ReleasedProgram.Third, true)]
+    [OlderVersionsData(ReleasedProgram.Fourth, true)]
     [ThoroughData(ReleasedProgram.Latest, true)]
     public async Task Slots_move_between_nodes_of_a_released_and_the_present_version_under_load(string version, bool hasUsers)
     {
