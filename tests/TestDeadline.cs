@@ -9,13 +9,13 @@ using Xunit.v3;
 #pragma warning disable IDE0130 // every test project compiles this file, so it has no project's namespace
 namespace Gache.Tests;
 
-/// <summary>Gives every test a timeout. A test that hangs fails with its name, and the others go on.</summary>
+/// <summary>Gives each test of this form a timeout. A test that hangs fails with its name, and the others go on.</summary>
 internal sealed class TestDeadline(string? configFile) : XunitTestFramework(configFile)
 {
     /// <summary>The variable that sets another deadline, in seconds. 0 means none.</summary>
     public const string Variable = "GACHE_TEST_DEADLINE";
 
-    // The first end-to-end tests in a new clone also wait for a native build. That alone can take seven minutes on a busy machine.
+    // The first thorough tests in a new clone also wait for a native build. That alone can take seven minutes on a busy machine.
     private static readonly TimeSpan Usual = TimeSpan.FromMinutes(20);
 
     private readonly string? configFile = configFile;
@@ -42,12 +42,22 @@ internal sealed class TestDeadline(string? configFile) : XunitTestFramework(conf
 
     private sealed class Discoverer(IXunitTestAssembly assembly) : XunitTestFrameworkDiscoverer(assembly)
     {
+        private static readonly HashSet<string> Options =
+            [.. Environment.GetCommandLineArgs().Select(static argument => argument.TrimStart('-').Split('=', ':')[0])];
+
+        // A test program and `dotnet test` have different names for their filters.
+        private static readonly bool IsFiltered = Options.Overlaps(
+            ["class", "method", "namespace", "filter", "filter-class", "filter-method", "filter-namespace", "filter-query"]);
+
         private readonly IDictionary environment = Environment.GetEnvironmentVariables();
 
         protected override ValueTask<bool> FindTestsForMethod(
             IXunitTestMethod testMethod, ITestFrameworkDiscoveryOptions discoveryOptions, Func<ITestCase, ValueTask<bool>> discoveryCallback)
         {
-            if (!OlderVersions.AreOn && testMethod.FactAttributes.OfType<OlderVersionsFactAttribute>().Any()) return new(true);
+            if (!IsListed(testMethod)) return new(true);
+
+            // A theory whose rows are found only while it runs fails if its first attribute has no row for this form.
+            discoveryOptions.SetValue(TestOptionsNames.Discovery.PreEnumerateTheories, true);
             bool runsSideBySide = testMethod.Method.IsDefined(typeof(SideBySideAttribute));
             foreach (var fact in testMethod.FactAttributes.OfType<Xunit.FactAttribute>())
             {
@@ -56,6 +66,14 @@ internal sealed class TestDeadline(string? configFile) : XunitTestFramework(conf
             }
 
             return base.FindTestsForMethod(testMethod, discoveryOptions, discoveryCallback);
+        }
+
+        /// <summary>Returns false for a test of another form. The runner would report it as skipped.</summary>
+        private static bool IsListed(IXunitTestMethod test)
+        {
+            if (!OlderVersions.AreOn && test.FactAttributes.OfType<OlderVersionsFactAttribute>().Any()) return false;
+            if (test.FactAttributes.Any(static fact => fact.Explicit)) return IsFiltered || Options.Contains("explicit");
+            return Thorough.IsOn || Thorough.IsInShortForm(test.Method, IsFiltered);
         }
     }
 }

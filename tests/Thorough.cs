@@ -7,8 +7,8 @@ using Xunit.v3;
 #pragma warning disable IDE0130 // every test project compiles this file, so it has no project's namespace
 namespace Gache.Tests;
 
-/// <summary>The thorough form of the tests, which CI runs. It repeats tests with more folders, worlds and sizes.</summary>
-/// <remarks>Only a repetition may be left to it: each promise needs a test in the short form.</remarks>
+/// <summary>The thorough form of the tests, which CI runs. It has more scenarios, folders, worlds and sizes.</summary>
+/// <remarks>Each promise needs a test in the short form, too. That form does not list the tests that it leaves out.</remarks>
 internal static class Thorough
 {
     /// <summary>The variable that turns it on. Long forms include it.</summary>
@@ -20,15 +20,32 @@ internal static class Thorough
     /// <summary>Returns true if a run with these variables is thorough.</summary>
     public static bool IsOnWith(IDictionary environment) =>
         environment[Variable] is string { Length: > 0 } and not "0" || TestDeadline.IsLongForm(isExplicit: false, environment);
+
+    /// <summary>Returns true if the short form runs a test, or some of its rows.</summary>
+    /// <param name="test">The method, as reflected from the class that runs it.</param>
+    /// <param name="isFiltered">True if the command line names the tests to run.</param>
+    public static bool IsInShortForm(MethodInfo test, bool isFiltered)
+    {
+        if (test.IsDefined(typeof(ThoroughFactAttribute))) return false;
+        DataAttribute[] rows = [.. test.GetCustomAttributes<DataAttribute>()];
+        if (rows.Length > 0 && rows.All(static row => row is ThoroughDataAttribute or OlderVersionsDataAttribute)) return false;
+        if (isFiltered || !test.Module.Assembly.IsDefined(typeof(ThoroughByDefaultAttribute))) return true;
+        return test.IsDefined(typeof(ShortFormAttribute)) || test.ReflectedType!.IsDefined(typeof(ShortFormAttribute));
+    }
 }
 
 /// <summary>A test that the short form leaves out.</summary>
 [AttributeUsage(AttributeTargets.Method)]
-internal sealed class ThoroughFactAttribute : Xunit.FactAttribute
-{
-    public ThoroughFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
-        : base(sourceFilePath, sourceLineNumber) => Explicit = !Thorough.IsOn;
-}
+internal sealed class ThoroughFactAttribute([CallerFilePath] string? sourceFilePath = null, [CallerLineNumber] int sourceLineNumber = -1)
+    : Xunit.FactAttribute(sourceFilePath, sourceLineNumber);
+
+/// <summary>Marks a project whose tests are thorough, unless they have <see cref="ShortFormAttribute"/> or a filter names them.</summary>
+[AttributeUsage(AttributeTargets.Assembly)]
+internal sealed class ThoroughByDefaultAttribute : Attribute;
+
+/// <summary>Keeps a test or a class in the short form, in a project that is thorough by default.</summary>
+[AttributeUsage(AttributeTargets.Class | AttributeTargets.Method)]
+internal sealed class ShortFormAttribute : Attribute;
 
 /// <summary>A row of a theory that the short form leaves out.</summary>
 [AttributeUsage(AttributeTargets.Method, AllowMultiple = true)]
@@ -39,7 +56,7 @@ internal sealed class ThoroughDataAttribute(params object?[] data) : DataAttribu
 
     public override ValueTask<IReadOnlyCollection<Xunit.ITheoryDataRow>> GetData(
         MethodInfo testMethod, DisposalTracker disposalTracker) =>
-        new([new Xunit.TheoryDataRow(data) { Explicit = !Thorough.IsOn }]);
+        new(Thorough.IsOn ? [new Xunit.TheoryDataRow(data)] : []);
 
     public override bool SupportsDiscoveryEnumeration() => true;
 }

@@ -3,11 +3,15 @@
 FROM --platform=$BUILDPLATFORM mcr.microsoft.com/dotnet/sdk:10.0 AS build
 # Without a default: the builder sets it only then.
 ARG TARGETARCH
+# An x64 builder makes native code for an x64 image, and needs a linker for that. All others compile ahead for the runtime.
+RUN if [ "$TARGETARCH $(uname -m)" = "amd64 x86_64" ]; then \
+        apt-get update && apt-get install -y --no-install-recommends gcc libc6-dev && echo portable >/code; \
+    else echo ahead >/code; fi
 WORKDIR /source
 COPY . .
-# Compiled ahead, as ./gache does it, so that a follower that becomes leader need not stop to compile.
-RUN dotnet publish src/Programs.proj -c Release -o /app -a $TARGETARCH -p:GacheCode=ahead -p:GacheInstalled=true -p:RunAnalyzers=false -p:GenerateDocumentationFile=false
-RUN cp LICENSE /app/ && bash deploy/notices >/app/THIRD-PARTY-NOTICES.txt
+RUN dotnet publish src/Programs.proj -c Release -o /app -a $TARGETARCH -p:GacheCode=$(cat /code) -p:GacheInstalled=true -p:RunAnalyzers=false
+# Native code contains the runtime, so it needs the runtime's notices, too.
+RUN cp LICENSE /app/ && bash deploy/notices $([ -e /app/gache.dll ] || echo --runtime) >/app/THIRD-PARTY-NOTICES.txt
 
 # In place of Redis's image: docker build --target redis
 FROM mcr.microsoft.com/dotnet/aspnet:10.0 AS redis

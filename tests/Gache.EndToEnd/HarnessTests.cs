@@ -1,9 +1,11 @@
 using System.Diagnostics;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd;
 
 /// <summary>Tests the harness itself, if possible with small processes instead of nodes.</summary>
+[ShortForm]
 public sealed class HarnessTests
 {
     [Fact]
@@ -89,4 +91,18 @@ public sealed class HarnessTests
     [Fact]
     public void The_programs_are_those_that_a_user_gets() =>
         Assert.All([ServerBinary.Path, ServerBinary.Cli, ServerBinary.Bench], program => Assert.True(File.Exists(program), program));
+
+    /// <summary><c>.ci/run</c> runs this test early, to have the programs when the other tests begin.</summary>
+    [ThoroughFact]
+    public async Task The_programs_of_all_forms_are_built_and_start()
+    {
+        Task<string> present = Task.Run(static () => ServerBinary.Cli, TestContext.Current.CancellationToken);
+        string released = await ReleasedProgram.Named(ReleasedProgram.Latest).StartAsync(static () => Task.FromResult(ServerBinary.Path));
+
+        foreach (string program in (string[])[await present, released, Path.Combine(PrecompiledProgram.Update(), "gache")])
+        {
+            await using var process = new ChildProcess("version", program, ["--version"], Path.GetTempPath());
+            Assert.True(await process.ExitAsync() == 0, process.Log.ToString());
+        }
+    }
 }

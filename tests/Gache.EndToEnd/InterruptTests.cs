@@ -1,9 +1,11 @@
 using System.Diagnostics;
 using System.Globalization;
+using Gache.Tests;
 
 namespace Gache.EndToEnd;
 
 /// <summary>Many tests send SIGINT to programs that they start. They would wait for ever if the programs ignored it.</summary>
+[ShortForm]
 public sealed class InterruptTests
 {
     private const ulong Interrupt = 1ul << (2 - 1);

@@ -4,6 +4,7 @@ using Gache.Tests;
 namespace Gache.EndToEnd;
 
 /// <summary>Checks that only a timeout with a measured stall lets a round begin again.</summary>
+[ShortForm]
 public sealed class StallMeterTests
 {
     private static readonly TimeSpan Limit = TimeSpan.FromHours(1); // no real stall is long enough for it

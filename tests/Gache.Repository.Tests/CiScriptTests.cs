@@ -19,7 +19,7 @@ public sealed class CiScriptTests
     public async Task The_last_line_and_the_exit_code_tell_the_truth(string figures, int code, string last, int expectedCode)
     {
         string summary = figures.Length == 0 ? figures : $"Test run summary: ended!\n{figures}";
-        using ShellScript script = Copy($"[[ $* == test ]] || exec cat outside\ncat <<'END'\n{Noise}{summary}END\nexit {code}\n");
+        using ShellScript script = Copy($"[[ $* == *EndToEnd ]] || exec cat outside\ncat <<'END'\n{Noise}{summary}END\nexit {code}\n");
 
         (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
@@ -35,7 +35,7 @@ public sealed class CiScriptTests
     {
         string summary = figures.Length == 0 ? figures : $"Test run summary: ended!\n{figures}";
         using ShellScript script = Copy($"""
-            if [[ $* == test ]]; then printf 'Test run summary: Passed!\n  failed: 0\n  succeeded: 9\n'; exit; fi
+            if [[ $* == *EndToEnd ]]; then printf 'Test run summary: Passed!\n  failed: 0\n  succeeded: 9\n'; exit; fi
             [[ $* == 'test --no-build --project tests/Gache.Outside' ]] || exit 99
             printf '{summary.ReplaceLineEndings("\\n")}'
             exit {code}
@@ -52,7 +52,7 @@ public sealed class CiScriptTests
     public async Task Failures_are_repeated_at_the_end()
     {
         using ShellScript script = Copy("""
-            [[ $* == test ]] || exec cat outside
+            [[ $* == *EndToEnd ]] || exec cat outside
             cat <<'END'
             skipped Some.Other_test
             failed Some.Test_with_a_reason (1s 2ms)
@@ -78,12 +78,41 @@ public sealed class CiScriptTests
     public async Task Analyzers_run_and_their_error_in_a_project_without_tests_is_a_failure()
     {
         const string Error = "bench/A.cs(1,1): error IDE0055: Fix formatting";
-        using ShellScript script = Copy("[[ $RunAnalyzers == true ]] && cat outside\n", build: $"echo '{Error}'; exit 1");
+        using ShellScript script = Copy("cat outside\n", build: $"[[ $* == *RunAnalyzers=true* ]] && echo '{Error}'; exit 1");
 
         (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
-        Assert.EndsWith($"What failed:\n{Error}\n106 passed, 1 failed\n", output, StringComparison.Ordinal);
+        Assert.EndsWith($"What failed:\n{Error}\n0 passed, 1 failed\n", output, StringComparison.Ordinal);
         Assert.Equal(1, exit);
+    }
+
+    [Fact]
+    public async Task Warnings_of_all_projects_are_one_failure_and_the_tests_still_run()
+    {
+        const string Warnings = "A.cs(1,1): warning CS8602: null [src/A/A.csproj]\nB.cs(2,2): warning xUnit1051: token [tests/B/B.csproj]";
+        const string UpToDate = "src/A/obj/Debug/net10.0/A.csproj.CoreCompileInputs.cache";
+        using ShellScript script = Copy("cat outside\n", build: $"echo '{Warnings}'; [[ $* == *TreatWarningsAsErrors=false* ]]; exit");
+        script.Write(UpToDate, "");
+
+        (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
+
+        Assert.EndsWith($"What failed:\n{Warnings}\n106 passed, 1 failed\n", output, StringComparison.Ordinal);
+        Assert.Equal(1, exit);
+        Assert.False(File.Exists(Path.Combine(script.Folder, UpToDate)), "a second run would show no warning");
+    }
+
+    [Theory]
+    [InlineData("build", 0, "0 passed, 0 failed")]
+    [InlineData("faults", 0, "60 passed, 0 failed")]
+    [InlineData("end-to-end", 0, "3 passed, 0 failed")]
+    [InlineData("end", 64, "")]
+    public async Task A_named_phase_runs_alone(string phase, int code, string last)
+    {
+        using ShellScript script = Copy("cat outside\n");
+
+        (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken, arguments: phase);
+
+        Assert.Equal((code, last), (exit, output.TrimEnd().Split('\n')[^1]));
     }
 
     [Fact]
@@ -109,7 +138,7 @@ public sealed class CiScriptTests
 
         (_, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
-        foreach (string phase in (string[])["restore", "build", "tests", "planted faults", "outside programs", "in all"])
+        foreach (string phase in (string[])["build", "programs", "unit", "simulation", "faults", "end-to-end", "outside", "in all"])
             Assert.Matches($@"\n  \d+ min \d\d s {phase}( \(processor time .* s\))?\n", output);
         Assert.Matches(@"slowest tests:\n  16 s Long6\n(.+\n){8}  3 s Short3\n\n", output);
         Assert.Matches(@"in a stall: 2\n +2 Stalled\n106 passed, 0 failed\n$", output);
@@ -119,7 +148,7 @@ public sealed class CiScriptTests
     public async Task A_planted_fault_that_is_not_found_is_a_failure()
     {
         using ShellScript script = Copy("cat outside\n");
-        script.Write("planted", "failed Planted_fault_is_found\nTest run summary: Failed!\n  failed: 1\n  succeeded: 99\n");
+        script.Write("planted", "failed Planted_fault_is_found\nTest run summary: Failed!\n  failed: 1\n  succeeded: 59\n");
 
         (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
@@ -127,13 +156,15 @@ public sealed class CiScriptTests
         Assert.Equal(1, exit);
     }
 
-    /// <summary>Returns the script with nothing to install, a hundred found faults, and three passed outside tests.</summary>
+    /// <summary>Returns the script with nothing to install, three outside tests, and a hundred tests that start no process.</summary>
     private static ShellScript Copy(string dotnet, string build = "exit")
     {
         const string Planted = "if [[ $* == *'Simulation.Tests --explicit only' ]]; then exec cat planted; fi";
-        string building = $"if [[ $1 == restore ]]; then exit; elif [[ $1 == build ]]; then {build}; fi";
-        ShellScript script = ShellScript.Copy(".ci/run", $"#!/bin/bash\n{building}\n{Planted}\n{dotnet}");
-        script.Write("planted", "Test run summary: Passed!\n  failed: 0\n  succeeded: 100\n");
+        const string Others = "case $* in *--test-modules* | *Simulation.Tests | *--filter-method*) exec cat others ;; esac";
+        string building = $"if [[ $1 == build ]]; then {build}; fi";
+        ShellScript script = ShellScript.Copy(".ci/run", $"#!/bin/bash\n{building}\n{Planted}\n{Others}\n{dotnet}");
+        script.Write("planted", "Test run summary: Passed!\n  failed: 0\n  succeeded: 60\n");
+        script.Write("others", "Test run summary: Passed!\n  failed: 0\n  succeeded: 20\n");
         script.Write("tests/Gache.Outside/packages.txt", "");
         script.Write("outside", "Test run summary: Passed!\n  failed: 0\n  succeeded: 3\n");
         return script;

@@ -3,7 +3,7 @@ namespace Gache.Repository.Tests;
 /// <summary>A <c>dotnet</c> for tests of <c>./gache</c>. Its "build" makes programs that print their path and their arguments.</summary>
 /// <remarks>
 /// Files beside it change what it does: <c>no-sdk</c>, <c>slow</c> until <c>go</c>, <c>offline</c>, <c>broken</c> with the error text.
-/// It counts its calls in <c>builds</c>.
+/// It counts its calls in <c>builds</c>, and notes their arguments in <c>calls</c>.
 /// </remarks>
 internal static class FakeSdk
 {
@@ -12,6 +12,9 @@ internal static class FakeSdk
         here=$(dirname "$(readlink -f "$0")")
         [[ $1 == --version ]] && { [[ -e $here/no-sdk ]] && exit 145; echo 10.0.401; exit; }
         [[ $1 == --list-runtimes ]] && exit
+        [[ $1 == --list-sdks ]] && { echo '10.0.401 [/the sdks]'; exit; }
+        echo "$*" >>"$here/calls"
+        [[ $1 == exec ]] && exit
         project=${2##*/} all=" $* "
         while [[ $# -gt 0 ]]; do [[ $1 == -o ]] && out=$2; shift; done
         if [[ ! -w $HOME ]]; then echo 'no home'; exit 1; fi
@@ -29,6 +32,7 @@ internal static class FakeSdk
         #!/bin/bash
         if [[ \${1:-} == --version ]]; then exit; fi
         if [[ \${1:-} == completion || \${1:-} == help ]]; then echo "\$*"; exit; fi
+        if [[ \${1:-} == --built-with ]]; then echo '$all'; exit; fi
         echo "\$PWD|\$*|\$\$"
         if [[ \${1:-} == --stay ]]; then read -r _; fi
         exit 3

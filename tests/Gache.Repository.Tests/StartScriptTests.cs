@@ -16,6 +16,8 @@ public sealed partial class StartScriptTests : IDisposable
 
     public StartScriptTests() => script.Write("src/Gache.Server/Program.cs", "return 0;\n");
 
+    private static bool HasNativeCode => OperatingSystem.IsLinux() && RuntimeInformation.OSArchitecture == Architecture.X64;
+
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
 
     private int Builds => script.Read("tools/builds").Split("building").Length - 1;
@@ -126,6 +128,61 @@ public sealed partial class StartScriptTests : IDisposable
     }
 
     [Fact]
+    public async Task Native_code_starts_in_place_of_the_quick_build_until_the_sources_change()
+    {
+        const string Hint = "\"./gache native\"";
+        ActAsLinuxOnX64(linkerCode: 0);
+        Assert.Contains(Hint, (await script.RunAsync(Cancel)).Err.TrimEnd().Split('\n')[^1], StringComparison.Ordinal);
+        Assert.Contains(Hint, (await script.RunAsync(Cancel, arguments: "bench")).Err, StringComparison.Ordinal);
+        await StartsAsync("ahead", builds: 2);
+
+        for (int i = 0; i < 2; i++) Assert.Equal(0, (await script.RunAsync(Cancel, arguments: "native")).Code);
+        File.SetLastWriteTimeUtc(Path.Combine(script.Folder, "src/Gache.Server/Program.cs"), DateTime.UnixEpoch);
+        await StartsAsync("native", builds: 3);
+        Assert.Empty((await script.RunAsync(Cancel, arguments: "bench")).Err);
+
+        script.Write("src/Gache.Server/Program.cs", "return 1;\n");
+        await StartsAsync("ahead", builds: 4);
+    }
+
+    [Theory]
+    [InlineData("native", 1, 69, "gcc libc6-dev")]
+    [InlineData("native", 0, 125, "error NU1301")]
+    [InlineData("native -p 8001", 0, 64, "takes no arguments")]
+    public async Task If_native_code_is_not_built_it_says_why_and_the_quick_build_stays(string typed, int linker, int expected, string why)
+    {
+        ActAsLinuxOnX64(linker);
+        await script.RunAsync(Cancel);
+        script.Write("tools/offline", "");
+
+        (int code, _, string errors) = await script.RunAsync(Cancel, arguments: typed.Split(' '));
+
+        Assert.Equal(expected, code);
+        Assert.Contains(why, errors, StringComparison.Ordinal);
+        await StartsAsync("ahead", Builds);
+    }
+
+    [Theory]
+    [InlineData("go", 3)]
+    [InlineData("broken", 125)]
+    [InlineData("slow", 143)]
+    public async Task A_build_ends_its_own_compiler_server_also_if_it_fails_or_is_stopped(string behaviour, int code)
+    {
+        script.Write($"tools/{behaviour}", "error CS1002: ; expected");
+        using Process process = script.Start();
+        if (behaviour == "slow")
+        {
+            while (!File.Exists(Path.Combine(script.Tools, "builds"))) await Task.Delay(20, Cancel);
+            await script.RunAsync(Cancel, "bash", null, "-c", $"kill {process.Id}");
+        }
+
+        await process.WaitForExitAsync(Cancel);
+
+        Assert.Equal(code, process.ExitCode);
+        Assert.Matches(@"SharedCompilationId=(\S+) .*\nexec /the sdks/10.0.401/.* -shutdown -pipename:\1\n$", script.Read("tools/calls"));
+    }
+
+    [Fact]
     public async Task Many_started_at_once_make_one_build()
     {
         (int Code, string Out, string Err)[] runs = await Task.WhenAll(Enumerable.Range(0, 6).Select(_ => script.RunAsync(Cancel)));
@@ -174,9 +231,8 @@ public sealed partial class StartScriptTests : IDisposable
         (int code, _, string errors) = await script.RunAsync(Cancel);
 
         Assert.Equal(3, code);
-        bool triesTo = OperatingSystem.IsLinux() && RuntimeInformation.OSArchitecture == Architecture.X64;
-        Assert.Equal(triesTo, errors.Contains("could not compile ahead of the start (ahead; log: ", StringComparison.Ordinal));
-        Assert.Equal(triesTo, File.Exists(Path.Combine(script.Folder, ".gache-build/build-ahead.log")));
+        Assert.Equal(HasNativeCode, errors.Contains("could not compile ahead of the start (ahead; log: ", StringComparison.Ordinal));
+        Assert.Equal(HasNativeCode, File.Exists(Path.Combine(script.Folder, ".gache-build/build-ahead.log")));
     }
 
     [Fact]
@@ -186,7 +242,7 @@ public sealed partial class StartScriptTests : IDisposable
         script.Write("tools/sleep", "#!/bin/bash\nexit 0\n", isExecutable: true); // a wait of a second ends at once
 
         using Process process = script.Start();
-        Assert.Equal("gache: building for the first time; this takes some minutes ...", await process.StandardError.ReadLineAsync(Cancel));
+        Assert.Equal("gache: building for the first time; this takes a minute or two ...", await process.StandardError.ReadLineAsync(Cancel));
         await ReadUntilAsync(process.StandardError, "getting packages");
         await ReadUntilAsync(process.StandardError, "getting packages"); // repeated after half a minute
         await File.AppendAllTextAsync(Path.Combine(script.Folder, ".gache-build/build.log"), "Gache.Log -> Gache.Log.dll\n", Cancel);
@@ -227,7 +283,7 @@ public sealed partial class StartScriptTests : IDisposable
         script.Write("tools/sleep", "#!/bin/bash\nexec /bin/sleep 0.05\n", isExecutable: true);
 
         using Process process = script.Start("/usr/bin/env", null, "TERM=xterm", "script", "-qec", script.Path, "/dev/null");
-        await ReadUntilAsync(process.StandardOutput, "some minutes");
+        await ReadUntilAsync(process.StandardOutput, "a minute or two");
         var shown = new StringBuilder();
         char[] buffer = new char[256];
         while (!shown.ToString().Contains("getting packages\r\e[K", StringComparison.Ordinal))
@@ -237,7 +293,8 @@ public sealed partial class StartScriptTests : IDisposable
         await process.WaitForExitAsync(Cancel);
 
         string[] lines = shown.ToString().TrimEnd().Split('\n');
-        Assert.StartsWith(script.Folder, Assert.Single(lines).Split("\e[K")[^1], StringComparison.Ordinal);
+        Assert.All(lines[1..], static line => Assert.DoesNotContain("building", line, StringComparison.Ordinal));
+        Assert.StartsWith(script.Folder, WithoutProgress(shown.ToString().Split("\e[K")[^1]), StringComparison.Ordinal);
     }
 
     [Fact]
@@ -246,7 +303,7 @@ public sealed partial class StartScriptTests : IDisposable
         (_, string output, string errors) = await script.RunAsync(Cancel);
 
         Assert.Single(output.Trim().Split('\n'));
-        Assert.Equal("gache: building for the first time; this takes some minutes ...", WithoutProgress(errors));
+        Assert.Equal("gache: building for the first time; this takes a minute or two ...", WithoutProgress(errors));
 
         script.Write("src/Gache.Server/Program.cs", "return 1;\n");
         (_, _, errors) = await script.RunAsync(Cancel);
@@ -263,11 +320,23 @@ public sealed partial class StartScriptTests : IDisposable
         Assert.Contains(".NET SDK 10", Assert.Single(errors.Trim().Split('\n')), StringComparison.Ordinal);
     }
 
-    /// <summary>Removes the lines about a build that takes longer than a second, as it may on a busy machine.</summary>
+    /// <summary>Removes a build's last line, and those of a build that takes longer than a second, as on a busy machine.</summary>
     private static string WithoutProgress(string errors) => Progress().Replace(errors, "").Trim();
 
-    [GeneratedRegex("^gache: building for [0-9]+ s; .*$", RegexOptions.Multiline)]
+    [GeneratedRegex("^gache: (building for [0-9]+ s;|the quick build is ready.) .*$", RegexOptions.Multiline)]
     private static partial Regex Progress();
+
+    private void ActAsLinuxOnX64(int linkerCode)
+    {
+        script.Write("tools/uname", "#!/bin/sh\necho Linux x86_64\n", isExecutable: true);
+        script.Write("tools/clang", $"#!/bin/sh\ncat >/dev/null\nexit {linkerCode}\n", isExecutable: true);
+    }
+
+    private async Task StartsAsync(string code, int builds)
+    {
+        Assert.Contains($"GacheCode={code} ", (await script.RunAsync(Cancel, arguments: "--built-with")).Out, StringComparison.Ordinal);
+        Assert.Equal(builds, Builds);
+    }
 
     private static async Task<string> ReadUntilAsync(StreamReader stream, string text)
     {

@@ -47,8 +47,16 @@ public sealed class TextTests
     }
 
     [Fact]
-    public void The_readmes_test_command_is_the_one_that_ci_runs() =>
-        Assert.Contains("\nphase tests dotnet test\n", Repository.Read(".ci/run"), StringComparison.Ordinal);
+    public void Ci_runs_each_project_that_the_readmes_test_command_runs()
+    {
+        string script = Repository.Read(".ci/run");
+        Assert.All(Project.All.Where(static project => project.PackageNames.Contains("xunit.v3")), project =>
+        {
+            string folder = project.Path[..project.Path.LastIndexOf('/')];
+            bool isUnit = folder.EndsWith(".Tests", StringComparison.Ordinal) && folder.Split('/') is ["tests", _];
+            Assert.Contains(isUnit ? " in tests/*.Tests;" : $"--project {folder};", script, StringComparison.Ordinal);
+        });
+    }
 
     /// <summary>Keeps the table "Where each promise is tested" correct when a test is renamed.</summary>
     [Fact]

@@ -1,9 +1,11 @@
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Deploy;
 
 /// <summary>Checks the text of <c>deploy/docker/Dockerfile</c>. No image is built here.</summary>
+[ShortForm]
 public sealed class DockerfileTests
 {
     private static readonly string[] Lines = File.ReadAllLines(Path.Combine(ServerBinary.Root, "deploy/docker/Dockerfile"));

@@ -55,7 +55,11 @@ internal sealed class ChildProcess : IAsyncDisposable
         var start = new ProcessStartInfo(file, arguments) { WorkingDirectory = folder };
         foreach (string variable in start.Environment.Keys.Where(IsOurs).ToArray()) start.Environment.Remove(variable);
         start.Environment["DOTNET_ROOT"] = DotnetRoot;
-        start.Environment["DOTNET_EnableWriteXorExecute"] = "0"; // released servers compile while they start, and this guard slows that
+
+        // Programs that are not native compile code while they run. They end too soon to gain from a profile or from early optimization.
+        start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
+        start.Environment["DOTNET_TieredPGO"] = "0";
+        start.Environment["DOTNET_TC_CallCountThreshold"] = "2710"; // 10,000, in hexadecimal
         return start;
     }
 

@@ -1,10 +1,10 @@
-using System.Diagnostics;
 using Gache.Tests;
 
 namespace Gache.EndToEnd.Harness;
 
 /// <summary>
-/// The program, built by <c>./gache</c> as for a user. Also the load tool and a baseline, built together with this test.
+/// The program. The short form runs <see cref="PrecompiledProgram"/>, and all others run that of <c>./gache native</c>. Also the load
+/// tool and a baseline, built together with this test.
 /// </summary>
 internal static class ServerBinary
 {
@@ -37,14 +37,19 @@ internal static class ServerBinary
 
     private static string Publish()
     {
-        using Process script = Process.Start(BuildProcess.StartInfo(System.IO.Path.Combine(Root, "gache"), ["--version"], Root))!;
-        Task<string> said = script.StandardOutput.ReadToEndAsync();
-        string errors = script.StandardError.ReadToEnd();
-        script.WaitForExit();
-        if (script.ExitCode != 0) throw new InvalidOperationException($"./gache --version left with {script.ExitCode}\n{said.Result}{errors}");
+        bool isShortForm = !Thorough.IsOn && TestContext.Current.TestCase is not { Explicit: true };
+        string folder = isShortForm && PrecompiledProgram.Compiler is not null ? PrecompiledProgram.Update() : BuildNative();
+        TestReport.EndBuild();
+        return folder;
+    }
+
+    private static string BuildNative()
+    {
+        const int NoNativeCodeHere = 69;
+        string script = System.IO.Path.Combine(Root, "gache");
+        if (!BuildProcess.Run(script, ["native"], NoNativeCodeHere)) BuildProcess.Run(script, ["--version"]);
         string built = System.IO.Path.Combine(Root, ".gache-build/bin", File.ReadLines(System.IO.Path.Combine(Root, ".gache-build/seen")).First());
         inUse = new FileStream(System.IO.Path.Combine(built, ".in-use"), FileMode.Open, FileAccess.Read, FileShare.Read);
-        TestReport.EndBuild();
         return built;
     }
 

@@ -1,9 +1,11 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>P3, P4, P10: disks with torn writes, with damage, and without free space.</summary>
+[ShortForm]
 public sealed class DiskTests
 {
     private const int DamagedData = 65;

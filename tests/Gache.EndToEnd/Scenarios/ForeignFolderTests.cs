@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -8,7 +9,7 @@ public sealed class ForeignFolderTests
 {
     private const int FolderNotUsable = 73;
 
-    [Fact]
+    [Fact, ShortForm]
     public async Task A_second_process_on_a_folder_is_refused_with_the_id_of_the_first()
     {
         await using Shard shard = await Shard.StartAsync(size: 1);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Globalization;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -15,7 +16,7 @@ public sealed class HealingTests
 
     private static int Rounds => LongFormRounds ?? ShortFormRounds;
 
-    [Fact]
+    [Fact, ShortForm]
     public async Task Voters_die_in_turn_and_successors_at_new_addresses_take_their_places()
     {
         await using HealingCluster cluster = await HealingCluster.StartAsync(shards: 1, hasSpares: false);

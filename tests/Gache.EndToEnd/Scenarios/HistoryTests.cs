@@ -3,6 +3,7 @@ using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Simulation.Checker;
 using Gache.Simulation.Workload;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -14,6 +15,7 @@ namespace Gache.EndToEnd.Scenarios;
 /// <c>GACHE_HISTORY_SECONDS</c> makes the run longer (300 for the long form). Each request has its own connection, because the HTTP client
 /// may silently repeat a request on a pooled connection that was closed. Every write is a PUT, whose answer tells whether the key existed.
 /// </remarks>
+[ShortForm]
 public sealed class HistoryTests
 {
     private const int Clients = 6;

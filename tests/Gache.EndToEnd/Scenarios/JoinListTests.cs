@@ -1,12 +1,13 @@
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>P8: all nodes, the first included, have identical arguments. They found one shard, and never a second one.</summary>
 public sealed class JoinListTests
 {
-    [Fact]
+    [Fact, ShortForm]
     public async Task Three_nodes_with_the_same_arguments_form_one_shard_and_keep_it_through_restarts_in_any_order()
     {
         await using var three = new Listed(3);

@@ -1,4 +1,5 @@
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -39,7 +40,7 @@ public sealed class KillTests
         await writers.VerifyAsync(shard);
     }
 
-    [Fact]
+    [Fact, ShortForm]
     public async Task All_are_killed_at_once_again_and_again()
     {
         await using Shard shard = await Shard.StartAsync();

@@ -1,11 +1,12 @@
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>P7: a node that lost its data returns as a new member, by the same command.</summary>
 public sealed class LostFolderTests
 {
-    [Fact]
+    [Fact, ShortForm]
     public async Task A_wiped_follower_rejoins_with_its_own_command()
     {
         await using Shard shard = await Shard.StartAsync();

@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -8,7 +9,7 @@ public sealed class PauseTests
 {
     private const int ReadsAtOnce = 20;
 
-    [Fact]
+    [Fact, ShortForm]
     public async Task A_leader_that_continues_after_a_pause_never_answers_with_the_old_value()
     {
         await using Shard shard = await Shard.StartAsync();

@@ -5,6 +5,7 @@ using System.Net.Security;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
 using Gache.Primitives.Keys;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -66,7 +67,7 @@ public sealed class RedisTests
     }
 
     /// <summary>Each client is at another node, so two of them are at followers.</summary>
-    [Fact]
+    [Fact, ShortForm]
     public async Task One_order_explains_the_replies_to_pipelines_before_during_and_after_a_failover()
     {
         const int Commands = 600;
@@ -107,7 +108,7 @@ public sealed class RedisTests
         }
     }
 
-    [Fact]
+    [Fact, ShortForm]
     public async Task A_secured_node_asks_for_TLS_and_a_token()
     {
         using var folder = new TestFolder();

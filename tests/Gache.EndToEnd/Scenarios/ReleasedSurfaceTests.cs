@@ -1,6 +1,7 @@
 using System.Text.Json;
 using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -9,6 +10,7 @@ namespace Gache.EndToEnd.Scenarios;
 /// fields, error codes, metric names, Redis commands, members of the .NET packages.
 /// </summary>
 /// <remarks><c>Released/surface.json</c> lists it for all of them together. The present version may have more.</remarks>
+[ShortForm]
 public sealed partial class ReleasedSurfaceTests
 {
     private static readonly JsonElement Released =

@@ -1,4 +1,5 @@
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -52,7 +53,7 @@ public sealed class RestartTests
     }
 
     /// <summary>P8: the folder says "joining". The node never founds a shard, even after a crash or without its flag.</summary>
-    [Fact]
+    [Fact, ShortForm]
     public async Task A_node_that_was_joining_never_founds_a_shard_of_its_own()
     {
         using var folder = new TestFolder();

@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Primitives.Keys;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
@@ -14,7 +15,7 @@ public sealed class SecureClusterTests : IDisposable
 
     private string[] WithKey => ["--cluster-key", folder["key"]];
 
-    [Fact]
+    [Fact, ShortForm]
     public async Task Three_nodes_with_the_key_serve_its_owner_and_refuse_everybody_else()
     {
         await using var first = new Node("node1", folder["node1"], null, WithKey);

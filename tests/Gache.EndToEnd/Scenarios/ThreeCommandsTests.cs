@@ -1,14 +1,15 @@
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>Runs the commands that the manual tells a user to type.</summary>
 public sealed class ThreeCommandsTests
 {
-    /// <summary>The first start builds the server.</summary>
+    /// <summary>The first start builds the server, if the other tests run <c>GACHE_TEST_SERVER</c>.</summary>
     private static readonly TimeSpan FirstStart = TimeSpan.FromMinutes(18);
 
-    [Fact]
+    [Fact, ShortForm]
     public async Task The_three_commands_of_the_manual_make_a_shard_and_any_node_answers()
     {
         await using Shard shard = await Shard.StartAsync();
@@ -27,9 +28,10 @@ public sealed class ThreeCommandsTests
         await shard.RedirectsAsync("/key/a%2Fb//c;d?level=linearizable");
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task One_command_and_two_curl_lines_work_from_any_folder_through_a_link()
     {
+        _ = ServerBinary.Path; // the script then finds the native program, and makes no quick build
         using var folder = new TestFolder();
         using var client = new Client();
         int port = Ports.Free();

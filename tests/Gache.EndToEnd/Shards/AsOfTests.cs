@@ -1,12 +1,13 @@
 using System.Globalization;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
 /// <summary>P16: an operator gets the data of an earlier moment back.</summary>
 public sealed class AsOfTests
 {
-    [Fact]
+    [Fact, ShortForm]
     public async Task A_flush_is_undone_by_the_place_in_the_log_and_changed_keys_are_counted()
     {
         await using Shard shard = await Shard.StartAsync(3, [.. Shard.Steady, "--redis-mode", "standalone", "--redis-flush"]);

@@ -15,8 +15,9 @@ namespace Gache.EndToEnd.Shards;
 /// </summary>
 /// <remarks>
 /// They are packed in <c>Released/</c>, with the list of their keys. A folder contains the raft and cluster addresses of its shard's
-/// members. These packed folders use addresses that nothing else uses: 127.50.193.1 to 127.50.193.3, and ports 19501 to 19503.
+/// members. These packed folders use addresses that nothing else uses: 127.50.193.1 to 127.50.193.4, and ports 19501 to 19504.
 /// </remarks>
+[ShortForm]
 public sealed class ReleasedFolderTests : IDisposable
 {
     private const string HashMark = "sha256:";
@@ -27,6 +28,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [InlineData(ReleasedProgram.First)]
     [InlineData(ReleasedProgram.Second)]
     [InlineData(ReleasedProgram.Third)]
+    [InlineData(ReleasedProgram.Fourth)]
     [InlineData(ReleasedProgram.Latest)]
     public Task A_node_by_itself(string version) => OpensWholeAsync(version, "one", [Node(1)]);
 
@@ -34,6 +36,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.First)]
     [ThoroughData(ReleasedProgram.Second)]
     [ThoroughData(ReleasedProgram.Third)]
+    [ThoroughData(ReleasedProgram.Fourth)]
     [InlineData(ReleasedProgram.Latest)]
     public async Task Three_nodes_of_one_shard(string version)
     {
@@ -47,6 +50,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.First)]
     [ThoroughData(ReleasedProgram.Second)]
     [ThoroughData(ReleasedProgram.Third)]
+    [ThoroughData(ReleasedProgram.Fourth)]
     [InlineData(ReleasedProgram.Latest)]
     public Task Three_shards_of_one_node(string version)
     {
@@ -62,6 +66,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [Theory]
     [InlineData(ReleasedProgram.Second)]
     [InlineData(ReleasedProgram.Third)]
+    [InlineData(ReleasedProgram.Fourth)]
     [InlineData(ReleasedProgram.Latest)]
     public async Task A_backup_of_three_shards(string version)
     {
@@ -76,6 +81,54 @@ public sealed class ReleasedFolderTests : IDisposable
         await RunAsync(ServerBinary.Path, "backup", "--verify", backup);
         await RunAsync(ServerBinary.Path, "restore", backup, "--raft-dir", folder["tmp/node1"]);
         await ServesAllAsync(version, "backup", [Node(1)]);
+    }
+
+    /// <summary>Three voters and a spare have a cluster key and users. A key was deleted by mistake, before two snapshots.</summary>
+    [Fact]
+    public async Task A_shard_with_a_spare_zones_users_and_a_past()
+    {
+        using TcpListener turn = await Wait.ForAsync("no other run has the addresses", TakeTurn, TimeSpan.FromMinutes(9));
+        ReleasedFiles.Unpack(ReleasedProgram.Latest, "spare", folder);
+        using JsonDocument notes = Read(ReleasedProgram.Latest, "spare.json");
+        await using Node first = Member(1, "a"), second = Member(2, "b"), third = Member(3, "c"), spare = Member(4, "c", "--spare");
+        Node[] nodes = [first, second, third, spare];
+        string[] asOwner = ["--at", first.Api, "--as", "cluster.key"];
+        foreach (Node node in nodes) node.Start();
+        foreach (Node node in nodes) await node.ReadyAsync();
+        await HasMembersAsync(Note("members"));
+
+        Assert.Equal("kept", (await GetAsync("app/kept", "token")).Text);
+        Assert.Equal(403, (await GetAsync("other", "token")).Status);
+        Assert.Equal(401, (await GetAsync("app/kept", "revokedToken")).Status);
+        using (RespClient redis = await RespClient.OpenAsync(spare.Port))
+            Assert.Equal("OK", await redis.RepeatAsync("AUTH", "bob", Note("password")));
+
+        await RunAsync(ServerBinary.Cli, ["cluster", "upgrade", "--yes", .. asOwner]);
+        Assert.Equal(404, (await GetAsync("app/deleted", "token")).Status);
+        await RunAsync(ServerBinary.Cli, ["import", "--as-of", Note("beforeDeletion"), "--prefix", "app/", .. asOwner]);
+        Assert.Equal("of the past", (await GetAsync("app/deleted", "token")).Text);
+        await HasMembersAsync(Note("members"));
+
+        string Note(string name) => notes.RootElement.GetProperty(name).GetString()!;
+
+        Node Member(int number, string zone, params string[] more) => Node(number,
+        [
+            "--raft-addr", $"127.50.193.{number}:7001", "--advertise", "127.0.0.1", "--zone", zone,
+            "--raft-join", "127.0.0.1:19501,127.0.0.1:19502,127.0.0.1:19503", "--cluster-key", "cluster.key", .. more,
+        ]);
+
+        Task<Answer> GetAsync(string key, string token) => Wait.ForAnswerAsync(() =>
+            spare.Client.FollowAsync(HttpMethod.Get, spare.Key(key), null, ("Authorization", $"Bearer {Note(token)}")));
+
+        Task HasMembersAsync(string expected) => Wait.UntilAsync($"the shard has the size 3 and the members {expected}", async () =>
+        {
+            if (await first.ClusterAsync() is not { } shard || shard.GetProperty("size").GetRawText() != "3") return false;
+            IEnumerable<string> members = shard.GetProperty("members").EnumerateArray()
+                .Where(member => nodes.Any(node => member.GetProperty("apiAddr").ValueEquals(node.Api)))
+                .Select(static member => $"{member.GetProperty("zone")} {member.GetProperty("id")} {member.GetProperty("role")}");
+            string found = string.Join(", ", members.Order(StringComparer.Ordinal));
+            return found.Replace("leader", "voter", StringComparison.Ordinal) == expected;
+        });
     }
 
     public void Dispose() => folder.Dispose();

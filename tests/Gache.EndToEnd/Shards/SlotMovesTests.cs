@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Text;
 using System.Text.Json;
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Shards;
 
@@ -11,7 +12,7 @@ public sealed class SlotMovesTests
 {
     private static readonly TimeSpan MoveBound = TimeSpan.FromSeconds(120);
 
-    [Fact]
+    [Fact, ShortForm]
     public async Task A_slot_moves_back_and_forth_under_load_and_every_answer_is_right()
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
