@@ -59,7 +59,7 @@ internal sealed class ChildProcess : IAsyncDisposable
         // Programs that are not native compile code while they run. They end too soon to gain from a profile or from early optimization.
         start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
         start.Environment["DOTNET_TieredPGO"] = "0";
-        start.Environment["DOTNET_TC_CallCountThreshold"] = "2710"; // 10,000, in hexadecimal
+        start.Environment["DOTNET_TC_CallCountThreshold"] = "3E8"; // 1,000, in hexadecimal
         return start;
     }
 

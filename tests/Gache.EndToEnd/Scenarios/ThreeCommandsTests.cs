@@ -9,7 +9,7 @@ public sealed class ThreeCommandsTests
     /// <summary>The first start builds the server, if the other tests run <c>GACHE_TEST_SERVER</c>.</summary>
     private static readonly TimeSpan FirstStart = TimeSpan.FromMinutes(18);
 
-    [Fact, ShortForm]
+    [Fact]
     public async Task The_three_commands_of_the_manual_make_a_shard_and_any_node_answers()
     {
         await using Shard shard = await Shard.StartAsync();

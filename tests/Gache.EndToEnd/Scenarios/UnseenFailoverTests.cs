@@ -17,7 +17,7 @@ public sealed class UnseenFailoverTests
 
     private static bool IsLong => LongFormFailovers is not null;
 
-    [Fact, ShortForm]
+    [Fact]
     public Task Clients_at_the_other_members_do_not_notice_a_killed_leader() => FailOverAsync(async (leader, load) =>
     {
         await leader.Process.KillAsync();

@@ -64,9 +64,9 @@ public sealed class ReleasedFolderTests : IDisposable
     }
 
     [Theory]
-    [InlineData(ReleasedProgram.Second)]
-    [InlineData(ReleasedProgram.Third)]
-    [InlineData(ReleasedProgram.Fourth)]
+    [ThoroughData(ReleasedProgram.Second)]
+    [ThoroughData(ReleasedProgram.Third)]
+    [ThoroughData(ReleasedProgram.Fourth)]
     [InlineData(ReleasedProgram.Latest)]
     public async Task A_backup_of_three_shards(string version)
     {
@@ -84,7 +84,7 @@ public sealed class ReleasedFolderTests : IDisposable
     }
 
     /// <summary>Three voters and a spare have a cluster key and users. A key was deleted by mistake, before two snapshots.</summary>
-    [Fact]
+    [ThoroughFact]
     public async Task A_shard_with_a_spare_zones_users_and_a_past()
     {
         using TcpListener turn = await Wait.ForAsync("no other run has the addresses", TakeTurn, TimeSpan.FromMinutes(9));
