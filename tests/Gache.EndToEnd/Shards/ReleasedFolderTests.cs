@@ -37,7 +37,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.Second)]
     [ThoroughData(ReleasedProgram.Third)]
     [ThoroughData(ReleasedProgram.Fourth)]
-    [InlineData(ReleasedProgram.Latest)]
+    [ThoroughData(ReleasedProgram.Latest)]
     public async Task Three_nodes_of_one_shard(string version)
     {
         // The raft addresses are fixed, so two runs of this test on one machine take turns. The first may wait for the server's build.
