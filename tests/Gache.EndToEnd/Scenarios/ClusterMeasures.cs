@@ -7,7 +7,7 @@ using Gache.Store.Slots;
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>
-/// Prints figures of a whole cluster. Each run also verifies the answers. Run it by hand, on a quiet machine (CONTRIBUTING.md).
+/// Prints figures of a whole cluster. Each run also verifies the answers. Run it by hand, on a quiet machine (long-forms.md).
 /// </summary>
 public sealed class ClusterMeasures
 {

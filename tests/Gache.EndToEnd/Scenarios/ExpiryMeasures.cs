@@ -7,7 +7,7 @@ using Gache.EndToEnd.Harness;
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>
-/// Measures how very many keys that expire at the same time affect other requests. Run it by hand, on a quiet machine (CONTRIBUTING.md).
+/// Measures how very many keys that expire at the same time affect other requests. Run it by hand, on a quiet machine (long-forms.md).
 /// </summary>
 public sealed partial class ExpiryMeasures
 {

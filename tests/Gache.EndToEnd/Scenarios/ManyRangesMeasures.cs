@@ -7,7 +7,7 @@ using Gache.EndToEnd.Harness;
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>
-/// Prints figures of clusters whose slots moved one by one. Run it by hand (CONTRIBUTING.md). It reports the servers' processor time, which
+/// Prints figures of clusters whose slots moved one by one. Run it by hand (long-forms.md). It reports the servers' processor time, which
 /// depends least on other work of the machine. To compare two builds, run it in turns with each as <c>GACHE_TEST_SERVER</c>.
 /// </summary>
 public sealed class ManyRangesMeasures

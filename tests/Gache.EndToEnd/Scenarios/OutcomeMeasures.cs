@@ -7,7 +7,7 @@ using Gache.EndToEnd.Harness;
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>
-/// P1, P11: compares what very many writes were told under faults with what became of them. Run it by hand (CONTRIBUTING.md).
+/// P1, P11: compares what very many writes were told under faults with what became of them. Run it by hand (long-forms.md).
 /// </summary>
 /// <remarks>
 /// A third of the writes go to keys that are written once; all of these are read at the end. A third add one to a counter. A third put or

@@ -5,7 +5,7 @@ using Gache.EndToEnd.Harness;
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>
-/// Measures a node that gets three times as many requests as it can carry out. Run it by hand, on a quiet machine (CONTRIBUTING.md).
+/// Measures a node that gets three times as many requests as it can carry out. Run it by hand, on a quiet machine (long-forms.md).
 /// </summary>
 /// <remarks>
 /// The load tool shares the machine's processors with the node, so the processor time of both is printed. The API is made for callers that

@@ -5,7 +5,7 @@ using Gache.Primitives.Keys;
 
 namespace Gache.EndToEnd.Scenarios;
 
-/// <summary>Measures what strangers cost a client that has the cluster's key. Run it by hand, on a quiet machine (CONTRIBUTING.md).</summary>
+/// <summary>Measures what strangers cost a client that has the cluster's key. Run it by hand, on a quiet machine (long-forms.md).</summary>
 public sealed class StrangerMeasures
 {
     private const int Rounds = 5;

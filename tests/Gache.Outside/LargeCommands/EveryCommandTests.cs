@@ -4,7 +4,7 @@ using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside.LargeCommands;
 
-/// <summary>Runs every row of the command table on many items beside a real server. CONTRIBUTING.md has the long form.</summary>
+/// <summary>Runs every row of the command table on many items beside a real server. long-forms.md has the long form.</summary>
 public sealed class EveryCommandTests
 {
     private const int ShownLength = 70;

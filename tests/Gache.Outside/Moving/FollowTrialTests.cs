@@ -7,7 +7,7 @@ using static Gache.Outside.Moving.LiveMove;
 
 namespace Gache.Outside.Moving;
 
-/// <summary>A busy server moves into three nodes. CONTRIBUTING.md has the command for the full size.</summary>
+/// <summary>A busy server moves into three nodes. long-forms.md has the command for the full size.</summary>
 public sealed class FollowTrialTests(ITestOutputHelper output)
 {
     [Fact]
