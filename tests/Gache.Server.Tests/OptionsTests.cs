@@ -139,6 +139,7 @@ public sealed class OptionsTests
             ["sentinel-port"] = "26379", ["sentinel-name"] = "Jobs", ["sentinel-advertise"] = "out.test:36379", ["sentinel-open"] = "true",
             ["evict"] = "cache:*,DB2", ["keep-log"] = "7d", ["keep-log-size"] = "20GiB", ["replica-reads"] = "Stale",
             ["close-clients-after"] = "3s", ["spare"] = "true", ["zone"] = "EU-1a", ["replace-after"] = "45s",
+            ["voters"] = "5", ["priority"] = "0",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
         string[] names = [.. good.Keys, "requirepass-file", "shards", "add-to", "temporary"]; // they do not go with the others

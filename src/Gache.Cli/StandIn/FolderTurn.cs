@@ -55,6 +55,7 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
             return;
         }
 
+        RefuseSharedFiles();
         bool isKept = File.Exists(KeepFile), isSaved = note.State == FolderState.Saved && note.OpenedAt == OpenedAtOf(folder.NodeFolder);
         if (!isKept && FindChange() is { } change)
         {
@@ -73,6 +74,9 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
     /// <summary>Notes that the files get old from now on, and keeps Redis from append-only ones. Call it before the first write.</summary>
     public void TakeOver()
     {
+        if (FolderNote.StampOf(folder.Dump) != dumpStamp || !ReadAppendOnlyFiles().ToHashSet().SetEquals(appended))
+            throw new IOException("they have changed during this start. Stop the server that writes them, and start again");
+
         note = Stamped(note with { Files = FoundFingerprints }, dumpStamp);
         using DraftFile? guard = folder.IsAppendOnly ? new(FirstPathOf(appended), file => file.Write(folder.Guard)) : null;
 
@@ -150,7 +154,8 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         if (FindMarks().Length > (note.State == FolderState.Loaded ? 0 : 1))
         {
             throw RedisFolder.Refuse($"{folder.Home} has files of two times, as if a backup was unpacked over it. "
-                + $"Move all files out of {folder.Dir}, and unpack the backup again");
+                + $"Move all files out of {folder.Dir}, and unpack the backup again. "
+                + $"If that does not help, move {folder.Home} away to load Redis's files");
         }
 
         if (Array.Find(appended, file => !note.Files.Contains(file.Fingerprint)) is { } part) return $"{part.FullName} {IsNew}";
@@ -163,10 +168,14 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         }
 
         if (loadsAppended || note.State is not (FolderState.Running or FolderState.Saved)) return null;
+        bool isDumpTouched = note.IsDumpTouched(dumpStamp, FolderNote.StampOf(Witness));
+        if (appended.Length > 0 && dump is not null && note is { State: FolderState.Saved, DumpStamp: not null } && !isDumpTouched)
+            throw RedisFolder.Refuse($"without appendonly Redis would load {folder.Dump}, which may lack the last writes. {Choices}");
+
         string[] left = [.. note.Files.Select(NameIn)];
         return folder.IsAppendOnly && left.Any(name => name != folder.DumpName) ? $"the append-only files in {folder.Dir} are gone"
             : dump is null && left.Contains(folder.DumpName) ? $"{folder.Dump} is gone"
-            : note.IsDumpTouched(dumpStamp, FolderNote.StampOf(Witness)) ? $"{folder.Dump} was put back or touched"
+            : isDumpTouched ? $"{folder.Dump} was put back or touched"
             : null;
     }
 
@@ -180,6 +189,18 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
             if (FolderNote.Read(other).State is not (FolderState.None or FolderState.Loaded)) continue;
             throw RedisFolder.Refuse($"{other} may have this server's data, under an earlier dbfilename. "
                 + $"Start and stop gache once with that name, or move that folder out of {folder.Dir}");
+        }
+    }
+
+    /// <summary>In 0.3.0, two servers could differ only in <c>dbfilename</c>. Each would load the other's append-only files.</summary>
+    private void RefuseSharedFiles()
+    {
+        string[] unknown = [.. appended.Select(static file => file.Fingerprint).Except(note.Files)];
+        foreach (string other in unknown.Length == 0 ? [] : Directory.GetDirectories(folder.Dir, "gache-*"))
+        {
+            if (!FolderNote.Read(other).Written.Intersect(unknown).Any()) continue;
+            throw RedisFolder.Refuse($"the server of {other} has written the append-only files. Give this one another appendfilename, "
+                + $"and create the file {KeepFile}. To load them instead, move {folder.Home} away");
         }
     }
 

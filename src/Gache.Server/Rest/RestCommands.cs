@@ -140,6 +140,9 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     private Declined? ReadMany(ref Utf8JsonReader json)
     {
         if (json.TokenType != JsonTokenType.StartArray) return WrongShape;
+        if (route == RedisPath.Transaction && (Renamed?.RealNameOf("MULTI"u8) ?? Renamed?.RealNameOf("EXEC"u8)) is not null)
+            return Malformed("rename-command has changed MULTI or EXEC: use a script");
+
         if (route == RedisPath.Transaction) writer.Raw("*1\r\n$5\r\nMULTI\r\n"u8);
         while (json.Read() && json.TokenType != JsonTokenType.EndArray)
             if (ReadOne(ref json) is { } declined) return declined;

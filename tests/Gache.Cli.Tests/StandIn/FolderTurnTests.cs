@@ -187,6 +187,39 @@ public sealed class FolderTurnTests : IDisposable
         Assert.Null(ReadAsRedis());
     }
 
+    [Fact]
+    public async Task A_dump_that_Redis_writes_during_the_start_is_loaded_by_the_next_one()
+    {
+        LeaveFiles("dump", "old");
+        await Assert.ThrowsAsync<IOException>(() => StartAsync(meanwhile: () => Put(folder.Dump, "the last writes")));
+
+        await StartAsync();
+
+        Assert.Equal("the last writes", Keys);
+    }
+
+    [Fact]
+    public async Task An_older_dump_is_not_passed_over_when_appendonly_is_turned_off()
+    {
+        folder = folder with { IsAppendOnly = true };
+        (await SaveAndWriteMoreAsync()).Save(static file => file.Write("newer"u8), writesDump: false, isLast: true);
+        folder = folder with { IsAppendOnly = false };
+
+        await AssertStopsAsync("may lack the last writes");
+    }
+
+    [Fact]
+    public async Task A_server_does_not_load_the_append_only_files_of_another_one_over_its_data()
+    {
+        folder = folder with { IsAppendOnly = true };
+        Save(await SaveAndWriteMoreAsync(), isLast: true);
+        folder = folder with { DumpName = "other.rdb" };
+        (await StartAsync()).Save(static file => file.Write("of the other"u8), writesDump: false, isLast: true);
+        folder = folder with { DumpName = "dump.rdb" };
+
+        await AssertStopsAsync("another appendfilename");
+    }
+
     private static void Put(string path, string text)
     {
         Directory.CreateDirectory(Path.GetDirectoryName(path)!);
@@ -219,7 +252,7 @@ public sealed class FolderTurnTests : IDisposable
     private string? Read(string path) => RedisFolder.GuardedHomeOf(path) is not null ? null
         : File.ReadAllText(path == folder.Manifest ? Path.Combine(path, "..", File.ReadAllText(path).Split(' ')[1]) : path);
 
-    private async Task<FolderTurn> StartAsync()
+    private async Task<FolderTurn> StartAsync(Action? meanwhile = null)
     {
         Directory.CreateDirectory(folder.Home);
         var turn = new FolderTurn(folder, TimeProvider.System, warnings.Add)
@@ -232,6 +265,7 @@ public sealed class FolderTurnTests : IDisposable
             return Task.CompletedTask;
         });
         if (!Directory.Exists(folder.NodeFolder)) Keys = "";
+        meanwhile?.Invoke();
         turn.TakeOver();
         return turn;
     }
@@ -248,5 +282,5 @@ public sealed class FolderTurnTests : IDisposable
     }
 
     private async Task AssertStopsAsync(string reason) =>
-        Assert.Contains(reason, (await Assert.ThrowsAsync<StartException>(StartAsync)).Message, StringComparison.Ordinal);
+        Assert.Contains(reason, (await Assert.ThrowsAsync<StartException>(() => StartAsync())).Message, StringComparison.Ordinal);
 }
