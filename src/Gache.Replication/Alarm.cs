@@ -148,6 +148,12 @@ public enum AlarmCode
     /// <summary>Another node has another value of an option that must be equal.</summary>
     OptionsDiffer,
 
+    /// <summary>The cluster has an option that deletes keys, although no living node was given it.</summary>
+    OptionInherited,
+
+    /// <summary>All members of the shard are new, so its past is shorter than it should be.</summary>
+    PastShort,
+
     /// <summary>Some nodes of the cluster demand a password, and others serve all keys without one.</summary>
     PasswordMissing,
 

@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Gache.Primitives;
 using Gache.Replication.Health;
 
@@ -30,11 +31,15 @@ public enum ReplicaRole
 /// <param name="LagEntries">How many entries the member is behind. The leader knows this of every member, other replicas only of themselves. Null if
 /// unknown.</param>
 /// <param name="IsReachable">True if the member was heard within an election timeout. The leader knows this of every member, other replicas only of
-/// the leader. While nobody leads, it is false for members without a connection. Null if unknown.</param>
+/// the leader, and of members that it has not heard for a second.
+/// While nobody leads, it is false for members without a connection. Null if unknown.</param>
 public sealed record MemberStatus(NodeId Node, string RaftAddress, string ApiAddress, string Role, ulong? LagEntries, bool? IsReachable)
 {
     /// <summary>True if the leader has not heard the member for a minute. Only the leader knows this.</summary>
     public bool IsMissing { get; init; }
+
+    /// <summary>True if the member neither votes nor answers, as one that a successor has replaced.</summary>
+    public bool IsSilentLearner => Role == "learner" && IsReachable is false;
 
     /// <summary>The member's zone: the one that it was given, or else the host of its raft address.</summary>
     public string Zone { get; init; } = "";
@@ -140,6 +145,9 @@ public sealed record ReplicaStatus
     /// <summary>This node among <see cref="Members"/>; null if it is no member.</summary>
     public MemberStatus? Own => Members.FirstOrDefault(member => member.Node == Node);
 
+    /// <summary>The latest members that were dropped for their silence, and that no operator has removed since.</summary>
+    public ImmutableArray<NodeId> Dropped { get; init; } = [];
+
     /// <summary>The first index in the log.</summary>
     public required ulong FirstIndex { get; init; }
 
@@ -241,6 +249,9 @@ public sealed record ReplicaStatus
 
     /// <summary>The size of the files that are kept only for that, in bytes.</summary>
     public long PastBytes { get; init; }
+
+    /// <summary>True if the shard has dated moments before <see cref="EarliestDate"/>.</summary>
+    public bool IsPastCut { get; init; }
 
     /// <summary>The checksum of the state at <see cref="ChecksumIndex"/>.</summary>
     public required UInt128 Checksum { get; init; }

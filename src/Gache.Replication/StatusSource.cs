@@ -27,6 +27,7 @@ internal sealed class StatusSource(
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
     private const int LeaderlessTicks = 100; // a second
+    private const int UnreachableTicks = 100; // a new leader needs a moment to hear everybody
 
     private static readonly Alarm ChecksumsDiffer = new(
         AlarmCode.ChecksumsDiffer,
@@ -102,6 +103,7 @@ internal sealed class StatusSource(
             Unplaced = members.Vote.Unplaced,
             FailuresTolerated = core.IsLeaderHeard ? Placement.FailuresTolerated(configuration, IsAlive) : 0,
             MaintenanceLeft = members.Maintenance.Left,
+            Dropped = configuration.Dropped,
             FirstIndex = core.FirstIndex,
             LastIndex = core.LastIndex,
             LastTerm = core.LastTerm,
@@ -133,6 +135,7 @@ internal sealed class StatusSource(
             MaxKeptAnswers = space.Answers.Limit,
             FreeDiskBytes = space.FreeBytes,
             EarliestDate = past.EarliestDate,
+            IsPastCut = past.IsCut,
             PastBytes = space.PastBytes,
             Checksum = comparison.Latest.Checksum,
             ChecksumIndex = comparison.Latest.Index,
@@ -186,6 +189,10 @@ internal sealed class StatusSource(
             isReachable = follower.SilentTicks < SpaceWatch.RecentTicks;
             isMissing = IsMissing(member);
         }
+        else if (core.IsLeaderHeard && member.Id != core.Leader && members.Silences.TicksOf(member.Id) >= UnreachableTicks)
+        {
+            isReachable = IsAlive(member.Id);
+        }
         else if (!core.IsLeaderHeard && !connectedPeers.Contains(member.Id))
         {
             isReachable = false; // without a leader, a member without a connection counts as missing; a connection proves nothing, because the process may be paused
@@ -236,14 +243,33 @@ internal sealed class StatusSource(
     private Alarm Missing(Member member) => new(
         AlarmCode.MemberMissing,
         $"member {member.Id} at {member.ApiAddress} has not answered for over a minute"
-        + (core.Configuration.IsVoter(member.Id) ? ", but still counts for the majority" : "")
-        + ". Start it again. If it is gone for good, "
-        + (figures.Level >= FeatureLevels.Fifth && state.Options.ReplaceAfter > TimeSpan.Zero && core.Configuration.IsVoter(member.Id)
-            ? $"start a successor with --raft-join {state.LeaderApi}, or " : "")
+        + DescribeRepair(member)
         + $"type gache cluster remove {member.ApiAddress} --at {state.LeaderApi}")
     {
         Subject = member.ApiAddress,
     };
+
+    private string DescribeRepair(Member missing)
+    {
+        Configuration present = core.Configuration;
+        bool heals = figures.Level >= FeatureLevels.Fifth && state.Options.ReplaceAfter > TimeSpan.Zero;
+        string when = present.HeldUntil != 0 ? "after the maintenance" : "after --replace-after";
+        string drop = heals ? $"The shard drops it {when}. To do that now, " : "If it is gone for good, ";
+        if (!present.IsVoter(missing.Id)) return $". It has no vote, so the majority does not depend on it. {drop}";
+
+        const string Counts = ", but still counts for the majority. ";
+        if (heals && present.Voters.Count(IsAlive) >= Math.Max(present.Size, 3)) return $"{Counts}Enough other voters answer. {drop}";
+        Member? next = present.Members.FirstOrDefault(one => present.IsLearner(one.Id) && IsAlive(one.Id)
+            && !(WaitsLong(one) && members.Peers.PriorityOf(one.Id) == 0)); // such a spare never votes
+        string successor = !heals ? ""
+            : next is null ? $"start a successor with --raft-join {state.LeaderApi}, or "
+            : $"wait for the node at {next.ApiAddress}, which takes its place {(WaitsLong(next) ? when : "at once")} "
+                + "if it has caught up and has enough disk and memory, or ";
+        return $"{Counts}Start it again. If it is gone for good, {successor}";
+
+        bool WaitsLong(Member learner) =>
+            figures.Level < FeatureLevels.Sixth ? learner.IsSpare : members.Peers.ProcessOf(learner.Id) is { IsSpare: true };
+    }
 
     private Alarm? DescribeMemory(long usedBytes, ShardSpace shard)
     {

@@ -47,6 +47,7 @@ internal sealed class NodeAlarms(Router router, Func<IShard?> shard, Func<IEnume
         // A node that only forwards is meant to be in no shard.
         if (shard()?.Status is not { } status || router.Cluster is { RoutesOnly: true }) yield break;
         foreach (Alarm alarm in status.Alarms) yield return alarm;
+        if (shard()?.PastAlarm is { } past) yield return past;
         if (ZoneAlarm.Of(status, router.Cluster?.View) is { } risk) yield return risk;
         if (status is { LeaderCondition: LeaderCondition.RefusesWrites, Role: not ReplicaRole.Leader })
             yield return new Alarm(AlarmCode.LeaderReadOnly, $"the leader at {status.LeaderApi} {status.LeaderCondition.Describe()}");

@@ -70,6 +70,7 @@ internal sealed partial class ClusterLink : ICallHandler
             FoundingWaits = () => planned?.Waiting ?? bootstrap?.Waiting ?? "",
             FoundingVeto = () => node.Plan is null or { IsFirstShard: true } ? claim : null,
             CallAddress = options.Address,
+            HasClusterMembers = options.Members.Any(address => address != options.Address),
             IsGossiping = () => cluster is not null,
             OtherShards = NodesOfOtherShards,
             HeardOfGossip = address => BeginGossip([address]),

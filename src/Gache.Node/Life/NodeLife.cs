@@ -23,7 +23,7 @@ internal sealed class NodeLife : IAsyncDisposable
     private readonly CancellationTokenSource stopping = new();
     private readonly TaskCompletionSource<NodeEnd> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock gate = new(); // held while a member is opened or begun, and while its lineage changes
-    private PeerIdentity? claimant; // a member of another shard that dialled before this node had a replica
+    private Claim? claimant; // a member of another shard that dialled before this node had a replica
     private volatile Standing standing;
     private Task work = Task.CompletedTask;
     private Task watching = Task.CompletedTask;
@@ -98,6 +98,9 @@ internal sealed class NodeLife : IAsyncDisposable
     /// <summary>Completes when the node must end by itself.</summary>
     public Task<NodeEnd> Ended => ended.Task;
 
+    /// <summary>True if this node's options create a cluster in an empty folder, without asking any other node.</summary>
+    public bool WouldCreateCluster => options is { JoinAddresses: [], Plan: null, HasClusterMembers: false, RoutesOnly: false };
+
     private bool IsMeantToJoin => options.JoinAddresses.Count > 0 || options.Plan is { IsUnlisted: true };
 
     /// <summary>Returns the end of a node that a failure causes.</summary>
@@ -156,19 +159,22 @@ internal sealed class NodeLife : IAsyncDisposable
     /// Handles a member of another shard that looks for one of its own members at this address. A node that is about to create a shard,
     /// or is still its only voter, must not serve then. The operator meant the existing shard.
     /// </summary>
-    public void NoteClaim(PeerIdentity dialler)
+    /// <param name="dialler">The member that calls.</param>
+    /// <param name="replaced">The node that was here, if its shard has already replaced it.</param>
+    public void NoteClaim(PeerIdentity dialler, NodeId replaced = default)
     {
-        Interlocked.Exchange(ref claimant, dialler); // first, so that a member that begins meanwhile sees it
+        var claim = new Claim(dialler.Shard, replaced.IsNone ? ClaimOf(dialler) : ClaimOf(dialler, replaced));
+        Interlocked.Exchange(ref claimant, claim); // first, so that a member that begins meanwhile sees it
         if (Phase.Member is { } member)
         {
             Interlocked.Exchange(ref claimant, null);
-            FenceIfAlone(member, dialler);
+            member.Replica.StandBackIfAlone(claim.Advice);
             return;
         }
 
         Seeker.Meet(dialler);
         if (IsMeantToJoin) return; // the seeker creates no shard now, and asks the caller's address as well
-        states.TryNoteClaim(ClaimOf(dialler));
+        states.TryNoteClaim(claim.Advice);
     }
 
     /// <summary>Cancels the work of the present state, and stops a running member in good order.</summary>
@@ -354,12 +360,13 @@ internal sealed class NodeLife : IAsyncDisposable
 
         watching = Task.WhenAll(
             WatchForSuccessorAsync(member),
+            EndOnFailureAsync(WatchReplacementsAsync(member)),
             predecessors is null ? Task.CompletedTask : EndOnFailureAsync(predecessors.RunAsync(() => ReplicaOf(member), stopping.Token)));
 
         void TakeClaim()
         {
-            if (Interlocked.Exchange(ref claimant, null) is { } dialler && Succeeded.All(old => old.Shard != dialler.Shard))
-                FenceIfAlone(member, dialler);
+            if (Interlocked.Exchange(ref claimant, null) is { } claim && Succeeded.All(old => old.Shard != claim.Shard))
+                member.Replica.StandBackIfAlone(claim.Advice);
         }
     }
 
@@ -381,6 +388,22 @@ internal sealed class NodeLife : IAsyncDisposable
         var listed = new ListedNodes(options.JoinClient);
         member.Announcement = new Announcement(options, listed, who, Identity.Nonce, request, logger) { Succeeded = Succeeded };
         return member.Announcement.RunAsync(loaded, () => ReplicaOf(member)?.Status, stopping.Token);
+    }
+
+    /// <summary>Looks after what replaced members leave behind: a free address, and a shorter past.</summary>
+    private async Task WatchReplacementsAsync(RunningMember member)
+    {
+        if (options.RaftAddress is null || options.Replica.Settings is not { } live) return;
+        var guard = new FounderGuard(live, options.Time, WouldCreateCluster, Transport.Claim);
+        Task asking = Task.CompletedTask; // a silent member must not hold up the guard
+        CancellationToken stop = stopping.Token;
+        while (ReplicaOf(member)?.Status is { } status)
+        {
+            guard.Check(status);
+            if (asking.IsCompleted)
+                asking = EndOnFailureAsync(member.Past.RefreshAsync(status, api => options.JoinClient.ReportAsync(api, stop)));
+            await Task.Delay(ShardSeeker.Listen / 3, options.Time, stop).ConfigureAwait(false);
+        }
     }
 
     private async Task WatchForSuccessorAsync(RunningMember member)
@@ -466,7 +489,10 @@ internal sealed class NodeLife : IAsyncDisposable
         Run(JoinAsync(joining, member.Who.Shard));
     }
 
-    private void FenceIfAlone(RunningMember member, PeerIdentity dialler) => member.Replica.StandBackIfAlone(ClaimOf(dialler));
+    private string ClaimOf(PeerIdentity dialler, NodeId replaced) =>
+        $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}, which has replaced its member here and goes on. "
+        + $"To rejoin it, start this node with --raft-join {dialler.ApiAddress} and an empty data folder. "
+        + $"For another database here, type gache cluster remove {replaced} --at {dialler.ApiAddress}, and start this node again";
 
     private string ClaimOf(PeerIdentity dialler) =>
         $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}: "
@@ -501,6 +527,8 @@ internal sealed class NodeLife : IAsyncDisposable
             Fail(failure);
         }
     }
+
+    private sealed record Claim(ShardId Shard, string Advice);
 
     /// <summary>One value, because others must hear of a shard together with the lost ones that it has replaced.</summary>
     private sealed record Standing(PeerIdentity Identity, ShardLineage? Lineage);

@@ -24,6 +24,7 @@ internal sealed class RunningMember : IDisposable
         NodeId node = Who.Node;
         folder.KeepIdentity(Who);
         if (options.Replica.Past is not null) folder.DeleteFormerPasts(node);
+        Past = new PastWatch(PastWatch.ReadJoin(folder, Who.Shard), options.Replica.Past?.KeepFor ?? TimeSpan.Zero, options.Time);
         start = ReplicaStart.OpenOrStaySilent(options.Files, folder, Who, options.Log, options.Raft, options.Random);
         RefuseUnreachable();
         (ulong committed, ulong committedTerm) = recoveries.ReadCommitted(node);
@@ -70,6 +71,9 @@ internal sealed class RunningMember : IDisposable
 
     /// <summary>The shards that the member's shard has replaced, and the search for one that replaced it.</summary>
     public ShardLineage Lineage { get; }
+
+    /// <summary>Knows whether the shard's past is too short.</summary>
+    public PastWatch Past { get; }
 
     /// <summary>The member's identity.</summary>
     public FolderIdentity Who => Lineage.Who;

@@ -111,6 +111,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         }
     }
 
+    /// <inheritdoc/>
+    public Alarm? PastAlarm => life.Phase.Member is { } member ? member.Past.AlarmOf(member.Replica.Status) : null;
+
     /// <summary>Starts to create a shard, to join one, or to continue with the data in the folder.</summary>
     /// <exception cref="LogDamagedException">The data is damaged. <see cref="ReplicaStart.Open"/> lists the other exceptions.</exception>
     public void Start() => life.Start();
@@ -126,6 +129,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         {
             Objection = now.Shard.IsNone ? seeker.Objection : null,
             Consent = seeker.Consent,
+            Cluster = now.Cluster,
+            ShortPastDate = status is null ? 0 : phase.Member!.Past.ShortDateOf(status),
             Plan = options.Plan?.Text,
             CallAddress = options.CallAddress,
             IsGossiping = options.IsGossiping(),
@@ -328,6 +333,13 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         return own.Shard.IsNone
             ? $"node {own.Node} at {own.RaftAddress} belongs to no shard yet; node {expectedReceiver} is not here"
             : $"node {own.Node} at {own.RaftAddress} is still starting";
+    }
+
+    /// <inheritdoc/>
+    public void Claimed(PeerIdentity dialler, NodeId former)
+    {
+        if (!life.WouldCreateCluster || life.Phase.Recovery is not null) return;
+        if (!dialler.Cluster.IsNone && dialler.Cluster != life.Identity.Cluster) life.NoteClaim(dialler, former);
     }
 
     /// <summary>Closes a stopped node at once. <see cref="DisposeAsync"/> also waits for cancelled work, on the thread pool.</summary>

@@ -93,6 +93,9 @@ public sealed record ShardNodeOptions
     /// <summary>Returns true if the node gossips.</summary>
     public Func<bool> IsGossiping { get; init; } = static () => false;
 
+    /// <summary>True if the node asks other nodes of <c>--cluster-members</c> before it creates a shard.</summary>
+    public bool HasClusterMembers { get; init; }
+
     /// <summary>Returns <see cref="FolderReport.OtherShards"/> for a member of this shard.</summary>
     public Func<ShardId, IReadOnlyList<string>> OtherShards { get; init; } = static _ => [];
 

@@ -24,6 +24,32 @@ internal sealed class OptionComparison(LiveSettings live, Router router, Func<IS
         return OfMembers(status).Concat(router.Cluster is { } cluster ? OfOthers(cluster, status) : []);
     }
 
+    /// <inheritdoc cref="Inherited(LiveSettings, ReplicaStatus, IReadOnlyList{NodeView})"/>
+    public IEnumerable<Alarm> Inherited() =>
+        shard()?.Status is { } status ? Inherited(live, status, router.Cluster?.View.WithoutFormerMembers() ?? []) : [];
+
+    /// <summary>Returns an alarm for each option that deletes keys, and that the cluster has only from nodes that are gone.</summary>
+    public static IEnumerable<Alarm> Inherited(LiveSettings live, ReplicaStatus status, IReadOnlyList<NodeView> nodes)
+    {
+        if (status is not { IsLeaderHeard: true, HasCaughtUp: true }) yield break;
+        if (live.Values.Evict is not null && live.Known.Cluster.TextOf(SettingId.Evict) is null && IsInherited(ClusterOption.Evict))
+            yield return Of(ClusterOption.Evict, "send CONFIG SET evict none");
+        if (live.Values.AllowsFlush && IsInherited(ClusterOption.Flush))
+            yield return Of(ClusterOption.Flush, "restart the nodes one by one with GACHE_REDIS_FLUSH=false");
+
+        // A silent voter may only be restarting. A node that has not told its options may have been given any.
+        bool IsInherited(ClusterOption option) => live.Own.Taken.Contains(option) && status.Members
+            .Where(static member => !member.IsSilentLearner && !member.IsMissing).Select(static member => member.Options)
+            .Concat(nodes.Where(node => node.Record.Shard != status.Shard).Select(static node => node.Record.Options))
+            .All(told => OptionTexts.IsTaken(option, told));
+
+        static Alarm Of(ClusterOption option, string remedy) => new(
+            AlarmCode.OptionInherited,
+            $"{option.Name} is in force, but no living node was given it: the cluster has it from former nodes. "
+            + $"To keep it, add it to the nodes' options. To end it, {remedy}")
+        { Subject = option.Name };
+    }
+
     /// <summary>Makes a value the cluster's if the members of its first shard agree on it, and no other shard holds another one.</summary>
     public void PublishAgreed()
     {

@@ -150,7 +150,8 @@ internal class NodeParts
     protected virtual IEnumerable<Alarm> OtherAlarms()
     {
         Alarm?[] single = [Access?.Alarm, SettingsExchange.Capacity.Alarm, Channels.Alarm];
-        return SettingsExchange.Options.Alarms().Concat(Settings.Alarms()).Concat(single.OfType<Alarm>());
+        return SettingsExchange.Options.Alarms().Concat(SettingsExchange.Options.Inherited())
+            .Concat(Settings.Alarms()).Concat(single.OfType<Alarm>());
     }
 
     private void Use(SettingValues values)

@@ -21,6 +21,9 @@ public interface IShard
     /// <summary>The current status of the replica. It is cheap to read.</summary>
     ReplicaStatus Status { get; }
 
+    /// <summary>The alarm <see cref="AlarmCode.PastShort"/>, or null. Each request reads the status, so that does not compute it.</summary>
+    Alarm? PastAlarm => null;
+
     /// <summary>The counters of the replica since the process started.</summary>
     ReplicaCounters Counters { get; }
 

@@ -27,6 +27,9 @@ internal sealed class PastKeeper(StepState state, SnapshotFolder snapshots, Spac
     /// <summary>The earliest moment that this replica can give, in milliseconds since 1970; 0 if it can give none.</summary>
     public ulong EarliestDate { get; private set; }
 
+    /// <summary>True if the shard has dated moments before <see cref="EarliestDate"/>.</summary>
+    public bool IsCut => oldest is { Calendar.IsSet: true };
+
     /// <summary>Trims the past if that may be needed. Called every tenth tick, while the step has the store.</summary>
     public void Check()
     {

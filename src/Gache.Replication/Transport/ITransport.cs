@@ -22,6 +22,11 @@ public interface ITransport : IDisposable
     /// <summary>Dials an address once and returns who is there. Returns null if no gache node answered in time.</summary>
     Task<PeerIdentity?> ProbeAsync(string raftAddress);
 
+    /// <summary>Dials the address of a replaced member once. A node there gets <see cref="ITransportEvents.Claimed"/>.</summary>
+    void Claim(PeerAddress former)
+    {
+    }
+
     /// <summary>Returns why the last attempt to connect to a peer failed, in words for a person. Returns null if it is connected or was not dialled yet. Any thread
     /// may call it.</summary>
     string? FaultOf(NodeId peer) => null;
@@ -50,4 +55,9 @@ public interface ITransportEvents
     /// call. The replica checks shard, cluster, and the id that the dialler expects. Returns the text of a refusal, or null to accept.
     /// </summary>
     string? Judge(PeerIdentity dialler, NodeId expectedReceiver);
+
+    /// <summary>Called when a node says that its shard has replaced a member at this address.</summary>
+    void Claimed(PeerIdentity dialler, NodeId former)
+    {
+    }
 }

@@ -81,14 +81,19 @@ public sealed class TcpTransport : ITransport
     }
 
     /// <inheritdoc/>
-    public Task<PeerIdentity?> ProbeAsync(string raftAddress)
+    public Task<PeerIdentity?> ProbeAsync(string raftAddress) => ProbeAsync(raftAddress, former: default);
+
+    /// <inheritdoc/>
+    public void Claim(PeerAddress former) => _ = ProbeAsync(former.RaftAddress, former.Node);
+
+    private Task<PeerIdentity?> ProbeAsync(string raftAddress, NodeId former)
     {
         var met = new TaskCompletionSource<PeerIdentity?>(TaskCreationOptions.RunContinuationsAsynchronously);
         environment.Threads.Start($"gache probe {raftAddress}", () =>
         {
             Dialled dialled = new Dialler(environment).Dial(
                 raftAddress,
-                new Preamble(ConnectionKind.Probe, environment.Identity, default),
+                new Preamble(ConnectionKind.Probe, environment.Identity, former),
                 TransportTimes.Probe,
                 environment.Stopped);
             dialled.Wire?.Socket.Dispose();

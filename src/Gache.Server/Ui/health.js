@@ -81,14 +81,16 @@ export function judge({ isSilent, isReady, lines, alarms, shards, at, login }) {
       return alive < voters.length && alive - 1 < Math.floor(voters.length / 2) + 1;
     });
     const voter = down.find(votes);
-    const hasSpare = voter?.shard.members.some(member => member.spare && member.reachable !== false);
+    const successor = voter?.shard.members.find(member => !votes(member) && !member.spare && member.reachable !== false);
+    const hasSpare = !successor && voter?.shard.members.some(member => member.spare && member.priority !== 0 && member.reachable !== false);
     return {
       level: 'warning',
       text: t('down', { n: down.length, nodes: addresses(down) }),
       advice: [
-        { text: t('down.start') },
+        { text: t(voter ? 'down.start' : 'down.learner') },
+        ...(successor ? [{ text: t('down.joining', { nodes: successor.apiAddr }) }] : []),
         ...(hasSpare ? [{ text: t('down.spare') }] : []),
-        ...(voter && !hasSpare ? [{
+        ...(voter && !hasSpare && !successor ? [{
           text: t(voter.shard.size ? 'down.successor' : 'down.replace'),
           command: `gache cluster replace ${voter.apiAddr} --with HOST:RAFTPORT --at ${at}${login}`,
         }] : []),

@@ -50,6 +50,9 @@ public enum SettingId
     /// <summary><see cref="SettingValues.Evict"/>, in the form of <see cref="EvictOption"/>, which it overrides.</summary>
     Evict = 14,
 
+    /// <summary>The members that would create a cluster if they lost their disk: a line for each, with its id and raft address.</summary>
+    Founders = 32,
+
     /// <summary>The first of 32 ids for Redis's tuning of encodings. Clients only read these numbers back.</summary>
     FirstOfEncodings = 64,
 }

@@ -153,5 +153,15 @@ public sealed class ConnectionTests
         using Peer a = new(1), b = new(2);
         Assert.Equal(b.Identity, await a.ProbeAsync(b));
         Assert.Empty(b.Replica.Judged);
+        Assert.Empty(b.Replica.Claims);
+    }
+
+    [Fact]
+    public void A_claim_names_the_replaced_member_to_the_node_at_its_address()
+    {
+        using Peer a = new(1), b = new(2);
+        a.Transport.Claim(b.Address with { Node = new(9) });
+        Peer.Until(() => b.Replica.Claims.Contains((a.Id, new(9))), "b hears the claim");
+        Assert.Empty(b.Replica.Judged);
     }
 }

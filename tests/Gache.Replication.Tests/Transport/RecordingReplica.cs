@@ -48,6 +48,10 @@ internal sealed class RecordingReplica : ITransportEvents
 
     public void PeerDisconnected(NodeId peer) => News.Enqueue((peer, false, TimeProvider.System.GetTimestamp()));
 
+    public ConcurrentQueue<(NodeId Dialler, NodeId Former)> Claims { get; } = new();
+
+    public void Claimed(PeerIdentity dialler, NodeId former) => Claims.Enqueue((dialler.Node, former));
+
     public string? Judge(PeerIdentity dialler, NodeId expectedReceiver)
     {
         Judged.Enqueue((dialler, expectedReceiver));

@@ -94,6 +94,12 @@ public sealed class SimulatedTransport : ITransport
     }
 
     /// <inheritdoc/>
+    public void Claim(PeerAddress former)
+    {
+        if (identity is { } own) Travel(former.RaftAddress, there => there.events?.Claimed(own, former.Node));
+    }
+
+    /// <inheritdoc/>
     public void Dispose()
     {
         if (isDisposed) return;

@@ -4,6 +4,7 @@ using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Act;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
+using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Commands;
 
@@ -61,9 +62,22 @@ internal static class MemberSubcommands
         };
     }
 
+    private static Intention RemoveDropped(ShardJson shard, NodeId node) => new()
+    {
+        Does = [$"removes former member {node} from shard {ClusterView.Name(shard)}: it cannot come back, and its address is free"],
+        Needs = ["that this shard has dropped the node for its silence"],
+        Requests = [Request.Post(Path, new MembersRequest(Remove: node.ToString(), Shard: shard.Shard), Wire.Default.MembersRequest)],
+    };
+
     private static Plan Remove(ClusterView view, string name)
     {
-        if (view.Find(name, out (ShardJson Shard, MemberJson Member) node) is { } unknown) return Plan.Refused(unknown);
+        if (view.Find(name, out (ShardJson Shard, MemberJson Member) node) is { } unknown)
+        {
+            return NodeId.TryParse(name, out NodeId id) && view.Source?.Api is { } at && view.Find(at, out ShardJson own) is null
+                ? RemoveDropped(own, id)
+                : Plan.Refused(unknown);
+        }
+
         string who = $"{ClusterView.Name(node.Member)}, {ClusterView.RoleOf(node.Member)}";
         List<string> does = [$"removes {who}, from shard {ClusterView.Name(node.Shard)}; its copy of the shard no longer counts"];
         int voters = node.Shard.Members.Count(IsVoter);

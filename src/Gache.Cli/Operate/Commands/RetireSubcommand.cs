@@ -141,7 +141,8 @@ internal static class RetireSubcommand
                 .. shard.Members.Select(
                     member => Request.Post("/cluster/forget", new ForgetRequest(member.Id), Wire.Default.ForgetRequest)),
             ],
-            Afterwards = _ => $"done: shard {name} is retired. Delete the data folders of its nodes",
+            Afterwards = _ => $"done: shard {name} is retired. Its data folders hold the only past of its slots, which --as-of reads "
+                + "with --raft-dir. Keep one of them for --keep-log (a day by default), and delete the others",
         };
     }
 

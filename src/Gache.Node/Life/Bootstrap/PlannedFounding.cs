@@ -49,10 +49,12 @@ internal sealed class PlannedFounding(
 
     private async Task<string[]> FindClusterAsync(CancellationToken cancel)
     {
+        var cluster = new ListedCluster();
         while (true)
         {
-            (FolderReport[] members, string text) =
-                PlannedCluster.FindCluster(plan, await listed.AskAsync(plan.OtherShards, cancel).ConfigureAwait(false));
+            IReadOnlyList<ListedEntry> heard = await listed.AskAsync(plan.OtherShards, cancel).ConfigureAwait(false);
+            (FolderReport[] members, string text) = PlannedCluster.FindCluster(plan, heard);
+            if (plan.AddTo.Count > 0 && cluster.Check(heard, ref heard) is { } why) (members, text) = ([], $"{why}; ");
             foreach (FolderReport member in members) options.Replica.Settings?.Merge(member.Settings);
             if (members.Length > 0) return [.. members.Select(static member => member.CallAddress!).Distinct()];
             string goal = plan.AddTo.Count > 0

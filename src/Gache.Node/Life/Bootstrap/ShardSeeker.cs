@@ -21,6 +21,7 @@ internal sealed class ShardSeeker
     private readonly WaitingReason waiting;
     private readonly ILogger logger;
     private readonly ListedNodes listed;
+    private readonly ListedCluster cluster = new();
     private readonly Lock founding = new(); // held while this node agrees to a founding or founds itself, so that it never does both
     private volatile bool hasHeardOfShard;
     private volatile string? leftData; // says that the folder has data without an identity; null if it has none
@@ -152,6 +153,8 @@ internal sealed class ShardSeeker
             IReadOnlyList<ListedEntry> heard = await listed.AskAsync(options.JoinAddresses, stop).ConfigureAwait(false);
             IReadOnlyList<ListedEntry> others =
                 await listed.AskAsync(OtherAddresses(choosesShard ? unlisted?.List ?? known : known), stop).ConfigureAwait(false);
+            IReadOnlyList<ListedEntry> ofList = unlisted is null ? heard : [.. others.Where(one => unlisted.List.Contains(one.Address))];
+            if (was.IsNone && await RefusesAsync(cluster.Check(ofList, ref others), stop).ConfigureAwait(false)) continue;
             BootstrapDecision decision = rule.Decide(heard, others, Veto());
             objection = !hasListened ? "it first waits for calls from an existing shard that knows its address"
                 : decision.At is [string full, ..] ? $"the data folder of the node at {full} may have data" : null;
@@ -172,6 +175,7 @@ internal sealed class ShardSeeker
             if (choosesShard)
             {
                 others = await AskAllNamedAsync([.. heard, .. others], stop).ConfigureAwait(false);
+                if (await RefusesAsync(cluster.Check(ofList, ref others), stop).ConfigureAwait(false)) continue;
                 Vacancy? vacancy = vacancies.Find(others, waited);
                 request = request with { SeenMembers = vacancy?.SeenMembers ?? 0 };
                 decision = new BootstrapDecision(BootstrapAction.Ask, vacancy?.Members ?? [], Describe(vacancy, others));
@@ -255,6 +259,15 @@ internal sealed class ShardSeeker
         }
     }
 
+    /// <summary>Returns false if there is no reason to refuse the list. Otherwise reports the reason, and pauses.</summary>
+    private async Task<bool> RefusesAsync(string? reason, CancellationToken stop)
+    {
+        if (reason is null) return false;
+        waiting.Report(objection = reason);
+        await Task.Delay(Listen, options.Time, stop).ConfigureAwait(false);
+        return true;
+    }
+
     private FolderIdentity Found(PeerIdentity self, ShardId shard, FoundingPermit permit)
     {
         hasHeardOfShard = true;
@@ -279,6 +292,7 @@ internal sealed class ShardSeeker
         var recoveries = new RecoveryFiles(folder);
         recoveries.WriteSucceeded(who.Shard, known.Succeeds);
         recoveries.WriteLeaderTimes(who.Shard, known.Leader);
+        if (options.Replica.Past is not null) PastWatch.NoteJoin(folder, who.Shard, now);
         folder.WriteIdentity(who);
         options.LearnFrom(member);
         return who;
@@ -290,12 +304,12 @@ internal sealed class ShardSeeker
     /// </summary>
     private Task<FoundingPermit> PermitAsync(ShardId shard, CancellationToken stop)
     {
-        if (options.Founding is not { } cluster)
+        if (options.Founding is not { } askCluster)
             return Task.FromResult(new FoundingPermit(ClusterId.New(options.Random), null) { CreatesCluster = true });
 
         folder.WriteFounding(shard);
         waiting.Text = "waiting until the cluster lets this node found a shard";
-        return cluster(shard, stop);
+        return askCluster(shard, stop);
     }
 
     /// <summary>Returns why this node must not found a shard, whatever the others say about their folders; null if it may.</summary>

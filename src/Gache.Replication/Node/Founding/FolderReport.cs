@@ -23,6 +23,12 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     public static FolderReport NeedsPassword { get; } =
         Unclear with { Objection = "it needs another password: give this node the same --requirepass" };
 
+    /// <summary>The node's cluster; none without a shard, or from an earlier version.</summary>
+    public ClusterId Cluster { get; init; }
+
+    /// <summary>When the past of a new member begins, in milliseconds since 1970; 0 unless it is too short for that reason.</summary>
+    public ulong ShortPastDate { get; init; }
+
     /// <summary>Why the node agrees to no founding at the moment, without a full stop; null if nothing prevents it.</summary>
     public string? Objection { get; init; }
 

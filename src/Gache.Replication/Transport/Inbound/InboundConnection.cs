@@ -137,6 +137,7 @@ internal sealed class InboundConnection(Socket socket, TransportEnvironment envi
 
         if (preamble.Kind == ConnectionKind.Probe)
         {
+            if (!preamble.ExpectedReceiver.IsNone) replica.Claimed(preamble.Sender, preamble.ExpectedReceiver);
             wire.TrySendAll(new PreambleAnswer(own, null).Encode());
             return null;
         }

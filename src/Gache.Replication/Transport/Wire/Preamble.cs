@@ -21,7 +21,7 @@ internal enum ConnectionKind : byte
 /// <summary>The first message of a dialler.</summary>
 /// <param name="Kind">The purpose of the connection.</param>
 /// <param name="Sender">The dialler.</param>
-/// <param name="ExpectedReceiver">The node that the dialler wants to meet; none in a probe.</param>
+/// <param name="ExpectedReceiver">The node that the dialler wants to meet. In a probe: none, or the replaced member of a claim.</param>
 /// <param name="IsDialBack">
 /// True if the dialler dials only because the receiver dialled it. Without this, two nodes that dial back would keep each other connected for ever.
 /// </param>

@@ -43,6 +43,8 @@ internal static class FolderText
             }
 
             if (report.First is { } first) json.WriteString("first", first);
+            if (!report.Cluster.IsNone) json.WriteString("cluster", report.Cluster.ToString());
+            if (report.ShortPastDate != 0) json.WriteNumber("shortPast", report.ShortPastDate);
             if (report.Plan is { } plan) json.WriteString("plan", plan);
             if (report.CallAddress is { } calls) json.WriteString("calls", calls);
             if (report.IsGossiping) json.WriteBoolean("gossips", true);
@@ -88,6 +90,8 @@ internal static class FolderText
         return new FolderReport(node, Text(root, "api") ?? "", empty.GetBoolean(), shard, Text(root, "first"))
         {
             Objection = Text(root, "objection"), Consent = consent,
+            Cluster = ClusterId.TryParse(Text(root, "cluster"), out ClusterId cluster) ? cluster : default,
+            ShortPastDate = Number(root, "shortPast"),
             Plan = Text(root, "plan"), IsGossiping = IsTrue(root, "gossips"), Settings = ClusterSettings.FromBase64(Text(root, "settings")),
             CallAddress = Text(root, "calls") is { } calls && Addresses.TryParse(calls, out _) ? calls : null,
             OtherShards = ReadAddresses(root, "otherShards"),

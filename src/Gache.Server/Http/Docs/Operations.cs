@@ -635,6 +635,8 @@ internal static class Operations
         new("plan", "string", "its --shards or --add-to, with a checksum of its list"),
         new("calls", "string", "where it takes the calls of other shards"), new("gossips", "boolean", "whether it gossips there"),
         new("otherShards", "array", "with --shards: the API addresses of some living nodes of each other shard"),
+        new("cluster", "string", "the id of the node's cluster"),
+        new("shortPast", "integer", "when the past of a new member begins, in milliseconds since 1970, if that is later than it should"),
         new("settings", "string", "the settings of its cluster, in base64"),
         new("members", "object", "the API address of each member of its shard, by id"));
 

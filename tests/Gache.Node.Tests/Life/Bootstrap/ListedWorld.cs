@@ -231,7 +231,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
                 return new JoinAnswer(null, JoinRefusal.WrongShard, $"this is shard {shard}");
             return shard.IsNone
                 ? new JoinAnswer(new Refusal(RefusalCode.NotServing, "in no shard"), JoinRefusal.None, "in no shard")
-                : new JoinAnswer(null, JoinRefusal.None, "", new ClusterId(3), shard, request.Node);
+                : new JoinAnswer(null, JoinRefusal.None, "", node.Report().Cluster, shard, request.Node);
         });
 
         public async Task<FolderReport?> ReportAsync(string apiAddress, CancellationToken cancel)

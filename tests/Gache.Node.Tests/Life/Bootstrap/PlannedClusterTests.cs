@@ -88,7 +88,7 @@ public sealed class PlannedClusterTests
     [InlineData(false)]
     public async Task A_successor_finds_a_shard_of_which_the_list_has_no_address(bool isNamed)
     {
-        await using var world = new ListedWorld(3, seed: 1);
+        await using var world = new ListedWorld(3, seed: 1) { Permit = new(new ClusterId(3), null) };
         world.Change = (node, options) => options with
         {
             // n1 is listed. The other shard has only n2 left, which is not listed. They begin as shards of their own.

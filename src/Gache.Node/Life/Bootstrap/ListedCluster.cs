@@ -1,0 +1,55 @@
+using Gache.Replication.Node.Founding;
+
+namespace Gache.Node.Life.Bootstrap;
+
+/// <summary>Keeps a node with an empty folder out of the wrong cluster. A cloud gives a free address to any new machine.</summary>
+internal sealed class ListedCluster
+{
+    private readonly SortedDictionary<string, FolderReport> latest = new(StringComparer.Ordinal);
+
+    /// <summary>Returns why the node must join nobody; null if its list means one cluster.</summary>
+    /// <param name="listed">The answers from the operator's list.</param>
+    /// <param name="others">The answers from addresses that the node has learnt. Those of another cluster become silence.</param>
+    public string? Check(IEnumerable<ListedEntry> listed, ref IReadOnlyList<ListedEntry> others)
+    {
+        ListedAnswer[] answers = [.. listed.SelectMany(static entry => entry.Answers)];
+        foreach (ListedAnswer answer in answers.Where(static one => one.Report is { Node.IsNone: false }))
+            latest[answer.Address] = answer.Report!;
+
+        // The right nodes may be silent for a moment, and the wrong one must not win by that. So earlier answers count, too,
+        // until most of the members that this node has met answer for one cluster.
+        FolderReport[] present = MembersAmong(answers.Select(static one => one.Report)), met = MembersAmong(latest.Values);
+        FolderReport[] members = met is [] ? MembersAmong(others.SelectMany(static one => one.Answers).Select(static one => one.Report))
+            : 2 * present.Length > met.Length ? present
+            : met;
+        foreach (FolderReport one in members)
+        {
+            if (Array.Find(members, other => Differ(one, other)) is not { } foreign) continue;
+            return $"its list of addresses answers for two clusters: {Describe(one)}, but {Describe(foreign)}. It joins neither. "
+                + "Start it again with only addresses of the right cluster in --raft-join or --add-to";
+        }
+
+        others = [.. others.Select(entry => entry with { Answers = [.. entry.Answers.Select(WithoutForeign)] })];
+        return null;
+
+        ListedAnswer WithoutForeign(ListedAnswer answer) =>
+            answer.Report is { } report && members.Any(one => Differ(one, report)) ? answer with { Report = null } : answer;
+    }
+
+    private static FolderReport[] MembersAmong(IEnumerable<FolderReport?> reports) =>
+        [.. reports.OfType<FolderReport>().Where(static one => !one.Shard.IsNone).DistinctBy(static one => one.Node)];
+
+    private static string Describe(FolderReport member) =>
+        $"{member.ApiAddress} belongs to {(member.Cluster.IsNone ? $"shard {member.Shard}" : $"cluster {member.Cluster}")}";
+
+    /// <summary>Version 0.3.0 does not tell its cluster. But a shard that does not gossip is a whole cluster.</summary>
+    private static bool Differ(FolderReport one, FolderReport other)
+    {
+        if (other.Shard.IsNone || one.Shard == other.Shard || Continues(one, other) || Continues(other, one)) return false;
+        return one.Cluster.IsNone || other.Cluster.IsNone ? IsAlone(one) || IsAlone(other) : one.Cluster != other.Cluster;
+
+        static bool Continues(FolderReport next, FolderReport lost) => next.Succeeds.Any(old => old.Shard == lost.Shard);
+
+        static bool IsAlone(FolderReport member) => member is { IsGossiping: false, FeatureLevel: > 0 };
+    }
+}

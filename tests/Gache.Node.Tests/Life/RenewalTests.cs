@@ -1,0 +1,91 @@
+using Gache.Node.Life;
+using Gache.Node.Life.Bootstrap;
+using Gache.Node.Settings;
+using Gache.Node.Tests.Life.Bootstrap;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node.Founding;
+using Gache.Replication.Transport;
+using Gache.Simulation.Files;
+using Gache.Store.Commands;
+using Gache.Store.Settings;
+using Xunit;
+
+namespace Gache.Node.Tests.Life;
+
+/// <summary>Checks what replaced machines leave behind: an address, options, and a shorter past.</summary>
+public sealed class RenewalTests
+{
+    private readonly SteppedTime time = new();
+
+    [Fact]
+    public void A_leader_claims_only_the_free_address_of_a_dropped_first_node()
+    {
+        var live = new LiveSettings(new());
+        List<PeerAddress> claimed = [];
+        new FounderGuard(live, time, wouldCreateCluster: true, claimed.Add).Check(StatusOf(Voter(1), Voter(2)));
+        var guard = new FounderGuard(live, time, wouldCreateCluster: false, claimed.Add);
+        guard.Check(StatusOf(Voter(2), Voter(1)));
+        guard.Check(StatusOf(Voter(3), Voter(4)) with { Dropped = [new(2)] });
+        guard.Check(StatusOf(Voter(3), Voter(1) with { Node = new(5) }) with { Dropped = [new(1)] });
+        Assert.Empty(claimed);
+
+        guard.Check(StatusOf(Voter(3), Voter(4)) with { Dropped = [new(1), new(2)] });
+
+        Assert.Equal([new(new NodeId(1), "n1:7000")], claimed);
+        Assert.Empty(live.Known.Cluster.ForBackup().Ids);
+    }
+
+    [Fact]
+    public void Options_that_delete_keys_raise_an_alarm_when_their_last_node_is_replaced()
+    {
+        var live = new LiveSettings(new(), ClusterOption.All);
+        Assert.Empty(Raised(Voter(1)));
+        live.Merge(ClusterSettings.None.WithText(SettingId.FlushOption, "on", 1).WithText(SettingId.EvictOption, "db0/c*", 1));
+        MemberStatus old = Voter(1) with { Options = OptionTexts.Of(live.Values), IsReachable = false };
+
+        Assert.Empty(Raised(old));
+        Assert.Equal(["--evict", "--redis-flush"], Raised(old with { Role = "learner" }));
+
+        live.Merge(ClusterSettings.None.WithText(SettingId.Evict, "db0/c*", 1));
+        Assert.Equal(["--redis-flush"], Raised(Voter(1)));
+
+        IEnumerable<string> Raised(MemberStatus other) =>
+            OptionComparison.Inherited(live, StatusOf(Voter(2), other), []).Select(static alarm => alarm.Subject);
+    }
+
+    [Fact]
+    public async Task The_past_is_short_from_the_end_of_the_last_old_member_until_it_has_grown()
+    {
+        time.Advance(TimeSpan.FromDays(1));
+        ulong now = (ulong)time.GetUtcNow().ToUnixTimeMilliseconds();
+        var disk = new SimulatedFileSystem(new Random(1));
+        var folder = new DataFolder(disk, "/data");
+        folder.CreateNodeFolders(new NodeId(3));
+        PastWatch.NoteJoin(folder, new ShardId(7), time.GetUtcNow());
+        Assert.Equal(0, PastWatch.ReadJoin(folder, new ShardId(8))); // a recovery makes a new shard
+        var watch = new PastWatch(PastWatch.ReadJoin(folder, new ShardId(7)), TimeSpan.FromHours(2), time);
+        ReplicaStatus status = StatusOf(Voter(3), Voter(2), Voter(1)) with { EarliestDate = now, IsPastCut = true };
+        var ofNew = new FolderReport(new NodeId(2), "n2:8000", false, new ShardId(7), null) { ShortPastDate = now - 1 };
+        await watch.RefreshAsync(status, api => Task.FromResult(api == ofNew.ApiAddress ? ofNew : null));
+        Assert.Null(watch.AlarmOf(status));
+
+        status = status with { Members = [Voter(3), Voter(2), Voter(1) with { Role = "learner", IsReachable = false }] };
+
+        Assert.Contains(Replication.Past.PastMoment.NameDate(now - 1), watch.AlarmOf(status)?.Text, StringComparison.Ordinal);
+        Assert.Null(watch.AlarmOf(status with { IsPastCut = false }));
+        Assert.Null(watch.AlarmOf(status with { EarliestDate = now + 3_600_000 })); // cut by --keep-log-size
+        time.Advance(TimeSpan.FromHours(2));
+        Assert.Null(watch.AlarmOf(status));
+    }
+
+    private static MemberStatus Voter(byte n) => new(new NodeId(n), $"n{n}:7000", $"n{n}:8000", "voter", 0, true)
+    {
+        Options = OptionTexts.WithTaken(OptionTexts.Of(new()), ClusterOption.All),
+    };
+
+    private static ReplicaStatus StatusOf(params MemberStatus[] members) => ReplicaStatus.Outside(members[0].Node, "", 0) with
+    {
+        Role = ReplicaRole.Leader, IsLeaderHeard = true, HasCaughtUp = true, FeatureLevel = FeatureLevels.Fifth, Members = members,
+    };
+}

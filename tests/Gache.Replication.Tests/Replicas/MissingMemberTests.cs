@@ -1,0 +1,41 @@
+using Xunit;
+
+namespace Gache.Replication.Tests.Replicas;
+
+/// <summary>Checks what the members say about one that is silent.</summary>
+public sealed class MissingMemberTests
+{
+    [Fact]
+    public void A_follower_knows_within_seconds_that_another_is_dead_and_that_it_is_back()
+    {
+        using Room room = Room.OfVoters(3);
+        Seat[] followers = [.. room.Seats.Where(seat => !seat.Leads)];
+        followers[0].Kill();
+        room.Tick(300);
+        Assert.Equal(followers[0].Node, Assert.Single(followers[1].Replica.Status.Members, one => one.IsReachable is false).Node);
+
+        followers[0].Start();
+        room.Tick(100);
+        Assert.DoesNotContain(followers[1].Replica.Status.Members, one => one.IsReachable is false);
+    }
+
+    [Theory]
+    [InlineData(true, "wait for the node at")]
+    [InlineData(false, "The shard drops it after --replace-after")]
+    public void The_alarm_asks_for_a_successor_only_until_one_is_there(bool isSpare, string advice)
+    {
+        using Room room = Room.With(3, Room.ReplicaSizes with { ReplaceAfter = TimeSpan.FromMinutes(2) });
+        room.Seats.First(seat => !seat.Leads).Kill();
+        room.Tick(6_200);
+        Assert.Contains("start a successor", Text(), StringComparison.Ordinal);
+
+        Seat successor = room.AddSeat();
+        successor.IsSpare = isSpare;
+        room.Join(successor);
+        room.Tick(300);
+
+        Assert.Contains(advice, Text(), StringComparison.Ordinal);
+
+        string Text() => Assert.Single(room.Leader.Replica.Status.Alarms, alarm => alarm.Code == AlarmCode.MemberMissing).Text;
+    }
+}
