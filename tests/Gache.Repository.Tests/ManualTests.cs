@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Xunit;
 
@@ -71,6 +72,17 @@ public sealed partial class ManualTests
         AssertHas("README.zh.md", $"写入中断 {killed} ms（{kills} 次的中位数）。领导者只是失去响应时，写入中断 {paused} ms。");
     }
 
+    [Fact]
+    public void Each_alarm_has_one_row_in_the_page_of_remedies()
+    {
+        string members = Repository.Read("src/Gache.Replication/Alarm.cs").Split("enum AlarmCode")[1];
+        string[] codes = [.. EnumMember().Matches(members).Select(name => JsonNamingPolicy.KebabCaseLower.ConvertName(name.Value))];
+        string[] shown = [.. CodeInFirstCell().Matches(Repository.Read("docs/alarms.md")).Select(code => code.Groups[1].Value)];
+
+        Assert.NotEmpty(codes);
+        Assert.Equal(codes.Order(StringComparer.Ordinal), shown.Order(StringComparer.Ordinal));
+    }
+
     private static void AssertHas(string page, string text) =>
         Assert.True(Repository.Read(page).Contains(text, StringComparison.Ordinal), $"{page} must have this text:\n{text}");
 
@@ -129,4 +141,10 @@ public sealed partial class ManualTests
 
     [GeneratedRegex("(?m)^#{1,6} (.+)$")]
     private static partial Regex Heading();
+
+    [GeneratedRegex(@"(?m)(?<=^    )\w+")]
+    private static partial Regex EnumMember();
+
+    [GeneratedRegex(@"(?m)(?<=^\|[^|\n]*)`([a-z-]+)`")]
+    private static partial Regex CodeInFirstCell();
 }

@@ -37,7 +37,7 @@ public sealed partial class SystemdUnitTests
     [Fact]
     public void Each_exit_code_of_the_manual_is_either_worth_a_restart_or_not()
     {
-        string page = Repository.Read("docs/running.md");
+        string page = Repository.Read("docs/options.md");
         string section = page[page.IndexOf("\n## Exit codes\n", StringComparison.Ordinal)..].Split("\n## ")[1];
         string[] codes = [.. CodeRow().Matches(section).SelectMany(row => row.Groups[1].Value.Split(", "))];
         string[] final = Value("RestartPreventExitStatus").Split(' ');

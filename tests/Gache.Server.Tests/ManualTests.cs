@@ -17,7 +17,7 @@ public sealed partial class ManualTests
     private const string End = "<!-- /errors -->";
 
     private static readonly string HttpApi = File.ReadAllText(SourceFiles.PathOf("docs/http-api.md"));
-    private static readonly string Running = File.ReadAllText(SourceFiles.PathOf("docs/running.md"));
+    private static readonly string OptionsPage = File.ReadAllText(SourceFiles.PathOf("docs/options.md"));
 
     [Fact]
     public void The_manual_shows_all_errors()
@@ -90,7 +90,7 @@ public sealed partial class ManualTests
     {
         int[] scripts = [125, 127]; // exit codes of the ./gache script, before a program exists
         int[] programs = [.. typeof(ServerExitCode).GetFields(BindingFlags.Static | BindingFlags.Public).Select(field => (int)field.GetRawConstantValue()!)];
-        string section = Running[Running.IndexOf("\n## Exit codes\n", StringComparison.Ordinal)..].Split("\n## ")[1];
+        string section = OptionsPage[OptionsPage.IndexOf("\n## Exit codes\n", StringComparison.Ordinal)..].Split("\n## ")[1];
         int[] shown = [.. CodeRow().Matches(section).SelectMany(row => row.Groups[1].Value.Split(", ")).Select(code => int.Parse(code, CultureInfo.InvariantCulture))];
 
         Assert.Equal(programs.Concat(scripts).Order(), shown);

@@ -3,7 +3,7 @@ using Gache.Server.Options;
 
 namespace Gache.Server.Tests;
 
-/// <summary>Writes the table of options, which docs/running.md has between two markers. A test compares the two.</summary>
+/// <summary>Writes the table of options, which docs/options.md has between two markers. A test compares the two.</summary>
 internal static class OptionsMarkdown
 {
     public const string Begin = "<!-- options -->";

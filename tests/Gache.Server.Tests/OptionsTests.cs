@@ -426,12 +426,12 @@ public sealed class OptionsTests
     [Fact]
     public void The_manual_shows_all_options()
     {
-        string page = File.ReadAllText(SourceFiles.PathOf("docs/running.md"));
+        string page = File.ReadAllText(SourceFiles.PathOf("docs/options.md"));
         int begin = page.IndexOf(OptionsMarkdown.Begin, StringComparison.Ordinal);
         int end = page.IndexOf(OptionsMarkdown.End, StringComparison.Ordinal) + OptionsMarkdown.End.Length;
         string shown = begin < 0 || end < begin ? "" : page[begin..end];
 
-        Assert.True(shown == OptionsMarkdown.Write(), $"docs/running.md must have this, word for word:\n{OptionsMarkdown.Write()}");
+        Assert.True(shown == OptionsMarkdown.Write(), $"docs/options.md must have this, word for word:\n{OptionsMarkdown.Write()}");
     }
 
     private static ServerOptions Read(params string[] args) => Read(new Hashtable(), args);

@@ -1,6 +1,6 @@
 namespace Gache.Server.Options;
 
-/// <summary>One option, for the command line, the environment, the help and docs/running.md.</summary>
+/// <summary>One option, for the command line, the environment, the help and docs/options.md.</summary>
 /// <param name="Name">The name without dashes.</param>
 /// <param name="Placeholder">The word that stands for the value in the help; null for a switch.</param>
 /// <param name="Default">The default value, as a text for people.</param>
@@ -28,6 +28,6 @@ internal sealed record OptionRow(
     /// <summary>True for a list whose parts may also be given by repeating the option.</summary>
     public bool MayRepeat { get; init; }
 
-    /// <summary>True if the help and docs/running.md show the option.</summary>
+    /// <summary>True if the help and docs/options.md show the option.</summary>
     public bool IsShown => !IsForPrograms;
 }

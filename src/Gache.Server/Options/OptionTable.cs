@@ -2,7 +2,7 @@ using Gache.Store;
 
 namespace Gache.Server.Options;
 
-/// <summary>Every option, once: command line, environment, help and docs/running.md are made from these rows.</summary>
+/// <summary>Every option, once: command line, environment, help and docs/options.md are made from these rows.</summary>
 internal static class OptionTable
 {
     public const string VariablePrefix = "GACHE_";

@@ -80,7 +80,7 @@ public sealed class RecoverTests
         Assert.Equal(made, (await kept.ClusterAsync())!.Value.GetProperty("shard").GetString());
     }
 
-    /// <summary>Follows the steps of docs/operating.md for a restore, although the shard is alive.</summary>
+    /// <summary>Follows the steps of docs/recovery.md for a restore, although the shard is alive.</summary>
     [Fact]
     public async Task A_copy_of_a_member_of_a_live_shard_is_not_recovered_and_the_shard_continues()
     {
@@ -122,7 +122,7 @@ public sealed class RecoverTests
         Assert.Equal("new", await shard.ReadAsync(copied, "key"));
     }
 
-    /// <summary>As docs/operating.md says, one member's folder is copied while the member is stopped. Later all members are lost.</summary>
+    /// <summary>As docs/recovery.md says, one member's folder is copied while the member is stopped. Later all members are lost.</summary>
     [Fact]
     public async Task A_shard_comes_back_from_a_backup()
     {
@@ -400,7 +400,7 @@ public sealed class RecoverTests
     }
 
     /// <summary>
-    /// As docs/operating.md says, data that only an old member of a recovered shard has is read beside the living shard, and written back.
+    /// As docs/recovery.md says, data that only an old member of a recovered shard has is read beside the living shard, and written back.
     /// </summary>
     [Fact]
     public async Task Data_that_was_set_aside_can_be_read_and_copied_back()
