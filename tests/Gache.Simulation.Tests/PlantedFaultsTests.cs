@@ -65,11 +65,12 @@ public class PlantedFaultsTests
         TransactionHalfDone => MixedWorld.Of(Features.ManyKeys),
         ScanOfForeignSlots => MixedWorld.Of(Features.ManyKeys | Features.Shards),
 
-        // These need a write at the moment of a hand-over. Few writes have idempotency keys, because their answers slow a move down.
+        // These need a write at the moment of a hand-over. No write has an idempotency key, because stored answers slow a move down.
         HandedSlotServed or TakenWithoutChecksum => ShardSeedsTests.Options with
         {
             Faults = [],
-            Workload = new() { Clients = 10, Keys = 8, Tags = 2, MostThinking = TimeSpan.FromMilliseconds(150), Keyed = 0.05 },
+            Duration = TimeSpan.FromSeconds(40),
+            Workload = new() { Clients = 10, Keys = 8, Tags = 1, MostThinking = TimeSpan.FromMilliseconds(50), Keyed = 0, Waiting = 0 },
         },
         LateReleaseErases => MixedWorld.Of(Features.Shards, seconds: 120) with { Faults = [], Workload = new() { Clients = 1, Tags = 1 } },
         OlderStreamTakesOver => ShardSeedsTests.Options with { Faults = [], HasForeigners = false },
@@ -102,11 +103,12 @@ public class PlantedFaultsTests
         CalendarNeverCorrected => MixedWorld.Of(Features.Past | Features.Tallies) with { Faults = [FaultKind.Clock, FaultKind.Kill] },
         DamagedMemberVotes => RotSeedsTests.Options with { Faults = [FaultKind.Rot, FaultKind.Rot, FaultKind.BlackOut] },
         NotAppliedOnTruncation => new() { Machines = 5, Faults = [FaultKind.Split, FaultKind.OneWayCut, FaultKind.AtMessage] },
+        LateDurableCounted => new() { Faults = [FaultKind.SlowDisk, FaultKind.Isolate] },
         RecoveredTailTrusted => new() { Faults = [FaultKind.KillThenPowerLoss, FaultKind.SlowDisk, FaultKind.AtMessage] },
 
         // Only the check of the history finds these, at the world's end.
         >= AnyRevisionMatches and <= RevisionNotAwaited => new() { Duration = TimeSpan.FromMinutes(1) },
-        _ => new(),
+        _ => new() { Duration = TimeSpan.FromMinutes(3) },
     };
 }
 #endif

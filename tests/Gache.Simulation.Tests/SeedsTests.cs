@@ -8,8 +8,6 @@ namespace Gache.Simulation.Tests;
 /// <summary>Whole clusters under faults.</summary>
 public class SeedsTests
 {
-    private const ulong SeedThatWipes = 18; // few worlds wipe a folder, so it saves time to play this one first
-
     [Fact]
     public void No_seed_breaks_a_promise() => PlayedSeeds.Play(new WorldOptions(), 2);
 
@@ -19,9 +17,11 @@ public class SeedsTests
         var shorter = new WorldOptions { Duration = TimeSpan.FromMinutes(2) };
         HashSet<FaultKind> unseen = [.. Enum.GetValues<FaultKind>()];
         HashSet<NodeState> ways = [NodeState.Starting, NodeState.Bootstrapping, NodeState.Joining, NodeState.Rejoining];
-        foreach (ulong seed in SeedVariables.Range(30).OrderBy(seed => seed != SeedThatWipes).TakeWhile(_ => unseen.Count + ways.Count > 0))
+        foreach (ulong seed in SeedVariables.Range(30).TakeWhile(_ => unseen.Count + ways.Count > 0))
         {
-            WorldReport report = new World(seed, shorter).Run();
+            // Some faults need a whole shard, so later worlds have only those that are missing. Damage makes a member rejoin.
+            FaultKind[] faults = unseen.Count > 0 ? [.. unseen, FaultKind.Reset] : [FaultKind.Rot, FaultKind.Kill];
+            WorldReport report = new World(seed, shorter with { Faults = faults }).Run();
             Assert.Null(report.Violation);
             unseen.RemoveWhere(kind => report.Faults.GetValueOrDefault(kind) > 0);
             ways.ExceptWith(report.LoadedIn);

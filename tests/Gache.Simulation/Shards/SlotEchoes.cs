@@ -37,13 +37,21 @@ internal sealed class SlotEchoes(World world, SeededRandom random)
         if (!heard.TryGetValue(shard, out Queue<byte[]>? kept)) heard.Add(shard, kept = new Queue<byte[]>());
         kept.Enqueue(entry.Payload.ToArray());
         if (kept.Count > MostKept) kept.Dequeue();
+
+        // The end of an earlier stream does harm only while a later one runs. The network seldom delays it for just that time.
+        if (kind == CommandKind.BeginImport && !isStopped && SlotCommand.TryParse(entry.Payload.Span, out SlotCommand begin))
+            Propose(shard, (begin with { Kind = CommandKind.TakeOver, Stream = begin.Stream - 1 }).Encode());
     }
 
     private void Repeat()
     {
         SimulatedShard shard = random.Pick(world.Shards);
-        if (shard.Leader is not { Run.Replica: Replica replica } leader || !heard.TryGetValue(shard, out Queue<byte[]>? kept)) return;
-        byte[] command = [.. random.Pick(kept.ToArray())];
+        if (heard.TryGetValue(shard, out Queue<byte[]>? kept)) Propose(shard, [.. random.Pick(kept.ToArray())]);
+    }
+
+    private void Propose(SimulatedShard shard, byte[] command)
+    {
+        if (shard.Leader is not { Run.Replica: Replica replica } leader) return;
         world.Trace?.Add("echo", $"{(CommandKind)command[0]} again at {leader.Name}");
         leader.Process!.After(TimeSpan.Zero, () => _ = replica.WriteAsync(command).AsTask());
     }
