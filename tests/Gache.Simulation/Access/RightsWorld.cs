@@ -72,7 +72,8 @@ internal sealed class RightsWorld(World world, SeededRandom random, WorkloadOpti
         foreach (RightsNode node in Members())
         {
             TimeSpan now = world.Scheduler.Now;
-            if (owner is null || !CanReach(node.Run.Machine, owner) || AsksOwnShard(node, owner)) node.ReachableSince = TimeSpan.MaxValue;
+            bool reaches = owner is not null && CanReach(node.Run.Machine, owner) && !AsksOwnShard(node, owner) && !IsReplaced(node.Run);
+            if (!reaches) node.ReachableSince = TimeSpan.MaxValue;
             else if (node.ReachableSince > now) node.ReachableSince = now;
             if (!node.Run.Process.IsRunning) node.RunningSince = TimeSpan.MaxValue;
             else if (node.RunningSince > now) node.RunningSince = now;
@@ -113,6 +114,10 @@ internal sealed class RightsWorld(World world, SeededRandom random, WorkloadOpti
     /// </summary>
     private static bool AsksOwnShard(RightsNode node, Machine owner) =>
         node.Run.Machine.Shard != owner.Shard && node.Run.Store?.PhaseOf(Slot) == SlotPhase.Owned;
+
+    /// <summary>Returns true for a machine that came back after its shard had replaced it. No leader talks to it until it joins.</summary>
+    private static bool IsReplaced(SimulatedNode node) =>
+        node.Machine.Shard.Leader?.Run?.Core is { } leader && leader.Configuration.Find(node.Core!.Id) is null;
 
     private bool CanReach(Machine one, Machine other) =>
         world.Network.Lines.IsOpen(one.RaftAddress, other.RaftAddress) && world.Network.Lines.IsOpen(other.RaftAddress, one.RaftAddress);
