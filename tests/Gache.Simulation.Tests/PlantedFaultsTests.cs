@@ -104,6 +104,7 @@ public class PlantedFaultsTests
         DamagedMemberVotes => RotSeedsTests.Options with { Faults = [FaultKind.Rot, FaultKind.Rot, FaultKind.BlackOut] },
         NotAppliedOnTruncation => new() { Machines = 5, Faults = [FaultKind.Split, FaultKind.OneWayCut, FaultKind.AtMessage] },
         LateDurableCounted => new() { Faults = [FaultKind.SlowDisk, FaultKind.Isolate] },
+        RepeatNotScheduled => new(), // short worlds seldom meet it
         RecoveredTailTrusted => new() { Faults = [FaultKind.KillThenPowerLoss, FaultKind.SlowDisk, FaultKind.AtMessage] },
 
         // Only the check of the history finds these, at the world's end.
