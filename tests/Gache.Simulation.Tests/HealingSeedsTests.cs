@@ -32,7 +32,10 @@ public class HealingSeedsTests
     internal static WorldOptions OfRollouts(ulong seed) =>
         MixedWorld.Of(Features.DefaultTimes | (seed % 4 == 0 ? Features.Shards : Features.None), seconds: 60) with
         {
-            HasRollouts = true, Faults = [], MovesSlots = false, MostHealing = TimeSpan.FromMinutes(3),
+            HasRollouts = true,
+            Faults = [],
+            MovesSlots = false,
+            MostHealing = TimeSpan.FromMinutes(3),
         };
 
     private static void HaveDeaths(IReadOnlyList<WorldReport> reports) =>

@@ -40,7 +40,8 @@ public class RedisSeedsTests
         // The other clients have keys with a time to live, and their history allows no early end. This policy may take them.
         WorldOptions options = MixedWorld.Of(Features.Eviction | Features.Tallies | Features.Workers) with
         {
-            Replica = CacheWrites.SmallReplica("volatile-lru"), Workload = new() { Clients = 0 },
+            Replica = CacheWrites.SmallReplica("volatile-lru"),
+            Workload = new() { Clients = 0 },
         };
         PlayedSeeds.Play(options, 1).HaveEach(2, RedisCounts.Evictions, RedisCounts.Tallies, RedisCounts.Jobs);
     }

@@ -105,7 +105,7 @@ internal sealed class AllNodes(Router router, string ownAddress) : ICallHandler
     public SortedSet<string> AddressesWith(IEnumerable<NodeReply> replies)
     {
         IEnumerable<string> known = (router.Cluster?.View.WithoutFormerMembers() ?? []).Select(static one => one.Record.ApiAddress);
-        return new SortedSet<string>([.. known, .. router.GoneMembers(), .. replies.Select(static one => one.Node)], StringComparer.Ordinal);
+        return new([.. known, .. router.GoneMembers(), .. replies.Select(static one => one.Node)], StringComparer.Ordinal);
     }
 
     /// <summary>Asks this node and all others. Returns a reply for each, with that of this node first.</summary>

@@ -280,7 +280,10 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         using var calls = CancellationTokenSource.CreateLinkedTokenSource(late);
         Task forwarding = MayForward() ? host.Runner.RunAsync(own, open, MayForward, calls.Token) : Task.CompletedTask;
         while (!forwarding.IsCompleted && !own.Status.IsLeaderless)
-            await forwarding.WaitAsync(LeaderCheckInterval, host.Router.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        {
+            await forwarding.WaitAsync(LeaderCheckInterval, host.Router.Time, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
 
         if (!forwarding.IsCompleted) calls.Cancel(); // a silent leader would hold its call until the deadline
         await forwarding.ConfigureAwait(false);

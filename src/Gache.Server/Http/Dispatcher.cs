@@ -1,4 +1,3 @@
-using Gache.Cluster.Watches;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Clients;

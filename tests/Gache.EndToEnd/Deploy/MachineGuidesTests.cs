@@ -7,7 +7,7 @@ namespace Gache.EndToEnd.Deploy;
 /// <summary>Runs the commands of <c>docs/replace-machines.md</c> and <c>docs/two-sites.md</c> (P17).</summary>
 public sealed class MachineGuidesTests
 {
-    [Fact]
+    [Fact, ShortForm]
     public async Task Three_new_machines_start_and_the_old_ones_stop_together()
     {
         string[][] lines = CommandsOf("replace-machines.md");
@@ -25,7 +25,7 @@ public sealed class MachineGuidesTests
         await Wait.UntilAsync("the size is five", async () => (await ShardAsync(nodes, 4)).GetProperty("size").GetInt32() == 5);
     }
 
-    [ThoroughFact]
+    [Fact]
     public async Task The_distant_copy_takes_over_when_all_voters_are_lost()
     {
         string[][] lines = CommandsOf("two-sites.md");

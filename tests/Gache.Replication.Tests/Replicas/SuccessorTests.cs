@@ -1,5 +1,4 @@
 using Gache.Raft.Membership;
-using Gache.Replication.Membership;
 using Gache.Store.Commands;
 using Xunit;
 

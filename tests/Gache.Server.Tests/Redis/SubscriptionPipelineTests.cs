@@ -94,7 +94,8 @@ public sealed class SubscriptionPipelineTests
 
         private Nodes(RealShard shard, TestNode leader, TestNode follower)
         {
-            (Leader, Follower, watches) = (leader, follower, new LoneWatches(shard.Node, this, watchBytes: 1 << 20, SystemThreads.Instance));
+            (Leader, Follower) = (leader, follower);
+            watches = new LoneWatches(shard.Node, this, watchBytes: 1 << 20, SystemThreads.Instance);
             counts = new RemoteSubscribers(TestNode.LoneRouter, leader.Host.Parts.Commands.Subscribers, new ByteBudget(long.MaxValue));
             LeaderCalls.Follow(follower, leader.Served);
             ReplicaStatus status = follower.Shard.Status;

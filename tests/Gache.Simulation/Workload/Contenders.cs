@@ -3,7 +3,6 @@ using Gache.Raft.Log;
 using Gache.Replication;
 using Gache.Replication.Requests;
 using Gache.Simulation.Nodes;
-using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
