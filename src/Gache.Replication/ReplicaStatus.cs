@@ -38,9 +38,6 @@ public sealed record MemberStatus(NodeId Node, string RaftAddress, string ApiAdd
     /// <summary>True if the leader has not heard the member for a minute. Only the leader knows this.</summary>
     public bool IsMissing { get; init; }
 
-    /// <summary>True if the member neither votes nor answers, as one that a successor has replaced.</summary>
-    public bool IsSilentLearner => Role == "learner" && IsReachable is false;
-
     /// <summary>The member's zone: the one that it was given, or else the host of its raft address.</summary>
     public string Zone { get; init; } = "";
 

@@ -57,7 +57,7 @@ internal sealed class PastWatch(long joinedDate, TimeSpan keepFor, TimeProvider 
     {
         ulong earliest = ShortDateOf(status);
         if (earliest == 0) return null;
-        foreach (MemberStatus member in status.Members.Where(one => one.Node != status.Node && !one.IsSilentLearner))
+        foreach (MemberStatus member in status.Members.Where(one => one.Node != status.Node && !one.IsGone))
             earliest = Math.Min(earliest, dates.GetValueOrDefault(member.Node));
 
         return earliest == 0 ? null : new Alarm(

@@ -39,7 +39,7 @@ internal sealed class OptionComparison(LiveSettings live, Router router, Func<IS
 
         // A silent voter may only be restarting. A node that has not told its options may have been given any.
         bool IsInherited(ClusterOption option) => live.Own.Taken.Contains(option) && status.Members
-            .Where(static member => !member.IsSilentLearner && !member.IsMissing).Select(static member => member.Options)
+            .Where(static member => !member.IsGone && !member.IsMissing).Select(static member => member.Options)
             .Concat(nodes.Where(node => node.Record.Shard != status.Shard).Select(static node => node.Record.Options))
             .All(told => OptionTexts.IsTaken(option, told));
 

@@ -45,7 +45,7 @@ public sealed class RenewalTests
         MemberStatus old = Voter(1) with { Options = OptionTexts.Of(live.Values), IsReachable = false };
 
         Assert.Empty(Raised(old));
-        Assert.Equal(["--evict", "--redis-flush"], Raised(old with { Role = "learner" }));
+        Assert.Equal(["--evict", "--redis-flush"], Raised(old with { IsGone = true }));
 
         live.Merge(ClusterSettings.None.WithText(SettingId.Evict, "db0/c*", 1));
         Assert.Equal(["--redis-flush"], Raised(Voter(1)));
@@ -70,7 +70,7 @@ public sealed class RenewalTests
         await watch.RefreshAsync(status, api => Task.FromResult(api == ofNew.ApiAddress ? ofNew : null));
         Assert.Null(watch.AlarmOf(status));
 
-        status = status with { Members = [Voter(3), Voter(2), Voter(1) with { Role = "learner", IsReachable = false }] };
+        status = status with { Members = [Voter(3), Voter(2), Voter(1) with { IsGone = true }] };
 
         Assert.Contains(Replication.Past.PastMoment.NameDate(now - 1), watch.AlarmOf(status)?.Text, StringComparison.Ordinal);
         Assert.Null(watch.AlarmOf(status with { IsPastCut = false }));
@@ -86,6 +86,10 @@ public sealed class RenewalTests
 
     private static ReplicaStatus StatusOf(params MemberStatus[] members) => ReplicaStatus.Outside(members[0].Node, "", 0) with
     {
-        Role = ReplicaRole.Leader, IsLeaderHeard = true, HasCaughtUp = true, FeatureLevel = FeatureLevels.Fifth, Members = members,
+        Role = ReplicaRole.Leader,
+        IsLeaderHeard = true,
+        HasCaughtUp = true,
+        FeatureLevel = FeatureLevels.Fifth,
+        Members = members,
     };
 }

@@ -1,5 +1,4 @@
 using System.Globalization;
-using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside.StandIn;
 
