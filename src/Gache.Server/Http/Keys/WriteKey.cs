@@ -140,10 +140,12 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
     {
         CancellationToken gone = context.RequestAborted;
         using CancellationTokenSource? link = write.Permit.LinkTo(ref gone);
-        bool hasLed = shard.Status.Role == ReplicaRole.Leader;
+        ReplicaStatus before = shard.Status;
         WriteAnswer answer = await shard.WriteAsync(write.Permit, command.Bytes, wait.Left, gone).ConfigureAwait(false);
 
         // The request had found its leader, so it is in no loop. A long wait may follow any number of handovers.
+        // Other nodes hear of a new leader a moment before its own status shows it. So a later term counts, too.
+        bool hasLed = before.Role == ReplicaRole.Leader || shard.Status.Term > before.Term;
         if (hasLed && ForwardedHop.CountOf(context) > 1) context.Features.Set(new ForwardedHop(1));
         if (answer.Refusal is { Code: RefusalCode.DeadlineInQueue } && write.Permit.Ended.IsCancellationRequested)
         {
