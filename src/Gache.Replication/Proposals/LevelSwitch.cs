@@ -102,7 +102,8 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
         string[] without = [.. members.Peers.WithoutLevel(level)];
         return without.Length == 0 ? null : new Refusal(
             RefusalCode.MemberTooOld,
-            $"not all members of this shard are known to run a version that can do this: {string.Join("; ", without)}. Upgrade or start them first, then type gache cluster upgrade",
+            $"not all members of this shard are known to run a version that can do this: {string.Join("; ", without)}. "
+            + "Upgrade or start them first, then type gache cluster upgrade. If one is gone for good, type gache cluster remove",
             RetryAfter: RetryAfter);
     }
 

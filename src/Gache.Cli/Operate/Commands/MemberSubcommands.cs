@@ -84,6 +84,8 @@ internal static class MemberSubcommands
         if (voters > 1 && node.Member.Api is { Length: > 0 } api && api == node.Shard.Leader)
             does.Add("it leads, so it hands over to another voter first, and the new leader removes it; requests wait during the change");
         if (IsVoter(node.Member)) does.Add(Left(voters - 1, voters));
+        foreach (MemberJson silent in node.Shard.Members.Where(one => IsVoter(one) && one.Reachable == false && one.Id != node.Member.Id))
+            does.Add($"voter {ClusterView.Name(silent)} does not answer, so it has already failed");
         int members = node.Shard.Members.Count(static one => IsVoter(one) || one.Reachable != false);
         if (IsVoter(node.Member) && node.Shard.Size is { } size) does.Add(DescribeSize(size, members - 1));
         List<string> needs = ["a majority of the current voters, and a majority of the voters that remain"];
