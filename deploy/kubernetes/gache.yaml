@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 987ea5c8e8d30344
+# Written by ./render from ../helm. Checksum: 27e61a4d7c92073d
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

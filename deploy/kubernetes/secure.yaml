@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 29ab611e2db84222
+# Written by ./render from ../helm. Checksum: 307020ff61db05b7
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

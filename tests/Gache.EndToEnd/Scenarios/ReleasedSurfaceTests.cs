@@ -46,6 +46,8 @@ public sealed partial class ReleasedSurfaceTests
     public async Task Routes_fields_codes_metrics_and_Redis_commands_are_there()
     {
         await using Shard shard = await Shard.StartOfClusterAsync(size: 1);
+        await Wait.UntilAsync("the node has a past", async () =>
+            (await shard.First.ClusterAsync())?.GetProperty("members")[0].TryGetProperty("earliestMoment", out _) is true);
         Answer problem = await shard.Client.SendAsync(HttpMethod.Get, shard.First.Key("no-such-key"));
         Answer cluster = await shard.Client.SendAsync(HttpMethod.Get, $"{shard.First.Url}/cluster");
         Answer api = await shard.Client.SendAsync(HttpMethod.Get, $"{shard.First.Url}/openapi.json");
