@@ -5,7 +5,7 @@ using Gache.EndToEnd.Harness;
 namespace Gache.EndToEnd.Scenarios;
 
 /// <summary>Replaces machines in random order and pace, with the default times and a password. Nobody types a command (P17).</summary>
-/// <remarks>It needs a quiet machine. <c>GACHE_ROLLOUTS=400</c> is the long form of about 45 minutes.</remarks>
+/// <remarks>It needs a quiet machine. <c>GACHE_ROLLOUTS=350</c> is the long form; the harness has ports for hardly more.</remarks>
 public sealed class RolloutMeasures : IAsyncDisposable
 {
     private const string Password = "open sesame";
