@@ -15,9 +15,10 @@ namespace Gache.Server.Resp;
 /// <summary>Writes the answer to INFO, with the lines that clients and monitoring tools read. All figures are those of this node.</summary>
 internal sealed class InfoText
 {
-    /// <summary>How long INFO waits for a busy store. It then shows the last known numbers of keys.</summary>
+    /// <summary>How long INFO waits for a busy store. It then shows the last known numbers of keys, or of unsaved changes.</summary>
     private static readonly TimeSpan LongestCount = TimeSpan.FromMilliseconds(250);
 
+    private static readonly Section Persistence = new("Persistence", Rights.None, static info => info.WritePersistence());
     private static readonly Section Keyspace = new("Keyspace", Rights.Observe, static info => info.WriteKeyspace());
 
     private static readonly Section[] Sections =
@@ -25,7 +26,7 @@ internal sealed class InfoText
         new("Server", Rights.None, static info => info.WriteServer()),
         new("Clients", Rights.None, static info => info.WriteClients()),
         new("Memory", Rights.Observe, static info => info.WriteMemory()),
-        new("Persistence", Rights.None, static info => info.WritePersistence()),
+        Persistence,
         new("Stats", Rights.Observe, static info => info.WriteStats()),
         new("Replication", Rights.None, static info => info.WriteReplication()),
         new("CPU", Rights.Observe, static info => info.WriteCpu()),
@@ -47,32 +48,32 @@ internal sealed class InfoText
     private readonly Grant grant;
     private readonly bool isCluster;
     private readonly bool isReplica;
-    private IReadOnlyList<DatabaseSize>? databases; // newer than those of the status
 
-    private InfoText(RedisServer server, Grant grant, (bool IsCluster, bool IsReplica) seenAs)
+    private InfoText(RedisServer server, Grant grant, (bool IsCluster, bool IsReplica) seenAs, ReplicaStatus? newer = null)
     {
-        (this.server, this.grant, status) = (server, grant, server.Shard?.Status);
+        (this.server, this.grant, status) = (server, grant, newer ?? server.Shard?.Status);
         (isCluster, isReplica) = seenAs;
     }
 
     /// <summary>Returns the wanted sections. It leaves out those that are unknown, or that the client may not see.</summary>
-    public static string Write(RedisSession session, in RespArgs args, IReadOnlyList<DatabaseSize>? databases = null)
+    public static string Write(RedisSession session, in RespArgs args, ReplicaStatus? newer = null)
     {
         session.Login.Identify(out Grant grant);
-        return Write(new InfoText(session.Server, grant, session.SeenAs(grant)) { databases = databases }, args);
+        return Write(new InfoText(session.Server, grant, session.SeenAs(grant), newer), args);
     }
 
     /// <summary>Returns true if the wanted sections have the numbers of keys.</summary>
-    public static bool CountsKeys(RespArgs args) => Keyspace.IsWantedBy(args);
+    public static bool CountsKeys(RespArgs args) => Keyspace.IsWantedBy(args) || Persistence.IsWantedBy(args);
 
     /// <summary>Answers with the keys that the store has at present. The status may lack the last acknowledged writes.</summary>
     public static async Task AnswerWithKeysAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
-        IReadOnlyList<DatabaseSize>? databases = null;
+        ReplicaStatus? newer = null;
         session.Login.Identify(out Grant grant);
         if (session.Server is { Sentinel: null, Shard: { Status.IsStopped: false } own } && grant.For(Keyspace.Needs) is { } permit)
         {
-            var counting = own.InspectOwnAsync(permit, static (store, _) => store.DatabaseSizes());
+            var counting = own.InspectOwnAsync(
+                permit, (store, _) => own.Status with { Databases = store.DatabaseSizes(), Revision = store.Revision });
             if (!counting.IsCompleted)
             {
                 Task waiting = counting.WaitAsync(LongestCount, session.Server.Router.Time);
@@ -80,10 +81,10 @@ internal sealed class InfoText
                 await session.Server.Router.Yield(); // the replica needs its thread
             }
 
-            if (counting.IsCompleted) databases = (await counting.ConfigureAwait(false)).Seen;
+            if (counting.IsCompleted) newer = (await counting.ConfigureAwait(false)).Seen;
         }
 
-        reply.Bulk(Write(session, args, databases));
+        reply.Bulk(Write(session, args, newer));
     }
 
     /// <summary>Returns the sections for a script. A call carries no roles, so a script may observe only if there are no users.</summary>
@@ -234,7 +235,7 @@ internal sealed class InfoText
 
     private void WriteKeyspace()
     {
-        foreach (DatabaseSize size in databases ?? status?.Databases ?? [])
+        foreach (DatabaseSize size in status?.Databases ?? [])
             Line($"db{size.Database}", $"keys={size.Keys},expires={size.ExpiringKeys},avg_ttl=0");
     }
 
