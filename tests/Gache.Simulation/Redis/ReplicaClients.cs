@@ -50,6 +50,7 @@ internal sealed class ReplicaClients(RedisWorld redis, SeededRandom random) : IR
 
         // A machine that has restarted may have lost its copy since.
         int copies = redis.World.Machines.Count(one => !runs.Contains(one.Run) || !(one.Run?.Core?.DurableIndex <= before));
+        copies += runs.Count(static run => run is { Machine.IsGone: true }); // the world no longer lists a machine that has died since
         if (copies <= followers) redis.World.Fail(new("WAIT counted too many", $"{followers} followers, but {copies} machines have {key}"));
         if (followers >= 2) redis.Count(RedisCounts.ReplicaWaits);
     }
