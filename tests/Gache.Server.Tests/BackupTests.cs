@@ -70,6 +70,22 @@ public sealed class BackupTests : IDisposable
         Assert.Equal((73, $"gache: {made} is not empty"), await RunAsync(": name", "restore", file, "--raft-dir", made));
     }
 
+    [Fact]
+    public async Task A_backup_replaces_any_file_but_a_backup_of_another_cluster()
+    {
+        await using TestNode node = await StartAsync();
+        string file = Path.Combine(folder, "f");
+        string[] backup = ["backup", file, "--at", node.EndPoint.ToString()];
+        await File.WriteAllTextAsync(file, "no backup", TestContext.Current.CancellationToken);
+        Assert.Equal((0, 0), ((await RunAsync("", backup)).Code, (await RunAsync("", backup)).Code));
+
+        node.Shard.Status = node.Shard.Status with { Cluster = new ClusterId(4) };
+
+        Assert.Equal((73, $"gache: {file} was not replaced: it is a backup of another cluster"), await RunAsync(" (", backup));
+        Assert.Equal((0, $"{file} is whole: 3 keys of cluster {new ClusterId(3)}"), await RunAsync(", begun", "backup", "--verify", file));
+        Assert.Equal([file], Directory.EnumerateFiles(folder));
+    }
+
     /// <summary>
     /// A member may lose its data after it has agreed to send it. It then has fewer writes than were acknowledged when the backup began.
     /// </summary>

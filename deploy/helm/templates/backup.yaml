@@ -51,6 +51,9 @@ spec:
                   cd /backups
                   gache backup unchecked
                   gache backup --verify unchecked
+                  # The first 28 bytes name the cluster. The last copy of an earlier cluster is never deleted.
+                  last=$(ls [0-9]*Z.gache 2>/dev/null | tail -n 1)
+                  [ -z "$last" ] || cmp -s -n 28 "$last" unchecked || mv "$last" "old-cluster-$last"
                   mv unchecked "$(date -u +%Y%m%dT%H%M%S.%3NZ).gache"
                   sync .
                   ls [0-9]*Z.gache | head -n -{{ int .Values.backup.keep }} | xargs -r rm

@@ -28,6 +28,10 @@ spec:
             - |
               cd /backups
               ls -l
+              if [ "$FILE" = latest ] && ls old-cluster-* >/dev/null 2>&1; then
+                echo "These backups are of several clusters, and the latest may be an empty one. Set restore to the name of a file."
+                exit 1
+              fi
               if [ "$FILE" = latest ]; then FILE=$(ls [0-9]*Z.gache | tail -n 1); fi
               gache restore "$FILE" --raft-dir /data/gache ${KEY:+--cluster-key "$KEY"}
           env:

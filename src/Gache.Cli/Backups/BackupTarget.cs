@@ -15,6 +15,7 @@ internal sealed class BackupTarget : IDisposable
 
     private readonly OutputFile output;
     private readonly string? path; // null for a pipe or a device, which keeps nothing
+    private bool hasBegun;
 
     private BackupTarget(OutputFile output) => (this.output, path) = (output, output.PlainPath);
 
@@ -47,11 +48,20 @@ internal sealed class BackupTarget : IDisposable
     /// <param name="bytes">The bytes.</param>
     /// <param name="storeBytes">The size of the largest store in the cluster. Its node may use the same disk, and needs space for a snapshot.</param>
     /// <param name="cancel">Stops it.</param>
-    /// <exception cref="BackupFailedException">The disk is full or failed, or nobody reads stdout any more.</exception>
+    /// <exception cref="BackupFailedException">
+    /// The disk is full or failed, nobody reads stdout any more, or the file is a backup of another cluster.
+    /// </exception>
     public async ValueTask WriteAsync(ReadOnlyMemory<byte> bytes, long storeBytes, CancellationToken cancel)
     {
         try
         {
+            if (!hasBegun && File.Exists(path))
+            {
+                using Stream old = await BackupCommand.OpenAsync(path, cancel).ConfigureAwait(false);
+                await ReplacedBackup.CheckAsync(path, old, bytes, cancel).ConfigureAwait(false);
+            }
+
+            hasBegun = true;
             if (path is not null) LeaveSpace(bytes.Length, NodeBytes + (storeBytes / 8 * 9)); // a snapshot may be a little larger than the store
 
             // Each part is synced: much at once would hold up the log of a node on the same disk.

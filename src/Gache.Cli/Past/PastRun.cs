@@ -79,9 +79,19 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
     private BackupFailedException Incomplete(SlotSet missing) => new(
         BackupCommand.NotDone,
         leftOut.Count > 0
-            ? leftOut.Values.MaxBy(static one => one.EarliestDate)!.Message
+            ? DescribeEarliest()
             : $"slots {missing} cannot be had for that moment. If their shard is stopped or retired, add --raft-dir with the folder of "
                 + "one of its members. If they were just moving, try a second earlier");
+
+    /// <summary>A shard that was added later is not needed for the moments before it had slots. So the oldest past counts.</summary>
+    private string DescribeEarliest()
+    {
+        PastRefusedException oldest = leftOut.Values.MinBy(static one => one.EarliestDate == 0 ? ulong.MaxValue : one.EarliestDate)!;
+        (IPastShard shard, PastRefusedException newest) = leftOut.MaxBy(static one => one.Value.EarliestDate);
+        return newest.EarliestDate == oldest.EarliestDate ? oldest.Message
+            : $"{oldest.Message}, if no other shard was needed then. "
+                + $"The past of shard {NameOf(shard)} begins at {PastMoment.NameDate(newest.EarliestDate)}";
+    }
 
     private void WarnOfMissingPlaces(IReadOnlyList<IPastShard> shards)
     {

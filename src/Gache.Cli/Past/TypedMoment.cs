@@ -16,7 +16,7 @@ internal sealed partial record TypedMoment(DateTimeOffset? Time, IReadOnlyDictio
     {
         DateTimeOffset? time = null;
         Dictionary<string, ulong> places = [];
-        foreach (string part in TypedText.Clean(text).Split(',').Select(TypedText.Clean))
+        foreach (string part in Separator().Split(TypedText.Clean(text)).Select(TypedText.Clean))
         {
             if (Place().Match(part) is not { Success: true, Groups: var place })
                 time = time is null ? TypedTime.Parse(part, clock) : throw new FormatException("give only one time");
@@ -46,7 +46,12 @@ internal sealed partial record TypedMoment(DateTimeOffset? Time, IReadOnlyDictio
         .FirstOrDefault();
 
     private static string Name(DateTimeOffset time, TimeProvider clock) =>
-        TimeZoneInfo.ConvertTime(time, clock.LocalTimeZone).ToString("yyyy-MM-dd HH:mm:ss.FFF zzz", CultureInfo.InvariantCulture);
+        TimeZoneInfo.ConvertTime(time, LocalZone.Of(clock) ?? TimeZoneInfo.Utc)
+            .ToString("yyyy-MM-dd HH:mm:ss.FFF zzz", CultureInfo.InvariantCulture);
+
+    /// <summary>Finds a comma, unless it follows a weekday or begins the fraction of a second.</summary>
+    [GeneratedRegex($@"(?<!\b(?:{TypedTime.Weekdays})),(?!(?<=:\d\d:\d\d,)\d{{3,9}}(?![\da-f:]))", RegexOptions.IgnoreCase)]
+    private static partial Regex Separator();
 
     [GeneratedRegex("^([0-9a-f]{6,32}):([0-9]{1,18})$", RegexOptions.IgnoreCase)]
     private static partial Regex Place();

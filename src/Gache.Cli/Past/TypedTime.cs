@@ -4,9 +4,19 @@ using Gache.Primitives;
 
 namespace Gache.Cli.Past;
 
-/// <summary>Reads a moment as people type it: a time of day or a date, with or without a zone, or an age.</summary>
+/// <summary>Reads a moment as people type it, or as <c>date</c> and <c>journalctl</c> print it: a time, a date, or an age.</summary>
 internal static partial class TypedTime
 {
+    /// <summary>The pattern of the days of the week.</summary>
+    public const string Weekdays = "mon|tue|wed|thu|fri|sat|sun";
+
+    private const string Month = "(?<month>jan|feb|mar|apr|may|jun|jul|aug|sep|oct|nov|dec)";
+    private const string Year = "(?<year>2[0-9]{3})";
+    private const string Day = "(?<day>[0-9][0-9]?)";
+
+    /// <summary>The year may follow the time, if a day without a year came before.</summary>
+    private const string LateYear = $@"(?(year)|(?(day)(?:\s+{Year})?|))";
+
     private const string Forms = "give a time such as 14:02, \"yesterday 23:50\" or 2027-01-31T14:02:00Z, an age such as 10m, "
         + "or the place from a node's log";
 
@@ -18,18 +28,30 @@ internal static partial class TypedTime
     {
         DateTimeOffset now = clock.GetUtcNow();
         if (long.TryParse(text.TrimStart('@'), NumberStyles.None, CultureInfo.InvariantCulture, out long number)) return OfNumber(number);
+        if (Seconds().Match(text) is { Success: true } seconds)
+            return OfNumber((long)(decimal.Parse(seconds.Groups[1].Value, CultureInfo.InvariantCulture) * 1_000));
         if (Age().Match(text) is { Success: true } age && Duration.TryParse(age.Groups[1].Value, out TimeSpan ago)) return now - ago;
         if (DateAndTime().Match(text) is not { Success: true, Groups: var parts }) throw new FormatException(Forms);
 
-        TimeZoneInfo zone = parts["zone"].Success ? ZoneOf(parts["zone"].Value) : clock.LocalTimeZone;
-        DateOnly day = DayOf(parts["day"].Value, today: DateOnly.FromDateTime(TimeZoneInfo.ConvertTime(now, zone).DateTime));
-        string typed = parts["time"].Value + parts["half"].Value.ToUpperInvariant();
+        string name = parts["zone"].Value;
+        TimeZoneInfo? own = LocalZone.Of(clock);
+        bool isWinter = name.Equals(own?.StandardName, StringComparison.OrdinalIgnoreCase);
+        bool isSummer = name.Equals(own?.DaylightName, StringComparison.OrdinalIgnoreCase);
+        bool isOwnName = (isWinter || isSummer) && name is [not ('+' or '-'), ..] && OffsetOfAbbreviation(name) is null;
+        TimeZoneInfo zone = (name is "" || isOwnName ? own : ZoneOf(name))
+            ?? throw new FormatException("the zone in the variable TZ is not known here: add an offset, as in 14:02+01:00");
+        DateOnly day = DayOf(parts, today: DateOnly.FromDateTime(TimeZoneInfo.ConvertTime(now, zone).DateTime));
+        if (!day.DayOfWeek.ToString().StartsWith(parts["weekday"].Value, StringComparison.OrdinalIgnoreCase))
+            throw new FormatException($"{day:O} is a {day.DayOfWeek}: check the date");
+        string typed = parts["time"].Value.Replace(',', '.') + parts["half"].Value.ToUpperInvariant();
         if (!TimeOnly.TryParseExact(typed, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out TimeOnly time))
             throw new FormatException($"there is no time {typed}");
         var local = day.ToDateTime(time);
-        return zone.IsAmbiguousTime(local) || zone.IsInvalidTime(local)
-            ? throw new FormatException($"the clocks of {zone.Id} were changed at that time: add an offset, as in {typed}+01:00")
-            : new DateTimeOffset(local, zone.GetUtcOffset(local));
+        TimeSpan[] offsets = zone.IsAmbiguousTime(local) ? zone.GetAmbiguousTimeOffsets(local) : [zone.GetUtcOffset(local)];
+        if (isOwnName) offsets = Array.FindAll(offsets, offset => offset == zone.BaseUtcOffset ? isWinter : isSummer);
+        if (offsets.Length == 1 && !zone.IsInvalidTime(local)) return new DateTimeOffset(local, offsets[0]);
+        string fault = offsets is [] ? $"did not show {name}" : "were changed";
+        throw new FormatException($"the clocks of {zone.Id} {fault} at that time: add an offset, as in {typed}+01:00");
     }
 
     /// <summary>Reads seconds or milliseconds since 1970. A small number may be an age, a time or an index, so it is refused.</summary>
@@ -40,37 +62,63 @@ internal static partial class TypedTime
         _ => throw new FormatException($"an age needs its unit: {Forms}"),
     };
 
-    private static DateOnly DayOf(string text, DateOnly today) => text.ToUpperInvariant() switch
+    private static DateOnly DayOf(GroupCollection parts, DateOnly today)
     {
-        "" or "TODAY" => today,
-        "YESTERDAY" => today.AddDays(-1),
-        _ when DateOnly.TryParseExact(text.Replace('/', '-'), "yyyy-M-d", CultureInfo.InvariantCulture, default, out DateOnly day) => day,
-        _ => throw new FormatException($"there is no day {text}"),
-    };
+        if (!parts["day"].Success) return parts["yesterday"].Success ? today.AddDays(-1) : today;
+        string text = $"{(parts["year"].Success ? Number(parts["year"]) : today.Year)}-{parts["month"]}-{parts["day"]}";
+        if (!DateOnly.TryParseExact(text, ["yyyy-M-d", "yyyy-MMM-d"], CultureInfo.InvariantCulture, default, out DateOnly day))
+            throw new FormatException($"there is no day {text}");
+
+        // journalctl prints no year. Its "Dec 31" is of last year if it is read in January.
+        return !parts["year"].Success && day > today.AddMonths(1) ? day.AddYears(-1) : day;
+    }
 
     private static TimeZoneInfo ZoneOf(string text)
     {
-        if (text.ToUpperInvariant() is "Z" or "UTC" or "GMT") return TimeZoneInfo.Utc;
+        text = OffsetOfAbbreviation(text) ?? text;
         if (Offset().Match(text) is { Success: true, Groups: var parts })
         {
             var offset = new TimeSpan(Number(parts["hours"]), Number(parts["minutes"]), 0);
             if (offset.TotalHours <= 14) return TimeZoneInfo.CreateCustomTimeZone(text, text.Contains('-') ? -offset : offset, null, null);
         }
 
-        // Abbreviations such as IST or CST mean several zones.
         return text.Contains('/') && TimeZoneInfo.TryFindSystemTimeZoneById(text, out TimeZoneInfo? named)
             ? named
             : throw new FormatException($"{text} is no known zone: use UTC, an offset such as +01:00, or a name such as Europe/Berlin");
-
-        static int Number(Group digits) => digits.Success ? int.Parse(digits.Value, CultureInfo.InvariantCulture) : 0;
     }
+
+    /// <summary>Knows common abbreviations with one meaning. Others, such as IST and CST, count only for the user's own zone.</summary>
+    private static string? OffsetOfAbbreviation(string text) => text.ToUpperInvariant() switch
+    {
+        "PDT" or "MST" => "-7",
+        "MDT" => "-6",
+        "EST" => "-5",
+        "EDT" => "-4",
+        "Z" or "UTC" or "GMT" or "WET" => "+0",
+        "CET" or "WEST" or "BST" => "+1",
+        "CEST" or "EET" => "+2",
+        "EEST" or "MSK" => "+3",
+        "HKT" => "+8",
+        "JST" or "KST" => "+9",
+        "AEST" => "+10",
+        "AEDT" => "+11",
+        _ => null,
+    };
+
+    private static int Number(Group digits) => digits.Success ? int.Parse(digits.Value, CultureInfo.InvariantCulture) : 0;
+
+    [GeneratedRegex(@"^@?([0-9]{10}\.[0-9]{1,9})$")]
+    private static partial Regex Seconds();
 
     [GeneratedRegex(@"^-?(\d.*?[a-z])(?:\s+ago)?$", RegexOptions.IgnoreCase)]
     private static partial Regex Age();
 
     [GeneratedRegex(
-        @"^(?:(?<day>2\d{3}[-/]\d\d?[-/]\d\d?|today|yesterday)(?:T|\s+))?"
-        + @"(?<time>\d\d?:\d\d(?::\d\d(?:\.\d{1,7})?)?)(?:(?<=\.\d{7})\d+)?\s*(?<half>[ap]m\b)?\s*(?<zone>[a-z+-]\S*)?$",
+        $@"^(?:(?:today|(?<yesterday>yesterday)|(?:(?<weekday>{Weekdays}),?\s+)?(?:{Year}[-/](?<month>\d\d?)[-/]{Day}"
+        + $@"|(?:{Month}\s+{Day}|{Day}\s+{Month})(?:\s+{Year})?)"
+        + $@"|(?:{Year}年\s*)?(?<month>\d\d?)月\s*{Day}日?(?:\s*星期.)?)(?:T|\s+))?"
+        + @"(?<time>\d\d?:\d\d(?::\d\d(?:[.,]\d{1,7})?)?)(?:(?<=[.,]\d{7})\d+)?\s*(?<half>[ap]m\b)?"
+        + $@"{LateYear}\s*(?<zone>[a-z+-]\S*)?{LateYear}$",
         RegexOptions.IgnoreCase)]
     private static partial Regex DateAndTime();
 

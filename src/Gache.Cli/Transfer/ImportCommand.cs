@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text;
 using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Past;
@@ -34,12 +35,17 @@ internal static class ImportCommand
             "--lease-ttl", "the time to live for keys with a lease of etcd; without it they are left out",
             TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
         var downtime = new Option<bool>("--count-downtime") { Description = "leave out the keys of a backup that have expired since" };
+        var conflictPrefix = new Option<string?>("--conflict-prefix")
+        {
+            HelpName = "TEXT",
+            Description = "copy keys that exist with other content under this prefix",
+        };
         var command = new Command(
             "import",
             "Copies keys from a file, Redis, etcd or Consul into the cluster.\n"
             + "Keys that exist are skipped and counted. After a break, run the same command again.")
         {
-            file, from, leaseTtl, downtime,
+            file, from, leaseTtl, downtime, conflictPrefix,
         };
         var past = new PastOptions(clock);
         past.AddTo(command);
@@ -64,6 +70,7 @@ internal static class ImportCommand
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
                 : live.FindConflict(parse, hasFile: path is not null, hasServer: url is not null) is { } conflict ? conflict
                 : finishes || aborts ? null
+                : FaultOfConflictPrefix(parse, parse.GetValue(conflictPrefix)) is { } fault ? fault
                 : past.AreGiven(parse) ? ((path ?? url) is null ? null : OneSource)
                 : (path is null) == (url is null) ? "give one source: a FILE, - for stdin, or --from redis://HOST:PORT"
                 : url is not null && parse.GetValue(downtime) ? KeyFile.DowntimeNeedsBackup
@@ -74,6 +81,7 @@ internal static class ImportCommand
             Action<string>? confirm = parse.GetValue(live.Mirror) ? question => live.Confirm(parse, terminal, question) : null;
             return options.RunAsync(parse, terminal, clock, url, writesFile: false, (run, gache, redis) =>
             {
+                if (parse.GetValue(conflictPrefix) is { } prefix) run.Report.ConflictPrefix = Encoding.UTF8.GetBytes(prefix);
                 if (parse.GetValue(live.Follow)) run.Follow(redis!, gache, confirm);
                 else if (confirm is not null) run.Mirror(redis!, gache, confirm);
                 else if (redis is not null) run.Move(redis, gache);
@@ -83,6 +91,15 @@ internal static class ImportCommand
         });
         return command;
     }
+
+    private static string? FaultOfConflictPrefix(ParseResult parse, string? prefix) => prefix switch
+    {
+        null => null,
+        "" or ['-', '-', ..] => "--conflict-prefix needs a text, such as old:",
+        _ when Array.Find(["--overwrite", "--dry-run", "--verify", "--follow", "--mirror"], name => parse.GetValue<bool>(name)) is { } other
+            => $"--conflict-prefix and {other} do not go together",
+        _ => null,
+    };
 
     /// <summary>Writes a backup of the moment into a temporary file, and imports that.</summary>
     private static void MovePast(

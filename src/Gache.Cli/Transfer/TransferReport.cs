@@ -23,6 +23,7 @@ internal enum KeyOutcome
 {
     Copied,
     Replaced,
+    Renamed,
     Skipped,
     Equal,
     Different,
@@ -74,6 +75,9 @@ internal sealed class TransferReport : IDisposable
     /// <summary>How many of the skipped keys differ from those of the source; null if they are not compared.</summary>
     public long? SkippedDifferent { get; set; }
 
+    /// <summary>A key that exists with other content is written with this prefix before its name; null skips such a key.</summary>
+    public byte[]? ConflictPrefix { get; set; }
+
     /// <summary>The text that is shown in place of the number of keys; null shows that number.</summary>
     public string? Progress { get; set; }
 
@@ -83,7 +87,7 @@ internal sealed class TransferReport : IDisposable
     /// <summary>Counts keys.</summary>
     public void Count(KeyOutcome outcome, long keys = 1) => Interlocked.Add(ref counts[(int)outcome], keys);
 
-    /// <summary>Counts a key, and names it with the reason.</summary>
+    /// <summary>Counts a key, and names it with the reason. A skipped key also counts in <see cref="SkippedDifferent"/>.</summary>
     public void Name(KeyOutcome outcome, SourceKey key, string reason) => Add(outcome, key with { Items = [] }, key.Line, reason);
 
     /// <summary>Counts a bad line as a failed key, and names it with the reason.</summary>
@@ -168,6 +172,7 @@ internal sealed class TransferReport : IDisposable
         {
             if (hasEnded) return;
             long count = Interlocked.Increment(ref counts[(int)outcome]);
+            if (outcome == KeyOutcome.Skipped) count = ++SkippedDifferent ?? count;
             if (count <= MaxNamed) problems.Add((outcome, key, line, reason));
             if (count > MaxNamed && mode != TransferMode.DryRun)
             {
@@ -216,6 +221,8 @@ internal sealed class TransferReport : IDisposable
             [KeyOutcome.Equal, KeyOutcome.Different, KeyOutcome.Missing, KeyOutcome.Extra, KeyOutcome.Expired, KeyOutcome.Failed],
         _ when IsMirror =>
             [KeyOutcome.Copied, KeyOutcome.Replaced, KeyOutcome.Removed, KeyOutcome.Equal, KeyOutcome.Expired, KeyOutcome.Failed],
+        _ when ConflictPrefix is not null =>
+            [KeyOutcome.Copied, KeyOutcome.Renamed, KeyOutcome.Skipped, KeyOutcome.Expired, KeyOutcome.Failed],
         _ => [KeyOutcome.Copied, KeyOutcome.Replaced, KeyOutcome.Skipped, KeyOutcome.Expired, KeyOutcome.Failed],
     };
 
@@ -229,7 +236,9 @@ internal sealed class TransferReport : IDisposable
             KeyOutcome.Copied or KeyOutcome.Replaced or KeyOutcome.Removed => $" {would}{NameOf(outcome)}",
             KeyOutcome.Skipped when SkippedDifferent is 0 => " skipped as existing and equal",
             KeyOutcome.Skipped when SkippedDifferent is { } different =>
-                $" skipped as existing, of which {Keys(different)} {(different == 1 ? "differs" : "differ")} (--overwrite replaces them)",
+                $" skipped as existing, of which {Keys(different)} {(different == 1 ? "differs" : "differ")} "
+                + "(--overwrite replaces them, and --conflict-prefix old: copies them beside the present ones)",
+            KeyOutcome.Renamed => $" copied under the prefix {Quote(ConflictPrefix!)}",
             KeyOutcome.Skipped => $" {would}skipped as existing (--overwrite replaces them)",
             KeyOutcome.Extra => " only in the target",
             KeyOutcome.Failed when mode == TransferMode.DryRun => " cannot be copied",

@@ -179,6 +179,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
             return;
         }
 
+        if (report.ConflictPrefix is not null) report.SkippedDifferent = 0;
         using RespSession second = target.Duplicate();
         RespSession[] sessions = target.IsGache ? [target, second] : [target];
         Write([.. sessions.Select(one => new KeyWriter(one, clock, report, overwrites, runId: Guid.NewGuid().ToString("N")))], keys);

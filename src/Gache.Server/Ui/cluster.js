@@ -39,13 +39,15 @@ function drawSlots(shards, moves, colours, oldSince) {
   const moving = (moves?.moves ?? []).map(({ slot }) => [slot, slot]);
   const unserved = shards.filter(shard => !shard.leader).reduce((sum, shard) => sum + slotsOf(shard), 0);
   const tolerated = Math.min(...shards.filter(shard => slotsOf(shard) > 0).map(shard => shard.failuresTolerated));
-  const earliest = Math.max(...shards.filter(shard => slotsOf(shard) > 0).map(earliestOf));
+  const pasts = shards.filter(shard => slotsOf(shard) > 0).map(earliestOf);
+  const [oldest, earliest] = [Math.min(...pasts), Math.max(...pasts)];
   const text = [
     oldSince && t('old', { time: oldSince.toLocaleTimeString('en-GB') }),
     owned === ALL_SLOTS ? t('slots.all', { n: owned }) : t('slots.some', { n: owned, free: ALL_SLOTS - owned }),
     unserved > 0 && t('slots.unserved', { n: unserved }),
     !oldSince && Number.isFinite(tolerated) && t('tolerated', { n: tolerated }),
     !oldSince && Number.isFinite(earliest) && t('earliest', { time: new Date(earliest).toLocaleString('sv-SE') }),
+    !oldSince && Number.isFinite(earliest) && oldest < earliest && t('earliest.some', { time: new Date(oldest).toLocaleString('sv-SE') }),
   ].filter(Boolean).join(' ');
   show(byId('slots'),
     el('p', null, text),

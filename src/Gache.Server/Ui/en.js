@@ -166,6 +166,7 @@ export default {
   "col.version": "Version",
   "of": "{part} of {all}",
   "earliest": "--as-of reaches back to {time}.",
+  "earliest.some": "If shards were added, it may reach back to {time}.",
   "free": "{size} free",
   "full": "{n} % full",
 

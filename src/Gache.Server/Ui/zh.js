@@ -155,6 +155,7 @@ export default {
   "col.version": "版本",
   "of": "{part} / {all}",
   "earliest": "--as-of 最早可回到 {time}。",
+  "earliest.some": "如果后来添加过分片，则可能回到 {time}。",
   "free": "剩余 {size}",
   "full": "已用 {n}%",
 

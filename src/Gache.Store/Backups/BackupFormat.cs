@@ -8,9 +8,6 @@ internal static class BackupFormat
 {
     public const uint Version = 1;
 
-    /// <summary>Magic, version, cluster, time and checksum.</summary>
-    public const int HeadBytes = 8 + 4 + 16 + 8 + 4;
-
     /// <summary>The length and the checksum before each frame's body.</summary>
     public const int FrameHeadBytes = 8;
 

@@ -64,7 +64,7 @@ public sealed class BackupReader
     public static async Task<BackupReader> OpenAsync(Stream stream, CancellationToken cancel)
     {
         var reader = new BackupReader(stream);
-        reader.ReadHead(await reader.TakeAsync(BackupFormat.HeadBytes, "its head", cancel).ConfigureAwait(false));
+        reader.ReadHead(await reader.TakeAsync(BackupHead.Bytes, "its head", cancel).ConfigureAwait(false));
         return reader;
     }
 
@@ -114,15 +114,10 @@ public sealed class BackupReader
 
     private void ReadHead(int at)
     {
-        var head = new ByteReader(buffer.AsSpan(at, BackupFormat.HeadBytes));
-        if (!head.ReadBytes(BackupFormat.Magic.Length).SequenceEqual(BackupFormat.Magic)) throw new BackupDamagedException("it is no backup of gache");
-        uint version = head.ReadUInt32();
-        Cluster = new ClusterId(head.ReadUInt128());
-        ulong begun = head.ReadUInt64();
-        checksum = Crc32C.Compute(buffer.AsSpan(at, BackupFormat.HeadBytes - sizeof(uint)));
-        if (checksum != head.ReadUInt32()) throw Damaged("the head does not match its checksum");
+        if (!Recognizes(buffer.AsSpan(at))) throw new BackupDamagedException("it is no backup of gache");
+        (uint version, Cluster, Begun, checksum) =
+            BackupHead.Read(buffer.AsSpan(at)) ?? throw Damaged("the head does not match its checksum");
         if (version != BackupFormat.Version) throw new BackupDamagedException($"it has format version {version}, and this program knows only {BackupFormat.Version}: use the version that wrote it, or a newer one");
-        Begun = DateTimeOffset.FromUnixTimeMilliseconds((long)Math.Min(begun, (ulong)DateTimeOffset.MaxValue.ToUnixTimeMilliseconds()));
     }
 
     private bool TryRead(BackupFrameKind kind)

@@ -40,6 +40,13 @@ public sealed class HelmTests
 
         await nodes.OneShardAsync(voters);
         Assert.Equal("night 3", (await Wait.ForAnswerAsync(() => nodes.Client.SendAsync(HttpMethod.Get, $"{nodes.Url(2)}/key/a"))).Text);
+
+        for (int night = 0; night < 2; night++) Assert.Equal(0, await RunAsync(nodes, backup));
+        string kept = Assert.Single(Directory.GetFiles(nodes.Here(0, "/backups"), "old-cluster-*"));
+        Assert.EndsWith(Path.GetFileName(copies.Max(StringComparer.Ordinal)), kept, StringComparison.Ordinal);
+        await nodes.StopAsync(Wait.Deadline);
+        Directory.Delete(nodes.Here(0, "/data/gache"), recursive: true);
+        Assert.NotEqual(0, await RunAsync(nodes, restoring["Job"])); // "latest" does not choose between two clusters
     }
 
     [Fact(Explicit = true)]

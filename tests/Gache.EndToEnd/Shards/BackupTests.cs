@@ -164,17 +164,32 @@ public sealed class BackupTests
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    public async Task Nightly_backups_keep_the_last_two(bool isContainer)
+    public async Task Nightly_backups_keep_the_last_two_and_the_last_of_an_earlier_cluster(bool isContainer)
     {
         using var folder = new TestFolder();
         await using var node = new Node("node", folder["node"]) { HasRaft = false, From = folder.Path };
         await node.StartReadyAsync();
-        string[][] steps = isContainer ? [NightInContainer(node.Api)] : [.. NightOfUnit(node.Api)];
-        string[] values = ["one", "two"];
-        foreach (string value in values)
+        foreach (string value in (string[])["one", "two"])
         {
             Assert.Equal(200, (await node.Client.SendAsync(HttpMethod.Post, node.Key("night"), Encoding.UTF8.GetBytes(value))).Status);
-            foreach (string[] words in steps)
+            await RunNightAsync(node.Api);
+        }
+
+        Assert.Equal(["latest.gache", "previous.gache"], Directory.EnumerateFiles(folder.Path).Select(file => Path.GetFileName(file)).Order());
+        await RunAsync(folder, "restore", folder["previous.gache"], "--raft-dir", folder["restored"]);
+        await node.Process.KillAsync(); // the guide starts the restored machine first, whichever machine the list begins with
+        await using var restored = new Node("restored", folder["restored"], node.Api) { From = folder.Path };
+        await restored.StartReadyAsync();
+        Assert.Equal("one", (await restored.Client.SendAsync(HttpMethod.Get, restored.Key("night"))).Text);
+
+        byte[] last = await File.ReadAllBytesAsync(folder["latest.gache"], TestContext.Current.CancellationToken);
+        await RunNightAsync(restored.Api);
+        string kept = Assert.Single(Directory.GetFiles(folder.Path, "old-cluster-2*Z.gache"));
+        Assert.Equal(last, await File.ReadAllBytesAsync(kept, TestContext.Current.CancellationToken));
+
+        async Task RunNightAsync(string api)
+        {
+            foreach (string[] words in isContainer ? [NightInContainer(api)] : NightOfUnit(api))
             {
                 bool mayFail = words[0][0] == '-';
                 string program = words[0].TrimStart('-');
@@ -183,12 +198,6 @@ public sealed class BackupTests
                 Assert.True(code == 0 || mayFail, step.Log.ToString());
             }
         }
-
-        Assert.Equal(["latest.gache", "previous.gache"], Directory.EnumerateFiles(folder.Path).Select(file => Path.GetFileName(file)).Order());
-        await RunAsync(folder, "restore", folder["previous.gache"], "--raft-dir", folder["restored"]);
-        await using var restored = new Node("restored", folder["restored"]) { HasRaft = false, From = folder.Path };
-        await restored.StartReadyAsync();
-        Assert.Equal("one", (await restored.Client.SendAsync(HttpMethod.Get, restored.Key("night"))).Text);
     }
 
     /// <summary>Returns the commands of the unit.</summary>
@@ -196,11 +205,11 @@ public sealed class BackupTests
     {
         const string Start = "ExecStart=";
         string[] lines = [.. File.ReadLines(Path.Combine(ServerBinary.Root, "deploy/systemd/gache-backup.service")).Where(line => line.StartsWith(Start, StringComparison.Ordinal))];
-        Assert.Equal(4, lines.Length);
+        Assert.Equal(5, lines.Length);
         return lines.Select(line => line[Start.Length..].Split('\'')).Select(string[] (parts) =>
         {
             if (parts is not [string shell, string script, ""]) return parts[0].Split(' ');
-            script = script.Replace("$$", "$", StringComparison.Ordinal);
+            script = script.Replace("$$", "$", StringComparison.Ordinal).Replace("%%", "%", StringComparison.Ordinal);
             script = script.Replace("/usr/bin/gache", ServerBinary.Path, StringComparison.Ordinal);
             return [.. shell.TrimEnd().Split(' '), $"NODE={api}; {script}"];
         });

@@ -168,6 +168,44 @@ public sealed class DumpAndBackupTests
     }
 
     [Fact]
+    public async Task Keys_that_were_made_again_are_named_and_come_back_under_a_prefix()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        string equal = $"MSET {string.Join(' ', Enumerable.Range(0, 150).Select(static n => $"{{b}}{n} v"))}"; // more than are named
+        string jobs = $"RPUSH queue {string.Join(' ', Enumerable.Range(0, 2_500))}";
+        byte[] backup = BackupOfAnHourAgo([equal, jobs, "SET next 100 EX 900", "HSET h a 1", "COPY h h DB 2", "SET gone 1"]);
+        await rig.Client.AskLinesAsync(equal, "RPUSH queue new", "SET next 3", "SET h text", "COPY h h DB 2");
+
+        TransferResult plain = await rig.ImportAsync(backup);
+        Assert.Equal("copied=1 skipped=154 skippedDifferent=4", plain.Counts);
+        Assert.Contains("queue\\\": skipped as existing, but it has 2500 items in the source", plain.Errors, StringComparison.Ordinal);
+
+        await rig.Client.AskLineAsync("DEL gone");
+        Assert.Equal("copied=1 renamed=4 skipped=150", (await rig.ImportAsync(backup, "--conflict-prefix", "old:")).Counts);
+        Assert.Equal(
+            [":1", ":2500", "\"3\"", "\"100\"", ":1", "OK", ":1"],
+            await rig.Client.AskLinesAsync(
+                "LLEN queue", "LLEN old:queue", "GET next", "GET old:next", "PERSIST old:next", "SELECT 2", "HLEN old:h"));
+        Assert.Equal("renamed=3 skipped=151 failed=1", (await rig.ImportAsync(backup, "--conflict-prefix", "old:")).Counts);
+        TransferResult both = await rig.ImportAsync(backup, "--conflict-prefix", "old:", "--overwrite");
+        Assert.Contains("do not go together", both.Errors, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Functions_come_back_from_a_backup_unless_keys_are_chosen()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        await rig.Client.AskAsync("FUNCTION", "LOAD", "#!lua name=l\nredis.register_function('f', function() return 7 end)");
+        using var http = new HttpClient();
+        byte[] backup = await http.GetByteArrayAsync(new Uri($"http://127.0.0.1:{rig.Port}/backup"), TestContext.Current.CancellationToken);
+        await rig.Client.AskLineAsync("FUNCTION FLUSH");
+
+        Assert.Contains("functions are left out", (await rig.ImportAsync(backup, "--prefix", "a")).Errors, StringComparison.Ordinal);
+        Assert.Equal("[]", await rig.Client.AskLineAsync("FUNCTION LIST"));
+        Assert.Equal((0, ":7"), ((await rig.ImportAsync(backup)).ExitCode, await rig.Client.AskLineAsync("FCALL f 0")));
+    }
+
+    [Fact]
     public async Task The_time_since_a_backup_counts_only_on_request()
     {
         await using TransferRig rig = await TransferRig.StartRealAsync();

@@ -1,4 +1,5 @@
 using Gache.Cli.Transfer.Model;
+using Gache.Commands.Scripts.Functions;
 using Gache.Rdb;
 using Gache.Store;
 using Gache.Store.Backups;
@@ -16,6 +17,11 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
 {
     /// <summary>Small slots leave the store together, after this much of the backup. Each removal passes all slots.</summary>
     private const int BytesBetweenRemovals = 1 << 20;
+
+    private static readonly int FunctionsSlot = Slot.Of(ReservedKeys.Functions);
+
+    /// <summary>The code of the backup's libraries of functions. It is known after the last key.</summary>
+    public List<byte[]> Libraries { get; } = [];
 
     /// <summary>Loads one slot after the other, and returns the store while it has that slot.</summary>
     /// <param name="backup">The backup, at its start.</param>
@@ -68,7 +74,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
     /// <summary>Checks the whole backup, and returns how often it has each slot with chosen keys. Only the last copy counts.</summary>
     private int[] CountCopies(KeySelection selection)
     {
-        var wanted = new SlotSet();
+        var wanted = SlotSet.Of(FunctionsSlot, FunctionsSlot);
         Func<ReadOnlySpan<byte>, bool> isChosen = key =>
             (selection.Database ?? Databases.Of(key)) == Databases.Of(key) && Databases.NameOf(key).StartsWith(selection.Prefix);
         int[] copies = new int[Slot.Count];
@@ -91,7 +97,9 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
         foreach ((KeyValueStore store, int slot) in LoadSlots(backup, copies))
         {
             var now = new Moment(0, (ulong)(countsDowntime ? backup.Begun : clock.GetUtcNow()).ToUnixTimeMilliseconds());
-            foreach ((RdbKey key, ExpiryKind expiry) in new SlotKeys(store, slot, now).Read(selection))
+            var keys = new SlotKeys(store, slot, now);
+            if (slot == FunctionsSlot) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context));
+            foreach ((RdbKey key, ExpiryKind expiry) in keys.Read(selection))
                 yield return RdbItems.ToKey(key) with { IsExpiryAssumed = !countsDowntime && expiry != ExpiryKind.AtDate };
         }
     }

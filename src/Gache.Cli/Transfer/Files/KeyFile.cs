@@ -88,7 +88,9 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
     private IEnumerable<SourceKey> ReadBackup(FileStream? copy, KeySelection selection)
     {
         using FileStream? owned = copy;
-        foreach (SourceKey key in new BackupKeys(() => Rewind(copy), clock, CountsDowntime).Read(selection)) yield return Comparable(key);
+        var keys = new BackupKeys(() => Rewind(copy), clock, CountsDowntime);
+        foreach (SourceKey key in keys.Read(selection)) yield return Comparable(key);
+        TakeLibraries(keys.Libraries, selection);
     }
 
     private IEnumerable<SourceKey> ReadAppendOnly(FileStream? copy, KeySelection selection)
@@ -122,7 +124,7 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
     private void TakeLibraries(List<byte[]> libraries, KeySelection selection)
     {
         if (selection is { Prefix: [], Database: null }) Libraries = libraries;
-        else if (libraries.Count > 0) report.Warn("the file's functions are left out, because --prefix or --db chooses keys");
+        else if (libraries.Count > 0) report.Warn("the source's functions are left out, because --prefix or --db chooses keys");
     }
 
     private void CheckEnd(RdbKeys keys)

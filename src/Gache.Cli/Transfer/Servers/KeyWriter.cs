@@ -22,6 +22,9 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private byte[]? scriptHash; // null until the server has stored the script
     private volatile bool restores = session.IsGache && !overwrites; // RESTORE does not tell whether it has replaced a key
 
+    /// <summary>True if the keys that this writer gets have the <see cref="TransferReport.ConflictPrefix"/> already.</summary>
+    private bool WritesRenamed { get; init; }
+
     /// <summary>Gives a small collection its payload, which is faster than a script. Another thread may call this.</summary>
     public KeyPart Prepare(KeyPart part) =>
         restores && part is { IsWhole: true, Key.Type: not KeyType.String } ? part.Pack(clock.GetUtcNow().ToUnixTimeMilliseconds()) : part;
@@ -104,16 +107,24 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     /// <summary>Compares keys that were skipped. The key that a repeated command has met may be the work of its first try.</summary>
     private void CountExisting(List<(SourceKey Key, bool WasRepeated)> keys)
     {
+        List<SourceKey> renamed = [];
         foreach (var ofDatabase in keys.GroupBy(static one => one.Key.Database))
         {
             IEnumerable<SourceKey?> found = reader.Read(ofDatabase.Key, [.. ofDatabase.Select(static one => one.Key.Name)]);
             foreach (((SourceKey key, bool wasRepeated), SourceKey? stored) in ofDatabase.Zip(found))
             {
-                bool isEqual = KeyComparison.Compare(KeyDigest.Of(key), stored) is null;
-                report.Count(isEqual && wasRepeated ? KeyOutcome.Copied : KeyOutcome.Skipped);
-                if (!isEqual) report.SkippedDifferent++;
+                string? difference = KeyComparison.Compare(KeyDigest.Of(key), stored);
+                if (difference is null) Count(key, wasRepeated ? KeyOutcome.Copied : KeyOutcome.Skipped);
+                else if (WritesRenamed) report.Name(KeyOutcome.Failed, key, "it exists with other content: give another --conflict-prefix");
+                else if (report.ConflictPrefix is { } prefix) renamed.Add(key with { Name = [.. prefix, .. key.Name] });
+                else report.Name(KeyOutcome.Skipped, key, $"skipped as existing, but {difference}");
             }
         }
+
+        if (renamed.Count == 0) return;
+        var writer = new KeyWriter(session, clock, report, overwrites: false, $"{runId}-{++drafts}") { WritesRenamed = true };
+        writer.Write(renamed.SelectMany(key => KeyPart.Split(key, Refuse)).Select(Prepare));
+        writer.Finish();
     }
 
     /// <summary>Sends the script's text where a node did not know its hash. The hash saves a quarter of the node's time.</summary>
@@ -149,8 +160,10 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
         else if (!part.IsLast && reply.Number is not (PartCommands.Skipped or PartCommands.DraftLost)) return;
         draft = null;
         if (part.Index == 0 && reply.Number == PartCommands.Skipped && report.SkippedDifferent is not null) skippedItems = [.. part.Items];
+        else if (reply.Number == PartCommands.Skipped && report.SkippedDifferent is not null)
+            report.Name(KeyOutcome.Failed, part.Key, "a client has made it while it was copied: run the command again");
         else if (reply.Number != PartCommands.DraftLost) Count(part.Key, reply);
-        else if (part.IsLast && command.HadUnknownOutcome && Exists(part.Key)) report.Count(KeyOutcome.Copied); // by the first try
+        else if (part.IsLast && command.HadUnknownOutcome && Exists(part.Key)) Count(part.Key, KeyOutcome.Copied); // by the first try
         else report.Name(KeyOutcome.Failed, part.Key, "its draft has expired, or another import writes it: run the command again");
     }
 
@@ -167,7 +180,14 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private void Count(SourceKey key, RespValue reply)
     {
         if (OutcomeOf(reply) == KeyOutcome.Failed) Refuse(key, reply.Error!);
-        else report.Count(OutcomeOf(reply));
+        else Count(key, OutcomeOf(reply));
+    }
+
+    /// <summary>Counts a key. A renamed one counts as such also if an earlier run has written it.</summary>
+    private void Count(SourceKey key, KeyOutcome outcome)
+    {
+        if (WritesRenamed) report.Name(KeyOutcome.Renamed, key, "copied under this name, because the key exists with other content");
+        else report.Count(outcome);
     }
 
     private void Refuse(SourceKey key, string error)

@@ -50,6 +50,8 @@ internal sealed class OriginalSearch(ShardNodeOptions options, FolderIdentity wh
                 break;
             }
 
+            // A restored folder has never run, so no other machine keeps its data. The others start only when this node is ready.
+            if (first is "") break;
             tell(
                 $"the data folder belongs to a node that was the only member of its shard, at {first}. "
                 + $"This node was told to join {listed}, which does not answer yet. "
