@@ -5,7 +5,7 @@ public sealed class GacheClientOptions
 {
     /// <summary>
     /// The API addresses of some nodes, separated by commas: <c>host:port</c>, <c>http://host:port</c> or <c>https://host:port</c>.
-    /// An address without a scheme uses HTTPS if there is a token, a user, a login file or a CA file.
+    /// An address without a scheme uses HTTPS if there is a token, a user, a login file, a CA file or a certificate.
     /// </summary>
     public string Addresses { get; set; } = "127.0.0.1:8000";
 
@@ -23,6 +23,12 @@ public sealed class GacheClientOptions
 
     /// <summary>The path of <c>cluster.ca</c>. The client reads it again when a certificate does not fit. Null trusts the system.</summary>
     public string? CaFile { get; set; }
+
+    /// <summary>The path of the client's certificate and its intermediate ones (PEM). Each new connection reads it again.</summary>
+    public string? CertificateFile { get; set; }
+
+    /// <summary>The path of the private key of <see cref="CertificateFile"/> (PEM). Null if that file has the key.</summary>
+    public string? CertificateKeyFile { get; set; }
 
     /// <summary>How long the client repeats a request, at most five minutes. The default is 30 seconds.</summary>
     public TimeSpan Timeout { get; set; } = TimeSpan.FromSeconds(30);

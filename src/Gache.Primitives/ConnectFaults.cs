@@ -22,6 +22,13 @@ sealed class ConnectFaults(HttpMessageHandler inner) : DelegatingHandler(inner)
     /// <summary>The beginning of the message for a certificate that this end did not accept.</summary>
     public const string RefusedCertificate = "its certificate was refused";
 
+    /// <summary>The beginning of the message for a node that refuses clear text, from a caller that has only a password.</summary>
+    public const string NeedsTls = "it answers only over TLS, so the password was not sent";
+
+    /// <summary>Returns true for the message about a living node with which this end will not talk. Another try does not help.</summary>
+    public static bool IsRefusal(string? message) => message is not null
+        && (message.StartsWith(RefusedCertificate, StringComparison.Ordinal) || message.StartsWith(NeedsTls, StringComparison.Ordinal));
+
     /// <summary>Returns true if a request failed in the TLS handshake of a login.</summary>
     public static bool IsOfTls(Exception failure) => failure is HttpRequestException { InnerException: AuthenticationException };
 

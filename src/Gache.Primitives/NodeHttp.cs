@@ -16,7 +16,7 @@ public static class NodeHttp
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(2);
 
-    /// <summary>Creates the load tool's client, without a timeout. It follows the redirects of nodes that do not know the header.</summary>
+    /// <summary>Creates a tool's client, without a timeout. It follows the redirects of nodes that do not know the header.</summary>
     /// <param name="login">The login of the caller; null for a cluster without a key.</param>
     /// <param name="adjust">Changes the handler.</param>
     public static HttpClient CreateClient(Login? login, Action<SocketsHttpHandler>? adjust = null)

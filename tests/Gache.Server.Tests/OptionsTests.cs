@@ -124,7 +124,8 @@ public sealed class OptionsTests
     [Fact]
     public void Every_option_is_also_a_variable_and_the_flag_wins()
     {
-        string[] switches = ["insecure-cluster", "insecure-api", "access-log", "redis-flush", "sentinel-open", "spare"];
+        string[] switches =
+            ["insecure-cluster", "insecure-api", "access-log", "redis-flush", "sentinel-open", "spare", "client-certificate-user"];
         var good = new Dictionary<string, string>
         {
             ["port"] = "8007", ["listen"] = "0.0.0.0", ["advertise"] = "node7.test", ["raft-addr"] = "0.0.0.0:7007", ["raft-dir"] = "/data",
@@ -139,6 +140,8 @@ public sealed class OptionsTests
             ["sentinel-port"] = "26379", ["sentinel-name"] = "Jobs", ["sentinel-advertise"] = "out.test:36379", ["sentinel-open"] = "true",
             ["evict"] = "cache:*,DB2", ["keep-log"] = "7d", ["keep-log-size"] = "20GiB", ["replica-reads"] = "Stale",
             ["close-clients-after"] = "3s", ["spare"] = "true", ["zone"] = "EU-1a", ["replace-after"] = "45s",
+            ["api-certificate-key"] = "tls.key", ["api-ca"] = "ca.crt", ["client-certificates"] = "Optional",
+            ["client-certificate-user"] = "true",
             ["voters"] = "5", ["priority"] = "0",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
@@ -278,7 +281,10 @@ public sealed class OptionsTests
     [InlineData("brackets", "--advertise", "fd00::1:8001")]
     [InlineData("equals sign", "--raft-dir", "=/data")]
     [InlineData("start with --cluster-key", "--raft-addr", "10.0.0.1:7001")]
-    [InlineData("needs --cluster-key", "--api-certificate", "api.pem")]
+    [InlineData("needs --api-certificate", "--api-certificate-key", "tls.key")]
+    [InlineData("needs --api-certificate", "--api-ca", "ca.crt", "--client-certificates", "required")]
+    [InlineData("needs --api-ca", "--api-certificate", "api.pem", "--client-certificates", "optional")]
+    [InlineData("needs --client-certificates", "--api-certificate", "api.pem", "--client-certificate-user")]
     public void Each_invalid_value_is_refused_with_its_cause(string words, params string[] args)
     {
         CommandLineResult refused = CommandLine.Read(args, new Hashtable(), "1.2.3");

@@ -64,7 +64,7 @@ public sealed class SecurityFilesTests : IDisposable
             Write(both.ToSecretPem()[..^40]);
             files.Look();
             Assert.Contains("keeps the key that it has", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
-            Assert.Equal(first.Digits, security.Keys.Current.Digits);
+            Assert.Equal(first.Digits, security.Keys!.Current.Digits);
 
             Write(both.ToSecretPem());
             files.Look();
@@ -115,7 +115,8 @@ public sealed class SecurityFilesTests : IDisposable
 
     [Theory]
     [InlineData(60, null)]
-    [InlineData(10, "expires in 9 days")]
+    [InlineData(15, null)] // a third of its time is left
+    [InlineData(8, "expires in 7 days")]
     [InlineData(-1, "has expired")]
     public void The_expiry_of_the_operators_own_certificate_causes_a_warning(int days, string? words)
     {

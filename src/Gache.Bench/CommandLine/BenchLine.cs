@@ -67,10 +67,10 @@ internal sealed class BenchLine
         if (list.Length == 0) wrong ??= $"name the nodes, as in gache bench 127.0.0.1:8000, or set {Addresses.Variable}";
         if (Addresses.ReadList(list, out IReadOnlyList<HostPort> hosts) is { } unread) wrong ??= $"'{list}' is not valid: {unread}";
 
-        string? unreadable = LoginOption.Read(parse, login, out Login? who);
         string? asTyped = parse.GetValue(addresses)
             ?? (parse.GetResult(at)?.Tokens is [var token] ? token.Value : Environment.GetEnvironmentVariable(Addresses.Variable));
-        wrong ??= unreadable ?? LoginOption.CheckScheme(who, asTyped);
+        string? unreadable = LoginOption.Read(parse, login, asTyped, out Login? who);
+        wrong ??= unreadable;
         Distribution? order = Named<Distribution>(parse.GetValue(distribution) ?? nameof(Distribution.Sequential));
         Verification? look = Named<Verification>(parse.GetValue(verify) ?? nameof(Verification.Content));
         string? stale = parse.GetValue(level);

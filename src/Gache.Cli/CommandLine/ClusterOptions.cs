@@ -46,11 +46,9 @@ internal sealed class ClusterOptions(string defaultAddress = "127.0.0.1:8000")
     public string? Read(ParseResult parse, out ClusterTarget target)
     {
         string? wrongAddress = Address.ReadList(parse.GetValue(At), defaultAddress, out IReadOnlyList<string> addresses);
-        string? wrongLogin = LoginOption.Read(parse, As, out Login? login);
-        target = new ClusterTarget(addresses, login);
         string? typed = parse.GetResult(At)?.Tokens is [var token] ? token.Value : Environment.GetEnvironmentVariable(Addresses.Variable);
-        wrongLogin ??= LoginOption.CheckScheme(login, typed);
-
+        string? wrongLogin = LoginOption.Read(parse, As, typed, out Login? login);
+        target = new ClusterTarget(addresses, login);
         return wrongAddress ?? wrongLogin;
     }
 }

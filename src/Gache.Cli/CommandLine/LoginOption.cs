@@ -14,34 +14,30 @@ internal static class LoginOption
     public static Option<string?> Create() => new("--as")
     {
         HelpName = "FILE",
-        Description = $"your login, if the cluster has a key: the key file (cluster.key), or a user's file for curl [{Login.Variable}]. "
-            + $"Without a file, the password in {Passwords.Variable}",
+        Description = $"your login, for TLS: the cluster's key, or a file for curl with user, cacert, cert and key [{Login.Variable}]. "
+            + $"Without a user, the password in {Passwords.Variable}",
     };
 
-    /// <summary>Reads the file that the option or the environment names, or else the password.</summary>
+    /// <summary>Reads the file that the option or the environment names, and the password if that file has no user.</summary>
     /// <param name="parse">The command line.</param>
     /// <param name="option">The option.</param>
+    /// <param name="addresses">The addresses as they were typed. With <c>https://</c> the login speaks TLS, also without a file.</param>
     /// <param name="login">The login; null if there is none.</param>
     /// <returns>The reason why the login cannot be used, or null.</returns>
-    public static string? Read(ParseResult parse, Option<string?> option, out Login? login)
+    public static string? Read(ParseResult parse, Option<string?> option, string? addresses, out Login? login)
     {
         login = null;
         string? file = parse.GetValue(option) ?? Environment.GetEnvironmentVariable(Login.Variable);
-        if (!string.IsNullOrEmpty(file)) return Login.TryRead(file, out login, out string? fault) ? null : fault;
+        if (!string.IsNullOrEmpty(file) && !Login.TryRead(file, out login, out string? fault)) return fault;
+        if (login is { IsClusterKey: true } or { Authorization: not null }) return null;
+        if (addresses?.Contains("https://", StringComparison.OrdinalIgnoreCase) is true) login ??= Login.OnlyTls;
         string? wrong = ReadPassword(out Passwords? password);
-        if (password is not null) login = new Login(password.All[0]);
+        if (password is not null) login = login?.WithPassword(password.All[0]) ?? new Login(password.All[0]);
         return wrong;
     }
 
-    /// <summary>Returns the reason why a login must not go to the addresses as they were typed, or null.</summary>
-    public static string? CheckScheme(Login? login, string? addresses) =>
-        login is { IsClearText: true } && addresses is not null && addresses.Contains("https://", StringComparison.OrdinalIgnoreCase)
-            ? $"an address has https://, but the password in {Passwords.Variable} would be sent in clear text. "
-                + "For TLS log in with --as FILE; for clear text leave out https://"
-            : null;
-
     /// <summary>Reads the password in the environment, if there is one. Returns the reason why it cannot be used, or null.</summary>
-    public static string? ReadPassword(out Passwords? password)
+    private static string? ReadPassword(out Passwords? password)
     {
         password = null;
         string? text = Environment.GetEnvironmentVariable(Passwords.Variable);

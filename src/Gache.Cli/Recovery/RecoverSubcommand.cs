@@ -38,13 +38,14 @@ internal sealed class RecoverSubcommand(Terminal terminal)
         var apart = new Option<string?>("--apart") { Description = "Recovers nothing. Copies the data to this new folder as a separate database, so that you can look at it while the shard runs", HelpName = "NEW" };
         var node = new Option<string?>("--node") { Description = "With --apart: the beginning of the id of the member whose data is copied, if the folder also has data that was set aside", HelpName = "ID" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be done and lost, and does nothing" };
+        Option<string?> loginFile = LoginOption.Create();
         var command = new Command(
             "recover",
             "Recovers a shard that lost its majority for good, or a backup.\n"
             + "The next start of this node makes a new shard from its data.\n"
             + "The command shows what is lost and asks for the old shard's id. If other members are only down, start them instead.")
         {
-            dirs, copy, loses, dryRun, apart, node,
+            dirs, copy, loses, dryRun, apart, node, loginFile,
         };
         var yes = new Option<bool>("--yes", "-y") { Hidden = true };
         yes.Validators.Add(result =>
@@ -56,23 +57,23 @@ internal sealed class RecoverSubcommand(Terminal terminal)
         {
             string[] folders = parse.GetRequiredValue(dirs);
             if (parse.GetValue(apart) is { } target) return Try(() => new ApartCopy(output, Refuse).Run(folders[0], target, parse.GetValue(node)));
-            return folders is [var one]
-                ? await RecoverAsync(one, parse.GetValue(copy), parse.GetValue(loses), parse.GetValue(dryRun), cancel).ConfigureAwait(false)
-                : Compare(folders);
+            if (folders is not [var one]) return Compare(folders);
+            if (LoginOption.Read(parse, loginFile, null, out Login? login) is { } wrong) return Refuse(ServerExitCode.Usage, wrong);
+            return await RecoverAsync(one, login, parse.GetValue(copy), parse.GetValue(loses), parse.GetValue(dryRun), cancel)
+                .ConfigureAwait(false);
         });
         return command.WithExamples("gache cluster recover --raft-dir ./node1 --dry-run");
     }
 
-    private async Task<int> RecoverAsync(string dir, bool isCopy, string? agreed, bool isDryRun, CancellationToken cancel)
+    private async Task<int> RecoverAsync(string dir, Login? login, bool isCopy, string? agreed, bool isDryRun, CancellationToken cancel)
     {
-        if (LoginOption.ReadPassword(out Passwords? password) is { } wrong) return Refuse(ServerExitCode.Usage, wrong);
         if (TryRead(dir, out RecoveryView? read, out FolderLock? taken) is { } refused) return refused;
         using (taken)
         {
             RecoveryView picture = read!;
             string location = Path.GetFullPath(dir);
             var rule = RecoveryRule.Of(new DataFolder(RealFileSystem.Instance, location), picture, process: 0);
-            (string Address, FolderReport Report)[] answers = await AskAsync(rule.Addresses, password, cancel).ConfigureAwait(false);
+            (string Address, FolderReport Report)[] answers = await AskAsync(rule.Addresses, login, cancel).ConfigureAwait(false);
             if (answers.FirstOrDefault(one => one.Report == FolderReport.NeedsPassword).Address is { } locked)
             {
                 return Refuse(
@@ -159,9 +160,10 @@ internal sealed class RecoverSubcommand(Terminal terminal)
 
     /// <summary>Asks all nodes that the folder knows. This includes the member's own address, because a process there runs from another copy.</summary>
     private static async Task<(string Address, FolderReport Report)[]> AskAsync(
-        IReadOnlyList<string> addresses, Passwords? password, CancellationToken cancel)
+        IReadOnlyList<string> addresses, Login? login, CancellationToken cancel)
     {
-        using HttpClient http = JoinClient.CreateHttpClient(passwords: password is null ? null : new(password));
+        using HttpClient http = NodeHttp.CreateClient(login);
+        http.MaxResponseContentBufferSize = JoinText.MaxBytes;
         var client = new JoinClient(http);
         FolderReport?[] reports = await Task.WhenAll(addresses.Select(address => client.ReportAsync(address, cancel))).ConfigureAwait(false);
         return [.. addresses.Zip(reports).Where(one => one.Second is not null).Select(one => (one.First, one.Second!))];

@@ -26,7 +26,7 @@ internal static class FixedDirectives
         "aof-timestamp-enabled", "rdbcompression", "rdbchecksum", "rdb-del-sync-files", "rdb-save-incremental-fsync", "rdb-version-check",
         "sanitize-dump-payload", "stop-writes-on-bgsave-error", "shutdown-timeout",
 
-        // They act only together with a setting that stops the start.
+        // They act only together with a setting that stops the start. RedisTls reads those of TLS that matter.
         "repl-*", "replica-*", "slave-*", "dual-channel-replication-enabled", "masterauth", "masteruser", "primaryauth", "primaryuser",
         "min-*-max-lag", "propagation-error-behavior", "cluster-*", "slot-migration-*", "tls-*", "acllog-max-len", "acl-pubsub-default",
         "syslog-ident", "syslog-facility", "oom-score-adj-values",
@@ -42,7 +42,6 @@ internal static class FixedDirectives
     [
         ("user", null, $"gache does not read Redis's ACL rules: {UseUsers}"),
         ("aclfile", "", $"gache does not read Redis's ACL rules: {UseUsers}"),
-        ("tls-port", "0", "for TLS, start gache with --cluster-key and --api-certificate"),
         ("replicaof slaveof", "no one", $"gache import --from URL --follow copies a running Redis; {UseMembers}"),
         ("min-replicas-to-write min-slaves-to-write", "0", $"this node has no replicas: {UseMembers}"),
         ("cluster-enabled", "no", $"this is one node: {UseMembers}, or try gache playground"),

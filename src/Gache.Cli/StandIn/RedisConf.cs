@@ -50,6 +50,7 @@ internal sealed class RedisConf
             if (Take(names.Split(' ')) is { } line) set(draft, line);
 
         foreach (Directive line in directives.Where(static line => line.Name == OutputBuffers)) RedisOptions.SetOutputBuffers(draft, line);
+        RedisTls.Apply(draft, name => Take(name), PathOf);
         SetAddresses(environment);
         long[] points = ReadSavePoints();
         RedisFolder folder = ChooseFolder(hasSavePoints: points.Length > 0);

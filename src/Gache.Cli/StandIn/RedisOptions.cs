@@ -82,7 +82,8 @@ internal static class RedisOptions
     private static long Size(Directive line) =>
         RedisSize.TryParse(line.Value, out long bytes) ? bytes : throw line.Refuse("use a whole number with a unit, as in 512mb");
 
-    private static long Number(Directive line, (long Least, long Most) range) =>
+    /// <summary>Returns the value of a directive, which must be in a range.</summary>
+    public static long Number(Directive line, (long Least, long Most) range) =>
         long.TryParse(line.Value, CultureInfo.InvariantCulture, out long number) && number >= range.Least && number <= range.Most
             ? number
             : throw line.Refuse(FormattableString.Invariant($"use a number from {range.Least} to {range.Most}"));

@@ -155,7 +155,7 @@ internal sealed record StandInNode(ServerOptions Options)
             wasReady = true;
             if (PidPath is not null) Try(() => File.WriteAllText(PidPath, $"{Environment.ProcessId}\n"));
             string time = TimeProvider.System.GetUtcNow().ToString("dd MMM yyyy HH:mm:ss.fff", CultureInfo.InvariantCulture);
-            string kind = Options.Port == 0 ? "unix" : "tcp";
+            string kind = Options.Port == 0 ? "unix" : Options.HasTls && !Options.AllowsInsecureApi ? "tls" : "tcp";
             byte[] line = Encoding.ASCII.GetBytes($"{Environment.ProcessId}:M {time} * {ReadyText} {kind}\n");
             Try(() => log?.Write(line));
             using Stream output = Console.OpenStandardOutput();

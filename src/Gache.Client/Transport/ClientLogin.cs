@@ -7,13 +7,15 @@ using Gache.Primitives.Keys;
 
 namespace Gache.Client.Transport;
 
-/// <summary>The client's token or password, and its check of the nodes' certificates.</summary>
+/// <summary>The client's token, password or certificate, and its check of the nodes' certificates.</summary>
 internal sealed class ClientLogin
 {
     private static readonly Oid ServerAuthentication = new("1.3.6.1.5.5.7.3.1");
 
     private readonly string? loginFile;
     private readonly string? caFile;
+    private readonly string? certificateFile;
+    private readonly string? keyFile;
     private readonly string? token;
     private volatile UserLogin login;
 
@@ -21,11 +23,14 @@ internal sealed class ClientLogin
     public ClientLogin(GacheClientOptions options)
     {
         (loginFile, caFile) = (FullPath(options.LoginFile), FullPath(options.CaFile));
+        (certificateFile, keyFile) = (FullPath(options.CertificateFile), FullPath(options.CertificateKeyFile));
+        if (keyFile is not null && certificateFile is null)
+            throw new ArgumentException("The gache client has a CertificateKeyFile but no CertificateFile.");
         token = options.Token?.Trim().Trim('\uFEFF', '"', '\'') is { Length: > 0 } trimmed ? trimmed : null;
         if (token.AsSpan().ContainsAnyExceptInRange('!', '~'))
             throw new ArgumentException("The gache token has a blank or a special character in it. For a whole file, set LoginFile.");
         string user = string.IsNullOrWhiteSpace(options.User) ? UserLogin.DefaultUser : options.User.Trim();
-        PrefersTls = (token ?? loginFile ?? caFile) is not null || user != UserLogin.DefaultUser;
+        PrefersTls = (token ?? loginFile ?? caFile ?? certificateFile) is not null || user != UserLogin.DefaultUser;
         if (UserLogin.CleanPassword(options.Password ?? "") is { Length: > 0 } password)
         {
             if (token is not null) throw new ArgumentException("The gache client has both a Token and a Password. Set one of them.");
@@ -47,8 +52,32 @@ internal sealed class ClientLogin
     public bool PrefersTls { get; }
 
     /// <summary>Returns the TLS options of the handler.</summary>
-    public SslClientAuthenticationOptions CreateTlsOptions() =>
-        new() { CertificateChainPolicy = login.CreatePolicy(), RemoteCertificateValidationCallback = Validate };
+    public SslClientAuthenticationOptions CreateTlsOptions() => new()
+    {
+        CertificateChainPolicy = login.CreatePolicy(),
+        ClientCertificateContext = login.Certificate?.Read(),
+        RemoteCertificateValidationCallback = Validate,
+    };
+
+    /// <summary>Makes the handshake if the client has a certificate. The handler would show the first one for ever.</summary>
+    public async ValueTask<Stream> ShowCertificateAsync(Stream connection, Uri target, CancellationToken cancel)
+    {
+        if (login.Certificate is null || target.Scheme != Uri.UriSchemeHttps) return connection;
+        var tls = new SslStream(connection);
+        try
+        {
+            SslClientAuthenticationOptions options = CreateTlsOptions();
+            options.TargetHost = target.IdnHost;
+            await tls.AuthenticateAsClientAsync(options, cancel).ConfigureAwait(false);
+            return tls;
+        }
+        catch (Exception failure)
+        {
+            await tls.DisposeAsync().ConfigureAwait(false);
+            if (failure is OperationCanceledException || ConnectFaults.IsRefusal(failure.Message)) throw;
+            throw new AuthenticationException(NodeConnections.NoTls, failure);
+        }
+    }
 
     private static string? FullPath(string? path) => string.IsNullOrWhiteSpace(path) ? null : Path.GetFullPath(path.Trim());
 
@@ -101,24 +130,25 @@ internal sealed class ClientLogin
         try
         {
             if (Path.GetDirectoryName(loginFile) is { } folder
-                && !UserLogin.TryParse(File.ReadAllText(loginFile!), folder, ReadNamedCa, out read, out string? fault))
+                && !UserLogin.TryParse(File.ReadAllText(loginFile!), folder, File.ReadAllText, out read, out string? fault, caFile))
             {
                 throw new ArgumentException($"{loginFile} {fault ?? $"is not {UserLogin.FileForm}; gache access add --out writes one"}");
             }
 
-            if (caFile is not null)
+            if (caFile is not null && loginFile is null)
             {
                 read.Authorities.ImportFromPem(File.ReadAllText(caFile));
                 if (read.Authorities.Count == 0) throw new ArgumentException($"{caFile} has no certificate. Name the file cluster.ca.");
             }
+
+            if (certificateFile is not null)
+                read = read with { Certificate = new ClientCertificate(certificateFile, keyFile, read.Authorities, File.ReadAllText) };
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            throw new ArgumentException($"The gache client cannot read its login or its CA file: {failure.Message}", failure);
+            throw new ArgumentException($"The gache client cannot read its login, certificate or CA file: {failure.Message}", failure);
         }
 
         return read with { Secret = token ?? read.Secret };
-
-        string ReadNamedCa(string path) => caFile is null ? File.ReadAllText(path) : ""; // the option replaces that line
     }
 }

@@ -8,6 +8,9 @@ namespace Gache.Client.Transport;
 /// <summary>Sends one HTTP message to one node, with the login.</summary>
 internal sealed class NodeConnections : IDisposable
 {
+    /// <summary>The message for a handshake that has failed before the node showed a certificate.</summary>
+    public const string NoTls = "it does not speak TLS, or has just ended; for a node without TLS write http:// before its address";
+
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(10); // so that a changed name in DNS is noticed
 
@@ -26,7 +29,11 @@ internal sealed class NodeConnections : IDisposable
             ConnectTimeout = ConnectTimeout,
             PooledConnectionLifetime = ConnectionLifetime,
             ResponseDrainTimeout = TimeSpan.Zero, // a watch never ends, so close its connection at once
-            ConnectCallback = (context, cancel) => dialler.ConnectAsync(context.DnsEndPoint, cancel),
+            ConnectCallback = async (context, cancel) =>
+            {
+                Stream clear = await dialler.ConnectAsync(context.DnsEndPoint, cancel).ConfigureAwait(false);
+                return await login.ShowCertificateAsync(clear, context.InitialRequestMessage.RequestUri!, cancel).ConfigureAwait(false);
+            },
             SslOptions = login.CreateTlsOptions(),
         };
         http = new HttpMessageInvoker(new ConnectFaults(wrap?.Invoke(handler) ?? handler));
@@ -46,13 +53,11 @@ internal sealed class NodeConnections : IDisposable
     /// <summary>Returns the error for a request that got no answer.</summary>
     public static GacheException Describe(Exception failure, string address, bool isWrite)
     {
-        bool isRefused = failure.InnerException is AuthenticationException tls
-            && tls.Message.StartsWith(ConnectFaults.RefusedCertificate, StringComparison.Ordinal);
+        bool isRefused = failure.InnerException is AuthenticationException tls && ConnectFaults.IsRefusal(tls.Message);
         string reason = failure switch
         {
             OperationCanceledException => "no answer in time",
-            HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } when !isRefused =>
-                "it does not speak TLS, or has just ended; for a node without --cluster-key write http:// before its address",
+            HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } when !isRefused => NoTls,
             HttpRequestException known => ConnectFaults.Describe(known),
             _ => "the connection broke",
         };

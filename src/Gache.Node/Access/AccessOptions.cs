@@ -7,12 +7,6 @@ namespace Gache.Node.Access;
 internal sealed record AccessOptions(Func<ClusterKey> Key)
 {
     /// <summary>
-    /// True if clients on other machines may use clear text, because a proxy ends TLS for them, or because the cluster is changing over to
-    /// TLS.
-    /// </summary>
-    public bool AllowsClearText { get; init; }
-
-    /// <summary>
     /// True if everybody may do everything until there is a document with rights. This is so in a cluster that is changing over to the key.
     /// </summary>
     public bool IsOpenAtFirst { get; init; }

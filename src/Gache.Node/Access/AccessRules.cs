@@ -7,7 +7,11 @@ namespace Gache.Node.Access;
 /// <summary>The rights of one document, in a form that each request can be checked against.</summary>
 internal sealed class AccessRules
 {
+    /// <summary>Stands in place of a token's id if a client's certificate names the user.</summary>
+    private const string Certificate = "certificate";
+
     private readonly Dictionary<string, Grant> byHash;
+    private readonly Dictionary<string, Grant> byName = [];
 
     private AccessRules(AccessDocument document, Grant anyone, Dictionary<string, Grant> byHash) =>
         (Document, Anyone, this.byHash) = (document, anyone, byHash);
@@ -42,6 +46,11 @@ internal sealed class AccessRules
             if (grants.GetValueOrDefault(hash) != old) old.End();
 
         var rules = new AccessRules(document, anyone, grants);
+        foreach ((string name, AccessUser user) in document.Users.Where(static one => one.Key != AccessDocument.Anyone))
+            rules.byName[name] = Next(before?.FindUser(name), name, Certificate, user, null, keeper);
+        foreach ((string name, Grant old) in before?.byName ?? [])
+            if (rules.FindUser(name) != old) old.End();
+
         rules.EndTokens(now);
         return rules;
     }
@@ -49,8 +58,12 @@ internal sealed class AccessRules
     /// <summary>Returns the rights of the owner of a token; null if there is no such token, or if it has ended.</summary>
     public Grant? Find(ReadOnlySpan<char> token) => byHash.GetValueOrDefault(HashOf(token)) is { HasEnded: false } grant ? grant : null;
 
+    /// <summary>Returns the rights of the user that a checked certificate names; null if no such user may log in.</summary>
+    public Grant? FindUser(string name) => byName.GetValueOrDefault(name);
+
     /// <summary>Returns the rights of a user that another node names; null if the token or the user is gone.</summary>
     public Grant? Find(ForwardedLogin login) => login.Token.Length == 0 ? Anyone
+        : login.Token == Certificate ? FindUser(login.Name)
         : Document.Users.GetValueOrDefault(login.Name)?.Tokens.GetValueOrDefault(login.Token) is { } token
             && byHash.GetValueOrDefault(token.Hash) is { HasEnded: false } grant ? grant
         : null;

@@ -32,6 +32,14 @@ internal sealed class Authenticator(AccessKeeper? keeper, RequiredPasswords? req
     /// <summary>The number of slow hashes that logins have needed.</summary>
     public int SlowHashes => Volatile.Read(ref slowHashes);
 
+    /// <summary>Returns the rights of a client that has sent no login: those of its certificate's user, or <see cref="Anyone"/>.</summary>
+    /// <param name="certifiedName">The name in the client's checked certificate; null if there is none.</param>
+    public Grant? FindWithoutLogin(string? certifiedName)
+    {
+        Grant? anyone = Anyone;
+        return anyone is null || certifiedName is null ? anyone : keeper?.Rules?.FindUser(certifiedName) ?? anyone;
+    }
+
     /// <summary>Checks a login. A token never waits.</summary>
     /// <param name="name">The user's name; null if the client gave none.</param>
     /// <param name="secret">The token or the password.</param>

@@ -200,6 +200,9 @@ internal sealed record ApiSettings
     /// <summary>The program's version.</summary>
     public string Version { get; init; } = "0";
 
+    /// <summary>True if the API port speaks TLS.</summary>
+    public bool HasTls { get; init; }
+
     /// <summary>The scheme and the address with which the URLs of this node begin.</summary>
-    public string Origin => $"{(Access is null ? "http" : "https")}://{AdvertisedApi}";
+    public string Origin => $"{(HasTls ? "https" : "http")}://{AdvertisedApi}";
 }

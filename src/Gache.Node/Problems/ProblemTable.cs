@@ -27,6 +27,8 @@ internal static class ProblemTable
     public static readonly Problem LoginUnknown = new("login-unknown", 401, "The login is not valid", NotApplied, false);
     public static readonly Problem Forbidden = new("forbidden", 403, "A right is missing", NotApplied, false);
     public static readonly Problem ClearText = new("clear-text", 403, "This node answers only over HTTPS", NotApplied, false);
+    public static readonly Problem CertificateRequired =
+        new("certificate-required", 403, "A valid client certificate is needed", NotApplied, false);
     public static readonly Problem CrossOrigin =
         new("cross-origin", 403, "Pages of other origins may not send this request", NotApplied, false);
     public static readonly Problem KeyNotFound = new("key-not-found", 404, "There is no such key", NotApplied, false);
@@ -113,7 +115,8 @@ internal static class ProblemTable
     [
         KeyEmpty, KeyMalformed, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, PrefixRequired, TtlMalformed, ConditionMalformed,
         IdempotencyKeyMalformed, HeaderUnsupported, TxnCrossSlot, BodyMalformed, BodyIncomplete, LoginRequired, LoginUnknown, Forbidden,
-        ClearText, CrossOrigin, KeyNotFound, PathUnknown, ShardUnknown, NodeUnknown, UserUnknown, MethodNotAllowed, BodyTooSlow,
+        ClearText, CertificateRequired,
+        CrossOrigin, KeyNotFound, PathUnknown, ShardUnknown, NodeUnknown, UserUnknown, MethodNotAllowed, BodyTooSlow,
         AddressInUse, NotReachable, WrongShard, OptionsDiffer, SlotsThere, SlotsBusy, NodeAlive, LastVoter, NoVoter, NotANumber, OutOfRange,
         KeyIsCollection,
         AnswerTooLarge, WatchCompacted, LengthRequired, PreconditionFailed, ValueTooLarge, TxnTooLarge, BatchTooLarge, KeyTooLong,

@@ -13,9 +13,10 @@ namespace Gache.Node.Sessions;
 /// <summary>The login of a Redis client, and the checks of its rights (P13).</summary>
 /// <param name="logins">Checks tokens and passwords; null if everybody may do everything.</param>
 /// <param name="hasClusterKey">True if the client has shown the cluster's key.</param>
-/// <param name="lacksTls">True if the client uses clear text although it must not.</param>
+/// <param name="trust">What the port knows about the connection; null without TLS.</param>
 /// <param name="address">The client's address, by which guessing is slowed down.</param>
-internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = false, bool lacksTls = false, IPAddress? address = null)
+internal sealed class RedisLogin(
+    Authenticator? logins, bool hasClusterKey = false, ConnectionTrust? trust = null, IPAddress? address = null)
 {
     /// <summary>The most arguments of a command that waits for keys, or has neither keys nor channels. Nothing meters its work.</summary>
     public const int MaxUnmeteredArguments = 20_384;
@@ -60,9 +61,14 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
     /// <returns>The error if they are not known.</returns>
     public string? Identify(out Grant grant)
     {
+        if (trust?.Refusal is { } refusal)
+        {
+            grant = Grant.Nobody;
+            return trust.IsEncrypted ? $"NOPERM {refusal.Detail}" : $"{OnlyTls}: connect with TLS (redis-cli --tls --cacert FILE)";
+        }
+
         grant = Grant.Open;
         if (logins is null) return null;
-        if (lacksTls) return $"{OnlyTls}: connect with TLS (redis-cli --tls --cacert cluster.ca)";
         if (login is not null)
         {
             grant = login;
@@ -71,7 +77,7 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
 
         if (hasClusterKey) grant = Grant.Administrator;
         else if (AdmitsGuests) grant = Grant.Guest;
-        else if (logins.Anyone is { } anyone) grant = anyone;
+        else if (logins.FindWithoutLogin(trust?.CertifiedName) is { } anyone) grant = anyone;
         else return RightsUnknown;
         return null;
     }
@@ -82,6 +88,8 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
     /// <returns>The error, or null.</returns>
     public async ValueTask<RespError?> LogInAsync(string? name, string secret)
     {
+        if (trust?.Refusal is not null)
+            return trust.IsEncrypted ? Identify(out _) : $"{OnlyTls}. Others could read the token or password on the way: replace it";
         if (logins is null)
         {
             return name is null
@@ -90,7 +98,6 @@ internal sealed class RedisLogin(Authenticator? logins, bool hasClusterKey = fal
                 : name == Passwords.DefaultUser ? null : "WRONGPASS invalid username-password pair or user is disabled.";
         }
 
-        if (lacksTls) return $"{OnlyTls}. Others could read the token or password on the way: replace it";
         LoginResult result = await logins.CheckAsync(name, secret, address).ConfigureAwait(false);
         if (result.Grant is { } grant)
         {

@@ -146,14 +146,8 @@ public sealed class ClusterKey
     /// </summary>
     public X509ChainPolicy MakePeerPolicy()
     {
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-            VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid,
-        };
-        policy.CustomTrustStore.AddRange(Authorities);
+        X509ChainPolicy policy = Certificates.CreatePolicy(Authorities);
+        policy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
         return policy;
     }
 

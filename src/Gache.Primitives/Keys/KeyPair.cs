@@ -148,12 +148,21 @@ internal sealed class KeyPair
         }
     }
 
+    private static bool IsIntermediate(X509Certificate2 certificate) => certificate.Subject != certificate.Issuer
+        && certificate.Extensions.Any(static one => one is X509BasicConstraintsExtension { CertificateAuthority: true });
+
     /// <summary>Pairs certificates and private keys by their public keys. Returns what is wrong, or null.</summary>
     private static string? Pair(List<X509Certificate2> authorities, List<ECDsa> secrets, out KeyPair[] pairs)
     {
         pairs = [];
         if (authorities.Count == 0) return "it has no complete certificate (BEGIN CERTIFICATE)";
         if (authorities.Count > ClusterKey.MaxPairs) return $"it has more than {ClusterKey.MaxPairs} certificates";
+        if (authorities.Exists(IsIntermediate))
+        {
+            return "it has an intermediate CA, and the cluster's key must be self-signed. Everybody with a certificate of that CA would "
+                + "count as a node. Make a key with gache key new, and give your company's certificate to --api-certificate";
+        }
+
         var found = new KeyPair[authorities.Count];
         for (int i = 0; i < found.Length; i++)
         {

@@ -1,7 +1,9 @@
+using System.Collections.Concurrent;
 using System.Diagnostics.CodeAnalysis;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Security;
+using System.Net.Sockets;
 using System.Security.Authentication;
 using Gache.Primitives.Files;
 
@@ -13,9 +15,10 @@ public sealed class Login
     /// <summary>The environment variable that names the file if the command line does not.</summary>
     public const string Variable = "GACHE_LOGIN";
 
-    /// <summary>The largest file of certificates. A system's list of all public authorities has about 200 kB.</summary>
-    private const int MaxAuthoritiesBytes = 4 << 20;
+    private const string UseTls =
+        "log in with --as FILE, or write https:// before the address if this machine trusts the CA of the node's certificate";
 
+    private readonly ConcurrentDictionary<EndPoint, bool> takesClearText = [];
     private readonly ClusterKey? key;
     private readonly UserLogin? user;
 
@@ -28,7 +31,8 @@ public sealed class Login
     private Login(UserLogin user) => this.user = user;
 
     /// <summary>Reads the file.</summary>
-    /// <param name="path">A key file (<c>cluster.key</c>), or a file for <c>curl -K</c> with the lines <c>user</c> and <c>cacert</c>.</param>
+    /// <param name="path">A key file (<c>cluster.key</c>), or a file for <c>curl -K</c> with the lines <c>user</c>,
+    /// <c>cacert</c>, <c>cert</c> and <c>key</c>.</param>
     /// <param name="login">The login, or null.</param>
     /// <param name="fault">The reason why the login cannot be used, with the path. It contains no part of the file.</param>
     public static bool TryRead(string path, [NotNullWhen(true)] out Login? login, [NotNullWhen(false)] out string? fault)
@@ -48,19 +52,20 @@ public sealed class Login
         if (!text.Contains("-----BEGIN", StringComparison.Ordinal))
         {
             string folder = UserFile.IsPlain(path) ? Path.GetDirectoryName(Path.GetFullPath(path))! : ".";
-            if (!UserLogin.TryParse(text, folder, file => UserFile.ReadText(file, MaxAuthoritiesBytes), out UserLogin? user, out fault))
+            if (!UserLogin.TryParse(text, folder, CreateReader(), out UserLogin? user, out fault))
             {
                 fault = $"{path} {fault ?? $"is neither the cluster's key nor {UserLogin.FileForm}"}";
                 return false;
             }
 
-            login = new Login(user);
+            login = new Login(user) { CurlFile = path };
             return true;
         }
 
         if (!ClusterKey.TryParse(text, out ClusterKey? key, out fault))
         {
-            fault = $"the cluster's key cannot be read from {path}: {fault}";
+            fault = $"the cluster's key cannot be read from {path}: {fault}. "
+                + "A client's certificate goes into a file for curl, as cert = \"FILE\"";
             return false;
         }
 
@@ -68,20 +73,44 @@ public sealed class Login
         return true;
     }
 
+    /// <summary>Speaks TLS without a login, and trusts the authorities of this machine.</summary>
+    public static Login OnlyTls { get; } = new(new UserLogin(null, []));
+
+    /// <summary>The file for <c>curl -K</c> that this login was read from; null for any other login.</summary>
+    public string? CurlFile { get; private init; }
+
+    /// <summary>True if this is the cluster's key.</summary>
+    public bool IsClusterKey => key is not null;
+
+    /// <summary>True if the login has a password that is not in a file.</summary>
+    public bool HasLoosePassword { get => field || IsClearText; private init; }
+
     /// <summary>True if this is a password alone, which is sent without TLS.</summary>
     public bool IsClearText { get; }
 
     /// <summary>The value of the header <c>Authorization</c>; null for an owner of the key, who shows a certificate instead.</summary>
     public string? Authorization => user?.Authorization;
 
+    /// <summary>Returns this login with the password of <c>--requirepass</c>. It must not be the cluster's key.</summary>
+    public Login WithPassword(string password) =>
+        new(user! with { Secret = $"{UserLogin.DefaultUser}:{password}" }) { CurlFile = CurlFile, HasLoosePassword = true };
+
     /// <summary>Speaks TLS on a connection with a node's API port. A password alone leaves the connection as it is.</summary>
     /// <param name="connection">The connection. It is closed with the result.</param>
     /// <param name="host">The name or address of the node, without its port.</param>
     /// <param name="cancel">Ends the attempt.</param>
-    /// <exception cref="AuthenticationException">TLS failed. The message tells users why.</exception>
+    /// <exception cref="AuthenticationException">TLS failed, or the node demands it. The message tells users why.</exception>
     public async Task<Stream> SecureAsync(Stream connection, string host, CancellationToken cancel)
     {
-        if (IsClearText) return connection;
+        if (IsClearText)
+        {
+            var clear = (NetworkStream)connection;
+            EndPoint node = clear.Socket.RemoteEndPoint!;
+            if (!takesClearText.ContainsKey(node)) await ClearTextProbe.CheckAsync(clear, UseTls, cancel).ConfigureAwait(false);
+            takesClearText[node] = true;
+            return connection;
+        }
+
         var tls = new SslStream(connection);
         PeerHandshake? handshake = key is null ? null : new PeerHandshake(key);
         string? refusal = null;
@@ -89,6 +118,7 @@ public sealed class Login
         {
             TargetHost = host,
             CertificateChainPolicy = user!.CreatePolicy(),
+            ClientCertificateContext = user.Certificate?.Read(),
             RemoteCertificateValidationCallback = (_, _, chain, errors) => (refusal = user.FindFault(host, chain, errors)) is null,
         };
         try
@@ -102,7 +132,8 @@ public sealed class Login
             if (failure is OperationCanceledException) throw;
             string why = (handshake?.Fault ?? refusal) is { } reason
                 ? $"{ConnectFaults.RefusedCertificate}: {reason}"
-                : handshake?.Explain(failure) ?? "it does not speak TLS, or has just ended; it may run without --cluster-key";
+                : handshake?.Explain(failure)
+                    ?? "it does not speak TLS, or has just ended; it may run without --cluster-key and --api-certificate";
             throw new AuthenticationException(why, failure);
         }
     }
@@ -123,6 +154,15 @@ public sealed class Login
             return await SecureAsync(clear, context.DnsEndPoint.Host.Trim('[', ']'), cancel).ConfigureAwait(false);
         };
         return new Sender(handler, Authorization is { } header ? AuthenticationHeaderValue.Parse(header) : null);
+    }
+
+    /// <summary>Returns a function that reads files of certificates. It keeps the text of a pipe, which can be read only once.</summary>
+    private static Func<string, string> CreateReader()
+    {
+        ConcurrentDictionary<string, string> pipes = [];
+        return file => UserFile.IsPlain(file) ? Read(file) : pipes.GetOrAdd(file, Read);
+
+        static string Read(string file) => UserFile.ReadText(file, Certificates.MaxFileBytes);
     }
 
     private sealed class Sender(HttpMessageHandler inner, AuthenticationHeaderValue? authorization) : DelegatingHandler(inner)

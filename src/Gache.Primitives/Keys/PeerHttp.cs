@@ -13,8 +13,10 @@ public static class PeerHttp
     /// </summary>
     /// <param name="handler">The handler.</param>
     /// <param name="key">Returns the present key.</param>
-    /// <param name="allowsClearText">True if a node that does not speak TLS is asked in clear text.</param>
-    public static SocketsHttpHandler Secure(SocketsHttpHandler handler, Func<ClusterKey> key, bool allowsClearText)
+    /// <param name="withoutKey">Connects to a node that runs without the key; null if such a node is not asked.</param>
+    public static SocketsHttpHandler Secure(
+        SocketsHttpHandler handler, Func<ClusterKey> key,
+        Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>>? withoutKey = null)
     {
         ArgumentNullException.ThrowIfNull(handler);
         Func<SocketsHttpConnectionContext, CancellationToken, ValueTask<Stream>> connect =
@@ -32,7 +34,7 @@ public static class PeerHttp
             catch (Exception failure) when (failure is AuthenticationException or IOException)
             {
                 await tls.DisposeAsync().ConfigureAwait(false);
-                if (allowsClearText && handshake.Fault is null) return await connect(context, cancel).ConfigureAwait(false);
+                if (withoutKey is not null && handshake.Fault is null) return await withoutKey(context, cancel).ConfigureAwait(false);
                 throw new HttpRequestException(HttpRequestError.SecureConnectionError, handshake.Explain(failure), failure);
             }
         };

@@ -12,10 +12,13 @@ namespace Gache.Primitives.Keys;
 internal sealed record UserLogin(string? Secret, X509Certificate2Collection Authorities)
 {
     /// <summary>Describes the file of a user, for messages.</summary>
-    public const string FileForm = "a file for curl with a line user = \"NAME:TOKEN\"";
+    public const string FileForm = "a file for curl with a line user = \"NAME:TOKEN\", cacert = \"FILE\" or cert = \"FILE\"";
 
     /// <summary>The user of a password that comes without a name, as in Redis.</summary>
     public const string DefaultUser = "default";
+
+    /// <summary>The certificate that the client shows; null if it has none.</summary>
+    public ClientCertificate? Certificate { get; init; }
 
     /// <summary>The value of the header <c>Authorization</c>; null for no login.</summary>
     public string? Authorization => Secret is null ? null
@@ -29,18 +32,20 @@ internal sealed record UserLogin(string? Secret, X509Certificate2Collection Auth
         return text is ['"', .., '"'] or ['\'', .., '\''] ? text[1..^1] : text;
     }
 
-    /// <summary>Reads a file for <c>curl -K</c> with the lines <c>user</c> and <c>cacert</c>.</summary>
+    /// <summary>Reads a file for <c>curl -K</c> with the lines <c>user</c>, <c>cacert</c>, <c>cert</c> and <c>key</c>.</summary>
     /// <param name="text">The content of the file.</param>
     /// <param name="folder">Where to look for the certificates if they are not at the path that the file names.</param>
     /// <param name="readText">Reads a file of certificates.</param>
     /// <param name="login">The login, or null.</param>
-    /// <param name="fault">What is wrong with the certificates, to follow the file's name; null if the file has no user.</param>
+    /// <param name="fault">What is wrong with the certificates, to follow the file's name; null if the file is no login.</param>
+    /// <param name="caFile">Takes the place of the line <c>cacert</c>; null if that line counts.</param>
     public static bool TryParse(
-        string text, string folder, Func<string, string> readText, [NotNullWhen(true)] out UserLogin? login, out string? fault)
+        string text, string folder, Func<string, string> readText, [NotNullWhen(true)] out UserLogin? login, out string? fault,
+        string? caFile = null)
     {
         (login, fault) = (null, null);
-        string? user = null;
-        X509Certificate2Collection authorities = [];
+        string? user = null, certificate = null, key = null;
+        List<string> authorityFiles = caFile is null ? [] : [caFile];
         foreach (string line in text.Split('\n', StringSplitOptions.TrimEntries))
         {
             int end = line.IndexOfAny([' ', '=', ':', '\t']);
@@ -51,43 +56,60 @@ internal sealed record UserLogin(string? Secret, X509Certificate2Collection Auth
                 case "user" or "u":
                     user = value;
                     break;
-                case "cacert":
-                    try
-                    {
-                        authorities.ImportFromPem(readText(File.Exists(value) ? value : Path.Combine(folder, Path.GetFileName(value))));
-                    }
-                    catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
-                    {
-                        fault = $"names the certificates {value}, which cannot be read: {e.Message}";
-                        return false;
-                    }
-
+                case "cacert" when caFile is null:
+                    authorityFiles.Add(Find(value));
+                    break;
+                case "cert" or "E":
+                    certificate = Find(value);
+                    break;
+                case "key":
+                    key = Find(value);
                     break;
             }
         }
 
-        if (user is null || !user.Contains(':', StringComparison.Ordinal)) return false;
-        login = new UserLogin(user, authorities);
-        return true;
+        bool namesFiles = certificate is not null || (caFile is null && authorityFiles.Count > 0);
+        if (user is null ? !namesFiles : !user.Contains(':', StringComparison.Ordinal)) return false;
+        if (key is not null && certificate is null)
+        {
+            fault = "has a line key, but no line cert";
+            return false;
+        }
+
+        string? reading = null;
+        try
+        {
+            X509Certificate2Collection authorities = [];
+            foreach (string file in authorityFiles)
+            {
+                reading = file;
+                authorities.AddRange(Certificates.ParseAll(readText(file)));
+            }
+
+            reading = certificate;
+            ClientCertificate? own = certificate is null ? null : new(certificate, key, authorities, readText);
+            login = new UserLogin(user, authorities) { Certificate = own };
+            return true;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
+        {
+            fault = $"needs the certificates {reading}, which cannot be read: {e.Message}";
+            return false;
+        }
+
+        string Find(string path) =>
+            ((string[])[path, Path.Combine(folder, Path.GetFileName(path)), Path.Combine(folder, path)])
+            .Where(File.Exists).Select(Path.GetFullPath).FirstOrDefault(Path.Combine(folder, path));
     }
 
     /// <summary>Returns the rules for a node's certificate; null for those of the system.</summary>
-    public X509ChainPolicy? CreatePolicy()
-    {
-        if (Authorities.Count == 0) return null;
-        var policy = new X509ChainPolicy
-        {
-            TrustMode = X509ChainTrustMode.CustomRootTrust,
-            RevocationMode = X509RevocationMode.NoCheck,
-            DisableCertificateDownloads = true,
-        };
-        policy.CustomTrustStore.AddRange(Authorities);
-        return policy;
-    }
+    public X509ChainPolicy? CreatePolicy() => Authorities.Count == 0 ? null : Certificates.CreatePolicy(Authorities);
 
     /// <summary>Returns why the user does not accept a node's certificate, or null.</summary>
     public string? FindFault(string host, X509Chain? chain, SslPolicyErrors errors)
     {
+        if (chain is not null && Certificates.FindFaults(chain, Authorities) == X509ChainStatusFlags.NoError)
+            errors &= ~SslPolicyErrors.RemoteCertificateChainErrors;
         if (errors == SslPolicyErrors.None) return null;
         if (chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable)) return "it showed none";
         if (errors == SslPolicyErrors.RemoteCertificateNameMismatch)
@@ -98,10 +120,11 @@ internal sealed record UserLogin(string? Secret, X509Certificate2Collection Auth
             return isOfCluster ? null : $"it is not made for {host}; use a name that it has";
         }
 
-        if (chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NotTimeValid))
+        if (chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NotTimeValid)
+            || Certificates.FindFaults(chain, Authorities) == X509ChainStatusFlags.NotTimeValid)
             return "it has expired, or is not valid yet; check the clocks of both machines";
         return Authorities.Count > 0
-            ? "the file that the login names as cacert did not sign it; get the present one (cluster.ca)"
+            ? "the file that the login names as cacert did not sign it; get the present one (cluster.ca, or your own CA)"
             : "no authority that this machine trusts has signed it; add a line cacert = \"cluster.ca\" to the login";
     }
 

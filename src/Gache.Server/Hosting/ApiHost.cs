@@ -84,9 +84,10 @@ internal sealed class ApiHost : IAsyncDisposable
         ApiSecurity? security = null, UnixSocketFile? unixSocket = null)
     {
         // A port with the cluster's key always checks who the client is, even if the caller of this method forgot to ask for that.
-        if (security is not null && settings.Access is null) settings = settings with { Access = new AccessOptions(() => security.Keys.Current) { IsOpenAtFirst = security.AllowsNodesWithoutKey } };
-        if (security is not null)
-            settings = settings with { Access = settings.Access! with { OwnHost = () => security.Certificates.Own?.Host } };
+        if (security?.Keys is not null && settings.Access is null) settings = settings with { Access = new AccessOptions(() => security.Keys.Current) { IsOpenAtFirst = security.AllowsNodesWithoutKey } };
+        if (security is not null) settings = settings with { HasTls = true };
+        if (security is not null && settings.Access is not null)
+            settings = settings with { Access = settings.Access with { OwnHost = () => security.Certificates.Own?.Host } };
 
         // An empty builder reads no files and no environment variables. All our settings are in the options table.
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());
@@ -121,14 +122,15 @@ internal sealed class ApiHost : IAsyncDisposable
             kestrel.RequestHeaderEncodingSelector = static _ => Encoding.Latin1; // accepts every byte, because some proxies add headers that are not ASCII; the API reads only ASCII headers
             ApiListeners.Listen(
                 kestrel, addresses, port, security, clients, counters, one => ServeAsync(redis!.Api, one), unixSocket: unixSocket?.Path);
+            if (security?.Options.SecondPort is { } second)
+                ApiListeners.Listen(kestrel, addresses, second, security, clients, counters, one => ServeAsync(redis!.Api, one));
             if (settings.Sentinel is not { } sentinel) return;
             ApiListeners.Listen(
                 kestrel, addresses, sentinel.Port, security, clients, counters, one => ServeAsync(redis!.Sentinel!, one), isSentinel: true);
         });
 
         WebApplication app = builder.Build();
-        HttpClient joinClient =
-            JoinClient.CreateHttpClient(security?.Keys, security?.AllowsNodesWithoutKey is true, settings.RequiredPasswords);
+        HttpClient joinClient = JoinClient.CreateHttpClient(security, settings.RequiredPasswords);
         var page = new MetricsPage(app);
         var parts = new ServerParts(settings, new RequestTimer(settings, counters.CountSlow, microseconds), log.CreateLogger<Dispatcher>())
         {

@@ -16,11 +16,13 @@ internal static class BindFailure
     {
         if (failure is UnixSocketException) return failure.Message;
         SocketError? error = Chain(failure).OfType<SocketException>().FirstOrDefault()?.SocketErrorCode;
-        bool isSentinel = options.Sentinel is { } sentinel && (error == SocketError.AccessDenied
-            ? sentinel.Port < options.Port
-            : failure.Message.Contains($":{sentinel.Port}: ", StringComparison.Ordinal)); // only Kestrel's text names the port
+        bool IsAbout(int other) => error == SocketError.AccessDenied
+            ? other < options.Port
+            : failure.Message.Contains($":{other}: ", StringComparison.Ordinal); // only Kestrel's text names the port
         (int port, string name, string flag) =
-            isSentinel ? (options.Sentinel!.Port, "Sentinel", "--sentinel-port") : (options.Port, "API", "--port");
+            options.Sentinel is { } sentinel && IsAbout(sentinel.Port) ? (sentinel.Port, "Sentinel", "--sentinel-port")
+            : options.Tls.SecondPort is { } second && IsAbout(second) ? (second, "TLS", "--tls-port")
+            : (options.Port, "API", "--port");
         string where = options.Listen.Count == 0
             ? $"localhost:{port}"
             : string.Join(", ", options.Listen.Select(address => new System.Net.IPEndPoint(address, port)));

@@ -169,7 +169,7 @@ internal sealed class MemoryPlan
             With(store) is { Warning: null } plan && plan.MaxValueBytes == usual.MaxValueBytes && plan.Connections >= usual.Connections);
         return mostBytes > usual.Replica.MaxStoreBytes ? With(mostBytes) : usual;
 
-        MemoryPlan With(long? store) => Of(limitBytes, store, options.MaxValueBytes, options.ClusterKeyFile is not null, ProgramBytes);
+        MemoryPlan With(long? store) => Of(limitBytes, store, options.MaxValueBytes, options.HasTls, ProgramBytes);
     }
 
     /// <summary>Makes the plan for a node in this process.</summary>

@@ -1,4 +1,3 @@
-using System.Net;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
@@ -10,7 +9,6 @@ using Gache.Node.Requests;
 using Gache.Node.Saves;
 using Gache.Node.Wiring;
 using Gache.Primitives;
-using Gache.Primitives.Files;
 using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Replication.Transport;
@@ -113,20 +111,14 @@ internal sealed partial class ServerProcess(
 
     private async Task<int> RunHostAsync(Task<PosixSignal> stop)
     {
-        ClusterKey? key = null;
-        OwnCertificate? own = null;
+        ApiSecurity? security = null;
         Passwords? passwords = options.Passwords;
-        Task<string?> reading = Task.Run(() =>
-            options.ClusterKeyFile is { } file && !ClusterKey.TryRead(file, out key, out string? why) ? why
-            : options.ApiCertificateFile is { } certificate && !OwnCertificate.TryRead(certificate, out own, out why) ? why
-            : options.PasswordFile is { } secret ? SecurityFiles.ReadPasswords(secret, hasKey: key is not null, out passwords)
-            : null);
-        string?[] names = [options.ClusterKeyFile, options.ApiCertificateFile, options.PasswordFile];
-        bool mayWait = names.Any(file => file is not null && !UserFile.IsPlain(file));
+        Task<string?> reading = Task.Run(() => SecurityFiles.ReadSecurity(options, TimeProvider.System, out security)
+            ?? (options.PasswordFile is { } file ? SecurityFiles.ReadPasswords(file, security?.Keys is not null, out passwords) : null));
+        bool mayWait = SecurityFiles.PipesOf(options).Length > 0;
         if (mayWait && await Task.WhenAny(reading, stop).ConfigureAwait(false) == stop) return ServerExitCode.Stopped;
         if (await reading.ConfigureAwait(false) is { } fault) return Refuse(ServerExitCode.Usage, fault);
-        ClusterKeys? keys = key is null ? null : new ClusterKeys(key);
-        ApiSecurity? security = SecurityOf(options, keys, own);
+        ClusterKeys? keys = security?.Keys;
         using var files = new SecurityFiles(options with { Passwords = passwords }, security, events, TimeProvider.System);
         Alarm[] ofMemory = memory.Warning is null ? [] : [new Alarm(AlarmCode.MemoryTooSmall, memory.Warning)];
         ApiSettings settings = SettingsOf(options, keys, () => [.. ofMemory, .. files.Alarms]) with
@@ -181,18 +173,18 @@ internal sealed partial class ServerProcess(
 
             if (FolderLock.Take(options.RaftDir, out FolderLock? taken) is { } words) return Refuse(ServerExitCode.FolderNotUsable, words);
             if (FolderLock.WarningOf(options.RaftDir) is { } open) LogOpenFolder(events, open);
-            using (taken) return await RunNodeAsync(host, keys, calls, stop).ConfigureAwait(false);
+            using (taken) return await RunNodeAsync(host, security, calls, stop).ConfigureAwait(false);
         }
     }
 
-    private async Task<int> RunNodeAsync(ApiHost host, ClusterKeys? keys, CallPart calls, Task<PosixSignal> stop)
+    private async Task<int> RunNodeAsync(ApiHost host, ApiSecurity? security, CallPart calls, Task<PosixSignal> stop)
     {
-        using HttpClient http = JoinClient.CreateHttpClient(keys, options.AllowsInsecureCluster, host.Settings.RequiredPasswords);
+        using HttpClient http = JoinClient.CreateHttpClient(security, host.Settings.RequiredPasswords);
         using var liveMemory = new LiveMemory(memory, host);
         WiredNode? opened = null;
         try
         {
-            opened = NodeStart.Open(options, memory, new JoinClient(http), keys, calls, host, log);
+            opened = NodeStart.Open(options, memory, new JoinClient(http, events), security?.Keys, calls, host, log);
             opened.Start();
         }
         catch (Exception failure) when (NodeStart.ExitCodeOf(failure) is not null)
@@ -305,20 +297,6 @@ internal sealed partial class ServerProcess(
         return exitCode;
     }
 
-    private static ApiSecurity? SecurityOf(ServerOptions options, ClusterKeys? keys, OwnCertificate? own) => keys is null ? null : new ApiSecurity(
-        keys,
-        new ServerCertificates(keys, NamesOf(options), TimeProvider.System)
-        {
-            Own = own,
-        },
-        options.AllowsInsecureCluster);
-
-    private static string[] NamesOf(ServerOptions options)
-    {
-        string[] names = [options.AdvertisedApi.Host, .. options.AllowedHosts, Dns.GetHostName()];
-        return options.Sentinel is { } sentinel ? [.. names.Union([sentinel.Advertised.Host])] : names;
-    }
-
     private static ApiSettings SettingsOf(ServerOptions options, ClusterKeys? keys, Func<IReadOnlyList<Alarm>> alarms) => new()
     {
         MaxValueBytes = options.MaxValueBytes ?? OptionTable.LeastDefaultMaxValueBytes,
@@ -341,7 +319,6 @@ internal sealed partial class ServerProcess(
         LoggedKeys = options.LoggedKeys,
         Access = keys is null ? null : new AccessOptions(() => keys.Current)
         {
-            AllowsClearText = options.AllowsInsecureApi || options.AllowsInsecureCluster,
             IsOpenAtFirst = options.AllowsInsecureCluster && !options.HasPassword,
         },
         CreateSpoolFile = node => new DataFolder(RealFileSystem.Instance, options.RaftDir).CreateBackupSpool(node),

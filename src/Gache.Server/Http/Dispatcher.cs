@@ -159,6 +159,8 @@ internal sealed partial class Dispatcher
         if (ForwardedHop.CountOf(context) == 0) // a passed-on request was checked by the node that the client asked
         {
             if (origins.Check(context) is { } answered) return answered;
+            if (settings.HasTls && ConnectionLogin.Of(context).Trust.Refusal is { } why)
+                return UntrustedRequest.Refuse(context, target.Path, isKey, why) ?? RouteRest(context, target, Grant.Nobody, null);
             if (node.Access is { IsBehind: true } behind && context.Features.Get<CaughtUp>() is null) return CatchUpAsync(context, behind);
             if (gate?.Check(context, target.Path, isKey, out grant, out permit) is { } refused) return refused;
         }

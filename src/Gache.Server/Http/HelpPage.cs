@@ -6,7 +6,7 @@ namespace Gache.Server.Http;
 /// <summary>Answers <c>/</c> with a short help text for people who use curl.</summary>
 internal sealed class HelpPage(ApiSettings settings)
 {
-    private readonly byte[] text = Encoding.UTF8.GetBytes(settings.Access is null
+    private readonly byte[] text = Encoding.UTF8.GetBytes(!settings.HasTls
         ? TextOf(settings.Version, settings.Passwords is null ? "curl -L" : "curl -L -u default", settings.AdvertisedApi)
         : TextOf(settings.Version, "curl -L -K ann.curl", settings.Origin) + "ann.curl is your login: gache access add makes one.\n");
 

@@ -4,7 +4,7 @@ using Gache.Server.Tls;
 
 namespace Gache.Server.Metrics;
 
-/// <summary>The metrics of a node with the cluster's key.</summary>
+/// <summary>The metrics of a node that speaks TLS.</summary>
 internal static class TlsMetrics
 {
     private static readonly (SecurePort Port, string Name)[] Ports = [(SecurePort.Api, "api"), (SecurePort.Cluster, "cluster"), (SecurePort.Raft, "raft")];
@@ -12,7 +12,7 @@ internal static class TlsMetrics
     /// <summary>Registers the metrics.</summary>
     public static void AddTo(Meter meter, ApiSecurity security)
     {
-        HandshakeCounters counters = security.Keys.Handshakes;
+        HandshakeCounters counters = security.Handshakes;
         meter.CreateObservableCounter("gache.tls.handshakes", () => Handshakes(counters), null, "TLS handshakes with those who connected to this node, by port and result");
         meter.CreateObservableCounter("gache.clear_text", () => Ports.Select(port => new Measurement<long>(counters.ClearAt(port.Port), Label("port", port.Name))), null, "connections in clear text, by port, served or refused");
         meter.CreateObservableGauge("gache.certificate.expiry_timestamp", () => Expiry(security.Certificates), "s", "when the certificate of --api-certificate expires, since 1970");

@@ -2,6 +2,7 @@ using System.Net;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Server.Tls;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
 
@@ -100,6 +101,9 @@ internal abstract record GivenOptions
 
     /// <summary>True if one of the two options gives the node a password.</summary>
     public bool HasPassword => Passwords is not null || PasswordFile is not null;
+
+    /// <summary>The options for certificates from elsewhere.</summary>
+    public TlsOptions Tls { get; set; } = new();
 
     /// <summary>True if clients on other machines may use clear text.</summary>
     public bool AllowsInsecureApi { get; set; }

@@ -7,6 +7,7 @@ using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication.Membership;
 using Gache.Replication.Transport;
+using Gache.Server.Tls;
 using Gache.Store.Eviction;
 using Gache.Store.Slots;
 
@@ -271,6 +272,24 @@ internal static class OptionValues
         draft.ApiCertificateFile = value;
         return value.Length == 0 ? "the file's name is empty" : NotMeant(value);
     }
+
+    public static string? ApiCertificateKey(OptionsDraft draft, string value)
+    {
+        draft.Tls = draft.Tls with { KeyFile = value };
+        return value.Length == 0 ? "the file's name is empty" : NotMeant(value);
+    }
+
+    public static string? ApiCa(OptionsDraft draft, string value)
+    {
+        draft.Tls = draft.Tls with { AuthorityFile = value };
+        return value.Length == 0 ? "the file's name is empty" : NotMeant(value);
+    }
+
+    public static string? ClientCertificateMode(OptionsDraft draft, string value) => Choice<ClientCertificates>(
+        value, mode => draft.Tls = draft.Tls with { ClientCertificates = mode }, "use required, optional or off");
+
+    public static string? ClientCertificateUser(OptionsDraft draft, string value) =>
+        Switch(value, isOn => draft.Tls = draft.Tls with { NamesUser = isOn });
 
     public static string? InsecureApi(OptionsDraft draft, string value) => Switch(value, isOn => draft.AllowsInsecureApi = isOn);
 

@@ -18,8 +18,7 @@ internal static class OptionsCheck
     {
         options = null!;
         if ((CompleteTemporary(draft) ?? CheckUnixSocket(draft)) is { } conflict) return conflict;
-        if (draft.ApiCertificateFile is not null && draft.ClusterKeyFile is null)
-            return "--api-certificate needs --cluster-key: without it, this node speaks clear text";
+        if (draft.Tls.FindFault(draft.ApiCertificateFile is not null, draft.ClusterKeyFile is not null) is { } missing) return missing;
         if (draft.Passwords is not null && draft.PasswordFile is not null)
             return "both --requirepass and --requirepass-file are given, as options or variables: keep one; the file takes two passwords";
         if (draft.RaftJoin.Count > 0 && draft.RaftAddress is null)
@@ -55,7 +54,9 @@ internal static class OptionsCheck
             return $"--cluster-port {port.Port} is already another port of this node; choose a different one";
 
         if (CompleteSentinel(draft, host, clusterListen, out SentinelOptions? sentinel) is { } wrongSentinel) return wrongSentinel;
-        bool hasLogins = draft.ClusterKeyFile is not null || draft.HasPassword; // clients drop their login at a redirect
+
+        // Clients drop their login at a redirect, and a certificate may lack the name of the next node.
+        bool hasLogins = draft.ClusterKeyFile is not null || draft.HasPassword || draft.ApiCertificateFile is not null;
         bool isLocal = draft.Listen.All(IPAddress.IsLoopback);
         options = new ServerOptions(draft)
         {

@@ -52,4 +52,7 @@ internal sealed record ServerOptions : GivenOptions
 
     /// <summary>The absolute path of the certificate for clients; null if it is made from the cluster's key.</summary>
     public required string? ApiCertificateFile { get; init; }
+
+    /// <summary>True if the API port speaks TLS.</summary>
+    public bool HasTls => ClusterKeyFile is not null || ApiCertificateFile is not null;
 }

@@ -84,10 +84,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         running = new BudgetShare(server.Running);
         close = new PendingClose(input, server.Router.Time);
         ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
-        bool isLocal = connection.LocalEndPoint is UnixDomainSocketEndPoint
-            || (connection.LocalEndPoint is IPEndPoint local && IPAddress.IsLoopback(local.Address));
-        bool lacksTls = !trust.IsEncrypted && !isLocal && server.Settings.Access is { AllowsClearText: false };
-        var login = new RedisLogin(server.Logins, trust.HasClusterKey, lacksTls, (connection.RemoteEndPoint as IPEndPoint)?.Address)
+        var login = new RedisLogin(server.Logins, trust.HasClusterKey, trust, (connection.RemoteEndPoint as IPEndPoint)?.Address)
         {
             AdmitsGuests = server.Sentinel is not null && server.Settings.Sentinel!.IsOpen,
         };

@@ -30,7 +30,7 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
         ConnectionInfo outer = context.Connection;
         IConnectionSocketFeature? socket = context.Features.Get<IConnectionSocketFeature>();
         LocalEndPoint = outer.LocalIpAddress is { } local ? new IPEndPoint(local, outer.LocalPort)
-            : socket?.Socket.AddressFamily == AddressFamily.Unix ? new UnixDomainSocketEndPoint("unix") // it needs no TLS
+            : socket?.Socket.AddressFamily == AddressFamily.Unix ? new UnixDomainSocketEndPoint("unix")
             : null;
         RemoteEndPoint = outer.RemoteIpAddress is { } remote ? new IPEndPoint(remote, outer.RemotePort) : null;
         Features.Set(context.Features.Get<ConnectionTrust>());

@@ -3,6 +3,7 @@ using System.Net;
 using System.Net.Security;
 using System.Security.Authentication;
 using Gache.Node.Access;
+using Gache.Node.Problems;
 using Gache.Primitives.Keys;
 using Gache.Replication.Transport.Wire;
 using Microsoft.AspNetCore.Connections;
@@ -19,12 +20,15 @@ internal static class ApiTls
     /// <summary>How long a handshake may take.</summary>
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
+    private static readonly Declined ClearText = new(
+        ProblemTable.ClearText, "ask with https:// and --cacert cluster.ca, or the CA of the node's own certificate");
+
     /// <summary>Adds TLS to a listener.</summary>
     public static void Use(ListenOptions listen, ApiSecurity security)
     {
         // The next middleware after TLS. A connection in clear text skips TLS and goes there at once.
         ConnectionDelegate? http = null;
-        HandshakeCounters handshakes = security.Keys.Handshakes;
+        HandshakeCounters handshakes = security.Handshakes;
         listen.Use(tls => connection => ChooseAsync(connection, tls, http!, handshakes));
         listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = context => new(OptionsFor(security, context)), HandshakeTimeout = HandshakeTimeout });
         listen.Use(next => http = async connection =>
@@ -33,8 +37,11 @@ internal static class ApiTls
             if (connection.Features.Get<HandshakeThreads.Handshake>() is { } handshake) await handshake.End();
             PeerHandshake? owner = isTls ? connection.Features.Get<PeerHandshake>() : null;
             if (isTls) handshakes.Count(SecurePort.Api, hasSucceeded: true);
-            connection.Features.Set(new ConnectionTrust(isTls, owner?.Pair));
-            using CancellationTokenRegistration dropping = owner is null ? default : security.Keys.WhenDropped(owner.Pair).Register(connection.Abort);
+            connection.Features.Set(connection.Features.Get<ClientHandshake>()?.Trust ?? new ConnectionTrust(isTls, owner?.Pair)
+            {
+                Refusal = isTls || security.TakesClearTextAt(connection.LocalEndPoint) ? null : ClearText,
+            });
+            using CancellationTokenRegistration dropping = owner is null ? default : security.Keys!.WhenDropped(owner.Pair).Register(connection.Abort);
             await next(connection).ConfigureAwait(false);
         });
     }
@@ -74,15 +81,22 @@ internal static class ApiTls
         string? name = context.ClientHelloInfo.ServerName;
         if (PeerName.IsPeer(name))
         {
+            // The caller then sees a node without the key, and not one with a wrong certificate.
+            if (security.Keys is null) throw new AuthenticationException("this node runs without --cluster-key");
             var handshake = new PeerHandshake(security.Keys.Current);
             context.Connection.Features.Set(handshake);
             return handshake.ForAcceptor(name);
         }
 
-        return new SslServerAuthenticationOptions
+        var options = new SslServerAuthenticationOptions
         {
             ServerCertificateContext = security.Certificates.Of(name, (context.Connection.LocalEndPoint as IPEndPoint)?.Address),
-            EnabledSslProtocols = SslProtocols.Tls12 | SslProtocols.Tls13,
+            EnabledSslProtocols = security.Options.Protocols,
         };
+        if (security.Options.ClientCertificates == ClientCertificates.Off) return options;
+        var client = new ClientHandshake(security.Options, security.Certificates.Authorities!);
+        context.Connection.Features.Set(client);
+        client.AddTo(options);
+        return options;
     }
 }

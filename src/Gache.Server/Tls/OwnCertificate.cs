@@ -3,6 +3,7 @@ using System.Net.Security;
 using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Gache.Primitives.Files;
+using Gache.Primitives.Keys;
 
 namespace Gache.Server.Tls;
 
@@ -11,8 +12,6 @@ namespace Gache.Server.Tls;
 /// <param name="Ends">When it expires, or one of its intermediate certificates does.</param>
 internal sealed record OwnCertificate(SslStreamCertificateContext Context, DateTimeOffset Ends)
 {
-    private const int MaxFileBytes = 1 << 20;
-
     /// <summary>When it begins to be valid.</summary>
     public DateTimeOffset Begins { get; } = Context.TargetCertificate.NotBefore;
 
@@ -28,57 +27,42 @@ internal sealed record OwnCertificate(SslStreamCertificateContext Context, DateT
     /// <summary>Returns true if both have the same certificate and the same chain.</summary>
     public bool IsSameAs(OwnCertificate? other) => other is not null && Thumbprints.SequenceEqual(other.Thumbprints);
 
-    /// <summary>Reads a file with the certificate, its intermediate certificates and its private key, in any order.</summary>
-    public static bool TryRead(string path, [NotNullWhen(true)] out OwnCertificate? certificate, [NotNullWhen(false)] out string? fault)
+    /// <summary>Reads the certificate.</summary>
+    /// <param name="path">A file with the certificate and its intermediate certificates, in any order.</param>
+    /// <param name="certificate">The certificate, or null.</param>
+    /// <param name="fault">Why it cannot be used, for users.</param>
+    /// <param name="keyPath">The file with the private key; null if the first file has it.</param>
+    /// <param name="authorities">They may have intermediate certificates that the file lacks.</param>
+    public static bool TryRead(
+        string path, [NotNullWhen(true)] out OwnCertificate? certificate, [NotNullWhen(false)] out string? fault,
+        string? keyPath = null, ApiAuthorities? authorities = null)
     {
-        certificate = null;
-        fault = null;
+        (certificate, fault) = (null, null);
+        string files = keyPath is null ? $"--api-certificate {path}" : $"--api-certificate {path} with the key {keyPath}";
         try
         {
-            string pem = UserFile.ReadText(path, MaxFileBytes);
-            X509Certificate2Collection chain = [];
-            chain.ImportFromPem(pem);
-            if (chain.Count < pem.AsSpan().Count("-----BEGIN CERTIFICATE-"))
-            {
-                fault = $"--api-certificate {path} cannot be used: one of its certificates is cut off or damaged";
-                return false;
-            }
+            string pem = Read(path), key = keyPath is null || keyPath == path ? pem : Read(keyPath);
 
-            X509Certificate2 leaf = TakeLeaf(chain, pem);
-            var context = SslStreamCertificateContext.Create(leaf, chain, offline: true);
-            certificate = new OwnCertificate(context, context.IntermediateCertificates.Append(leaf).Min(one => one.NotAfter));
+            // Kubernetes replaces both files at once, but that may have happened between the two reads.
+            if (keyPath is not null && UserFile.IsPlain(path) && UserFile.IsPlain(keyPath) && Read(path) is var again && again != pem)
+                (pem, key) = (again, Read(keyPath));
+
+            SslStreamCertificateContext context = Certificates.ParseWithKey(pem, key, authorities?.All ?? []);
+            DateTimeOffset ends = context.IntermediateCertificates.Append(context.TargetCertificate).Min(one => one.NotAfter);
+            certificate = new OwnCertificate(context, ends);
             return true;
         }
-        catch (CryptographicException)
+        catch (Exception e) when (e is CryptographicException or NotSupportedException)
         {
-            fault = $"--api-certificate {path} cannot be used: the file must have a complete certificate (BEGIN CERTIFICATE) and its private key without a passphrase (BEGIN PRIVATE KEY)";
+            fault = $"{files} cannot be used: {e.Message}";
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            fault = $"--api-certificate {path} cannot be read: {e.Message}";
+            fault = $"{files} cannot be read: {e.Message}";
         }
 
         return false;
-    }
 
-    /// <summary>Removes the certificate whose private key is in the text from a chain, and returns it with that key.</summary>
-    /// <exception cref="CryptographicException">There is none.</exception>
-    private static X509Certificate2 TakeLeaf(X509Certificate2Collection chain, string pem)
-    {
-        for (int i = 0; i < chain.Count; i++)
-        {
-            try
-            {
-                X509Certificate2 leaf = X509Certificate2.CreateFromPem(chain[i].ExportCertificatePem(), pem);
-                chain.RemoveAt(i);
-                return leaf;
-            }
-            catch (Exception other) when (other is CryptographicException or ArgumentException)
-            {
-                // The key belongs to another certificate.
-            }
-        }
-
-        throw new CryptographicException();
+        static string Read(string file) => UserFile.ReadText(file, Certificates.MaxFileBytes);
     }
 }

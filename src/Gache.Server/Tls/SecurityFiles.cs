@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Security.Cryptography.X509Certificates;
 using Gache.Node.Access;
 using Gache.Primitives.Files;
@@ -9,7 +10,7 @@ using Gache.Server.Options;
 namespace Gache.Server.Tls;
 
 /// <summary>
-/// Reads the files of the password, the key and the API's certificate again and again, so that they can change without a restart.
+/// Reads the files of the password, the key and the certificates again and again, so that they can change without a restart.
 /// Keeps the alarms about them. A pipe has its text only once, so it is not read again.
 /// </summary>
 internal sealed partial class SecurityFiles : IDisposable
@@ -22,7 +23,7 @@ internal sealed partial class SecurityFiles : IDisposable
 
     private const string Rotate = "replace it with gache key rotate";
 
-    /// <summary>Takes the place of <see cref="Interval"/> at a node without a key. Its only file costs little to read.</summary>
+    /// <summary>Takes the place of <see cref="Interval"/> at a node without TLS. Its only file costs little to read.</summary>
     private static readonly TimeSpan PasswordInterval = TimeSpan.FromSeconds(1);
 
     /// <summary>A half-written file of passwords looks valid. So a change counts only if it is still the same after this time.</summary>
@@ -44,8 +45,7 @@ internal sealed partial class SecurityFiles : IDisposable
     {
         (this.options, this.security, this.log, this.clock) = (options, security, log, clock);
         Required = options.Passwords is { } first ? new RequiredPasswords(first) : null;
-        string?[] files = [options.ClusterKeyFile, options.ApiCertificateFile, options.PasswordFile];
-        pipes = [.. files.OfType<string>().Where(file => !UserFile.IsPlain(file))];
+        pipes = PipesOf(options);
         Look();
         interval = security is null ? PasswordInterval : Interval;
         if (security is not null || options.PasswordFile is not null) timer = clock.CreateTimer(_ => Poll(), null, interval, interval);
@@ -56,6 +56,42 @@ internal sealed partial class SecurityFiles : IDisposable
 
     /// <summary>The alarms about the options and the files.</summary>
     public IReadOnlyList<Alarm> Alarms => alarms;
+
+    /// <summary>Returns the files that can be read only once, and that may keep their reader waiting.</summary>
+    public static string[] PipesOf(ServerOptions options)
+    {
+        string?[] files =
+            [options.ClusterKeyFile, options.ApiCertificateFile, options.Tls.KeyFile, options.Tls.AuthorityFile, options.PasswordFile];
+        return [.. files.OfType<string>().Where(file => !UserFile.IsPlain(file))];
+    }
+
+    /// <summary>Reads the key and the certificates for a start. Returns why a node cannot use them, or null.</summary>
+    /// <param name="options">The operator's options.</param>
+    /// <param name="clock">The clock for the dates of certificates.</param>
+    /// <param name="security">How the node speaks TLS; null if it does not.</param>
+    public static string? ReadSecurity(ServerOptions options, TimeProvider clock, out ApiSecurity? security)
+    {
+        security = null;
+        if (!options.HasTls) return null;
+        ClusterKey? key = null;
+        ApiAuthorities? authorities = null;
+        OwnCertificate? own = null;
+        if (options.ClusterKeyFile is { } keyFile && !ClusterKey.TryRead(keyFile, out key, out string? fault)) return fault;
+        if (options.Tls.AuthorityFile is { } caFile && !ApiAuthorities.TryRead(caFile, key, out authorities, out fault)) return fault;
+        if (options.ApiCertificateFile is { } file && !OwnCertificate.TryRead(file, out own, out fault, options.Tls.KeyFile, authorities))
+            return fault;
+
+        ClusterKeys? keys = key is null ? null : new ClusterKeys(key);
+        string[] names = [options.AdvertisedApi.Host, .. options.AllowedHosts, Dns.GetHostName()];
+        if (options.Sentinel is { } sentinel) names = [.. names.Union([sentinel.Advertised.Host])];
+        var certificates = new ServerCertificates(keys, names, clock) { Own = own, Authorities = authorities };
+        security = new ApiSecurity(keys, certificates, options.AllowsInsecureCluster)
+        {
+            Options = options.Tls,
+            AllowsInsecureApi = options.AllowsInsecureApi,
+        };
+        return null;
+    }
 
     /// <summary>Reads the file of the passwords. Returns why a node cannot use it, or null.</summary>
     public static string? ReadPasswords(string file, bool hasKey, out Passwords? read) =>
@@ -75,10 +111,16 @@ internal sealed partial class SecurityFiles : IDisposable
             .Select(static text => new Alarm(AlarmCode.Insecure, text) { Subject = text }));
         if (security is { } secure)
         {
-            if (LookAtKey(secure.Keys) is { } key) found.Add(AlarmOf("key", key));
-            found.AddRange(AlarmsOf(secure.Keys.Current));
+            if (secure.Keys is { } keys)
+            {
+                if (LookAtKey(keys) is { } key) found.Add(AlarmOf("key", key));
+                found.AddRange(AlarmsOf(keys.Current));
+            }
+
+            if (LookAtAuthorities(secure) is { } authority) found.Add(AlarmOf("ca", authority));
             if (options.ApiCertificateFile is { } file && LookAtCertificate(secure.Certificates, file) is { } certificate)
                 found.Add(AlarmOf("api", certificate));
+            if (FindFaultAsClient(secure) is { } unfit) found.Add(AlarmOf("joins", unfit));
         }
 
         alarms = [.. found];
@@ -111,7 +153,7 @@ internal sealed partial class SecurityFiles : IDisposable
     {
         if (Required is null || options.PasswordFile is not { } file || pipes.Contains(file)) return null;
         (Passwords? before, unconfirmed) = (unconfirmed, null);
-        if (ReadPasswords(file, security is not null, out Passwords? read) is { } fault)
+        if (ReadPasswords(file, security?.Keys is not null, out Passwords? read) is { } fault)
             return $"{fault.TrimEnd('.')}. This node keeps the passwords that it has, but it would not start again: repair the file";
         if (AreSame(read!, Required.Current)) return null;
         if (!AreSame(read!, before))
@@ -130,16 +172,47 @@ internal sealed partial class SecurityFiles : IDisposable
         if (pipes.Contains(options.ClusterKeyFile)) return null;
         if (!ClusterKey.TryRead(options.ClusterKeyFile!, out ClusterKey? read, out string? fault)) return $"{fault}. This node keeps the key that it has";
         if (read.ToAuthorityPem() == keys.Current.ToAuthorityPem()) return null; // a renewed certificate has the same digits
+        if (security!.Certificates.Authorities?.Overlaps(read) is true)
+            return $"{ApiAuthorities.Overlap}. This node keeps the key that it has";
         keys.Replace(read);
         string digits = string.Join(", ", read.Digits);
         LogKey(log, digits);
         return null;
     }
 
+    private string? LookAtAuthorities(ApiSecurity secure)
+    {
+        if (options.Tls.AuthorityFile is not { } file) return null;
+        ApiAuthorities? read = pipes.Contains(file) ? secure.Certificates.Authorities : null;
+        if (read is null && !ApiAuthorities.TryRead(file, secure.Keys?.Current, out read, out string? fault))
+            return $"{fault}. This node keeps the CAs that it has";
+        if (!read.IsSameAs(secure.Certificates.Authorities))
+        {
+            secure.Certificates.Authorities = read;
+            LogAuthorities(log, read.All.Count);
+        }
+
+        // An old CA may stay in the file beside its successor.
+        return WordsOfDates(read.All.Min(one => one.NotBefore), read.All.Max(one => one.NotAfter)) is { } dates
+            ? $"the CA in {file} {dates}: add a new one to the file"
+            : null;
+    }
+
+    /// <summary>Without the cluster's key, a node is a client of the others when it joins.</summary>
+    private string? FindFaultAsClient(ApiSecurity secure)
+    {
+        bool hasPeers = options.RaftListen is not null || options.ClusterListen is not null;
+        if (!hasPeers || secure.Keys is not null || options.Tls.ClientCertificates != ClientCertificates.Required) return null;
+        return secure.Certificates.Authorities!.FindFaultAsClient(secure.Certificates.Own!) is { } fault
+            ? $"joins fail, because nodes show each other their certificates, and {options.ApiCertificateFile} {fault}. "
+                + "Replace it, or give all nodes --cluster-key"
+            : null;
+    }
+
     private string? LookAtCertificate(ServerCertificates certificates, string file)
     {
-        OwnCertificate? read = pipes.Contains(file) ? certificates.Own : null;
-        if (read is null && !OwnCertificate.TryRead(file, out read, out string? fault))
+        OwnCertificate? read = pipes.Contains(file) || pipes.Contains(options.Tls.KeyFile) ? certificates.Own : null;
+        if (read is null && !OwnCertificate.TryRead(file, out read, out string? fault, options.Tls.KeyFile, certificates.Authorities))
             return $"{fault}. This node keeps the certificate that it has";
         DateTimeOffset now = clock.GetUtcNow();
         bool keepsOld = !read.IsValidAt(now) && certificates.Own?.IsValidAt(now) is true;
@@ -150,8 +223,12 @@ internal sealed partial class SecurityFiles : IDisposable
         }
 
         string meanwhile = keepsOld ? ". This node keeps the certificate that it has"
-            : read.IsValidAt(now) ? ""
+            : read.IsValidAt(now) || security!.Keys is null ? ""
             : ". Meanwhile clients get a certificate that the cluster's key has signed";
+
+        // Programs renew a short-lived certificate when a third of its time is left.
+        TimeSpan lifetime = (DateTimeOffset)read.Context.TargetCertificate.NotAfter - read.Begins;
+        if (read.IsValidAt(now) && read.Ends - now > lifetime / 4) return null;
         return WordsOfDates(read.Begins, read.Ends) is { } dates
             ? $"the certificate {file} {dates}: put a new one into the file{meanwhile}"
             : null;
@@ -199,6 +276,9 @@ internal sealed partial class SecurityFiles : IDisposable
 
     [LoggerMessage(EventId = 508, Level = LogLevel.Information, Message = "the cluster's key has changed; this node trusts {Digits}")]
     private static partial void LogKey(ILogger log, string digits);
+
+    [LoggerMessage(EventId = 583, Level = LogLevel.Information, Message = "the file of --api-ca has changed; trusted CAs: {Count}")]
+    private static partial void LogAuthorities(ILogger log, int count);
 
     [LoggerMessage(EventId = 509, Level = LogLevel.Information, Message = "the API shows a new certificate, which expires at {Ends}")]
     private static partial void LogCertificate(ILogger log, DateTimeOffset ends);

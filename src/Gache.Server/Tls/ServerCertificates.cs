@@ -9,10 +9,10 @@ namespace Gache.Server.Tls;
 /// Makes the certificates that the API shows to clients. Each is valid for the name that the client asked for, and for the address at which the
 /// client arrived. So no operator has to list the names of a node.
 /// </summary>
-/// <param name="keys">Signs the certificates.</param>
+/// <param name="keys">Signs the certificates; null if clients always get <see cref="Own"/>.</param>
 /// <param name="names">More names and addresses, which every certificate has.</param>
 /// <param name="clock">The clock for their dates.</param>
-internal sealed class ServerCertificates(ClusterKeys keys, IReadOnlyList<string> names, TimeProvider clock)
+internal sealed class ServerCertificates(ClusterKeys? keys, IReadOnlyList<string> names, TimeProvider clock)
 {
     /// <summary>The most certificates that are kept.</summary>
     public const int Most = 256;
@@ -25,6 +25,7 @@ internal sealed class ServerCertificates(ClusterKeys keys, IReadOnlyList<string>
 
     private readonly ConcurrentDictionary<(string Name, IPAddress? Address), Made> made = [];
     private volatile OwnCertificate? own;
+    private volatile ApiAuthorities? authorities;
 
     /// <summary>The operator's own certificate, which all clients get while it is valid; null if there is none.</summary>
     public OwnCertificate? Own
@@ -33,11 +34,19 @@ internal sealed class ServerCertificates(ClusterKeys keys, IReadOnlyList<string>
         set => own = value;
     }
 
+    /// <summary>The CAs of <c>--api-ca</c>; null if there are none.</summary>
+    public ApiAuthorities? Authorities
+    {
+        get => authorities;
+        set => authorities = value;
+    }
+
     /// <summary>Returns the certificate for a connection.</summary>
     /// <param name="serverName">The name that the client asked for, or null.</param>
     /// <param name="address">The address of this machine at which the client arrived, or null.</param>
     public SslStreamCertificateContext Of(string? serverName, IPAddress? address)
     {
+        if (keys is null) return own!.Context;
         DateTimeOffset now = clock.GetUtcNow();
         if (own is { } given && given.IsValidAt(now)) return given.Context;
         string name = Uri.CheckHostName(serverName) == UriHostNameType.Unknown ? "" : serverName!.ToLowerInvariant();

@@ -1,8 +1,10 @@
 using System.Collections;
+using System.Security.Authentication;
 using System.Text;
 using Gache.Cli.StandIn;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
+using Gache.Server.Tls;
 using Xunit;
 
 namespace Gache.Cli.Tests.StandIn;
@@ -77,7 +79,8 @@ public sealed class RedisConfTests : IDisposable
     [InlineData("rename-command FLUSHALL get", "in use")]
     [InlineData("aclfile a.conf", "gache access")]
     [InlineData("dir ''", "empty")]
-    [InlineData("tls-port 6380", "--cluster-key")]
+    [InlineData("tls-port 6380", "needs tls-cert-file")]
+    [InlineData("tls-port 6379", "add port 0")]
     [InlineData("tls-prot 6380", "knows tls-port")]
     [InlineData("replicaof old 6379", "--follow")]
     [InlineData("min-replicas-to-write 1", "--raft-join")]
@@ -206,6 +209,33 @@ public sealed class RedisConfTests : IDisposable
         Assert.Empty(overridden.FindNew(options.Defaults));
         Assert.StartsWith("--idle-timeout has no effect", Assert.Single(overridden.FindNew(set)), StringComparison.Ordinal);
         Assert.Empty(overridden.FindNew(set));
+    }
+
+    [Theory]
+    [InlineData("0", 6380, null)]
+    [InlineData("6379", 6379, 6380)]
+    public void The_tls_port_demands_certificates_by_default_and_only_the_other_port_takes_clear_text(string port, int first, int? second)
+    {
+        ServerOptions options = Translate(
+            "--port", port, "--tls-port 6380", "--tls-cert-file a.crt", "--tls-key-file a.key", "--tls-ca-cert-file ca.crt",
+            "--tls-auth-clients-user CN", "--tls-protocols TLSv1.3").Options;
+
+        Assert.Equal((first, second, second is not null), (options.Port, options.Tls.SecondPort, options.AllowsInsecureApi));
+        Assert.Equal((ClientCertificates.Required, true), (options.Tls.ClientCertificates, options.Tls.NamesUser));
+        Assert.Equal((Path.Combine(folder, "a.key"), SslProtocols.Tls13), (options.Tls.KeyFile, options.Tls.Protocols));
+    }
+
+    [Theory]
+    [InlineData("--tls-auth-clients optional", "needs tls-ca-cert-file")]
+    [InlineData("--tls-key-file-pass secret", "without a passphrase")]
+    [InlineData("--tls-ca-cert-dir certs", "into one file")]
+    [InlineData("--tls-auth-clients-user URI", "use cn or off")]
+    public void A_setting_of_tls_that_cannot_be_kept_stops_the_start_only_beside_the_tls_port(string setting, string words)
+    {
+        Assert.False(Translate("--tls-cert-file a.crt", setting).Options.HasTls);
+
+        var refusal = Assert.Throws<StartException>(() => Translate("--tls-port 6380", "--tls-cert-file a.crt", setting));
+        Assert.Contains(words, refusal.Message, StringComparison.Ordinal);
     }
 
     private void Write(string name, string text) => File.WriteAllText(Path.Combine(folder, name), text);

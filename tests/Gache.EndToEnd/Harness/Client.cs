@@ -26,7 +26,7 @@ internal sealed class Client : IDisposable
             ConnectTimeout = TimeSpan.FromSeconds(10), // a dead node refuses at once; a busy machine may need long
             PooledConnectionIdleTimeout = Timeout.InfiniteTimeSpan, // a full node accepts no new connection
         };
-        http = new HttpClient(key is null ? handler : PeerHttp.Secure(handler, () => key, allowsClearText: false)) { Timeout = timeout ?? TimeSpan.FromSeconds(10) };
+        http = new HttpClient(key is null ? handler : PeerHttp.Secure(handler, () => key)) { Timeout = timeout ?? TimeSpan.FromSeconds(10) };
         if (token is not null) http.DefaultRequestHeaders.Authorization = new("Bearer", token);
     }
 

@@ -116,7 +116,7 @@ public sealed class RedisTests
         await File.WriteAllTextAsync(folder["key"], key.ToSecretPem(), TestContext.Current.CancellationToken);
         await using var node = new Node("node1", folder["node1"], null, ["--cluster-key", folder["key"]]);
         await node.StartReadyAsync();
-        using var owner = new HttpClient(PeerHttp.Secure(new SocketsHttpHandler { UseProxy = false }, () => key, allowsClearText: false));
+        using var owner = new HttpClient(PeerHttp.Secure(new SocketsHttpHandler { UseProxy = false }, () => key));
         using HttpResponseMessage made = await owner.PutAsync($"{node.Url}/access/ann", new StringContent("""{"read":["a"],"write":["a"]}"""), TestContext.Current.CancellationToken);
         Assert.Equal(HttpStatusCode.OK, made.StatusCode);
         using HttpResponseMessage token = await owner.PostAsync($"{node.Url}/access/ann/tokens", null, TestContext.Current.CancellationToken);

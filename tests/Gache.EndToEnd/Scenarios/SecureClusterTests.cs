@@ -32,7 +32,7 @@ public sealed class SecureClusterTests : IDisposable
 
         Assert.Equal(401, (await first.Client.SendAsync(HttpMethod.Get, first.Key("a"))).Status);
         Assert.Equal(401, (await first.Client.SendAsync(HttpMethod.Post, $"{first.Url}/join", "{}"u8.ToArray())).Status);
-        using var stranger = new HttpClient(PeerHttp.Secure(new SocketsHttpHandler { UseProxy = false }, ClusterKey.Create, allowsClearText: false));
+        using var stranger = new HttpClient(PeerHttp.Secure(new SocketsHttpHandler { UseProxy = false }, ClusterKey.Create));
         HttpRequestException refused = await Assert.ThrowsAsync<HttpRequestException>(() => stranger.GetStringAsync(first.Key("a"), TestContext.Current.CancellationToken));
         Assert.Contains("another cluster's key", refused.ToString(), StringComparison.Ordinal);
 

@@ -68,7 +68,7 @@ public sealed class SentinelPortTests
         string[] options = ["--cluster-key", folder["key"], "--sentinel-port", $"{port}", "--sentinel-advertise", "published.test"];
         await using var node = new Node("node1", folder["node1"], null, options);
         await node.StartReadyAsync();
-        using var owner = new HttpClient(PeerHttp.Secure(new SocketsHttpHandler { UseProxy = false }, () => key, allowsClearText: false));
+        using var owner = new HttpClient(PeerHttp.Secure(new SocketsHttpHandler { UseProxy = false }, () => key));
         (await owner.PutAsync($"{node.Url}/access/ann", new StringContent("""{"read":["a"]}"""), cancel)).Dispose();
         using HttpResponseMessage made = await owner.PostAsync($"{node.Url}/access/ann/tokens", null, cancel);
         string token = (await made.Content.ReadFromJsonAsync<JsonElement>(cancel)).GetProperty("token").GetString()!;

@@ -18,7 +18,7 @@ public sealed class AccessChangesTests : IDisposable
     public AccessChangesTests()
     {
         File.WriteAllText(folder["key"], key.ToSecretPem());
-        owner = new HttpClient(PeerHttp.Secure(new SocketsHttpHandler { UseProxy = false }, () => key, allowsClearText: false));
+        owner = new HttpClient(PeerHttp.Secure(new SocketsHttpHandler { UseProxy = false }, () => key));
     }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

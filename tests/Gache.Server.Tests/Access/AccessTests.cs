@@ -1,4 +1,3 @@
-using System.Net;
 using System.Text;
 using System.Text.Json;
 using Gache.Node.Access;
@@ -7,8 +6,6 @@ using Gache.Server.Http;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Tests;
-using Microsoft.AspNetCore.Http;
-using Microsoft.AspNetCore.Http.Features;
 using Xunit;
 using static Gache.Server.Tests.Polling;
 
@@ -279,21 +276,6 @@ public sealed class AccessTests
     }
 
     [Fact]
-    public async Task From_other_machines_only_https_is_answered_unless_a_proxy_ends_it()
-    {
-        foreach (bool allows in (bool[])[false, true])
-        {
-            await using TestNode node = await TestNode.StartAsync(settings => settings with { Access = new AccessOptions(() => SecuredNode.Key) { AllowsClearText = allows } });
-            await SecuredNode.StoreAsync(node, SecuredNode.With(("ann", Ann)));
-            (int status, string text) = await FromElsewhereAsync(node, "/key/a/1", isEncrypted: false);
-            Assert.Equal(allows ? 404 : 403, status);
-            Assert.Equal(!allows, text.Contains("clear-text", StringComparison.Ordinal) && text.Contains("replace it", StringComparison.Ordinal));
-            Assert.Equal(404, (await FromElsewhereAsync(node, "/key/a/1", isEncrypted: true)).Status);
-            Assert.Equal(200, (await FromElsewhereAsync(node, "/livez", isEncrypted: false)).Status);
-        }
-    }
-
-    [Fact]
     public async Task A_cluster_that_changes_over_is_open_until_there_are_users()
     {
         await using TestNode node = await TestNode.StartAsync(settings => settings with { Access = new AccessOptions(() => SecuredNode.Key) { IsOpenAtFirst = true } });
@@ -311,22 +293,6 @@ public sealed class AccessTests
         await using TestNode node = await SecuredNode.StartAsync(("ann", Ann));
         AssertProblem.Is(await node.AskAsync("GET", "/key/b/1", $"{Headers.Caller}: root\r\n{SecuredNode.LoginOf("ann")}"), 403, "forbidden");
         AssertProblem.Is(await node.AskAsync("GET", "/key/b/1", $"{Headers.Caller}: root\r\n"), 401, "login-required");
-    }
-
-    /// <summary>Sends a request of the user ann as if it came to an address that is not loopback.</summary>
-    private static async Task<(int Status, string Text)> FromElsewhereAsync(TestNode node, string target, bool isEncrypted)
-    {
-        using var body = new MemoryStream();
-        var context = new DefaultHttpContext();
-        context.Features.Get<IHttpRequestFeature>()!.RawTarget = target;
-        context.Features.Set(new ConnectionTrust(isEncrypted, Pair: null));
-        context.Connection.LocalIpAddress = IPAddress.Parse("192.0.2.1");
-        context.Request.Method = "GET";
-        context.Request.Headers.Authorization = $"Bearer {SecuredNode.TokenOf("ann")}";
-        context.Response.Body = body;
-        await node.Host.Dispatcher.AnswerAsync(context);
-        await context.Response.BodyWriter.FlushAsync(TestContext.Current.CancellationToken);
-        return (context.Response.StatusCode, Encoding.UTF8.GetString(body.ToArray()));
     }
 
     private static int StatusOf(string line) => JsonDocument.Parse(line).RootElement is var result && result.TryGetProperty("error", out JsonElement error) ? error.GetProperty("status").GetInt32() : result.GetProperty("status").GetInt32();

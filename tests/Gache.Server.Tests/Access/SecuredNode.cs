@@ -36,7 +36,7 @@ internal static class SecuredNode
 
     private static async Task<TestNode> StartOnAsync(RealShard? real, (string Name, AccessUser User)[] users)
     {
-        TestNode node = await TestNode.StartAsync(settings => settings with { Access = new AccessOptions(() => Key) }, real: real);
+        TestNode node = await TestNode.StartAsync(settings => settings with { HasTls = true, Access = new AccessOptions(() => Key) }, real: real);
         await StoreAsync(node, With([("root", new AccessUser { Roles = Rights.Admin }), .. users]));
         return node;
     }

@@ -46,7 +46,8 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
         return rest == ToolExitCode.Done ? led : rest;
     }
 
-    private static string Curl(ClusterClient target, Request request) => $"curl -L -X {request.Method} {target.At}{request.Path} -d '{Encoding.UTF8.GetString(request.Body)}'";
+    private static string Curl(ClusterClient target, Request request) =>
+        $"curl -L -X {request.Method} {target.CurlTarget}{request.Path} -d '{Encoding.UTF8.GetString(request.Body)}'";
 
     private void Explain(Intention intention)
     {

@@ -28,6 +28,21 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
     /// <summary>The address of the node.</summary>
     public string At => at;
 
+    /// <summary>The options and the origin with which curl reaches the node. They have no secret.</summary>
+    /// <remarks>curl cannot log in with the cluster's key, so a user's file stands in its place.</remarks>
+    public string CurlTarget
+    {
+        get
+        {
+            if (login is null) return at;
+            string file = login.IsClusterKey ? "-K USER.curl "
+                : login.CurlFile is { } path ? $"-K '{path.Replace("'", @"'\''", StringComparison.Ordinal)}' "
+                : "";
+            string password = login.HasLoosePassword ? $"-u \"{Passwords.DefaultUser}:${Passwords.Variable}\" " : "";
+            return $"{file}{password}{(login.IsClearText ? "" : "https://")}{at}";
+        }
+    }
+
     /// <summary>The longest wait for an answer. A node answers a change when it is committed, and gives up before the default.</summary>
     public TimeSpan Timeout { get; init; } = DefaultTimeout;
 

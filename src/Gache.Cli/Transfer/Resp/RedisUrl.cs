@@ -7,6 +7,7 @@ using System.Text;
 using Gache.Cli.Transfer.Model;
 using Gache.Primitives;
 using Gache.Primitives.Files;
+using Gache.Primitives.Keys;
 
 namespace Gache.Cli.Transfer.Resp;
 
@@ -17,7 +18,6 @@ internal sealed class RedisUrl
     public const string PasswordVariable = "REDISCLI_AUTH";
 
     private const int DefaultPort = 6379;
-    private const int MaxPemBytes = 4 << 20;
 
     private RedisUrl()
     {
@@ -85,7 +85,8 @@ internal sealed class RedisUrl
         SslStreamCertificateContext? own = null;
         string? privateKey = null;
         if (keyFile is not null) ReadPem(keyFile, text => privateKey = text);
-        if (certificateFile is not null) ReadPem(certificateFile, text => own = ContextOf(text, privateKey ?? text, authorities));
+        if (certificateFile is not null)
+            ReadPem(certificateFile, text => own = Certificates.ParseWithKey(text, privateKey ?? text, authorities));
         return new RespEndpoint($"{(UsesTls ? "rediss" : "redis")}://{Address}", [Address])
         {
             Credentials = [.. Credentials.Select(Encoding.UTF8.GetBytes)],
@@ -100,19 +101,11 @@ internal sealed class RedisUrl
     private static TransferException Invalid(string reason) =>
         new($"the address of Redis is not valid: {reason}. Write it as in redis://USER:PASSWORD@HOST:6379", ToolExitCode.Usage);
 
-    /// <summary>Returns the first certificate of a text with its chain. The server may know only the root.</summary>
-    private static SslStreamCertificateContext ContextOf(string certificates, string privateKey, X509Certificate2Collection authorities)
-    {
-        X509Certificate2Collection chain = [.. authorities];
-        chain.ImportFromPem(certificates);
-        return SslStreamCertificateContext.Create(X509Certificate2.CreateFromPem(certificates, privateKey), chain, offline: true);
-    }
-
     private static void ReadPem(string path, Action<string> use)
     {
         try
         {
-            use(UserFile.ReadText(path, MaxPemBytes));
+            use(UserFile.ReadText(path, Certificates.MaxFileBytes));
         }
         catch (Exception failure)
             when (failure is IOException or UnauthorizedAccessException or CryptographicException or ArgumentException)

@@ -53,10 +53,8 @@ internal sealed class AccessGate(AccessOptions? options, Authenticator logins, A
         if (needed is not { } needs)
             return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "keys are at /key/{key}; see / for the rest");
         bool isForAll = needs == Rights.None && path is not "/access/me";
-        if (fault is null && grant.IsAnonymous && !isForAll) log.CountAnonymous(); // probes never log in
+        if (fault is null && grant.IsAnonymous && needs != Rights.None) log.CountAnonymous(); // probes never log in
         logins.Required?.CountUse(grant);
-        if (!isForAll && !login.Trust.IsEncrypted && !login.IsLocal && options is { AllowsClearText: false })
-            return RefuseClearText(context);
         if (fault is not null && !isForAll) return Refuse(context, login, fault);
         if (grant == Grant.Nobody && needs != Rights.None) return Refuse(context, login, Refused.NoPassword);
         if ((needs & ~(Rights.Read | Rights.Write)) != 0)
@@ -96,7 +94,7 @@ internal sealed class AccessGate(AccessOptions? options, Authenticator logins, A
         grant = login.Keep(null, Grant.Nobody);
         if (header is null)
         {
-            if (logins.Anyone is not { } anyone) return Unknown;
+            if (logins.FindWithoutLogin(login.Trust.CertifiedName) is not { } anyone) return Unknown;
             grant = login.Keep(null, anyone);
             return null;
         }
@@ -147,13 +145,5 @@ internal sealed class AccessGate(AccessOptions? options, Authenticator logins, A
     {
         if (login.Failures >= ConnectionTrust.MaxFailedLogins) context.Response.Headers.Connection = "close";
         return why.SendAsync(context);
-    }
-
-    private static Task RefuseClearText(HttpContext context)
-    {
-        string also = context.Request.Headers.Authorization.Count > 0
-            ? ". The request had a token or a password, which others could read on the way: replace it"
-            : "";
-        return ProblemAnswer.SendAsync(context, ProblemTable.ClearText, $"ask with https:// and --cacert cluster.ca{also}");
     }
 }

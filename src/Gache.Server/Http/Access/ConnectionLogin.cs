@@ -1,5 +1,3 @@
-using System.Net;
-using System.Net.Sockets;
 using Gache.Node.Access;
 using Gache.Replication.Node;
 using Microsoft.AspNetCore.Connections.Features;
@@ -14,16 +12,10 @@ internal sealed class ConnectionLogin
     private ConnectionLogin(HttpContext context)
     {
         Trust = context.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
-        IsLocal = context.Connection.LocalIpAddress is { } address
-            ? IPAddress.IsLoopback(address)
-            : context.Features.Get<IConnectionSocketFeature>()?.Socket.AddressFamily == AddressFamily.Unix;
     }
 
     /// <summary>The port's knowledge about the connection.</summary>
     public ConnectionTrust Trust { get; }
-
-    /// <summary>True if the connection came to a loopback address or to the Unix socket.</summary>
-    public bool IsLocal { get; }
 
     /// <summary>The last valid <c>Authorization</c> header; null if there was none.</summary>
     public string? Header { get; private set; }

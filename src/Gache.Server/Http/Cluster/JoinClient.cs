@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Net;
 using System.Net.Http.Headers;
 using System.Net.Sockets;
@@ -5,18 +6,24 @@ using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Json;
 using Gache.Node.Life;
+using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
+using Gache.Server.Tls;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Http.Cluster;
 
 /// <summary>Asks other nodes to add this node as a member, and to report their data folders. It does not retry; its caller does.</summary>
-internal sealed class JoinClient(HttpClient client) : IJoinClient
+/// <param name="client">Sends the requests.</param>
+/// <param name="log">Gets the reason if TLS keeps two nodes apart; null for no log.</param>
+internal sealed partial class JoinClient(HttpClient client, ILogger? log = null) : IJoinClient
 {
+    private const int MaxLoggedFaults = 256;
+
     /// <summary>How long a live member may take to answer. The longest answer is to a join, which waits there for a commit.</summary>
     public static readonly TimeSpan Timeout = TimeSpan.FromSeconds(10);
 
@@ -24,24 +31,29 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
     /// then agreed already at the next try.</summary>
     private static readonly TimeSpan ReportTimeout = TimeSpan.FromSeconds(2);
 
+    private readonly ConcurrentDictionary<string, string> loggedFaults = [];
+
     /// <summary>Creates the HTTP client for joins. It uses no proxy, no cookies and no redirects.</summary>
-    /// <param name="keys">The cluster's key, with which the client speaks TLS; null for clear text.</param>
-    /// <param name="allowsClearText">True if nodes without the key are asked too.</param>
+    /// <param name="security">How this node speaks TLS; null for clear text.</param>
     /// <param name="passwords">The passwords for nodes without the key; null if there are none.</param>
-    public static HttpClient CreateHttpClient(ClusterKeys? keys = null, bool allowsClearText = false, RequiredPasswords? passwords = null)
+    public static HttpClient CreateHttpClient(ApiSecurity? security = null, RequiredPasswords? passwords = null)
     {
+        ClusterKeys? keys = security?.Keys;
+        bool isChangingOver = security is { AllowsNodesWithoutKey: true };
+        var keyless = new KeylessDialler(security, hasPassword: passwords is not null);
         var handler = new SocketsHttpHandler
         {
             UseProxy = false,
             UseCookies = false,
             AllowAutoRedirect = false,
-            ConnectCallback = AddressRace.ConnectAsync,
-            ConnectTimeout = TimeSpan.FromSeconds(keys is null ? 1 : 2), // with TLS this has the handshake in it
+            ConnectCallback = keys is null ? keyless.ConnectAsync : AddressRace.ConnectAsync,
+            ConnectTimeout = TimeSpan.FromSeconds(security is null && passwords is null ? 1 : 2), // with a handshake or a probe
             PooledConnectionIdleTimeout = TimeSpan.FromSeconds(5), // joins are rare: keep nothing open
         };
-        HttpMessageHandler sender = keys is null ? handler : PeerHttp.Secure(handler, () => keys.Current, allowsClearText);
+        HttpMessageHandler sender =
+            keys is null ? handler : PeerHttp.Secure(handler, () => keys.Current, isChangingOver ? keyless.ConnectAsync : null);
         if (passwords is not null && keys is null) sender = new PasswordSender(sender, () => [.. passwords.Current.Authorizations]);
-        else if (passwords is not null && allowsClearText)
+        else if (passwords is not null && isChangingOver)
             sender = new PasswordSender(sender, () => [null, .. passwords.Current.Authorizations]);
         return new HttpClient(new ConnectFaults(sender))
         {
@@ -83,10 +95,11 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
 
     /// <inheritdoc/>
     public Task<FolderReport?> ReportAsync(string apiAddress, CancellationToken cancel) =>
-        AskFolderAsync(token => client.GetAsync(FolderOf(apiAddress), token), cancel);
+        AskFolderAsync(apiAddress, token => client.GetAsync(FolderOf(apiAddress), token), cancel);
 
     /// <inheritdoc/>
     public Task<FolderReport?> AskConsentAsync(string apiAddress, FoundingConsent wanted, CancellationToken cancel) => AskFolderAsync(
+        apiAddress,
         async token =>
         {
             using var body = new ByteArrayContent(FolderText.Write(wanted));
@@ -94,7 +107,8 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
             return await client.PostAsync(FolderOf(apiAddress), body, token).ConfigureAwait(false);
         }, cancel);
 
-    private static async Task<FolderReport?> AskFolderAsync(Func<CancellationToken, Task<HttpResponseMessage>> ask, CancellationToken cancel)
+    private async Task<FolderReport?> AskFolderAsync(
+        string apiAddress, Func<CancellationToken, Task<HttpResponseMessage>> ask, CancellationToken cancel)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         limit.CancelAfter(ReportTimeout);
@@ -102,8 +116,14 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
         {
             using HttpResponseMessage answer = await ask(limit.Token).ConfigureAwait(false);
             byte[] body = await answer.Content.ReadAsByteArrayAsync(limit.Token).ConfigureAwait(false);
+            NoteTlsFault(apiAddress, answer.StatusCode == HttpStatusCode.Forbidden ? TlsFaultOf(body) : null);
             if (answer.StatusCode != HttpStatusCode.OK && AsksForPassword(body)) return FolderReport.NeedsPassword;
             return answer.StatusCode == HttpStatusCode.OK ? FolderText.Read(body) : FolderReport.Unclear;
+        }
+        catch (HttpRequestException failure) when (ConnectFaults.IsOfTls(failure))
+        {
+            NoteTlsFault(apiAddress, ConnectFaults.Describe(failure));
+            return FolderReport.Unclear; // it is alive, and a recovery must not take it for dead
         }
         catch (HttpRequestException failure)
         {
@@ -115,7 +135,26 @@ internal sealed class JoinClient(HttpClient client) : IJoinClient
         }
     }
 
-    /// <summary>A node with a key refuses in other words. They do not count, because <c>recover</c> never has the key.</summary>
+    /// <summary>Logs a reason once, although the question is repeated.</summary>
+    private void NoteTlsFault(string apiAddress, string? fault)
+    {
+        loggedFaults.TryRemove(apiAddress, out string? last);
+        if (log is null || fault is null) return;
+        if (loggedFaults.Count >= MaxLoggedFaults) loggedFaults.Clear();
+        loggedFaults[apiAddress] = fault;
+        if (fault != last) LogTlsFault(log, apiAddress, fault);
+    }
+
+    private static string? TlsFaultOf(byte[] body) => JsonText.Read<string?>(body, otherwise: null, root =>
+        Text(root, "code") == ProblemTable.ClearText.Code ? "it answers only over TLS: give this node --cluster-key or --api-certificate"
+        : Text(root, "code") == ProblemTable.CertificateRequired.Code
+            ? "it needs a client certificate: --api-ca of both nodes must have signed this node's certificate, with the usage clientAuth"
+        : null);
+
+    [LoggerMessage(EventId = 584, Level = LogLevel.Warning, Message = "this node cannot ask the node at {Address}: {Fault}")]
+    private static partial void LogTlsFault(ILogger log, string address, string fault);
+
+    /// <summary>A node with a key refuses in other words. They do not count, because <c>recover</c> may lack the key.</summary>
     private static bool AsksForPassword(byte[] body) => JsonText.Read(body, otherwise: false, root =>
         Text(root, "detail") is { } detail && (detail == Refused.NoPassword.Detail || detail == Refused.WrongPassword.Detail));
 

@@ -36,7 +36,7 @@ internal sealed record ApiOperation(string Method, string Path, Rights Needs, st
     public string CommandFor(ApiSettings settings)
     {
         string curl = settings.Passwords is null ? "curl" : "curl -u default";
-        if (settings.Access is null) return $"{curl} {Curl.Replace("ADDRESS", settings.AdvertisedApi, StringComparison.Ordinal)}";
+        if (!settings.HasTls) return $"{curl} {Curl.Replace("ADDRESS", settings.AdvertisedApi, StringComparison.Ordinal)}";
         string login = Curl.StartsWith("-K ", StringComparison.Ordinal) ? "" : "-K ann.curl ";
         return $"curl {login}{Curl.Replace("ADDRESS", settings.Origin, StringComparison.Ordinal)}";
     }

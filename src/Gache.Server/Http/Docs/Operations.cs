@@ -32,7 +32,11 @@ internal static class Operations
     private static readonly string Events = Headers.EventStream.ToString();
 
     /// <summary>The problems that every request may get.</summary>
-    public static IReadOnlyList<Problem> Everywhere { get; } = [CrossOrigin, LoginRequired, LoginUnknown, Forbidden, ClearText, AccessUnknown, AccessChanged, Overloaded, Fault];
+    public static IReadOnlyList<Problem> Everywhere { get; } =
+    [
+        CrossOrigin, LoginRequired, LoginUnknown, Forbidden, ClearText, CertificateRequired, AccessUnknown, AccessChanged, Overloaded,
+        Fault,
+    ];
 
     private static readonly Parameter Key = new("key", Place.Path, "string",
         $"1 to {StoreLimits.MaxKeyBytes} bytes, percent-decoded once. '/', '//' and '%2F' are ordinary; byte 0 and the segments '.' and '..' are not possible")
