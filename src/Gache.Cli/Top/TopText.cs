@@ -50,6 +50,13 @@ internal sealed class TopText
             Table("slowLog", ["DAY", "UTC", "MS", "SLOW LOG"], static row =>
                 [Time(row, "MM-dd"), Time(row, "T"), Cell(row, "ms"), Join(row, "command", "arguments") + Note(Cell(row, "client"))]),
         ];
+        if (report.TryGetProperty("errors", out JsonElement errors) && errors.GetArrayLength() > 0)
+        {
+            summary.Insert(1, $"errors/s: {Cell(report, "errorsPerSecond")}");
+            string[] failed = Table("errors", ["ERRORS/S", "% OF CALLS", "", "FAILED COMMAND"], static row =>
+                [Cell(row, "perSecond"), Cell(row, "percent"), "", $"{Cell(row, "command")}: {Join(row, "code", "text")}"]);
+            tables = [.. tables, failed];
+        }
 
         JsonElement[] Rows(string table) => [.. report.GetProperty(table).EnumerateArray()];
 
@@ -83,12 +90,13 @@ internal sealed class TopText
             : [.. alarms.Take(most), $"and {Number(alarms.Length - most)} more alarms: type gache cluster show"];
         List<string> lines = [.. summary.Concat(shown).Prepend(warning).OfType<string>().Select(line => Cut(line, width - 1))];
         int across = width >= 2 * LeastColumnWidth ? 2 : 1;
-        foreach ((int index, string[][] band) in tables.Chunk(across).Index())
+        string[][][] bands = [.. tables.Chunk(across)];
+        foreach ((int index, string[][] band) in bands.Index())
         {
-            int share = Math.Max(2, (int)Math.Ceiling((height - lines.Count) / (double)((tables.Length / across) - index)));
+            int share = Math.Max(2, (int)Math.Ceiling((height - lines.Count) / (double)(bands.Length - index)));
             for (int row = 0; row < Math.Min(share, band.Max(static table => table.Length) + 1); row++)
             {
-                IEnumerable<string> cells = band.Select(table => Cut(table.ElementAtOrDefault(row) ?? "", (width / across) - 1));
+                IEnumerable<string> cells = band.Select(table => Cut(table.ElementAtOrDefault(row) ?? "", (width / band.Length) - 1));
                 lines.Add(string.Join(' ', row == 0 && hasColour ? cells.Select(static cell => $"\e[7m{cell}\e[0m") : cells));
             }
         }

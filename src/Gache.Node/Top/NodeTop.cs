@@ -53,6 +53,7 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
             Nodes = [new TopRow(Encoding.UTF8.GetBytes(address), total)],
             HotKeys = TopRow.Heaviest(RatesOf(static one => one.Keys)),
             Commands = TopRow.Heaviest(commands),
+            Errors = TopRow.Heaviest(RatesOf(static one => one.Errors)),
             Clients = TopRow.Heaviest(RatesOf(static one => one.Clients).Concat(open)),
         };
         if (led?.Status is not { } status || sizes is not { } census) return report;

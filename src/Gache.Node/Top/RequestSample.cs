@@ -20,6 +20,9 @@ internal sealed class RequestSample(long began)
     /// <summary>The requests and their time by command.</summary>
     public HeavyHitters Commands { get; } = new();
 
+    /// <summary>The failed requests by <see cref="ErrorLabel"/>.</summary>
+    public HeavyHitters Errors { get; } = new();
+
     /// <summary>The requests by <see cref="ClientLabel"/>.</summary>
     public HeavyHitters Clients { get; } = new();
 
@@ -40,6 +43,9 @@ internal sealed class RequestSample(long began)
         Commands.Add(name, new TopFigures(Requests: 1, Microseconds: microseconds, MaxMicroseconds: microseconds));
         Clients.Add(client, new TopFigures(Requests: 1));
     }
+
+    /// <summary>Counts an error of a request that <see cref="CountRequest"/> counts, too.</summary>
+    public void CountError(ErrorLabel error) => Errors.Add(error.Encode(), new TopFigures(Requests: 1));
 
     /// <summary>Counts a use of a key. Long keys count by their beginning, which bounds the memory.</summary>
     public void CountKey(int database, ReadOnlyMemory<byte> name, bool isWrite)

@@ -33,6 +33,9 @@ internal static class TopJson
         WriteAll(json, "largeKeys", report.LargeKeys.Where(MayRead).Take(limit), WriteLargeKey);
         WriteAll(json, "prefixes", report.Prefixes.Where(row => MayRead(row) && IsGroup(row, report.Prefixes)).Take(limit), WritePrefix);
         WriteAll(json, "commands", report.Commands.OrderByDescending(MeanMilliseconds).Take(limit), WriteCommand);
+        TopRow[] errors = seesAll ? report.Errors : TopRow.Heaviest(report.Errors.Select(WithoutText));
+        WriteRate(json, "errorsPerSecond", errors.Sum(static row => row.Figures.Requests));
+        WriteAll(json, "errors", errors.Take(limit), (writer, row) => WriteError(writer, row, report.Commands));
         WriteAll(json, "slowLog", report.SlowLog.Take(limit).Select(call => seesAll ? call : call with { Arguments = [] }), WriteSlowCall);
         WriteAll(json, "clients", report.Clients.Take(limit).OrderByDescending(static row => row.Figures.Requests), WriteClient);
 
@@ -100,6 +103,19 @@ internal static class TopJson
         WriteRate(json, "perSecond", row.Figures.Requests);
         json.WriteNumber("meanMs", Math.Round(Math.Min(MeanMilliseconds(row), row.Figures.MaxMicroseconds / 1_000.0), 2));
         json.WriteNumber("maxMs", row.Figures.MaxMicroseconds / 1_000.0);
+    }
+
+    private static TopRow WithoutText(TopRow error) => error with { Name = (ErrorLabel.Parse(error.Name) with { Text = "" }).Encode() };
+
+    private static void WriteError(Utf8JsonWriter json, TopRow row, TopRow[] commands)
+    {
+        var error = ErrorLabel.Parse(row.Name);
+        double calls = commands.Where(one => Ascii.Equals(one.Name, error.Command)).Sum(static one => one.Figures.Requests);
+        json.WriteString("command", error.Command);
+        json.WriteString("code", error.Code);
+        json.WriteString("text", error.Text);
+        WriteRate(json, "perSecond", row.Figures.Requests);
+        WriteRate(json, "percent", calls > row.Figures.Requests ? 100 * row.Figures.Requests / calls : 100);
     }
 
     private static void WriteSlowCall(Utf8JsonWriter json, TopSlowCall call)

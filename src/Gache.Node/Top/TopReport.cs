@@ -40,6 +40,9 @@ internal sealed record TopReport
     /// <summary>The requests and their time by command.</summary>
     public TopRow[] Commands { get; init; } = [];
 
+    /// <summary>The failed requests by <see cref="ErrorLabel"/>. A node of 0.3.0 reports none.</summary>
+    public TopRow[] Errors { get; init; } = [];
+
     /// <summary>The requests and connections by <see cref="ClientLabel"/>.</summary>
     public TopRow[] Clients { get; init; } = [];
 
@@ -73,6 +76,7 @@ internal sealed record TopReport
             Nodes = [.. all.SelectMany(static one => one.Nodes).OrderByDescending(static row => row.Figures.Requests)],
             HotKeys = TopRow.Heaviest(all.SelectMany(static one => one.HotKeys)),
             Commands = TopRow.Heaviest(all.SelectMany(static one => one.Commands)),
+            Errors = TopRow.Heaviest(all.SelectMany(static one => one.Errors)),
             Clients = TopRow.Heaviest(all.SelectMany(static one => one.Clients)),
             Databases = TopRow.Heaviest(leaders.SelectMany(static one => one.Databases)),
             LargeKeys = TopRow.Heaviest(large.DistinctBy(static row => row.Name, ByteKeys.Instance)), // its slot may have moved
@@ -91,6 +95,7 @@ internal sealed record TopReport
             Commands = ReadRows(ref reader), Clients = ReadRows(ref reader), Databases = ReadRows(ref reader),
             LargeKeys = ReadRows(ref reader), Prefixes = ReadRows(ref reader),
         };
+        if (reader.Remaining > 0) report = report with { Errors = ReadRows(ref reader) };
         return reader.IsValid && report.Databases.All(static row => row.Name.Length == 1) ? report : null;
     }
 
@@ -102,7 +107,7 @@ internal sealed record TopReport
         writer.WriteText(Shard);
         writer.WriteUInt64(Term);
         writer.WriteUInt16((ushort)MeasuredSlots);
-        foreach (TopRow[] rows in (TopRow[][])[Nodes, HotKeys, Commands, Clients, Databases, LargeKeys, Prefixes])
+        foreach (TopRow[] rows in (TopRow[][])[Nodes, HotKeys, Commands, Clients, Databases, LargeKeys, Prefixes, Errors])
         {
             writer.WriteByte((byte)rows.Length);
             foreach (TopRow row in rows)

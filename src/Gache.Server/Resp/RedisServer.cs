@@ -11,6 +11,7 @@ using Gache.Node.Operate;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Node.Settings;
+using Gache.Node.Top;
 using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
@@ -247,6 +248,7 @@ internal sealed class RedisServer : SessionHost
     {
         CountOutcome(command.Row, command.Args, outcome);
         node.Top.Sample?.CountKeys(command.Database, command.Row, command.Args);
+        if (outcome.Error is { } error) node.Top.Sample?.CountError(ErrorLabel.Of(command.Row.Name, error));
     }
 
     /// <inheritdoc/>

@@ -185,7 +185,7 @@ public sealed class DocumentedRequestsTests
     {
         TopRow[] rows = [new([1], new TopFigures(Requests: 1.5, Count: 2, Kind: ValueKind.Set))];
         var report = new TopReport { HotKeys = rows, Commands = rows, Databases = rows, LargeKeys = rows, Prefixes = rows };
-        return TopJson.Write(report with { SlowLog = [new(1, 1, "GET", [0xff], "")] }, Grant.Open, 1).Written.ToArray();
+        return TopJson.Write(report with { Errors = rows, SlowLog = [new(1, 1, "GET", [0xff], "")] }, Grant.Open, 1).Written.ToArray();
     }
 
     private static SlotReport FullReport()

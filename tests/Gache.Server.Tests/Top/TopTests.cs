@@ -39,6 +39,35 @@ public sealed class TopTests
     }
 
     [Fact]
+    public async Task Errors_count_by_command_also_in_transactions_and_over_HTTP()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient redis = await RespClient.OpenAsync(node.EndPoint);
+        node.Host.Parts.Top.Report();
+        await redis.AskLinesAsync("SET a v", "INCR a", "INCR n", "INCR n", "INCR n", "MULTI", "LPOP a", "EXEC", "hunter2", "LOLWUT");
+        await redis.AskAsync("EVAL", "return redis.error_reply('secret value')", "0");
+        await node.AskAsync("GET", "/key/missing");
+        await node.AskAsync("GET", "/keys?limit=x");
+        await Polling.UntilAsync(() => node.Host.Parts.Top.Sample!.Errors.Rows().Length >= 6);
+
+        TopReport report = TopReport.Sum([TopReport.Parse(node.Host.Parts.Top.Report().Encode().Span)!]);
+        JsonElement top = JsonElement.Parse(TopJson.Write(report, Grant.Open, 10).Written);
+
+        Assert.Equal(
+            ["EVAL script 100", "GET /keys 400 100", "INCR ERR 25", "LOLWUT ERR 100", "LPOP WRONGTYPE 100", "other ERR 100"],
+            top.GetProperty("errors").EnumerateArray()
+                .Select(row => $"{row.GetProperty("command")} {row.GetProperty("code")} {row.GetProperty("percent").GetDouble():0}")
+                .Order(StringComparer.Ordinal));
+        Assert.DoesNotContain("hunter2", top.GetRawText(), StringComparison.OrdinalIgnoreCase);
+        Assert.Contains(new TopText(top).Lines(), line => line.Contains("INCR: ERR value is not an integer", StringComparison.Ordinal));
+        Assert.Contains(new TopText(top).Fit(140, 20, false, null), line => line.Contains("FAILED COMMAND", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void The_report_of_a_released_node_ends_before_the_errors() =>
+        Assert.Empty(TopReport.Parse(new TopReport().Encode().Span[..^1])!.Errors);
+
+    [Fact]
     public async Task Sizes_are_those_of_MEMORY_USAGE_and_a_user_sees_only_keys_that_it_may_read()
     {
         var ann = new AccessUser { Roles = Rights.Observe, Read = ["app:ann:"u8.ToArray()] };
@@ -60,6 +89,8 @@ public sealed class TopTests
         Assert.Contains("app:secret:text", Rows(all, "hotKeys", "key"));
         Assert.Equal(["app:ann:"], Rows(some, "prefixes", "prefix"));
         Assert.Equal(["app:ann:1"], Rows(some, "hotKeys", "key").Except(["app:ann:hash"]));
+        Assert.Equal(["EVAL secret value"], Rows(all, "errors", "command", "text"));
+        Assert.Equal(["EVAL script"], Rows(some, "errors", "command", "code"));
         Assert.DoesNotContain("secret", some.GetRawText(), StringComparison.Ordinal);
 
         async Task<JsonElement> AskAsync(string user)
@@ -67,6 +98,7 @@ public sealed class TopTests
             JsonElement top = default;
             await Polling.UntilAsync(async () =>
             {
+                await redis.AskAsync("EVAL", "return redis.error_reply('secret value')", "0");
                 await redis.AskLineAsync("MGET app:secret:text app:ann:1");
                 top = JsonElement.Parse((await node.AskAsync("GET", "/top", SecuredNode.LoginOf(user))).Body);
                 return top.GetProperty("measuredPercent").GetInt32() == 100 && top.GetProperty("hotKeys").GetArrayLength() > 0;

@@ -5,6 +5,7 @@ using Gache.Server.Http.Access;
 using Gache.Server.Http.Keys;
 using Gache.Server.Http.Requests;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.WebUtilities;
 
 namespace Gache.Server.Http.Top;
 
@@ -25,7 +26,9 @@ internal sealed class HttpSampling
         Target target = Target.Parse(RawTarget.Of(context));
         bool isKey = target.Path.StartsWith(Dispatcher.KeyPrefix, StringComparison.Ordinal);
         if (!isKey && target.Path is not ("/keys" or "/batch" or "/txn")) return;
-        sample.CountRequest($"{method} {(isKey ? "/key" : target.Path)}", client, RequestLog.WithoutWaits(context, microseconds));
+        string command = $"{method} {(isKey ? "/key" : target.Path)}";
+        sample.CountRequest(command, client, RequestLog.WithoutWaits(context, microseconds));
+        if (IsError(status)) sample.CountError(new ErrorLabel(command, $"{status}", ReasonPhrases.GetReasonPhrase(status)));
         if (isKey && status is not (StatusCodes.Status401Unauthorized or StatusCodes.Status403Forbidden)
             && KeyPath.Check(target.Path[Dispatcher.KeyPrefix.Length..], out KeyPath key) is null
             && KeyQuery.Parse(target.Query, method, out KeyQuery query, out _) is null)
@@ -52,4 +55,8 @@ internal sealed class HttpSampling
             open.TryRemove(label, out _);
         }
     }
+
+    /// <summary>A missing key and a false condition are answers, as they are in Redis.</summary>
+    private static bool IsError(int status) => status is >= StatusCodes.Status400BadRequest
+        and not (StatusCodes.Status404NotFound or StatusCodes.Status412PreconditionFailed or StatusCodes.Status499ClientClosedRequest);
 }
