@@ -107,6 +107,14 @@ internal sealed class BrowserPage : IAsyncDisposable
     /// <summary>Types a text where the focus is, as a person does.</summary>
     public async Task TypeAsync(string text) => await CallAsync("Input.insertText", new { text });
 
+    /// <summary>Replaces the text of a field, and presses Enter.</summary>
+    public async Task EnterAsync(string selector, string text)
+    {
+        await RunAsync($"{{ const field = document.querySelector('{selector}'); field.focus(); field.select(); }}");
+        await TypeAsync(text);
+        await PressAsync("Enter");
+    }
+
     /// <summary>Presses a key.</summary>
     public async Task PressAsync(string key)
     {

@@ -123,6 +123,89 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
         Assert.Contains("/watch?prefix=busy%3A&values=false", asked);
     }
 
+    [Fact]
+    public async Task A_search_by_pattern_and_type_follows_changes_and_survives_a_reload()
+    {
+        await AskAsync($"MSET {string.Join(' ', Enumerable.Range(1, 300).Select(n => $"shop:user:{n} v"))}", "HSET shop:[a*]:7 f v");
+        (string Text, int Count)[] searches = [("shop:user:*", 300), ("*p:user:[^3-9]?", 20), (@"shop:\[a\*]", 1), ("shop:*:7", 2)];
+        foreach ((string text, int count) in searches)
+        {
+            await Page.EnterAsync("#prefix", text);
+            await CountsAsync(count);
+        }
+
+        await Page.RunAsync("type.value = 'hash'; type.dispatchEvent(new Event('change'))");
+        await CountsAsync(1);
+        await Page.ReloadByAsync(() => Page.CallAsync("Page.reload"));
+        await CountsAsync(1);
+        await AskAsync("HSET shop:cart:8 f v", "SET shop:[a*]:7 text", "HSET shop:cart:7 f v");
+        await Page.ShowsAsync("#list", "cart:7");
+        await CountsAsync(1);
+        Assert.Empty(Page.Faults);
+
+        Task CountsAsync(int keys) =>
+            Wait.UntilAsync($"{keys} keys are found", async () => (await Page.TextAsync("#count")).TrimEnd('s') == $"{keys} key");
+    }
+
+    [Fact]
+    public async Task A_stream_begins_with_its_newest_entry_and_its_groups_follow_their_consumers()
+    {
+        await AskAsync([.. Enumerable.Range(1, 120).Select(n => $"XADD orders {n}-0 n {n}"), "XGROUP CREATE orders <b>bills 0"]);
+        await OpenAsync("orders&key=orders");
+        await Page.ShowsAsync(".stream td", "120-0");
+        await Page.ShowsAsync("#groups", "<b>bills\t0\t120\t0\t0-0");
+        await Page.ClickAsync("[data-page=next]");
+        await Page.ShowsAsync(".stream td", "70-0");
+        await AskAsync("XREADGROUP GROUP <b>bills ann COUNT 3 STREAMS orders >", "XACK orders <b>bills 1-0");
+        await Page.ShowsAsync("#groups", "<b>bills\t1\t117\t2\t3-0");
+        await Page.ShowsAsync("#pending tbody tr", "2-0\tann");
+        await Page.ClickAsync("[data-do=oldest]");
+        await Page.ShowsAsync(".stream tbody tr:last-child", "50-0");
+        await Page.ClickAsync("[data-do=newest]");
+        await Page.ShowsAsync(".stream td", "120-0");
+        await AskAsync("SET orders text");
+        await Page.ShowsAsync("#value pre", "text");
+        Assert.Empty(Page.Faults);
+    }
+
+    [Fact]
+    public async Task The_console_runs_only_what_the_user_types_and_confirms_and_its_replies_are_text()
+    {
+        await RunAsync("select 3", "OK");
+        await Page.ShowsAsync("#prompt", "db 3");
+        await RunAsync("""RPUSH FLUSHDB '<img src=x>' "\xff" "a\nb" ''""", "(integer) 4");
+        await RunAsync("INCRBY n 9007199254740993", "(integer) 9007199254740993");
+        await RunAsync("AUTH secret", "not possible");
+        await Page.PressAsync("ArrowUp");
+        await Page.ShowsAsync("#hint", "INCRBY key");
+        await Page.EnterAsync("#line", "SET n \"open");
+        await Page.ShowsAsync("#hint", "A quote is not closed");
+        await Page.EnterAsync("#line", "BLPOP nothing 0");
+        await Page.ClickAsync("#abort");
+        await Page.ShowsAsync("#replies", "may have run");
+
+        await Page.ClickAsync("[data-key=FLUSHDB]");
+        await Page.RunAsync("location.hash = '#console&line=FLUSHDB'");
+        await Page.EnterAsync("#line", """ "\x66lushDB" """);
+        await Page.ShowsAsync("#question", "can delete");
+        Assert.Empty(await Page.FindBarriersAsync());
+        await Page.PressAsync("Enter"); // cancels
+        await RunAsync("LRANGE FLUSHDB 0 -1", "1) \"<img src=x>\"\n2) \"\\xff\"\n3) \"a\\nb\"\n4) \"\"");
+        await Page.EnterAsync("#line", "flushdb");
+        await Page.ClickAsync("#confirm");
+        await Page.ShowsAsync("#list", "Database 3 is empty");
+        await Page.ShowsAsync("#replies", "flushdb\nOK");
+        await RunAsync("SELECT 0", "OK");
+        Assert.DoesNotContain("secret", await Page.TextAsync("#replies"), StringComparison.Ordinal);
+        Assert.Empty(Page.Faults);
+
+        async Task RunAsync(string line, string reply)
+        {
+            await Page.EnterAsync("#line", line);
+            await Page.ShowsAsync("#replies > :last-child samp", reply);
+        }
+    }
+
     private async Task OpenAsync(string prefix)
     {
         await Page.RunAsync($"location.hash = '#prefix={prefix}'");

@@ -470,7 +470,11 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#value pre", "shown");
         Assert.DoesNotContain("-X DELETE", await page.TextAsync("#value"), StringComparison.Ordinal);
         Assert.Equal("", await page.TextAsync("#shards"));
-        Assert.Equal("Keys", await page.TextAsync("header nav")); // and no link to the rest
+        Assert.Equal("Keys\nConsole", await page.TextAsync("header nav")); // and no link to the rest
+        await page.EnterAsync("#line", "GET app/1");
+        await page.ShowsAsync("#replies", "\"shown\"");
+        await page.EnterAsync("#line", "DEL app/1");
+        await page.ShowsAsync("#replies", "NOPERM");
         Assert.Equal("HTTP API", await page.TextAsync("footer"));
         await page.RunAsync("location.hash = '#prefix=other%2F'");
         await page.ShowsAsync("#changes", "Choose a beginning that you may read.");
@@ -482,6 +486,8 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await ToolAsync("access", "revoke", "ann", "--at", node.Api, "--as", "cluster.key");
         await page.ShowsAsync("#token", "The cluster does not know this password or token.");
         Assert.Equal("", (await page.RunAsync("document.getElementById('value').textContent")).GetString()); // what it could see is gone, too
+        Assert.Equal("", await page.TextAsync("#replies"));
+        Assert.Null((await page.RunAsync("sessionStorage.getItem('gache-history')")).GetString());
         await LogInAsync(await ToolAsync("access", "token", "ann", "--at", node.Api, "--as", "cluster.key"));
         await page.ShowsAsync("#value pre", "shown");
         await page.ReloadByAsync(() => page.ClickAsync("[data-do=log-out]"));

@@ -16,6 +16,7 @@ public sealed class UiTopTests(UiCollectionTests.Three three) : IClassFixture<Ui
         {
             foreach (Node node in three.Shard.Nodes) await SetAsync(node, "first");
             return (await page.TextAsync("#top-hotKeys")).Contains($"db 2 {Key}", StringComparison.Ordinal)
+                && (await page.TextAsync("#top-errors")).Contains("LLEN WRONGTYPE", StringComparison.Ordinal)
                 && (await page.RunAsync("/Redis [1-9]/.test(document.getElementById('charts').innerText)")).GetBoolean();
         });
         await page.ClickAsync("[data-do=pause-top]");
@@ -35,7 +36,7 @@ public sealed class UiTopTests(UiCollectionTests.Three three) : IClassFixture<Ui
         static async Task SetAsync(Node node, string value)
         {
             using var redis = new RedisCaller(node);
-            await redis.RepeatAsync(["SELECT 2", $"SET {Key} {value}"]);
+            await redis.RepeatAsync(["SELECT 2", $"SET {Key} {value}", $"LLEN {Key}"]);
         }
     }
 }

@@ -17,8 +17,9 @@ export const inDatabase = mark => (chosen ? `${mark}db=${chosen}` : '');
 /** Returns true if another database is known to have keys. */
 export const hasOthers = () => used.some(one => one !== chosen);
 
-/** Returns the address of the page that shows a prefix, and perhaps a key. */
-export const addressOf = (db, prefix, key) => `#prefix=${prefix}${db ? `&db=${db}` : ''}${key ? `&key=${key}` : ''}`;
+/** Returns the address of the page that shows a prefix, and perhaps a key and a search. */
+export const addressOf = (db, prefix, key, { pattern = '', type } = {}) => `#prefix=${prefix}${
+  Object.entries({ db, match: encodeURIComponent(pattern.toWellFormed()), type, key }).map(([name, value]) => (value ? `&${name}=${value}` : '')).join('')}`;
 
 /** Chooses the database. */
 export function chooseDatabase(number) {

@@ -2,7 +2,7 @@
 
 import { el } from './dom.js';
 import { bytesAsText, visible } from './keytext.js';
-import { number, t } from './text.js';
+import { duration, number, t } from './text.js';
 
 const CELL = 160; // characters; a button shows the rest
 const FIELDS = 12; // of a stream's entry; the line for curl reads all
@@ -34,6 +34,23 @@ export function itemTable({ type, count, items, next, place }, name, isGone) {
     !isGone && (next || place.before) && el('p', { class: 'pages' },
       el('span', null, t('items.range', { first: place.offset + 1, last: place.offset + items.length })),
       turn('first', place.before), turn('previous', place.before), turn('next', next)),
+  ];
+}
+
+/** Draws the groups of a stream and their pending entries, which were read so many milliseconds ago. Call it after itemTable. */
+export function groupTables({ groups, groupCount, pending, groupFault }, age) {
+  if (groupFault) return el('p', { class: 'bad' }, t('groups.fault', { why: groupFault }));
+  if (!groups?.length) return null;
+  const table = (id, title, heads, rows) => [el('h4', null, title), el('div', { id, class: 'items', tabindex: 0, role: 'group', 'aria-label': title },
+    el('table', null,
+      el('thead', null, el('tr', null, heads.map(head => el('th', { scope: 'col' }, t(`item.${head}`))))),
+      el('tbody', null, rows.map(cells => el('tr', null, cells.map(cell => el('td', null, cell)))))))];
+  return [
+    table('groups', t(groupCount > groups.length ? 'groups.some' : 'groups', { n: groups.length, all: groupCount }),
+      ['group', 'consumers', 'lag', 'pending', 'delivered'], groups.map(one =>
+        [textOf(one.name), number(one.consumers), one.lag === null ? t('lag.unknown') : number(one.lag), number(one.pending), one['last-delivered-id']])),
+    pending.length > 0 && table('pending', t('pending.oldest'), ['group', 'id', 'consumer', 'idle', 'deliveries'],
+      pending.map(([group, id, consumer, idle, times]) => [textOf(group), id, textOf(consumer), duration(Number(idle) + age), number(times)])),
   ];
 }
 

@@ -7,17 +7,22 @@ import { byId, el, show } from './dom.js';
 import { summaryOf } from './items.js';
 import { curlRead, curlReadItems, folderEnd, foldersOf, idOf, loginOf, mayRead, nameOf, server, shortName } from './keytext.js';
 import { paced } from './pace.js';
+import { matcherOf } from './search.js';
 import { Sorted } from './sorted.js';
 import { t } from './text.js';
 
 const PAGE = 1_000; // keys in an answer, the most that a node gives
 const FIRST = 20_000; // keys that are read without being asked to
 const MORE = 100_000; // keys that "read on" reads
+const SKIPPED = 10; // keys that a search does not want count as one, because they take no memory
 const ROWS = 300; // rows that are drawn at once
 const RETRY = 2_000; // milliseconds
 const PAUSE = 250; // milliseconds between two drawings of changes
 
 let prefix = '';
+let search = { pattern: '', type: '' };
+let matches = null;
+let searched = 0; // keys that were read, wanted or not
 let rights = null;
 let keys = new Map(); // the rows of all keys that were read, by id
 let folders = new Map(); // the rows of the folders, by id: the number of their keys, and the first one
@@ -38,18 +43,25 @@ let onPlace = null;
 export const mayList = (id, who) => who.read.some(start => id.startsWith(idOf(start)));
 
 /**
- * Shows the keys with a prefix.
+ * Shows the keys with a prefix whose rest matches a pattern, and that have a type. Both may be empty.
  * @param place is called once, with the place from which a watch misses no change since this call, or with undefined.
  */
-export function list(start, who, place = null) {
+export function list(start, { pattern, type }, who, place = null) {
   reading?.abort();
   clearTimeout(retry);
   [keys, folders, branches, leaves, gone] = [new Map(), new Map(), new Sorted(), new Sorted(), new Map()];
   [prefix, rights, cursor, gap, isAgain, fault, rows] = [start, who, '', null, false, '', ROWS];
+  [search, matches, searched] = [{ pattern, type }, matcherOf(pattern), 0];
   onPlace = place;
   draw();
   return mayList(prefix, rights) ? read(FIRST) : undefined;
 }
+
+const hasName = id => id.startsWith(prefix) && matches(id.slice(prefix.length));
+const hasType = type => !search.type || search.type === (type ?? 'string');
+
+/** The matches of a pattern are in no folders. */
+const endOfFolder = id => (search.pattern ? -1 : folderEnd(id, prefix));
 
 function tellPlace(place) {
   onPlace?.(place);
@@ -92,8 +104,10 @@ async function read(most) {
       const page = await (await ask(`/keys?limit=${PAGE}&prefix=${prefix}${inDatabase('&')}${place}`, { signal: mine.signal })).json();
       if (reading !== mine) return;
       tellPlace(page.watch);
-      count += page.keys.length;
-      add(page.keys.map(one => ({ ...one, id: idOf(one.key) })).filter(({ id, revision }) => !(gone.get(id) > revision)));
+      const wanted = page.keys.map(one => ({ ...one, id: idOf(one.key) })).filter(({ id, type }) => hasType(type) && (!search.pattern || hasName(id)));
+      searched += page.keys.length;
+      count += wanted.length + (page.keys.length - wanted.length) / SKIPPED;
+      add(wanted.filter(({ id, revision }) => !(gone.get(id) > revision)));
       cursor = page.cursor ?? null;
       if (isAgain) [gap, isAgain] = [null, false];
       if (!gap) fault = '';
@@ -134,7 +148,7 @@ function add(found) {
     if (keys.has(id)) continue;
     const row = { id, name: '', type, count };
     keys.set(id, row);
-    const end = folderEnd(id, prefix);
+    const end = endOfFolder(id);
     if (end < 0) {
       row.name = nameOf(id);
       freshLeaves.push(row);
@@ -153,7 +167,7 @@ function add(found) {
 
 function remove(row) {
   keys.delete(row.id);
-  const end = folderEnd(row.id, prefix);
+  const end = endOfFolder(row.id);
   if (end < 0) {
     leaves.remove(row);
     return;
@@ -171,9 +185,9 @@ export function follow(events) {
   let isChanged = false;
   for (const event of new Map(events.map(one => [one.id, one])).values()) { // only the last change of each key counts
     const { kind, id, revision } = event;
-    if (!id.startsWith(prefix)) continue;
+    if (!hasName(id)) continue;
     const row = keys.get(id);
-    if (kind === 'put') {
+    if (kind === 'put' && hasType(event.type)) {
       gone.delete(id);
       if (!row) put.push(event);
       else if (row.type !== event.type || row.count !== event.count) [row.type, row.count, isChanged] = [event.type, event.count, true];
@@ -200,7 +214,7 @@ function draw() {
   show(byId('path'), el('a', { href: '#keys', 'data-prefix': '' }, t('all-keys')), foldersOf(prefix).map((folder, at, all) =>
     el('a', { href: '#keys', 'data-prefix': folder }, nameOf(folder.slice((all[at - 1] ?? '').length)))));
   show(byId('count'),
-    !isAllowed ? t('choose-prefix') : isWhole ? t('count', { n: keys.size }) : t('count.some', { n: keys.size }),
+    !isAllowed ? t('choose-prefix') : isWhole ? t('count', { n: keys.size }) : t(search.pattern || search.type ? 'count.searched' : 'count.some', { n: keys.size, searched }),
     isAllowed && cursor !== null && (reading ? el('button', { type: 'button', 'data-do': 'stop' }, t('stop')) : el('button', { type: 'button', 'data-do': 'read-on' }, t('read-on'))),
     fault && el('span', { class: 'bad' }, fault));
 
@@ -224,6 +238,7 @@ function draw() {
 }
 
 function empty() {
+  if (search.pattern || search.type) return el('p', null, t(search.pattern ? 'search.none' : 'no-keys'));
   if (database() || hasOthers()) return el('p', null, t(prefix ? 'no-keys.database' : 'empty.database', { n: database() }));
   if (prefix || !rights.write.includes('')) return el('p', null, t('no-keys'));
   const line = `curl ${loginOf(rights)}-L -d hello ${server()}/key/greeting`;

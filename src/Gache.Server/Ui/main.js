@@ -5,15 +5,16 @@ import { isWatched, redrawChanges, resume, watch, watchFrom } from './changes.js
 import { drawCharts, sample } from './charts.js';
 import { drawCluster } from './cluster.js';
 import { adviceList, commandsFor } from './commands.js';
+import { drawConsole, enterConsole } from './console.js';
 import { copyOf } from './copy.js';
 import { addressOf, chooseDatabase, database, drawDatabases, noteDatabases } from './database.js';
 import { byId, el, show } from './dom.js';
 import { judge } from './health.js';
-import { idOfName, nameOf } from './keytext.js';
 import { follow, list, mark, mayList, readOn, redrawList, showMore, stop } from './list.js';
+import { parseSearch, searchText, TYPES } from './search.js';
 import { changeLanguage, languageNow, t } from './text.js';
 import { drawTop, forgetTop, lookAtTop, pauseTop, resizeTop } from './top.js';
-import { chooseMode, followValue, openItem, openKey, openValue, readValue, showWhole, tick, turnPage } from './value.js';
+import { chooseMode, chooseOrder, followValue, openItem, openKey, openValue, readValue, showWhole, tick, turnPage } from './value.js';
 
 const LOOK = 800; // milliseconds between two questions about health
 const MOVES = 2_000;
@@ -25,6 +26,7 @@ const PATIENCE = 4_000; // a node that takes longer counts as silent; one that h
 const place = location.host;
 const state = { rights: null, isSilent: false, isReady: false, lines: null, shards: null, moves: null, alarms: null, refusal: '', self: place, selves: new Map(), lags: new Map(), heardAt: null };
 let prefix = '';
+const search = { pattern: '', type: '' }; // the pattern is for the part of a key after the prefix
 let turn = 0; // which of the other nodes is asked next
 let isLeadersTurn = false;
 let isFirstRound = true;
@@ -129,6 +131,8 @@ async function logIn() {
   }
   const isReader = state.rights.read.length > 0;
   byId('keys').hidden = !isReader;
+  byId('console').hidden = !isReader && state.rights.write.length === 0 && !state.rights.observe;
+  enterConsole(state.rights.name ?? '');
   for (const id of ['cluster', 'load', 'activity', 'commands']) byId(id).hidden = !state.rights.observe;
   for (const link of document.querySelectorAll('header nav a')) link.hidden = byId(link.hash.slice(1)).hidden;
   byId('metrics').hidden = !state.rights.observe || !isStranger() && !state.rights.isOpen; // a link carries no token
@@ -160,14 +164,16 @@ function drawToken() {
 }
 
 /** Shows the keys with a prefix, and follows their changes. */
-function go(start) {
-  prefix = start;
-  if (idOfName(byId('prefix').value) !== start) byId('prefix').value = nameOf(start); // do not change the text that a person types
+function go(start, pattern = '') {
+  [prefix, search.pattern] = [start, pattern];
+  const typed = parseSearch(byId('prefix').value); // do not change the text that a person types
+  if (typed.prefix !== start || typed.pattern !== pattern) byId('prefix').value = searchText(start, pattern);
+  byId('type').value = search.type;
   watch(mayList(prefix, state.rights) ? prefix : null, changed, () => {
-    list(prefix, state.rights);
+    list(prefix, search, state.rights);
     readOpenValue();
   });
-  list(prefix, state.rights, from => {
+  list(prefix, search, state.rights, from => {
     watchFrom(from);
     readOpenValue(); // it may have changed after it was read and before this place
   });
@@ -177,18 +183,21 @@ const readOpenValue = async () => openKey() !== null && readValue();
 
 /** Writes what is shown into the address, so that a reload and the browser's buttons work. */
 function remember() {
-  const address = addressOf(database(), prefix, openKey());
+  const address = addressOf(database(), prefix, openKey(), search);
   if (address !== location.hash) history.pushState(null, '', address);
 }
 
 /** Shows the keys that the address names. */
 function restore() {
-  const [, start, db, named] = /^#prefix=([^&]*)(?:&db=(\d+))?(?:&key=(.+))?$/.exec(location.hash) ?? [null, prefix, database(), openKey()];
+  const form = /^#prefix=([^&]*)(?:&db=(\d+))?(&match=[^&]*)?(?:&type=(\w+))?(?:&key=(.+))?$/;
+  const [, start, db, match, type, named] = form.exec(location.hash) ?? form.exec(addressOf(database(), prefix, openKey(), search));
+  search.type = TYPES.includes(type) ? type : '';
   chooseDatabase(Number(db ?? 0));
   const key = byId('keys').hidden ? null : named ?? null;
   openValue(key, state.rights);
-  go(start);
+  go(start, new URLSearchParams(match).get('match') ?? '');
   mark(key);
+  drawConsole();
 }
 
 function changed(events) {
@@ -229,6 +238,8 @@ function drawWords() {
   drawToken();
   drawCharts();
   drawDatabases();
+  show(byId('type'), ['', ...TYPES].map(value => el('option', { value }, t(`type.${value || 'any'}`))));
+  drawConsole();
   drawTop();
   redrawChanges();
 }
@@ -239,6 +250,8 @@ const actions = {
   'show-more': showMore,
   whole: showWhole,
   resume,
+  newest: () => chooseOrder(true),
+  oldest: () => chooseOrder(false),
   'pause-top': pauseTop,
   'resize-top': resizeTop,
   close: () => {
@@ -249,6 +262,7 @@ const actions = {
   'close-item': () => openItem(null),
   'log-out': () => {
     token.value = null;
+    enterConsole(null);
     location.reload();
   },
 };
@@ -285,17 +299,23 @@ document.addEventListener('keydown', event => {
   next.firstElementChild.focus();
 });
 
+function find() {
+  const typed = parseSearch(byId('prefix').value);
+  search.type = byId('type').value;
+  go(typed.prefix, typed.pattern);
+  remember();
+}
+
 let typing = 0;
-byId('prefix').addEventListener('input', event => {
+byId('prefix').addEventListener('input', () => {
   clearTimeout(typing);
-  typing = setTimeout(() => {
-    go(idOfName(event.target.value));
-    remember();
-  }, 250);
+  typing = setTimeout(find, 250);
 });
 
+byId('type').addEventListener('change', find);
+
 byId('database').addEventListener('change', event => {
-  location.hash = addressOf(Number(event.target.value), prefix);
+  location.hash = addressOf(Number(event.target.value), prefix, null, search);
 });
 
 byId('language').addEventListener('click', () => {

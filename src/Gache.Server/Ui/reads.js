@@ -3,6 +3,7 @@
 import { ask, refusalOf, Refused, send } from './api.js';
 import { database, inDatabase } from './database.js';
 import { hasUrl, jsonOf } from './keytext.js';
+import { readGroups, readNewest } from './streams.js';
 
 const ITEMS = 50; // on a page
 const TIMEOUT = 30_000; // milliseconds
@@ -15,14 +16,16 @@ export const placeAfter = ({ next, items, place }) => ({ cursor: next, offset: p
 
 /**
  * Returns a key's revision and expiresInMs, and its value or else type, count, items, next and place. Throws if the key does not exist.
- * @param wasCollection skips the read of the value, which would pack a whole hash or list.
+ * @param last is the result before. After a collection the value is not read, because that would pack a whole hash or list.
+ * @param wantsNewest is true to read a stream from its end.
  */
-export async function readKey(id, place, wasCollection) {
-  if (database() === 0 && (!wasCollection || !hasUrl(id))) {
+export async function readKey(id, place, last, wantsNewest) {
+  if (database() === 0 && (!last?.type || !hasUrl(id))) {
     const told = await readWhole(id);
     if (!told.type || !hasUrl(id)) return told;
   }
-  const [page, facts] = await Promise.all([readPage(id, place), readFacts(id)]);
+  const [page, facts] = await Promise.all([wantsNewest ? readFromEnd(id, place, last) : readPage(id, place), readFacts(id)]);
+  if (page.type === 'stream') Object.assign(page, await readGroups(id));
   if (page.type !== 'string') return { ...page, ...facts };
   return database() === 0 ? readWhole(id) : { value: page.items[0].value, ...facts };
 }
@@ -32,6 +35,13 @@ async function readWhole(id) {
   const told = JSON.parse(text);
   if (told.error && !told.type) throw new Refused(told.status, told.error);
   return { ...told, revision: /"revision":(\d+)/.exec(text)?.[1] }; // a number in JavaScript may be too short for it
+}
+
+/** Reads a stream from its end if Redis commands can, and else a usual page. A place of one order means nothing in the other. */
+async function readFromEnd(id, place, last) {
+  if (last?.isNewestFirst) return await readNewest(id, place, ITEMS) ?? readPage(id, FIRST_PAGE);
+  const page = await readPage(id, place);
+  return (page.type === 'stream' && !page.place.before && await readNewest(id, FIRST_PAGE, ITEMS)) || page;
 }
 
 /** Reads a page. It is the first one if the collection has become too short for the place, or has another type. */

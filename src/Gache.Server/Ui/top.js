@@ -72,6 +72,8 @@ function when(iso) {
 
 /** Each table has its columns, the figure that its bars show, and the cells of a row. */
 const tables = {
+  errors: [['command', 'errors', 'percent'], row => row.perSecond, row => [
+    [row.command, ' ', el('span', { class: 'bad' }, row.code), note(row.text)], rate(row.perSecond), `${rate(row.percent)} %`]],
   hotKeys: [['key', 'reads', 'writes'], row => row.readsPerSecond + row.writesPerSecond, row => [keyLink(row), rate(row.readsPerSecond), rate(row.writesPerSecond)]],
   commands: [['command', 'calls', 'mean', 'max'], row => row.meanMs, row => [row.command, rate(row.perSecond), time(row.meanMs), time(row.maxMs)]],
   largeKeys: [['key', 'size'], row => row.bytes, row => [[keyLink(row), note(row.type && summaryOf(row))], bytes(row.bytes)]],
@@ -83,7 +85,7 @@ const tables = {
 };
 
 function table([name, [columns, weightOf, cellsOf]]) {
-  const list = report[name].slice(0, rows);
+  const list = (report[name] ?? []).slice(0, rows);
   const most = Math.max(...list.map(weightOf)) || 1;
   return el('div', { id: `top-${name}` }, el('h3', null, t(`table.${name}`)), list.length === 0 ? el('p', null, t(`none.${name}`)) : el('table', null,
     el('thead', null, el('tr', null, columns.map(column => el('th', { scope: 'col' }, t(`column.${column}`))))),
@@ -102,7 +104,8 @@ export function drawTop() {
   const total = (name, value) => el('span', null, t(name), ' ', el('b', null, value));
   show(byId('totals'),
     report && el('p', { class: 'facts' },
-      total('requests', rate(sum(report.nodes, 'perSecond'))), total('top.connections', number(sum(report.nodes, 'connections'))),
+      total('requests', rate(sum(report.nodes, 'perSecond'))), total('column.errors', rate(report.errorsPerSecond ?? 0)),
+      total('top.connections', number(sum(report.nodes, 'connections'))),
       total('keys', `${number(sum(report.databases, 'keys'))} · ${bytes(sum(report.databases, 'bytes'))}`),
       el('span', null, t('top.window', { n: report.nodes.length, seconds: report.seconds })),
       el('span', { class: 'modes' },

@@ -3,7 +3,7 @@
 import { copyLine } from './copy.js';
 import { database } from './database.js';
 import { byId, el, show } from './dom.js';
-import { contentOf, itemTable } from './items.js';
+import { contentOf, groupTables, itemTable } from './items.js';
 import { curlRead, curlReadItems, curlRemove, curlWrite, idOf, mayRead, nameOf } from './keytext.js';
 import { paced } from './pace.js';
 import { FIRST_PAGE, placeAfter, readKey } from './reads.js';
@@ -23,6 +23,7 @@ let mode = null;
 let isWhole = false;
 let place = FIRST_PAGE; // of the page of items that is read
 let item = null; // a copy of the item that is shown in full; it stays while its queue moves on
+let wantsNewest = true;
 let readAt = 0;
 let asked = 0;
 let readSoon = null;
@@ -50,7 +51,7 @@ export async function readValue() {
     draw();
     return;
   }
-  const { told, error } = await readKey(key, place, Boolean(result?.type)).then(told => ({ told }), error => ({ error }));
+  const { told, error } = await readKey(key, place, result, wantsNewest).then(told => ({ told }), error => ({ error }));
   if (mine !== asked || key !== id) return;
   if (told) {
     if (told.type !== result?.type) item = null;
@@ -69,6 +70,12 @@ export function turnPage(to) {
   const wanted = to === 'next' ? result.next && placeAfter(result) : to === 'first' ? FIRST_PAGE : result.place.before;
   if (!wanted) return;
   place = wanted;
+  readValue();
+}
+
+/** Shows streams from their newest or their oldest entry. */
+export function chooseOrder(isNewestFirst) {
+  [wantsNewest, place] = [isNewestFirst, FIRST_PAGE];
   readValue();
 }
 
@@ -92,9 +99,9 @@ export function showWhole() {
   draw();
 }
 
-/** Draws the time that is left. */
+/** Draws the time that is left, and the age of pending entries. */
 export function tick() {
-  if (result?.expiresInMs !== undefined) draw();
+  if (result?.expiresInMs !== undefined || result?.pending?.length > 0) draw();
 }
 
 const closeButton = action => el('button', { type: 'button', 'data-do': action, 'aria-label': t('close') }, '×');
@@ -138,12 +145,15 @@ function ofString(name, facts, expires) {
 /** A collection has no line that changes it: a write over HTTP would replace it by a string. */
 function ofCollection(name, facts) {
   const { type, count } = result;
+  const order = (to, isChosen) => el('button', { type: 'button', 'data-do': to, 'aria-pressed': `${Boolean(isChosen)}` }, t(`order.${to}`));
   return {
     view: [
-      el('p', { class: 'facts' }, el('b', null, t(`type.${type}`)), el('span', null, t(`size.${type}`, { n: count })), facts),
+      el('p', { class: 'facts' }, el('b', null, t(`type.${type}`)), el('span', null, t(`size.${type}`, { n: count })), facts,
+        type === 'stream' && el('span', { class: 'modes' }, order('newest', result.isNewestFirst), order('oldest', !result.isNewestFirst))),
       el('div', null, itemTable(result, name, isGone)),
       item !== null && el('div', { id: 'item' },
         el('h4', null, t('items.copy'), closeButton('close-item')), textView(format(item, mode, isWhole), t('items.copy'))),
+      type === 'stream' && !isGone && el('div', { class: 'groups' }, groupTables(result, performance.now() - readAt)),
     ],
     read: curlReadItems(id, rights),
   };

@@ -1,0 +1,42 @@
+// Runs Redis commands at /redis, with the page's login.
+
+import { refusalOf, Refused, send } from './api.js';
+import { bytes, t } from './text.js';
+
+const MOST_BYTES = 16 << 20; // of an answer
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
+
+/** Returns a reply for each command: a string, {base64}, a BigInt, null, {error}, or an array of these. */
+export async function pipeline(db, commands, signal = AbortSignal.timeout(30_000)) {
+  const body = JSON.stringify(db ? [['SELECT', db], ...commands] : commands);
+  const headers = { 'Content-Type': 'application/json', 'Upstash-Encoding': 'base64' };
+  const answer = await send('/redis/pipeline', { method: 'POST', headers, body, signal });
+  if (!answer.ok) throw await refusalOf(answer);
+  const replies = JSON.parse(await textOf(answer), decode).map(reply => ('error' in reply ? reply : reply.result));
+  const selected = db && replies.shift();
+  return selected.error ? commands.map(() => selected) : replies;
+}
+
+/** Turns a flat list of names and values into pairs. */
+export const pairsOf = list => Array.from({ length: list.length / 2 }, (_, at) => [list[2 * at], list[2 * at + 1]]);
+
+async function textOf(answer) {
+  const reader = answer.body.pipeThrough(new TextDecoderStream()).getReader();
+  for (let text = ''; text.length <= MOST_BYTES;) {
+    const { done, value } = await reader.read();
+    if (done) return text;
+    text += value;
+  }
+  await reader.cancel();
+  throw new Refused(200, { detail: t('console.large', { size: bytes(MOST_BYTES) }) });
+}
+
+function decode(name, value, context) {
+  if (typeof value === 'number') return BigInt(context?.source ?? value); // a Number would round it
+  if (typeof value !== 'string' || name === 'error' || value === 'OK') return value;
+  try {
+    return utf8.decode(Uint8Array.from(atob(value), char => char.charCodeAt(0)));
+  } catch {
+    return { base64: value };
+  }
+}
