@@ -12,6 +12,10 @@ internal static partial class ClusterLog
     [LoggerMessage(EventId = 602, Level = LogLevel.Information, Message = "granted slots {Slots} to shard {Shard}")]
     public static partial void Granted(this ILogger log, SlotSet slots, ShardId shard);
 
+    [LoggerMessage(EventId = 629, Level = LogLevel.Information,
+        Message = "shard {Shard} joins the cluster; gache cluster rebalance gives it slots")]
+    public static partial void Admitted(this ILogger log, ShardId shard);
+
     [LoggerMessage(EventId = 603, Level = LogLevel.Information, Message = "{Words}")]
     public static partial void WaitsToFound(this ILogger log, string words);
 

@@ -23,7 +23,7 @@ internal static partial class Events
     [LoggerMessage(EventId = 107, Level = LogLevel.Information, Message = "learner {Learner} has caught up and becomes a voter")]
     public static partial void Promotes(this ILogger log, NodeId learner);
 
-    [LoggerMessage(EventId = 170, Level = LogLevel.Warning, Message = "repair: {Reason}")]
+    [LoggerMessage(EventId = 170, Level = LogLevel.Information, Message = "repair: {Reason}")]
     public static partial void Repairs(this ILogger log, string reason);
 
     [LoggerMessage(EventId = 185, Level = LogLevel.Information, Message = "voters: {Reason}")]

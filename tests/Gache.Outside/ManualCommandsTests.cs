@@ -30,6 +30,9 @@ public sealed partial class ManualCommandsTests : IDisposable
         await ReadyAsync(node, port);
 
         await CurlsAreAnsweredAsync(port);
+        Assert.Matches(
+            $@"^ready: HTTP at http://(127.0.0.1:{port}), Redis at redis://\1, browser at http://\1/ui \(data in .*{port}, up to [1-9].*iB",
+            await CalmLog.CheckAsync(node));
     }
 
     [Theory]
@@ -50,6 +53,7 @@ public sealed partial class ManualCommandsTests : IDisposable
         await ReadyAsync(third, ports[2]);
 
         foreach (int port in ports) await CurlsAreAnsweredAsync(port);
+        await Task.WhenAll(new[] { first, second, third }.Select(CalmLog.CheckAsync));
 
         int PortFor(string written) => free.TryGetValue(written, out int port) ? port : free[written] = Ports.Free();
     }

@@ -24,6 +24,7 @@ internal static class PlaygroundCommand
             Description = "folder for the data of the nodes; it is kept at the end [a temporary folder, removed at the end]",
         };
         var secure = new Option<bool>("--secure") { Description = "makes a key for the cluster, so that all its ports speak TLS" };
+        var logs = new Option<bool>("--logs") { Description = "prints every line that the nodes log" };
         // For tests: the nodes run another program than this one.
         var server = new Option<string?>("--server") { Hidden = true };
 
@@ -32,7 +33,7 @@ internal static class PlaygroundCommand
             "Starts a whole cluster on this machine, to try it.\n"
             + "Type the number of a node to kill it, r to see a repair, and Ctrl-C to end everything.")
         {
-            shards, replicas, port, folder, secure, server,
+            shards, replicas, port, folder, secure, logs, server,
         };
         word.WithExamples("gache playground", "gache playground --shards 1 --secure");
         word.SetAction(async (parse, _) =>
@@ -46,6 +47,7 @@ internal static class PlaygroundCommand
                     Port = parse.GetValue(port),
                     Folder = parse.GetValue(folder),
                     IsSecure = parse.GetValue(secure),
+                    ShowsLogs = parse.GetValue(logs),
                     Server = parse.GetValue(server) ?? Path.Combine(AppContext.BaseDirectory, OperatingSystem.IsWindows() ? "gache.exe" : "gache"),
                 },
                 terminal,

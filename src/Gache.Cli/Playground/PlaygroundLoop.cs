@@ -33,6 +33,9 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
     private volatile bool isServed; // also read by the threads that print the nodes' output
     private int? exitCode;
 
+    /// <inheritdoc cref="PlaygroundOptions.ShowsLogs"/>
+    public bool ShowsLogs { get; init; }
+
     /// <summary>Runs until the user types <c>q</c>, <paramref name="end"/> is cancelled, or a node does not start.</summary>
     /// <returns>The exit code. No child process is alive then.</returns>
     public async Task<int> RunAsync(TextReader input, CancellationToken end, CancellationToken endAtOnce)
@@ -40,7 +43,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         using var over = CancellationTokenSource.CreateLinkedTokenSource(end);
         try
         {
-            printer.Say("shows only warnings and errors of the nodes while they start; their whole log follows when all slots are served");
+            if (!ShowsLogs) printer.Say("to see the logs of the nodes, add --logs");
             foreach (NodePlan node in nodes.All) Start(node);
             new Thread(() => ReadTyped(input, over.Token)) { IsBackground = true, Name = "typed" }.Start();
             _ = AwaitServedAsync(over.Token);
@@ -77,11 +80,12 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         _ = TellEndAsync(node, process);
     }
 
-    /// <summary>Prints a line from a node. Until all slots are served, prints only warnings and errors: the log lines of many starting nodes would hide them.</summary>
+    /// <summary>Prints a node's errors, and its warnings during the start. Later ones are mostly about nodes that were killed.</summary>
     private void Pass(NodePlan node, string line)
     {
-        if (isServed || !NodeLine.IsRoutine(line)) printer.Say(node, line);
-        if (NodeLine.IsRepair(line)) printer.Say($"\nshard {node.Shard} has repaired itself. A replaced node comes back as a spare\n");
+        bool isExpected = NodeLine.IsRoutine(line) || (isServed && NodeLine.IsWarning(line));
+        if (ShowsLogs || !isExpected) printer.Say(node, line);
+        if (isServed && NodeLine.StoryOf(line, node) is { } story) printer.Say(story);
     }
 
     private async Task TellEndAsync(NodePlan node, NodeProcess process)
@@ -219,7 +223,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
             ? $"  curl -L -d 'some value' {at}/key/greeting\n  curl -L {last}/key/greeting"
             : $"  {OwnCommand.Typed} access add ann --admin --at {at} --as {keyFile}      # prints a token for the browser\n  {OwnCommand.Typed} cluster show --at {at} --as {keyFile}\n  {OwnCommand.Typed} lock demo --server {at} --as {keyFile} -- echo locked\n  curl --cacert {KeyFiles.AuthorityOf(keyFile)} https://{last}/readyz";
         printer.Say($"\n{examples}\n\n{Keys}\n");
-        isServed = true; // from now on, all lines of the nodes are shown
+        isServed = true;
     }
 
     private async Task StopAllAsync(CancellationToken endAtOnce)

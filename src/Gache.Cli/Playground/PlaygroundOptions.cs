@@ -24,6 +24,9 @@ internal sealed record PlaygroundOptions
     /// <summary>True if the cluster gets a key.</summary>
     public bool IsSecure { get; init; }
 
+    /// <summary>True to print every line that the nodes log.</summary>
+    public bool ShowsLogs { get; init; }
+
     /// <summary>The path of the server's executable.</summary>
     public required string Server { get; init; }
 

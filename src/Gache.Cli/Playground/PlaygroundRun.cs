@@ -45,7 +45,7 @@ internal static class PlaygroundRun
             using var end = CancellationTokenSource.CreateLinkedTokenSource(signals.End, gone.Token);
             var printer = new LinePrinter(terminal.Output, terminal.HasColour, nodes.All, gone.Cancel);
             printer.Say($"{Count(options.Shards, "shard")} of {Count(options.Replicas, "node")}, in {folder}{(options.Folder is null ? " (removed at the end)" : "")}");
-            using var playground = new PlaygroundLoop(options.Server, folder, key, nodes, printer);
+            using var playground = new PlaygroundLoop(options.Server, folder, key, nodes, printer) { ShowsLogs = options.ShowsLogs };
             return await playground.RunAsync(terminal.Input, end.Token, signals.EndAtOnce).ConfigureAwait(false);
         }
         finally

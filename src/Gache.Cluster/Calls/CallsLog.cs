@@ -18,10 +18,11 @@ internal static partial class CallsLog
     [LoggerMessage(EventId = 323, Level = LogLevel.Error, Message = "cluster port: a {Kind} request from {Peer} failed on this node; its connection is closed")]
     public static partial void HandlerFailed(this ILogger log, Exception failure, CallKind kind, string peer);
 
-    [LoggerMessage(EventId = 330, Message = "cannot connect to the cluster port at {Address}: {Reason} (the next call tries again)")]
+    [LoggerMessage(EventId = 330,
+        Message = "cannot connect to the cluster port at {Address}: {Reason}. If that node is not gone for good, check it and the network")]
     public static partial void DialFailed(this ILogger log, LogLevel level, string address, string reason);
 
-    [LoggerMessage(EventId = 331, Level = LogLevel.Warning, Message = "lost the connection to node {Peer} at {Address} while {Calls} calls were pending: {Reason}")]
+    [LoggerMessage(EventId = 331, Level = LogLevel.Information, Message = "lost the connection to node {Peer} at {Address} while {Calls} calls were pending: {Reason}")]
     public static partial void ConnectionLost(this ILogger log, NodeId peer, string address, int calls, string reason);
 
     [LoggerMessage(EventId = 332, Level = LogLevel.Error, Message = "the code that handles the result of a {Kind} call failed")]

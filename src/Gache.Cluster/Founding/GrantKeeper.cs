@@ -40,7 +40,8 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
         WriteAnswer written = await founding.WriteAsync(new SlotsCommand(CommandKind.Grant, request.Shard, false, request.Slots).Encode()).ConfigureAwait(false);
         if (written.Refusal is null)
         {
-            logger.Granted(request.Slots, request.Shard);
+            if (request.Slots.Count == 0) logger.Admitted(request.Shard);
+            else logger.Granted(request.Slots, request.Shard);
             return new GrantAnswer(GrantVerdict.Granted, cluster, "", "");
         }
 

@@ -330,7 +330,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         else if (!isOfRecovered && !dialler.Shard.IsNone && dialler.Shard != own.Shard) life.NoteClaim(dialler);
         if (Replica is { } replica) return replica.Judge(dialler, expectedReceiver);
         if (life.Phase.Alarm is { } alarm) return alarm.Text;
-        return own.Shard.IsNone
+        return own.Shard.IsNone && expectedReceiver != own.Node
             ? $"node {own.Node} at {own.RaftAddress} belongs to no shard yet; node {expectedReceiver} is not here"
             : $"node {own.Node} at {own.RaftAddress} is still starting";
     }

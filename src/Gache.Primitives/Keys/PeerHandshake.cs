@@ -9,6 +9,9 @@ namespace Gache.Primitives.Keys;
 /// <param name="key">The key of this end.</param>
 public sealed class PeerHandshake(ClusterKey key)
 {
+    /// <summary>The reason if a dialler goes away in the handshake. It has stopped, or it does not trust this end.</summary>
+    public const string DiallerLeft = "it closed the connection during the TLS handshake";
+
     private bool isDialler;
 
     /// <summary>The reason why this end refused the other one, for users; null if it did not.</summary>
@@ -58,7 +61,7 @@ public sealed class PeerHandshake(ClusterKey key)
         if (failure is OperationCanceledException or { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut } }) return "it did not identify itself in time";
         if (failure is AuthenticationException && isDialler) return $"TLS failed: {failure.InnerException?.Message ?? failure.Message}; it may run without --cluster-key";
         if (failure is AuthenticationException) return $"TLS failed: {failure.InnerException?.Message ?? failure.Message}";
-        return isDialler ? "it closed the connection instead of speaking TLS; it may run without --cluster-key" : "it closed the connection during the TLS handshake";
+        return isDialler ? "it closed the connection instead of speaking TLS; it may run without --cluster-key" : DiallerLeft;
     }
 
     // The first call comes before the other end has shown its certificate. That certificate tells which pair the other end trusts.

@@ -152,6 +152,7 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
         }
 
         peers.Remove(identity.Node);
+        transport.SetOptionalPeers([.. peers.Keys.Where(node => present.Find(node)?.IsSpare ?? isMember)]);
         transport.SetPeers([.. peers.Select(p => new PeerAddress(p.Key, p.Value))]);
     }
 

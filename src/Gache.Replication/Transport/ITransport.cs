@@ -16,6 +16,11 @@ public interface ITransport : IDisposable
     /// <summary>Sets the peers to stay connected to. Closes connections to others, and keeps dialling new ones until they answer.</summary>
     void SetPeers(IReadOnlyCollection<PeerAddress> peers);
 
+    /// <summary>Sets the peers whose absence is no reason for a warning: removed members, and spares such as a replaced voter.</summary>
+    void SetOptionalPeers(IReadOnlyCollection<NodeId> peers)
+    {
+    }
+
     /// <summary>Sets the identity that this node states in the preambles of new connections.</summary>
     void SetIdentity(PeerIdentity identity);
 

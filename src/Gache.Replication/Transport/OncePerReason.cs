@@ -19,12 +19,13 @@ internal sealed class OncePerReason(TimeProvider time)
         lock (gate) return Add(subject, reason);
     }
 
-    /// <summary>Returns the level at which to log a repeating fault: information the first time, a warning once it has lasted, and otherwise not at all.</summary>
+    /// <summary>Returns the level for a repeating fault: debug at first, one warning if it lasts, and otherwise none.</summary>
+    /// <remarks>In each healthy start, join and stop, some dials come too early or too late. Their reasons would mislead.</remarks>
     public LogLevel LevelOf(string subject, string reason)
     {
         lock (gate)
         {
-            if (Add(subject, reason)) return LogLevel.Information;
+            if (Add(subject, reason)) return LogLevel.Debug;
             (long since, bool isWarned) = said[(subject, reason)];
             if (isWarned || time.GetElapsedTime(since) < Lasting) return LogLevel.None;
             said[(subject, reason)] = (since, true);

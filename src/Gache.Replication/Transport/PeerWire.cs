@@ -11,6 +11,9 @@ namespace Gache.Replication.Transport;
 /// <param name="socket">The connected socket. Its owner closes it.</param>
 internal sealed class PeerWire(Socket socket) : IDisposable
 {
+    /// <summary>The reason if the other end goes away before its preamble.</summary>
+    public const string ClosedEarly = "it closed the connection before it identified itself";
+
     private CipherSocket? cipher;
     private SslStream? tls;
     private long encryptedBytes;
@@ -109,7 +112,12 @@ internal sealed class PeerWire(Socket socket) : IDisposable
     {
         Span<byte> header = stackalloc byte[PreambleEnvelope.HeaderLength];
         fault = "it did not identify itself in time";
-        if (!TryReceiveAll(header, deadline)) return null;
+        if (!TryReceiveAll(header, deadline))
+        {
+            if (deadline.Remaining > TimeSpan.FromMilliseconds(50)) fault = ClosedEarly; // a socket's timeout may end a little early
+            return null;
+        }
+
         if (!PreambleEnvelope.TryReadHeader(header, magic, out int length, out uint crc))
         {
             fault = TlsGreeting.Is(header) ? "it speaks TLS, and this node was started without --cluster-key" : "it does not speak gache's peer protocol";

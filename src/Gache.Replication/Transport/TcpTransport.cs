@@ -71,6 +71,9 @@ public sealed class TcpTransport : ITransport
     }
 
     /// <inheritdoc/>
+    public void SetOptionalPeers(IReadOnlyCollection<NodeId> peers) => environment.OptionalPeers = peers;
+
+    /// <inheritdoc/>
     /// <remarks>Dials again where this node had stated another shard or cluster, or none.</remarks>
     public void SetIdentity(PeerIdentity identity)
     {

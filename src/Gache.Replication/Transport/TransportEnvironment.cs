@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Microsoft.Extensions.Logging;
 
@@ -42,4 +43,7 @@ internal sealed class TransportEnvironment(TcpTransportOptions options) : IDispo
     public void Stop() => stop.Cancel();
 
     public void Dispose() => stop.Dispose();
+
+    /// <summary>The peers of <see cref="ITransport.SetOptionalPeers"/>. The collection is replaced, and never changed.</summary>
+    public IReadOnlyCollection<NodeId> OptionalPeers { get; set; } = [];
 }

@@ -19,10 +19,11 @@ internal static partial class TransportLog
     [LoggerMessage(EventId = 303, Message = "refused a {Kind} connection from {Peer}: {Reason}")]
     public static partial void RefusedDialler(this ILogger log, LogLevel level, ConnectionKind kind, string peer, string reason);
 
-    [LoggerMessage(EventId = 308, Level = LogLevel.Warning, Message = "refused a connection from {Address}: {Reason}")]
-    public static partial void RefusedStranger(this ILogger log, string address, string reason);
+    [LoggerMessage(EventId = 308, Message = "refused a connection from {Address}: {Reason}")]
+    public static partial void RefusedStranger(this ILogger log, LogLevel level, string address, string reason);
 
-    [LoggerMessage(EventId = 304, Message = "cannot connect to peer {Peer} at {Address}: {Reason}. This node keeps trying")]
+    [LoggerMessage(EventId = 304,
+        Message = "cannot connect to peer {Peer} at {Address}: {Reason}. If that node is not gone for good, check it and the network")]
     public static partial void DialFailed(this ILogger log, LogLevel level, NodeId peer, string address, string reason);
 
     [LoggerMessage(EventId = 305, Level = LogLevel.Warning, Message = "closed a {Kind} connection from {Peer}: {Reason}")]

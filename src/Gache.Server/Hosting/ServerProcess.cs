@@ -16,6 +16,7 @@ using Gache.Server.Hosting.Logging;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Options;
 using Gache.Server.Tls;
+using Gache.Server.Ui;
 
 namespace Gache.Server.Hosting;
 
@@ -50,7 +51,7 @@ internal sealed partial class ServerProcess(
     private static readonly TimeSpan SlowReadyPoll = TimeSpan.FromMilliseconds(100);
 
     private readonly ILogger events = log.CreateLogger<ServerProcess>();
-    private NodeEnd? ended;
+    private readonly TaskCompletionSource<NodeEnd> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
     /// <summary>The version, without the commit.</summary>
     public static string Version { get; } =
@@ -104,9 +105,17 @@ internal sealed partial class ServerProcess(
     public async Task<int> RunAsync(Task<PosixSignal> stop)
     {
         foreach (string warning in options.Warnings) LogWithoutEffect(events, warning);
-        int exitCode = await RunHostAsync(stop).ConfigureAwait(false);
-        if (ended is { } end) LogEnded(events, end.Reason, end.Detail); // last, because people look for the reason at the end of a log
-        return exitCode;
+        Task<int> running = RunHostAsync(stop);
+        await Task.WhenAny(running, ended.Task).ConfigureAwait(false);
+        if (ended.Task.IsCompleted)
+        {
+            // People look for the reason at the end of a log. It comes earlier only if the end hangs.
+            await Task.WhenAny(running, Task.Delay(5 * EndDeadline)).ConfigureAwait(false);
+            NodeEnd end = await ended.Task.ConfigureAwait(false);
+            LogEnded(events, end.Reason, end.Detail);
+        }
+
+        return await running.ConfigureAwait(false);
     }
 
     private async Task<int> RunHostAsync(Task<PosixSignal> stop)
@@ -214,13 +223,28 @@ internal sealed partial class ServerProcess(
         while (!end.IsCompleted && !host.Dispatcher.JudgeReadiness().IsReady)
             await Task.WhenAny(end, Task.Delay(poll)).ConfigureAwait(false);
 
-        if (!end.IsCompleted) StandIn?.OnReady();
+        if (!end.IsCompleted)
+        {
+            string where = DescribeAddresses(addresses);
+            string limit = ByteSize.Describe(node.Status.MaxStoreBytes is > 0 and var bytes ? bytes : memory.Replica.MaxStoreBytes);
+            LogReady(events, where, options.RaftDir, limit);
+            StandIn?.OnReady();
+        }
 
         // This waits for readiness, because a start passes through all earlier settings in its log.
         var overridden = new OverriddenOptions(options);
         host.Parts.Live.Follow(values => Array.ForEach(overridden.FindNew(values), warning => LogWithoutEffect(events, warning)));
         await end.ConfigureAwait(false);
         return await (node.Ended.IsCompleted ? EndAsync(host, node) : StopAsync(host, calls, wired, stop.Result)).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the addresses as a client types them. Those that the node listens on may be wildcards.</summary>
+    private string DescribeAddresses(IEnumerable<string> listening)
+    {
+        if (options is { Port: 0, UnixSocket: { } socket }) return $"HTTP and Redis at the socket {socket}";
+        bool hasTls = listening.Any(static address => address.StartsWith("https:", StringComparison.Ordinal));
+        string rest = $"{(hasTls ? "s" : "")}://{options.AdvertisedApi}";
+        return $"HTTP at http{rest}, Redis at redis{rest}, browser at http{rest}{UiPage.Path}";
     }
 
     private async Task<int> StopAsync(ApiHost host, CallPart calls, WiredNode wired, PosixSignal signal)
@@ -275,8 +299,7 @@ internal sealed partial class ServerProcess(
     private async Task<int> EndAsync(ApiHost host, ShardNode node)
     {
         NodeEnd end = await node.Ended.ConfigureAwait(false);
-        LogEnded(events, end.Reason, end.Detail); // now, in case the end hangs, and once more as the last line
-        ended = end;
+        ended.SetResult(end);
         notices.TellStopping($"must end ({end.Reason}): {end.Detail}");
         try
         {
@@ -328,6 +351,10 @@ internal sealed partial class ServerProcess(
 
     [LoggerMessage(EventId = 501, Level = LogLevel.Information, Message = "serving on {Addresses}, advertised as {Advertised}; data in {Folder}; gache {Version}")]
     private static partial void LogServing(ILogger log, IReadOnlyCollection<string> addresses, HostPort advertised, string folder, string version);
+
+    [LoggerMessage(EventId = 500, Level = LogLevel.Information,
+        Message = "ready: {Addresses} (data in {Folder}, up to {MaxMemory} of memory for keys)")]
+    private static partial void LogReady(ILogger log, string addresses, string folder, string maxMemory);
 
     [LoggerMessage(EventId = 577, Level = LogLevel.Information, Message = "Sentinel for {Name} on port {Port}, advertised as {Advertised}")]
     private static partial void LogSentinel(ILogger log, string name, int port, HostPort advertised);

@@ -137,6 +137,9 @@ internal sealed class DeployedNodes : IAsyncDisposable
     /// <summary>Kills a node for good.</summary>
     public Task KillAsync(int node) => processes[node].KillAsync();
 
+    /// <summary>Checks the logs of the running nodes with <see cref="CalmLog"/>.</summary>
+    public Task CheckLogsAsync() => Task.WhenAll(processes.Where(process => !process.HasExited).Select(CalmLog.CheckAsync));
+
     /// <summary>Sends SIGTERM to a node and returns its exit code.</summary>
     public Task<int> StopAsync(int node)
     {

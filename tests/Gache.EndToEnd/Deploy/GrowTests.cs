@@ -23,6 +23,7 @@ public sealed class GrowTests
         await nodes.AllServeAsync();
 
         await TypeAsync("cluster rebalance", 8_192, 8_192);
+        await nodes.CheckLogsAsync();
         await TypeAsync("cluster retire", 16_384, 0);
 
         async Task TypeAsync(string words, params int[] slots)
@@ -49,6 +50,7 @@ public sealed class GrowTests
 
         await Wait.UntilAsync("it is a member of the second shard", async () =>
             (await TextAsync(5, "/join/folder")).Contains(nodes.Here(6, "db7:8000"), StringComparison.Ordinal));
+        await nodes.CheckLogsAsync();
 
         async Task<string> TextAsync(int node, string path) => (await nodes.Client.SendAsync(HttpMethod.Get, nodes.Url(node) + path)).Text;
     }

@@ -11,7 +11,7 @@ public sealed class PlaygroundTests
     [Fact]
     public async Task A_node_is_killed_and_started_again_by_its_number_and_q_ends_everything()
     {
-        await using RunningPlayground playground = await RunningPlayground.StartServedAsync("--shards", "1");
+        await using RunningPlayground playground = await RunningPlayground.StartServedAsync("--shards", "1", "--logs");
         using var http = new HttpClient();
         string page = $"http://127.0.0.1:{playground.FirstPort}/ui";
         string[] addresses = [.. playground.Lines.SkipWhile(line => !line.Contains("all slots are served,", StringComparison.Ordinal)).Where(line => line.Contains("127.0.0.1", StringComparison.Ordinal) && !line.StartsWith("node", StringComparison.Ordinal))];
@@ -52,6 +52,9 @@ public sealed class PlaygroundTests
         playground.Type("2");
         await playground.SaysAsync("type 2 and Enter");
         await playground.ReadsAsync(http, 4, "greeting", "kept");
+        await playground.SaysAsync("node4 is ready");
+        await playground.SaysAsync("now leads shard 1");
+        Assert.DoesNotContain(playground.Lines, line => line.Contains("Z info ", StringComparison.Ordinal));
 
         playground.Type("q");
         Assert.Equal(0, await playground.ExitAsync());
@@ -102,7 +105,7 @@ public sealed class PlaygroundTests
     [InlineData(RunningPlayground.Terminate, false)]
     public async Task Ctrl_C_and_SIGTERM_leave_no_process_and_no_folder(int signal, bool isFromTerminal)
     {
-        await using RunningPlayground playground = await RunningPlayground.StartServedAsync("--shards", "1");
+        await using RunningPlayground playground = await RunningPlayground.StartServedAsync("--shards", "1", "--logs");
         string folder = FolderOf(playground);
         Assert.Equal(3, Directory.GetDirectories(folder).Length);
 
@@ -146,22 +149,6 @@ public sealed class PlaygroundTests
             await playground.ReadsAsync(http, 1, "a", "kept");
 
         Directory.Delete(Path.GetDirectoryName(folder)!, recursive: true);
-    }
-
-    /// <summary>Nine starts at once log a hundred lines, and the important one comes last.</summary>
-    [Fact]
-    public async Task Until_all_slots_are_served_only_warnings_of_the_nodes_are_shown()
-    {
-        await using RunningPlayground playground = await RunningPlayground.StartServedAsync("--shards", "1");
-        string[] before = [.. playground.Lines.TakeWhile(line => !line.Contains("all slots are served,", StringComparison.Ordinal))];
-        Assert.DoesNotContain(before, line => line.Contains("Z info ", StringComparison.Ordinal));
-        Assert.Contains(before, line => line.StartsWith("shows only warnings and errors of the nodes while they start", StringComparison.Ordinal));
-
-        playground.Type("1");
-        playground.Type("1");
-        await playground.SaysAsync("Z info "); // lines about elections and the start
-        playground.Type("q");
-        Assert.Equal(0, await playground.ExitAsync());
     }
 
     [Fact]

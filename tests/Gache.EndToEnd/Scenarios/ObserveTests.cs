@@ -5,30 +5,9 @@ using Gache.EndToEnd.Harness;
 
 namespace Gache.EndToEnd.Scenarios;
 
-/// <summary>Checks what an operator sees of real nodes: figures, and a log that neither hides problems nor raises false alarms.</summary>
+/// <summary>Checks the figures that an operator sees of real nodes.</summary>
 public sealed class ObserveTests
 {
-    private static readonly int[] UsualWhileStarting = [132, 303, 304, 330];
-
-    [Fact]
-    public async Task Nodes_that_start_and_do_not_know_each_other_yet_are_no_warning_until_it_has_lasted()
-    {
-        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 3);
-        foreach (Node node in cluster.Nodes)
-        {
-            var told = new HashSet<(int Event, string Message)>();
-            foreach (JsonElement line in node.Process.Errors.Lines.Where(line => line.StartsWith('{')).Select(line => JsonDocument.Parse(line).RootElement))
-            {
-                if (!line.TryGetProperty("event", out JsonElement number) || !UsualWhileStarting.Contains(number.GetInt32())) continue;
-                // A peer has several connections, each of its own kind and from its own port.
-                string message = Regex.Replace(line.GetProperty("message").GetString()!, @"\(127\.0\.0\.1:\d+\)|(?<=^refused a )\w+ (?=connection)", "");
-                (int, string) what = (number.GetInt32(), message);
-                Assert.True(line.GetProperty("level").GetString() == "info" || told.Contains(what) || what.Item1 == 132, $"{node.Name} warns at once: {line}");
-                told.Add(what);
-            }
-        }
-    }
-
     [Fact]
     public async Task The_metrics_of_a_leader_and_a_follower_show_their_roles()
     {

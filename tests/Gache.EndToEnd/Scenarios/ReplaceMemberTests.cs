@@ -88,6 +88,7 @@ public sealed class ReplaceMemberTests
         (int code, string output, string errors) = await TypeUntilTakenAsync(shard.Folder.Path, line, "not-reachable");
         Assert.True(code == 0, output + errors);
         Assert.Equal(Removed, await old.Process.ExitAsync());
+        Assert.Single(old.Process.Errors.Lines, one => one.Contains("must end (Removed)", StringComparison.Ordinal));
         Node[] members = [shard.Nodes[0], shard.Nodes[1], fresh];
         await VotersAsync(shard.First, members);
         await writers.GoOnAsync();

@@ -81,7 +81,16 @@ public sealed class BadConnectionTests
         using var a = new Peer(1);
         using var mute = new RawPeer(a);
         Peer.Until(mute.IsClosed, "the connection is closed", TimeSpan.FromSeconds(8));
-        Assert.Contains("in time", a.Log.Lines.First(l => l.Event == RefusedStranger).Line);
+        Assert.Contains("in time", Assert.Single(a.Log.Warnings));
+    }
+
+    [Fact]
+    public void Dialler_that_leaves_once_is_no_warning()
+    {
+        using var a = new Peer(1);
+        using (var dialler = new RawPeer(a)) Assert.False(dialler.IsClosed()); // its first use connects
+        Peer.Until(() => a.Log.Lines.Any(l => l.Line.Contains("before it identified", StringComparison.Ordinal)), "it is noticed");
+        Assert.Empty(a.Log.Warnings);
     }
 
     [Fact]

@@ -121,7 +121,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
         {
             options.Counters.ConnectionRefused();
             bool mayBeOfOurs = preamble is not null && mayCall && told.SeeksCluster; // the handler reports the caller if this lasts
-            if (!mayBeOfOurs && complaints.IsNews(peer, refusal)) options.Logger.RefusedDialler(peer, refusal);
+            if (!mayBeOfOurs && refusal != Stopping && complaints.IsNews(peer, refusal)) options.Logger.RefusedDialler(peer, refusal);
             if (body is null)
             {
                 if (fault == HttpStranger.Fault) await transport.Output.WriteAsync(HttpStranger.Answer("cluster port"), deadline.Token).ConfigureAwait(false);
@@ -222,7 +222,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
         if (WhyNot(frame) is var (code, refusal))
         {
             options.Counters.RequestRefused();
-            if (complaints.IsNews(peer, refusal)) options.Logger.RefusedRequest(peer, refusal);
+            if (refusal != Stopping && complaints.IsNews(peer, refusal)) options.Logger.RefusedRequest(peer, refusal);
             byte[] words = CallPreambleAnswer.Words(refusal);
             if (!caller.ReadsErrorsAsText) words = [(byte)code, .. words];
             if (requests.TryAnswer(request, words.Length)) answers!.Add(new OutgoingFrame(FrameType.Refusal, head.Kind, head.RequestId, words, IsForNoRoom: frame.IsDropped));

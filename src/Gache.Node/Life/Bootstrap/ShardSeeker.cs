@@ -44,7 +44,7 @@ internal sealed class ShardSeeker
 
     /// <summary>Returns how this node itself heard of a shard; null if it did not.</summary>
     public string? SignOfShard =>
-        hasHeardOfShard ? "this node belonged to a shard before"
+        hasHeardOfShard ? "it has founded or joined a shard"
         : met is { } member
             ? $"member {member.Node} of shard {member.Shard} looks for another member at this address ({options.RaftAddress})"
         : leftData;

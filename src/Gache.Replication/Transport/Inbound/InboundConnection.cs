@@ -11,6 +11,8 @@ namespace Gache.Replication.Transport.Inbound;
 /// <summary>One accepted connection and its thread. Reads who dials, lets the replica decide, then receives until the connection ends.</summary>
 internal sealed class InboundConnection(Socket socket, TransportEnvironment environment, PeerProcesses processes, ITransportEvents replica, PeerLinks links) : IDisposable
 {
+    private const string LeftDialler = "a dialler that left";
+
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(1);
 
     private readonly string remote = socket.RemoteEndPoint?.ToString() ?? "unknown";
@@ -158,6 +160,7 @@ internal sealed class InboundConnection(Socket socket, TransportEnvironment envi
         Span<byte> confirmation = stackalloc byte[1];
         if (!wire.TryReceiveAll(confirmation, deadline) || confirmation[0] != PreambleEnvelope.Confirmation) return null;
         environment.Said.Forget(Subject(preamble.Sender));
+        environment.Said.Forget(LeftDialler);
         return new PeerConnection(wire, isDialled: false, preamble, own) { Since = environment.Time.GetTimestamp() };
     }
 
@@ -236,7 +239,13 @@ internal sealed class InboundConnection(Socket socket, TransportEnvironment envi
 
     private void SayStranger(string fault)
     {
-        if (environment.Said.IsNew("unknown dialler", fault)) environment.Log.RefusedStranger(remote, fault);
+        if (environment.Stopped.IsCancellationRequested) return; // this node has closed the socket itself
+
+        // A member that stops while it dials leaves once. A node with another key leaves again and again.
+        LogLevel level = fault is PeerWire.ClosedEarly or PeerHandshake.DiallerLeft ? environment.Said.LevelOf(LeftDialler, fault)
+            : environment.Said.IsNew("unknown dialler", fault) ? LogLevel.Warning
+            : LogLevel.None;
+        if (level != LogLevel.None) environment.Log.RefusedStranger(level, remote, fault);
     }
 
     private static string Subject(PeerIdentity dialler) => $"from {dialler.Node} {dialler.RaftAddress}";

@@ -94,7 +94,7 @@ internal sealed class PeerLink(
                 }
 
                 fault = failed;
-                if (failed is not null && environment.Said.LevelOf(Subject, failed) is var level and not LogLevel.None) environment.Log.DialFailed(level, peer.Node, peer.RaftAddress, failed);
+                if (failed is not null) LogFault(failed);
                 TimeSpan wait = nextTry.Remaining;
                 if (wait > TimeSpan.Zero) cancel.WaitHandle.WaitOne(wait);
             }
@@ -109,6 +109,13 @@ internal sealed class PeerLink(
                 stop = null;
             }
         }
+    }
+
+    private void LogFault(string reason)
+    {
+        LogLevel level = environment.Said.LevelOf(Subject, reason);
+        if (level == LogLevel.Warning && environment.OptionalPeers.Contains(peer.Node)) level = LogLevel.Information;
+        if (level != LogLevel.None) environment.Log.DialFailed(level, peer.Node, peer.RaftAddress, reason);
     }
 
     private string Subject => $"{peer.Node} {peer.RaftAddress}";

@@ -87,7 +87,10 @@ internal sealed partial class RequestLog(
     private void LogIfSlow(HttpContext context, long took)
     {
         took = WithoutWaits(context, took);
-        if (!timer.IsSlow(took) || !timer.CountSlow(out string others) || !log.IsEnabled(LogLevel.Warning)) return;
+
+        // A join waits for a new shard and for other joins, and no client waits for it. The joining node warns if that lasts.
+        if (!timer.IsSlow(took) || Target.Parse(RawTarget.Of(context)).Path is "/join" or "/join/folder") return;
+        if (!timer.CountSlow(out string others) || !log.IsEnabled(LogLevel.Warning)) return;
 
         SlowStage stage = StageOf(context, shard(), TimeSpan.FromMicroseconds(took), TimeProvider.System);
         string name = RequestName.Of(RawTarget.Of(context), timer.Keys);
