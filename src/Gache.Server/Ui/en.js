@@ -50,7 +50,7 @@ export default {
   "token.where": "The password is that of --requirepass. A token is in the file that gache access add printed. You may paste the whole file. This tab forgets it when you close it.",
   "token.unknown": "The cluster does not know this password or token. It was mistyped or revoked, or it has expired.",
 
-  "prefix": "Beginning or pattern",
+  "prefix": "Prefix or pattern",
   "search.type": "Type",
   "search.none": "No key matches. A pattern must match the whole key. For a plain *, ? or [, put \\ before it.",
   "count.searched": "{n} of {searched} keys so far. There may be more.",

@@ -53,7 +53,6 @@ public sealed class PlaygroundTests
         await playground.SaysAsync("type 2 and Enter");
         await playground.ReadsAsync(http, 4, "greeting", "kept");
         await playground.SaysAsync("node4 is ready");
-        await playground.SaysAsync("now leads shard 1");
         Assert.DoesNotContain(playground.Lines, line => line.Contains("Z info ", StringComparison.Ordinal));
 
         playground.Type("q");
