@@ -29,6 +29,14 @@ passwordSecret: ""
 # A Secret whose entry "cluster.key" has the cluster's key. Monitoring also needs "cluster.ca" in it.
 keySecret: ""
 
+tls:
+  # A Secret with the entries tls.crt, tls.key and ca.crt, as cert-manager writes it.
+  secret: ""
+  # "required" or "optional": clients show a certificate that ca.crt has signed.
+  clientCertificates: ""
+  # True: the common name in a client's certificate is its user.
+  certificateUser: false
+
 sentinel:
   enabled: false
   name: mymaster
@@ -41,6 +49,8 @@ backup:
   enabled: false
   schedule: "0 3 * * *"
   keep: 7
+  # A Secret with the login of the job's own user: see README.md. It is needed with keySecret.
+  userSecret: ""
   # Space for two more copies than are kept, and 256 MiB.
   size: 10Gi
   className: ""

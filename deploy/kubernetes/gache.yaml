@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 27e61a4d7c92073d
+# Written by ./render from ../helm. Checksum: bd9d7284c65f1d70
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 307020ff61db05b7
+# Written by ./render from ../helm. Checksum: 91ae7d186a16f49b
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

@@ -6,7 +6,7 @@ using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside;
 
-/// <summary>Types each command of docs/security.md, in the order of the page. Nodes go on running; everything else must succeed.</summary>
+/// <summary>Types each command of a page, in its order. Nodes go on running; everything else must succeed.</summary>
 public sealed partial class SecurityPageTests
 {
     private static readonly TimeSpan Long = TimeSpan.FromMinutes(2);
@@ -22,8 +22,10 @@ public sealed partial class SecurityPageTests
 
         """;
 
-    [Fact]
-    public async Task Each_command_on_the_page_works()
+    [Theory]
+    [InlineData("security.md")]
+    [InlineData("certificates.md")]
+    public async Task Each_command_on_the_page_works(string page)
     {
         using var folder = new TestFolder();
         await File.WriteAllTextAsync(folder["gache"], Gache, TestContext.Current.CancellationToken);
@@ -35,7 +37,7 @@ public sealed partial class SecurityPageTests
         try
         {
             int count = 0;
-            foreach (string written in CodeLines())
+            foreach (string written in CodeLines(page))
             {
                 string line = Port().Replace(written, port => free.TryGetValue(port.Value, out int known) ? $"{known}" : $"{free[port.Value] = Ports.Free()}");
                 bool isNode = line.StartsWith("./gache -", StringComparison.Ordinal);
@@ -90,7 +92,7 @@ public sealed partial class SecurityPageTests
         }
     }
 
-    private static IEnumerable<string> CodeLines() => File.ReadLines(Path.Combine(ServerBinary.Root, "docs/security.md"))
+    private static IEnumerable<string> CodeLines(string page) => File.ReadLines(Path.Combine(ServerBinary.Root, "docs", page))
         .Where(line => line.StartsWith("    ", StringComparison.Ordinal)).Select(line => line.Split(" #")[0].Trim());
 
     /// <summary>A node with the key answers clear text on loopback as well.</summary>

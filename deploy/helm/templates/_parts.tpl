@@ -85,6 +85,12 @@ volumeMounts:
   {{- if .Values.passwordSecret }}
   - {name: password, mountPath: /login, readOnly: true}
   {{- end }}
+  {{- if (.Values.tls).secret }}
+  - {name: tls, mountPath: /certs, readOnly: true}
+  {{- end }}
+  {{- if .userSecret }}
+  - {name: user, mountPath: /backup-user, readOnly: true}
+  {{- end }}
 {{- end }}
 
 {{/* The volumes of the Secrets. The pod's group (fsGroup) reads them, and nobody else. The caller may add its own. */}}
@@ -98,6 +104,56 @@ volumes:
   - name: password
     secret: {secretName: {{ quote . }}, defaultMode: 0440}
   {{- end }}
+  {{- with (.Values.tls).secret }}
+  - name: tls
+    secret:
+      secretName: {{ quote . }}
+      defaultMode: 0440
+      {{- if and $.isClient (ne (toString $.Values.tls.clientCertificates) "required") }}
+      items: [{key: ca.crt, path: ca.crt}]
+      {{- end }}
+  {{- end }}
+  {{- with .userSecret }}
+  - name: user
+    secret: {secretName: {{ quote . }}, defaultMode: 0440}
+  {{- end }}
+{{- end }}
+
+{{/*
+The context for gache.container and gache.volumes in a pod that copies the data, as JSON. Such a pod never gets the cluster's key. With a
+user of its own it does not get the password either.
+*/}}
+{{- define "gache.backupContext" -}}
+{{- $user := .Values.backup.userSecret }}
+{{- if and .Values.keySecret (not $user) }}
+{{- fail "backups log in as a user of their own, and not with the cluster's key: set backup.userSecret, as the chart's README.md shows" }}
+{{- end }}
+{{- toJson (dict "isClient" true "userSecret" $user "Values" (omit .Values "keySecret" (ternary "" "passwordSecret" (empty $user)))) }}
+{{- end }}
+
+{{/* Defines the shell function with_login for such a pod. It runs a command of gache with the pod's login, which no disk gets. */}}
+{{- define "gache.backupLogin" -}}
+{{- $user := .Values.backup.userSecret }}
+{{- $tls := .Values.tls | default dict -}}
+with_login() {
+  {{- if and .Values.passwordSecret (not $user) }}
+  export GACHE_PASSWORD="$(sed '1s/^\xef\xbb\xbf//' /login/password | grep -m 1 -viE '^\s*(nopass)?\s*$')"
+  {{- end }}
+  {{- if $tls.secret }}
+  {
+    {{- if $user }}
+    grep -v '^cacert' /backup-user/backup.curl
+    {{- end }}
+    echo cacert = /certs/ca.crt
+    {{- if eq (toString $tls.clientCertificates) "required" }}
+    echo cert = /certs/tls.crt
+    echo key = /certs/tls.key
+    {{- end }}
+  } | "$@" --as /dev/stdin
+  {{- else }}
+  "$@"{{ if $user }} --as /backup-user/backup.curl{{ end }}
+  {{- end }}
+}
 {{- end }}
 
 {{/* The spec of a claim. Takes values with size and className. */}}
@@ -138,16 +194,17 @@ Takes a list: the context and the shard's number.
 {{- end }}
 {{- end }}
 
-{{/* The pod that tries the volume of backups. */}}
+{{/* The pod that tries the volume of backups. It needs no Secret. */}}
 {{- define "gache.tryBackups" -}}
+{{- $bare := dict "Values" (omit .Values "keySecret" "passwordSecret" "tls") -}}
 {{ include "gache.pod" . }}
 restartPolicy: Never
 containers:
   - name: try-backups
     command: [sh, -ec, "cd /backups && touch .tried && rm .tried"]
-    {{- include "gache.container" . | nindent 4 }}
+    {{- include "gache.container" $bare | nindent 4 }}
       - {name: backups, mountPath: /backups}
-{{ include "gache.volumes" . }}
+{{ include "gache.volumes" $bare }}
   - name: backups
     persistentVolumeClaim: {claimName: {{ .Release.Name }}-backups}
 {{- end }}

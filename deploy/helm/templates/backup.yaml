@@ -1,4 +1,5 @@
 {{- if .Values.backup.enabled }}
+{{- $job := include "gache.backupContext" . | fromJson }}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:
@@ -45,11 +46,9 @@ spec:
                 - sh
                 - -ec
                 - |
-                  {{- if and .Values.passwordSecret (not .Values.keySecret) }}
-                  export GACHE_PASSWORD="$(sed '1s/^\xef\xbb\xbf//' /login/password | grep -m 1 -viE '^\s*(nopass)?\s*$')"
-                  {{- end }}
+                  {{- include "gache.backupLogin" . | nindent 18 }}
                   cd /backups
-                  gache backup unchecked
+                  with_login gache backup unchecked
                   gache backup --verify unchecked
                   # The first 28 bytes name the cluster. The last copy of an earlier cluster is never deleted.
                   last=$(ls [0-9]*Z.gache 2>/dev/null | tail -n 1)
@@ -60,12 +59,9 @@ spec:
                   ls -l
               env:
                 - {name: GACHE_AT, value: {{ include "gache.addresses" (list . 1 8000) | quote }}}
-                {{- if .Values.keySecret }}
-                - {name: GACHE_LOGIN, value: /key/cluster.key}
-                {{- end }}
-              {{- include "gache.container" . | nindent 14 }}
+              {{- include "gache.container" $job | nindent 14 }}
                 - {name: backups, mountPath: /backups}
-          {{- include "gache.volumes" . | nindent 10 }}
+          {{- include "gache.volumes" $job | nindent 10 }}
             - name: backups
               persistentVolumeClaim: {claimName: {{ .Release.Name }}-backups}
 {{- end }}

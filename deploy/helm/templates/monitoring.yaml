@@ -20,7 +20,19 @@ spec:
           name: {{ required "/metrics needs a login: set monitoring.tokenSecret" .Values.monitoring.tokenSecret | quote }}
           key: token
       {{- end }}
-      {{- if .Values.keySecret }}
+      {{- if (.Values.tls).secret }}
+      {{- $secret := quote .Values.tls.secret }}
+      scheme: https
+      tlsConfig:
+        serverName: {{ .Release.Name }}-client
+        ca:
+          secret: {name: {{ $secret }}, key: ca.crt}
+        {{- if eq (toString .Values.tls.clientCertificates) "required" }}
+        cert:
+          secret: {name: {{ $secret }}, key: tls.crt}
+        keySecret: {name: {{ $secret }}, key: tls.key}
+        {{- end }}
+      {{- else if .Values.keySecret }}
       scheme: https
       tlsConfig:
         serverName: {{ .Release.Name }}-client

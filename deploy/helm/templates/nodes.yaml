@@ -110,6 +110,21 @@ spec:
             {{- if .Values.passwordSecret }}
             - {name: GACHE_REQUIREPASS_FILE, value: /login/password}
             {{- end }}
+            {{- with .Values.tls }}
+            {{- if .secret }}
+            - {name: GACHE_API_CERTIFICATE, value: /certs/tls.crt}
+            - {name: GACHE_API_CERTIFICATE_KEY, value: /certs/tls.key}
+            - {name: GACHE_API_CA, value: /certs/ca.crt}
+            {{- end }}
+            {{- if .clientCertificates }}
+            {{- $_ := required "tls.clientCertificates needs tls.secret" .secret }}
+            - {name: GACHE_CLIENT_CERTIFICATES, value: {{ .clientCertificates }}}
+            {{- end }}
+            {{- if .certificateUser }}
+            {{- $_ := required "tls.certificateUser needs tls.clientCertificates" .clientCertificates }}
+            - {name: GACHE_CLIENT_CERTIFICATE_USER, value: "true"}
+            {{- end }}
+            {{- end }}
           ports:
             - {name: api, containerPort: 8000}
             {{- if .Values.sentinel.enabled }}
@@ -133,7 +148,7 @@ spec:
               exec: {command: [sleep, "10"]}
           {{- include "gache.container" . | nindent 10 }}
             - {name: data, mountPath: /data}
-      {{- if or .Values.keySecret .Values.passwordSecret }}
+      {{- if or .Values.keySecret .Values.passwordSecret (.Values.tls).secret }}
       {{- include "gache.volumes" . | nindent 6 }}
       {{- end }}
   volumeClaimTemplates:

@@ -18,7 +18,7 @@ internal sealed record DeployedNode(string Host, string[] Arguments, Dictionary<
 /// </summary>
 internal sealed class DeployedNodes : IAsyncDisposable
 {
-    private static readonly string[] SharedVolumes = ["/backups", "/login"];
+    private static readonly string[] SharedVolumes = ["/backups", "/login", "/certs", "/backup-user"];
 
     private readonly TestFolder folder = new();
     private readonly DeployedNode[] nodes;

@@ -1,4 +1,6 @@
 using System.Net;
+using System.Security.Cryptography;
+using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Gache.EndToEnd.Harness;
 
@@ -12,7 +14,9 @@ public sealed class HelmTests
 
     [Theory(Explicit = true)]
     [InlineData(5, "passwordSecret=login", Password)]
-    [InlineData(3, "keySecret=key", null)]
+    [InlineData(3, "passwordSecret=login,tls.secret=tls,tls.clientCertificates=optional", Password)]
+    [InlineData(3, "keySecret=key,backup.userSecret=user", null)]
+    [InlineData(3, "keySecret=key,backup.userSecret=user,tls.secret=tls,tls.clientCertificates=required", null)]
     public async Task The_jobs_keep_the_last_backups_and_restore_the_latest_for_all_pods(int voters, string secret, string? password)
     {
         string values = $"voters={voters},{secret},backup.enabled=true,backup.keep=2";
@@ -21,6 +25,14 @@ public sealed class HelmTests
         await using DeployedNodes nodes = await StartAsync(running, password);
         await nodes.OneShardAsync(voters);
         Assert.Equal(0, await RunAsync(nodes, running["Job"])); // it tries the volume, and leaves no file
+        Assert.DoesNotContain(backup["spec"]["template"]["spec"]["volumes"].Items, volume => volume["name"].Text == "key");
+        if (password is null)
+        {
+            const string AddUser = "cd /backup-user; gache key show \"$0\" --ca cluster.ca; "
+                + "gache access add backup --read '' --observe --at 0.0.0.0:8000 --as \"$0\" > backup.curl";
+            Assert.Equal(0, await nodes.RunAsync(0, ["sh", "-ec", AddUser, "/key/cluster.key"]));
+        }
+
         foreach (byte[] value in Enumerable.Range(1, 3).Select(night => Encoding.UTF8.GetBytes($"night {night}")))
         {
             await Wait.ForAnswerAsync(() => nodes.Client.SendAsync(HttpMethod.Post, $"{nodes.Url(1)}/key/a", value));
@@ -40,6 +52,7 @@ public sealed class HelmTests
 
         await nodes.OneShardAsync(voters);
         Assert.Equal("night 3", (await Wait.ForAnswerAsync(() => nodes.Client.SendAsync(HttpMethod.Get, $"{nodes.Url(2)}/key/a"))).Text);
+        Assert.Equal(0, await RunAsync(nodes, backup)); // the job's user has come back, too
 
         for (int night = 0; night < 2; night++) Assert.Equal(0, await RunAsync(nodes, backup));
         string kept = Assert.Single(Directory.GetFiles(nodes.Here(0, "/backups"), "old-cluster-*"));
@@ -88,6 +101,8 @@ public sealed class HelmTests
 
     [Theory(Explicit = true)]
     [InlineData("shards=0", "shards")]
+    [InlineData("keySecret=key,backup.enabled=true", "backup.userSecret")]
+    [InlineData("tls.clientCertificates=required", "tls.secret")]
     [InlineData("voters=4", "voters")]
     [InlineData("backup.keep=0", "keep")]
     [InlineData("passwordSecrets=login", "passwordSecrets")]
@@ -117,6 +132,7 @@ public sealed class HelmTests
         {
             const string FromWindows = $"\uFEFF{Password}\r\na new one\r\n";
             await File.WriteAllTextAsync(nodes.Here(0, "/login/password"), FromWindows, TestContext.Current.CancellationToken);
+            WriteCertificate(nodes, manifest.PodsOf().Count());
             await nodes.StartAsync();
             return nodes;
         }
@@ -125,6 +141,20 @@ public sealed class HelmTests
             await nodes.DisposeAsync();
             throw;
         }
+    }
+
+    /// <summary>Writes the files of cert-manager's self-signed issuer.</summary>
+    private static void WriteCertificate(DeployedNodes nodes, int count)
+    {
+        using var secret = ECDsa.Create(ECCurve.NamedCurves.nistP256);
+        var request = new CertificateRequest("CN=store", secret, HashAlgorithmName.SHA256);
+        var hosts = new SubjectAlternativeNameBuilder();
+        for (int i = 0; i < count; i++) hosts.AddIpAddress(IPAddress.Parse(nodes.Here(i, "0.0.0.0")));
+        request.CertificateExtensions.Add(hosts.Build());
+        using X509Certificate2 made = request.CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(90));
+        File.WriteAllText(nodes.Here(0, "/certs/tls.crt"), made.ExportCertificatePem());
+        File.WriteAllText(nodes.Here(0, "/certs/ca.crt"), made.ExportCertificatePem());
+        File.WriteAllText(nodes.Here(0, "/certs/tls.key"), secret.ExportECPrivateKeyPem());
     }
 
     private static Task<int> RunAsync(DeployedNodes nodes, Yaml job)
