@@ -99,11 +99,18 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         return false;
     }
 
-    /// <summary>Returns true if the caller may use a key or a channel that the client's node has not checked (P13).</summary>
-    internal bool Allows(KeyAccess access, ReadOnlySpan<byte> name)
+    /// <summary>Returns true if the caller may use a key that the client's node has not checked, or all with a prefix (P13).</summary>
+    internal bool Allows(KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix = false)
+    {
+        stored.Spend(2L * Rights.PrefixBytes);
+        return Rights.Allows(access, name, isPrefix) && !ReservedKeys.IsReserved(name);
+    }
+
+    /// <summary>Returns true if the caller may use a channel (P13).</summary>
+    internal bool AllowsChannel(KeyAccess access, ReadOnlySpan<byte> name)
     {
         stored.Spend(2L * Rights.Bytes);
-        return Rights.Allows(access, name) && !ReservedKeys.IsReserved(name);
+        return Rights.AllowsChannel(access, name) && !ReservedKeys.IsReserved(name);
     }
 
     /// <summary>Writes an error as the reply.</summary>

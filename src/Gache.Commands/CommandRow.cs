@@ -1,3 +1,5 @@
+using Gache.Commands.Acl;
+
 namespace Gache.Commands;
 
 /// <summary>Executes a command on keys, and writes its reply. It may be called again, so it must have no other effect.</summary>
@@ -13,6 +15,9 @@ public delegate void CommandFunction(CommandContext context, in RespArgs args);
 /// <param name="Summary">What the command does.</param>
 public record CommandRow(string Name, CommandGroup Group, string Syntax, int Arity, string Summary)
 {
+    /// <summary>The command as the rules of users name it; null if they cannot.</summary>
+    public AclCommand? Acl { get; } = AclCommand.Find(Name);
+
     /// <summary>Where the keys are.</summary>
     public KeyPositions Keys { get; init; }
 

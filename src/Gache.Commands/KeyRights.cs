@@ -1,3 +1,6 @@
+using Gache.Commands.Acl;
+using Gache.Store;
+
 namespace Gache.Commands;
 
 /// <summary>The keys and channels that a caller may use. A command carries them if only the leader sees what it reaches (P13).</summary>
@@ -5,14 +8,22 @@ namespace Gache.Commands;
 /// <param name="Write">The prefixes that the caller may write, or publish to.</param>
 public sealed record KeyRights(IReadOnlyList<byte[]> Read, IReadOnlyList<byte[]> Write)
 {
+    private static readonly Comparer<byte[]> ByteOrder = Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b));
+
     /// <summary>The rights for all keys and channels.</summary>
     public static KeyRights All { get; } = new([[]], [[]]);
 
     /// <summary>No rights.</summary>
     public static KeyRights None { get; } = new([], []);
 
+    /// <summary>The caller's ACL rules, or null. They alone decide, and the prefixes only say where the caller's keys begin.</summary>
+    public AclRules? Rules { get; internal init; }
+
     /// <summary>The size of the prefixes in bytes, with their lengths.</summary>
-    public int Bytes { get; } = Read.Concat(Write).Sum(static prefix => sizeof(uint) + prefix.Length);
+    public int PrefixBytes { get; } = Read.Concat(Write).Sum(static prefix => sizeof(uint) + prefix.Length);
+
+    /// <summary>The most bytes that the rights take in a request.</summary>
+    public int Bytes => Rules is null ? PrefixBytes : 3 * Rules.Text.Length;
 
     /// <summary>Returns true if a name begins with one of the prefixes.</summary>
     public static bool Covers(IReadOnlyList<byte[]> prefixes, ReadOnlySpan<byte> name)
@@ -23,7 +34,23 @@ public sealed record KeyRights(IReadOnlyList<byte[]> Read, IReadOnlyList<byte[]>
         return false;
     }
 
-    /// <summary>Returns true if the caller may use a key or a channel in these ways.</summary>
-    public bool Allows(KeyAccess access, ReadOnlySpan<byte> name) =>
+    /// <summary>Returns true if the caller may use a key in these ways, or all keys with a prefix.</summary>
+    public bool Allows(KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix = false) =>
+        Rules?.AllowsKey(access, name, isPrefix) ?? HasPrefixes(access, name);
+
+    /// <summary>Returns true if the caller may use a channel in these ways.</summary>
+    public bool AllowsChannel(KeyAccess access, ReadOnlySpan<byte> name) => Rules?.AllowsChannel(name) ?? HasPrefixes(access, name);
+
+    /// <summary>Returns the prefixes of the readable keys under a beginning, in their order. None of them covers another.</summary>
+    public IReadOnlyList<byte[]> ReadableUnder(byte[] beginning)
+    {
+        List<byte[]> found = [];
+        foreach (byte[] own in Read.Where(one => one.AsSpan().StartsWith(beginning)).Order(ByteOrder))
+            if (!ReservedKeys.IsReserved(own) && !Covers(found, own)) found.Add(own);
+
+        return found;
+    }
+
+    private bool HasPrefixes(KeyAccess access, ReadOnlySpan<byte> name) =>
         ((access & KeyAccess.Read) == 0 || Covers(Read, name)) && ((access & KeyAccess.Write) == 0 || Covers(Write, name));
 }

@@ -155,7 +155,7 @@ public sealed class RequestLogTests : IDisposable
     public void The_time_of_a_requested_wait_does_not_make_a_request_slow(int seconds, int lines)
     {
         var settings = new ApiSettings { AdvertisedApi = "a:1", SlowRequest = TimeSpan.FromMilliseconds(500) };
-        var requests = new RequestLog(new RequestTimer(settings, () => { }, () => now), new HttpCounters(), () => null, log);
+        var requests = new RequestLog(new RequestTimer(settings, () => { }, () => now), new HttpCounters(), () => null, log, () => null);
         var context = new DefaultHttpContext();
         context.Features.Get<IHttpRequestFeature>()!.RawTarget = "/key/a?wait=30s";
         WaitTime.Begin(context, TimeSpan.FromSeconds(30), isForwarded: false);

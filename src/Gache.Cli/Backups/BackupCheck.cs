@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Node.Access;
 using Gache.Server.Hosting;
 using Gache.Store;
 using Gache.Store.Backups;
@@ -32,7 +33,8 @@ internal static class BackupCheck
             progress.Clear();
             errors.WriteLine(string.Create(CultureInfo.InvariantCulture,
                 $"{(file == BackupCommand.Pipe ? "the backup" : file)} is whole: {BackupProgress.Number(backup.Keys)} keys of cluster {backup.Cluster}, begun {backup.Begun:yyyy-MM-dd HH:mm:ss} UTC, {BackupProgress.Size(backup.Length)}"));
-            if (loader.Access is { } users) errors.WriteLine($"{RestoredUsers.NameKey(users)} Keep that key for a restore.");
+            if (loader.Access is { } users && AccessDocument.ReadUnsigned(users) is null)
+            errors.WriteLine($"{RestoredUsers.NameKey(users)} Keep that key for a restore.");
             return ServerExitCode.Stopped;
         }
         catch (BackupDamagedException damage)

@@ -14,6 +14,7 @@ internal sealed class RestoredUsers
     private readonly string? keyFile;
     private readonly ClusterKey? key;
     private readonly RetiredKey? given;
+    private bool areUnsigned;
 
     /// <summary>Reads the keys, so that a wrong file is reported before the backup is read.</summary>
     /// <param name="keyFile">The key of the new cluster; null to leave the users as they are.</param>
@@ -32,6 +33,7 @@ internal sealed class RestoredUsers
 
     /// <summary>The option with which the nodes must start, with a space before it. Without it everybody could read all keys.</summary>
     public string KeyOption => keyFile is not null && UserFile.IsPlain(keyFile) ? $" --cluster-key {keyFile}"
+        : keyFile is null && areUnsigned ? " --requirepass-file password"
         : keyFile is not null || Notes.Count > 0 ? " --cluster-key cluster.key"
         : "";
 
@@ -45,6 +47,14 @@ internal sealed class RestoredUsers
     /// <exception cref="BackupFailedException">No key that is at hand has signed them.</exception>
     public byte[] Carry(byte[] document)
     {
+        areUnsigned = AccessDocument.ReadUnsigned(document) is not null;
+        if (areUnsigned)
+        {
+            string next = key is null ? "Several nodes with users need a password." : "Check and sign them with gache access sign.";
+            Notes = [$"{NameKey(document)} {next}", OldTokens];
+            return document;
+        }
+
         if (key is null)
         {
             Notes = [NameKey(document), "If the cluster has another key by now, restore with --cluster-key FILE.", OldTokens];

@@ -8,7 +8,6 @@ namespace Gache.Cli.StandIn;
 internal static class FixedDirectives
 {
     private const string Remove = "remove this setting";
-    private const string UseUsers = "use requirepass, or start gache with --cluster-key and add users with gache access";
     private const string UseMembers = "start gache with --raft-addr and --raft-join for several nodes";
 
     /// <summary>These pass with any value. Patterns have a star.</summary>
@@ -28,7 +27,7 @@ internal static class FixedDirectives
 
         // They act only together with a setting that stops the start. RedisTls reads those of TLS that matter.
         "repl-*", "replica-*", "slave-*", "dual-channel-replication-enabled", "masterauth", "masteruser", "primaryauth", "primaryuser",
-        "min-*-max-lag", "propagation-error-behavior", "cluster-*", "slot-migration-*", "tls-*", "acllog-max-len", "acl-pubsub-default",
+        "min-*-max-lag", "propagation-error-behavior", "cluster-*", "slot-migration-*", "tls-*", "acllog-max-len",
         "syslog-ident", "syslog-facility", "oom-score-adj-values",
 
         // How Redis describes itself.
@@ -40,8 +39,6 @@ internal static class FixedDirectives
     /// <summary>These pass only with the value that gache keeps; null if there is none. They go before <see cref="Passing"/>.</summary>
     private static readonly (string Names, string? Kept, string Remedy)[] Limited =
     [
-        ("user", null, $"gache does not read Redis's ACL rules: {UseUsers}"),
-        ("aclfile", "", $"gache does not read Redis's ACL rules: {UseUsers}"),
         ("replicaof slaveof", "no one", $"gache import --from URL --follow copies a running Redis; {UseMembers}"),
         ("min-replicas-to-write min-slaves-to-write", "0", $"this node has no replicas: {UseMembers}"),
         ("cluster-enabled", "no", $"this is one node: {UseMembers}, or try gache playground"),

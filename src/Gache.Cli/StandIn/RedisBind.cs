@@ -16,10 +16,10 @@ internal static class RedisBind
     private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Sets the addresses of a draft that has its port and its password.</summary>
-    public static void Apply(OptionsDraft draft, Directive? bind, Directive? protection)
+    public static void Apply(OptionsDraft draft, Directive? bind, Directive? protection, bool needsLogin)
     {
         if (bind is { Items: [] }) draft.Port = 0;
-        bool isLocal = protection is not { IsOn: false } && !draft.HasPassword && draft.ClusterKeyFile is null;
+        bool isLocal = protection is not { IsOn: false } && !needsLogin && !draft.HasPassword && draft.ClusterKeyFile is null;
         if (draft.Port == 0) return;
         if (bind is null && draft.Given.Contains("--listen"))
         {

@@ -1,10 +1,9 @@
 using System.Collections;
-using System.Security.Cryptography;
 using System.Text;
 using Gache.Commands;
+using Gache.Node.Access;
 using Gache.Node.Saves;
 using Gache.Primitives;
-using Gache.Primitives.Files;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
 using Gache.Server.Resp;
@@ -16,13 +15,12 @@ internal sealed class RedisConf
 {
     private const int DefaultPort = 6379;
     private const string OutputBuffers = "client-output-buffer-limit";
-    private const int MaxAclBytes = 1 << 20;
 
     private const string NoEviction =
         "maxmemory-policy evicts nothing without maxmemory, as in Redis. A full store refuses writes: set maxmemory for a cache";
 
     private readonly OptionsDraft draft = new() { Port = DefaultPort, AllowsRedisFlush = true, LogFormat = LogFormat.Plain };
-    private readonly HashSet<string> translated = [OutputBuffers, "include"];
+    private readonly HashSet<string> translated = [OutputBuffers, "include", "user"];
     private readonly IReadOnlyList<Directive> directives;
     private readonly string dir;
 
@@ -51,16 +49,17 @@ internal sealed class RedisConf
 
         foreach (Directive line in directives.Where(static line => line.Name == OutputBuffers)) RedisOptions.SetOutputBuffers(draft, line);
         RedisTls.Apply(draft, name => Take(name), PathOf);
-        SetAddresses(environment);
+        ConfiguredUsers? users = ReadUsers(out bool needsLogin);
+        SetAddresses(environment, needsLogin);
         long[] points = ReadSavePoints();
         RedisFolder folder = ChooseFolder(hasSavePoints: points.Length > 0);
         RenamedCommands? renamed = RenameCommands();
         string supervisor = Take("supervised")?.OneOf("no", "auto", "systemd") ?? "no";
         bool isDaemon = Take("daemonize") is { IsOn: true } && (supervisor == "no" || environment[ServiceNotices.Variable] is null);
         (Directive? log, Directive? pid) = (Take("logfile"), Take("pidfile"));
-        foreach (Directive line in directives.Where(line => !IsDefaultUser(line)).Reverse().DistinctBy(static line => line.Name).Reverse())
+        foreach (Directive line in directives.Reverse().DistinctBy(static line => line.Name).Reverse())
         {
-            if (translated.Contains(line.Name) || IsEmptyAclFile(line)) continue;
+            if (translated.Contains(line.Name)) continue;
             if (FixedDirectives.Check(line, translated) is { } warning) draft.Warnings = [.. draft.Warnings, warning];
         }
 
@@ -76,6 +75,7 @@ internal sealed class RedisConf
             Folder = folder,
             SavePoints = points,
             Renamed = renamed,
+            Users = users,
             EvictsOnlyAtSetLimit = hasPolicy,
             IsDaemon = isDaemon,
             LogPath = CreateLog(log),
@@ -91,27 +91,12 @@ internal sealed class RedisConf
 
     private string? PathOf(Directive? line) => line is null or { Value: "" } ? null : Path.GetFullPath(line.Value, dir);
 
-    /// <summary>Returns true for the line that CONFIG REWRITE adds to each file. It only repeats <c>requirepass</c>.</summary>
-    private bool IsDefaultUser(Directive line)
+    private ConfiguredUsers? ReadUsers(out bool needsLogin)
     {
-        if (line is not { Name: "user", Values: ["default", .. var rules] }) return false;
-        string login = draft.Passwords is null
-            ? "nopass"
-            : $"#{Convert.ToHexStringLower(SHA256.HashData(Encoding.UTF8.GetBytes(draft.Passwords.All[0])))}";
-        return rules.Except(["sanitize-payload", "alldbs"]).ToHashSet().SetEquals(["on", login, "~*", "&*", "+@all"]);
-    }
-
-    /// <summary>Returns true for a file of users that has no rule. Some applications ship one.</summary>
-    private bool IsEmptyAclFile(Directive line)
-    {
-        try
-        {
-            return line.Name == "aclfile" && PathOf(line) is { } path && string.IsNullOrWhiteSpace(UserFile.ReadText(path, MaxAclBytes));
-        }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
-        {
-            return false;
-        }
+        bool hasAllChannels = Take("acl-pubsub-default")?.OneOf("allchannels", "resetchannels") == "allchannels";
+        Directive[] lines = [.. directives.Where(static line => line.Name == "user")];
+        Directive? file = Take("aclfile");
+        return RedisUsers.Read(lines, file, PathOf(file), hasAllChannels, draft.Passwords, out needsLogin);
     }
 
     private RenamedCommands? RenameCommands()
@@ -150,14 +135,14 @@ internal sealed class RedisConf
         return all;
     }
 
-    private void SetAddresses(IDictionary environment)
+    private void SetAddresses(IDictionary environment, bool needsLogin)
     {
         const string Protection = "protected-mode", Variable = Server.Options.CommandLine.ProtectedModeVariable;
         Directive? preset = TypedText.Clean(environment[Variable] as string ?? "") is { Length: > 0 } value
             ? new(Variable, Protection, [value])
             : null;
         if (Take("unixsocket") is { } socket && PathOf(socket) is { } path) socket.Check(OptionValues.UnixSocket(draft, path));
-        RedisBind.Apply(draft, Take("bind"), Take(Protection) ?? preset);
+        RedisBind.Apply(draft, Take("bind"), Take(Protection) ?? preset, needsLogin);
         if (draft.Listen.All(Addresses.IsWildcard)) draft.AdvertiseHost ??= "127.0.0.1";
     }
 

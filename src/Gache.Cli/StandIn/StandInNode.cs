@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Gache.Commands;
+using Gache.Node.Access;
 using Gache.Node.Saves;
 using Gache.Primitives.Files;
 using Gache.Replication;
@@ -27,6 +28,9 @@ internal sealed record StandInNode(ServerOptions Options)
 
     /// <inheritdoc cref="StandInParts.Renamed"/>
     public RenamedCommands? Renamed { get; init; }
+
+    /// <inheritdoc cref="StandInParts.Users"/>
+    public ConfiguredUsers? Users { get; init; }
 
     /// <inheritdoc cref="StandInParts.EvictsOnlyAtSetLimit"/>
     public bool EvictsOnlyAtSetLimit { get; init; }
@@ -111,6 +115,7 @@ internal sealed record StandInNode(ServerOptions Options)
         {
             Saves = saves,
             Renamed = Renamed,
+            Users = Users,
             LogFile = log,
             EvictsOnlyAtSetLimit = EvictsOnlyAtSetLimit,
         };

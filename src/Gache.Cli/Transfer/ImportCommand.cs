@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.CommandLine.Parsing;
 using System.Text;
 using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
@@ -17,6 +18,9 @@ internal static class ImportCommand
 {
     private const string OneSource =
         "--as-of reads the cluster's own past, and takes no FILE or --from. Put a time with spaces in quotes, and commas between places";
+
+    private static readonly string[] OfKeys =
+        ["--prefix", "--db", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl", "--count-downtime", "--conflict-prefix"];
 
     /// <summary>Creates the command with its options.</summary>
     public static Command Create(Terminal terminal, TimeProvider clock)
@@ -40,12 +44,13 @@ internal static class ImportCommand
             HelpName = "TEXT",
             Description = "copy keys that exist with other content under this prefix",
         };
+        var users = new Option<bool>("--users") { Description = "copy the users of --from or of an ACL FILE, and no keys" };
         var command = new Command(
             "import",
             "Copies keys from a file, Redis, etcd or Consul into the cluster.\n"
             + "Keys that exist are skipped and counted. After a break, run the same command again.")
         {
-            file, from, leaseTtl, downtime, conflictPrefix,
+            file, from, leaseTtl, downtime, conflictPrefix, users,
         };
         var past = new PastOptions(clock);
         past.AddTo(command);
@@ -67,7 +72,10 @@ internal static class ImportCommand
             (string? path, string? url) = (parse.GetValue(file), parse.GetValue(from));
             if (url is null && path is not null && path.Contains("://", StringComparison.Ordinal)) (path, url) = (null, path);
             bool finishes = parse.GetValue(live.Finish), aborts = parse.GetValue(live.Abort);
+            bool choosesKeys = OfKeys.Any(name => parse.GetResult(name) is OptionResult { Implicit: false });
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
+                : parse.GetValue(users) && (past.AreGiven(parse) || choosesKeys)
+                    ? $"--users copies no keys, so it does not go with --as-of, {string.Join(", ", OfKeys)}"
                 : live.FindConflict(parse, hasFile: path is not null, hasServer: url is not null) is { } conflict ? conflict
                 : finishes || aborts ? null
                 : FaultOfConflictPrefix(parse, parse.GetValue(conflictPrefix)) is { } fault ? fault
@@ -82,7 +90,8 @@ internal static class ImportCommand
             return options.RunAsync(parse, terminal, clock, url, writesFile: false, (run, gache, redis) =>
             {
                 if (parse.GetValue(conflictPrefix) is { } prefix) run.Report.ConflictPrefix = Encoding.UTF8.GetBytes(prefix);
-                if (parse.GetValue(live.Follow)) run.Follow(redis!, gache, confirm);
+                if (parse.GetValue(users)) run.MoveUsers(redis, path, terminal.Input, gache);
+                else if (parse.GetValue(live.Follow)) run.Follow(redis!, gache, confirm);
                 else if (confirm is not null) run.Mirror(redis!, gache, confirm);
                 else if (redis is not null) run.Move(redis, gache);
                 else if (path is not null) run.Move(path, terminal.InputBytes, parse.GetValue(leaseTtl), parse.GetValue(downtime), gache);

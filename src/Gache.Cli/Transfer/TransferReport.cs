@@ -43,6 +43,7 @@ internal sealed class TransferReport : IDisposable
 
     private readonly Lock gate = new();
     private readonly long[] counts = new long[(int)KeyOutcome.Failed + 1];
+    private readonly List<(string Name, string Outcome, bool HasFailed)> users = [];
     private readonly List<(KeyOutcome Outcome, SourceKey? Key, long Line, string Reason)> problems = [];
     private readonly List<string> warnings = [];
     private readonly List<(string Name, string Title, string[] Lines)> sections = [];
@@ -122,6 +123,9 @@ internal sealed class TransferReport : IDisposable
         }
     }
 
+    /// <summary>Records what has become of a user. The summary is then about users, and not about keys.</summary>
+    public void NameUser(string name, string outcome, bool hasFailed) => users.Add((name, outcome, hasFailed));
+
     /// <summary>Adds a list to the summary. It has a name in JSON, and a title for people.</summary>
     public void AddSection(string name, string title, string[] lines) => sections.Add((name, title, lines));
 
@@ -141,14 +145,15 @@ internal sealed class TransferReport : IDisposable
         {
             hasEnded = true;
             ClearProgress();
-            if (terminal.IsJson) terminal.WriteJson(json => WriteSummary(json, stop));
+            if (users.Count > 0) WriteUsers();
+            else if (terminal.IsJson) terminal.WriteJson(json => WriteSummary(json, stop));
             else if (stop is null || counts.Any(static count => count > 0)) terminal.Output.WriteLine(ToText(stop is not null));
         }
 
         if (stop is not null) return terminal.Refuse(stop.ExitCode, stop.Message);
         long faults = this[KeyOutcome.Failed] + this[KeyOutcome.Different] + this[KeyOutcome.Missing];
         if (IsMirror) faults += this[KeyOutcome.Extra];
-        return faults > 0 ? ToolExitCode.Failed : ToolExitCode.Done;
+        return faults > 0 || users.Exists(static user => user.HasFailed) ? ToolExitCode.Failed : ToolExitCode.Done;
     }
 
     /// <inheritdoc/>
@@ -249,6 +254,30 @@ internal sealed class TransferReport : IDisposable
         foreach ((_, string title, string[] lines) in sections)
             end += $"\n{title}:{(lines is [] ? " none" : string.Concat(lines.Select(static line => $"\n  {Printable.Line(line)}")))}";
         return $"{(hasStopped ? "Stopped after" : "Done in")} {time}: {string.Join(", ", parts)}.{end}";
+    }
+
+    private void WriteUsers()
+    {
+        if (!terminal.IsJson)
+        {
+            foreach ((string name, string outcome, _) in users) terminal.Output.WriteLine(Printable.Line($"{name}: {outcome}"));
+            return;
+        }
+
+        terminal.WriteJson(json =>
+        {
+            json.WriteStartArray("users");
+            foreach ((string name, string outcome, bool hasFailed) in users)
+            {
+                json.WriteStartObject();
+                json.WriteString("name", name);
+                json.WriteString("outcome", outcome);
+                json.WriteBoolean("failed", hasFailed);
+                json.WriteEndObject();
+            }
+
+            json.WriteEndArray();
+        });
     }
 
     private void WriteSummary(Utf8JsonWriter json, TransferException? stop)

@@ -4,6 +4,7 @@ using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Cli.Transfer.Servers;
 using Gache.Commands;
+using Gache.Node.Access;
 using Gache.Store;
 
 namespace Gache.Cli.Transfer;
@@ -109,6 +110,25 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (reader.IsBackup && selection is not { Prefix: [], Database: null } && Enum.GetValues<KeyOutcome>().All(one => report[one] == 0))
             report.Warn("no key matches --prefix and --db. A prefix is plain text, without *");
         ServerLibraries.Deliver(reader.Libraries, target, mode, overwrites, report);
+    }
+
+    /// <summary>Moves the users of a server, or else of an ACL file, to gache; or compares them. The path <c>-</c> is stdin.</summary>
+    public void MoveUsers(RespEndpoint? from, string? path, TextReader stdin, RespEndpoint to)
+    {
+        try
+        {
+            using RespSession? source = from is null ? null : RespSession.Open(from, clock);
+            List<AclLine> users = source is null ? path == "-" ? AclFile.Parse(stdin.ReadToEnd(), "stdin") : AclFile.Read(path!)
+                : UserImport.Read(source, out string? error)
+                    ?? throw new TransferException($"{source.Name} does not show its users (ACL LIST), so give an ACL file: {error}");
+            if (users.Count == 0) throw new TransferException("the source has no users");
+            using RespSession target = RespSession.Open(to, clock);
+            new UserImport(target, mode, overwrites).Run(users, report);
+        }
+        catch (FormatException wrong)
+        {
+            throw new TransferException(wrong.Message);
+        }
     }
 
     private void MoveLibraries(RespSession source, RespSession target)

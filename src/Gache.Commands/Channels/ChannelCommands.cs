@@ -32,7 +32,8 @@ internal static class ChannelCommands
 
     private static void Publish(CommandContext context, in RespArgs args, TopicKind kind)
     {
-        if (!context.Allows(KeyAccess.Write, args.Span(1))) context.Refuse(CommandErrors.NoRight("channel", KeyAccess.Write, args.Span(1)));
+        if (!context.AllowsChannel(KeyAccess.Write, args.Span(1)))
+            context.Refuse(CommandErrors.NoRight("channel", KeyAccess.Write, args.Span(1)));
         else if (args.Span(1).Length > Topics.MaxNameBytes) context.Fail(Topics.TooLong);
         else if (context.Fits(args.Span(2).Length))
         {
@@ -84,6 +85,6 @@ internal static class ChannelCommands
     private static bool MaySee(CommandContext context, ReadOnlySpan<byte> channel)
     {
         context.Keys.Spend(WorkOfChannel + channel.Length);
-        return context.Allows(KeyAccess.Read, channel) || context.Allows(KeyAccess.Write, channel);
+        return context.AllowsChannel(KeyAccess.Read, channel) || context.AllowsChannel(KeyAccess.Write, channel);
     }
 }

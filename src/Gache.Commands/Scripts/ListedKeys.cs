@@ -14,8 +14,6 @@ internal static class ListedKeys
 {
     private const int DefaultCount = 10;
 
-    private static readonly Comparer<byte[]> ByteOrder = Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b));
-
     /// <summary>Executes KEYS.</summary>
     public static void Keys(CommandContext context, in RespArgs args) => Write(context, Find(context, args.Span(1)));
 
@@ -79,16 +77,12 @@ internal static class ListedKeys
     {
         context.Keys.Spend(16L * pattern.Length);
         byte[] beginning = Glob.BeginningOf(pattern[..Math.Min(pattern.Length, StoreLimits.MaxKeyBytes)]);
-        if (context.Allows(KeyAccess.Read, beginning)) return AddSlots(context, beginning, pattern, slot, count, found, type);
+        if (context.Allows(KeyAccess.Read, beginning, isPrefix: true))
+            return AddSlots(context, beginning, pattern, slot, count, found, type);
 
         // A cursor, or the work, must not tell of other keys. So only the caller's own prefixes are read, each as a whole.
-        byte[]? last = null;
-        foreach (byte[] own in context.Rights.Read.Where(one => one.AsSpan().StartsWith(beginning)).Order(ByteOrder))
-        {
-            if (slot != 0 || ReservedKeys.IsReserved(own) || (last is not null && own.AsSpan().StartsWith(last))) continue;
-            AddSlots(context, last = own, pattern, 0, long.MaxValue, found, type);
-        }
-
+        if (slot != 0) return 0;
+        foreach (byte[] own in context.Rights.ReadableUnder(beginning)) AddSlots(context, own, pattern, 0, long.MaxValue, found, type);
         return 0;
     }
 

@@ -116,7 +116,7 @@ internal sealed class ScriptRun
         long workBefore = context.Stored.WorkLeft;
         context.Reply.IsVersion3 = IsVersion3;
         if (FindForbidden(row!, args) is not { } forbidden) row!.Run!(context, args);
-        else context.Refuse($"{CommandErrors.NoRight("key", row!.AccessToKey(args, forbidden), args.Span(forbidden))}. Nothing was done.");
+        else context.Refuse($"{forbidden}. Nothing was done.");
 
         if (context.Stored.IsRefused) throw new RefusedException(lua.Line);
         if (row!.IsWrite) context.ReadByScripts?.Mark();
@@ -140,7 +140,7 @@ internal sealed class ScriptRun
     public bool MayCall(ReadOnlySpan<LuaValue> arguments) => Read(arguments, out RespArgs args, out CommandRow? row) is { } error
         ? throw new LuaErrorException(ScriptErrors.TableOf(lua, error.Text))
         : FindForbidden(row!, args) is null
-            && (row is not { Group: CommandGroup.Channels, IsWrite: true } || context.Allows(row.Access, args.Span(1)));
+            && (row is not { Group: CommandGroup.Channels, IsWrite: true } || context.AllowsChannel(row.Access, args.Span(1)));
 
     /// <summary>From feature level 4 on the keyspace measures the live memory, so the sum of all allocations has no limit.</summary>
     private static long MemoryOf(CommandContext context) =>
@@ -252,12 +252,21 @@ internal sealed class ScriptRun
         return true;
     }
 
-    /// <summary>Checks the keys of a command, as the client's node does for its own commands (P13).</summary>
-    /// <returns>The index of the first key that the caller may not use; null if there is none.</returns>
-    private int? FindForbidden(CommandRow row, in RespArgs args)
+    /// <summary>Checks a command, as the client's node does for its own commands (P13).</summary>
+    /// <returns>The error if the caller may not run it; else null.</returns>
+    private string? FindForbidden(CommandRow row, in RespArgs args)
     {
+        if (context.Rights.Rules is { } rules)
+        {
+            context.Stored.Spend(2L * context.Rights.PrefixBytes * row.Keys.In(args).Count);
+            return context.Stored.IsRefused ? "ERR the script has ended" : rules.Check(row, args)?.ToError(user: null);
+        }
+
         foreach (int i in row.Keys.In(args))
-            if (context.Keys.IsRefused || !context.Allows(row.AccessToKey(args, i), args.Span(i))) return i;
+        {
+            KeyAccess access = row.AccessToKey(args, i);
+            if (context.Keys.IsRefused || !context.Allows(access, args.Span(i))) return CommandErrors.NoRight("key", access, args.Span(i));
+        }
 
         return null;
     }

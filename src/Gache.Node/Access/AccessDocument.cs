@@ -1,8 +1,8 @@
-using System.Buffers;
 using System.Globalization;
 using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
+using Gache.Commands.Acl;
 using Gache.Node.Json;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
@@ -15,9 +15,8 @@ namespace Gache.Node.Access;
 /// document.
 /// </summary>
 /// <remarks>
-/// The cluster's key signs it, and nodes ignore a document without that signature, because anybody can write to this key through a node
-/// without the cluster's key. Unknown fields are ignored. So a later version may only add fields that give rights, and never fields that
-/// take rights away.
+/// The cluster's key signs it, if there is one. Unknown fields are ignored. So a later version may only add fields that give rights,
+/// and never fields that take rights away. A user that needs such fields is wrapped: see <see cref="WriteUsers"/>.
 /// </remarks>
 internal sealed class AccessDocument
 {
@@ -33,7 +32,10 @@ internal sealed class AccessDocument
     public const int MaxTokens = 16;
 
     /// <summary>The most characters of a user's name.</summary>
-    public const int MaxNameLength = 64;
+    public const int MaxNameLength = 256;
+
+    /// <summary>Describes valid names, for messages.</summary>
+    public const string NameForm = "a user's name has 1 to 256 characters, without blanks and control characters";
 
     /// <summary>The user that stands for all clients without a login.</summary>
     public const string Anyone = "anyone";
@@ -41,7 +43,8 @@ internal sealed class AccessDocument
     /// <summary>A document without users.</summary>
     public static readonly AccessDocument Empty = new(new SortedDictionary<string, AccessUser>(StringComparer.Ordinal), 0);
 
-    private static readonly SearchValues<char> NameCharacters = SearchValues.Create("abcdefghijklmnopqrstuvwxyz0123456789._-");
+    private const string WrapperId = "rules";
+    private const string WrapperPrefix = "level6$";
 
     private AccessDocument(SortedDictionary<string, AccessUser> users, ulong number) => (Users, Number) = (users, number);
 
@@ -53,9 +56,12 @@ internal sealed class AccessDocument
     /// <summary>The users by their names, in the order of the names.</summary>
     public IReadOnlyDictionary<string, AccessUser> Users { get; }
 
-    /// <summary>Returns true if a user may have this name: 1 to 64 of <c>a-z 0-9 . _ -</c>.</summary>
-    public static bool IsName(ReadOnlySpan<char> name) =>
-        name.Length is > 0 and <= MaxNameLength && !name.ContainsAnyExcept(NameCharacters);
+    /// <summary>True if a user has ACL rules or passwords. The open user <c>default</c> of a lone node does not count.</summary>
+    public bool HasAclUsers => Users.Any(static one => one.Value.NeedsSixthLevel && !IsOpenDefault(one));
+
+    /// <summary>Returns true if a user may have this name.</summary>
+    public static bool IsName(string name) =>
+        name.Length is > 0 and <= MaxNameLength && !name.Any(static c => char.IsWhiteSpace(c) || char.IsControl(c) || c == '\uFFFD');
 
     /// <summary>Returns a document without users that is newer than all earlier ones, even if those are lost.</summary>
     public static AccessDocument Begin(DateTimeOffset now) =>
@@ -81,7 +87,7 @@ internal sealed class AccessDocument
         var users = new SortedDictionary<string, AccessUser>(StringComparer.Ordinal);
         foreach ((string name, AccessUser user) in Users)
         {
-            if (name != Anyone) users[name] = user with { Tokens = AccessUser.Nobody.Tokens };
+            if (name != Anyone) users[name] = user.Revoke();
         }
 
         return new AccessDocument(users, Number);
@@ -94,8 +100,8 @@ internal sealed class AccessDocument
     public static IReadOnlyList<string> SignersOf(ReadOnlyMemory<byte> bytes) =>
         JsonText.Read(bytes, otherwise: [], root => ClusterKey.SignersOf(root.GetProperty("signature"u8).GetString() ?? ""));
 
-    /// <summary>Returns the signed document as it is stored.</summary>
-    public byte[] Write(ClusterKey key)
+    /// <summary>Returns the document as it is stored. Without a key it is unsigned.</summary>
+    public byte[] Write(ClusterKey? key)
     {
         var users = new ByteWriter(1_024);
         using (var json = new Utf8JsonWriter(users, JsonText.Options)) WriteUsers(json);
@@ -106,7 +112,7 @@ internal sealed class AccessDocument
             json.WritePropertyName("users"u8);
             json.WriteRawValue(users.Written, skipInputValidation: true);
             json.WriteNumber("number"u8, Number);
-            json.WriteString("signature"u8, key.Sign(SignedBytes(Number, users.Written)));
+            json.WriteString("signature"u8, key?.Sign(SignedBytes(Number, users.Written)) ?? "");
             json.WriteEndObject();
         }
 
@@ -118,9 +124,24 @@ internal sealed class AccessDocument
     /// <param name="key">The cluster's key, which must have signed it.</param>
     /// <param name="isSignedByAll">True if each pair of the key signed it. If not, it must be signed anew before a pair is dropped.</param>
     /// <returns>The document, or null if the bytes are not valid or the cluster's key did not sign them.</returns>
-    public static AccessDocument? Read(ReadOnlyMemory<byte> bytes, ClusterKey key, out bool isSignedByAll)
+    public static AccessDocument? Read(ReadOnlyMemory<byte> bytes, ClusterKey key, out bool isSignedByAll) =>
+        Parse(bytes, key, out isSignedByAll, out _);
+
+    /// <summary>Reads a document that was stored without a key. Returns null for all others.</summary>
+    public static AccessDocument? ReadUnsigned(ReadOnlyMemory<byte> bytes) =>
+        Parse(bytes, key: null, out _, out bool isUnsigned) is { } read && isUnsigned ? read : null;
+
+    /// <summary>Returns true if a node that cannot use this document must admit nobody, in place of everybody.</summary>
+    /// <remarks>It checks no signature. A document of a released version never closes, so that a cluster can give up its key.</remarks>
+    public static bool Closes(ReadOnlyMemory<byte> bytes) => Parse(bytes, key: null, out _, out bool isUnsigned) is { } read
+        && (read.HasAclUsers || (isUnsigned && !read.Users.All(IsOpenDefault)));
+
+    private static bool IsOpenDefault(KeyValuePair<string, AccessUser> user) =>
+        user is { Key: Passwords.DefaultUser, Value: { IsOff: false, TakesAnyPassword: true, Rules.AllowsAll: true } };
+
+    private static AccessDocument? Parse(ReadOnlyMemory<byte> bytes, ClusterKey? key, out bool isSignedByAll, out bool isUnsigned)
     {
-        isSignedByAll = false;
+        isSignedByAll = isUnsigned = false;
         try
         {
             using var json = JsonDocument.Parse(bytes);
@@ -128,10 +149,10 @@ internal sealed class AccessDocument
             string signature = json.RootElement.GetProperty("signature"u8).GetString() ?? "";
             ulong number = json.RootElement.GetProperty("number"u8).GetUInt64();
             byte[] signed = SignedBytes(number, JsonMarshal.GetRawUtf8Value(users));
-            if (!key.Verify(signed, signature)) return null;
-            isSignedByAll = key.VerifyAll(signed, signature);
+            if (key?.Verify(signed, signature) is false) return null;
+            (isSignedByAll, isUnsigned) = (key?.VerifyAll(signed, signature) is true, signature.Length == 0);
             var read = new SortedDictionary<string, AccessUser>(StringComparer.Ordinal);
-            foreach (JsonProperty user in users.EnumerateObject()) read[user.Name] = ReadUser(user.Value);
+            foreach (JsonProperty user in users.EnumerateObject()) read[user.Name] = Unwrap(ReadUser(user.Value));
             return new AccessDocument(read, number);
         }
         catch (Exception broken) when (broken is JsonException or InvalidOperationException or KeyNotFoundException or FormatException)
@@ -143,27 +164,60 @@ internal sealed class AccessDocument
     private static byte[] SignedBytes(ulong number, ReadOnlySpan<byte> users) =>
         [.. Encoding.ASCII.GetBytes(number.ToString(CultureInfo.InvariantCulture)), (byte)'\n', .. users];
 
+    /// <remarks>
+    /// A node of 0.3.0 that only routes may run beside shards of level 6. It would skip a restriction in a new field, and drop that field
+    /// when it rewrites the document. So a user of level 6 is stored as one without rights, whose only token has the real user in place of
+    /// a hash. No secret matches that token, and released nodes copy it as it is.
+    /// </remarks>
     private void WriteUsers(Utf8JsonWriter json)
     {
         json.WriteStartObject();
         foreach ((string name, AccessUser user) in Users)
         {
-            json.WriteStartObject(name);
-            AccessText.WriteRights(json, user);
-            json.WriteStartObject("tokens"u8);
-            foreach ((string id, AccessToken token) in user.Tokens)
-            {
-                json.WriteStartObject(id);
-                json.WriteString("sha256"u8, token.Hash);
-                if (token.Made is { } made) json.WriteString("made"u8, AccessText.TimeOf(made));
-                if (token.Ends is { } ends) json.WriteString("ends"u8, ends.ToString("O", CultureInfo.InvariantCulture));
-                json.WriteEndObject();
-            }
+            json.WritePropertyName(name);
+            WriteUser(json, user.NeedsSixthLevel ? Wrap(user) : user);
+        }
 
-            json.WriteEndObject();
+        json.WriteEndObject();
+    }
+
+    private static AccessUser Wrap(AccessUser user)
+    {
+        string inner = Encoding.UTF8.GetString(AccessText.Write(json => WriteUser(json, user)).Span).TrimEnd();
+        return new AccessUser { Tokens = new Dictionary<string, AccessToken> { [WrapperId] = new(WrapperPrefix + inner, Ends: null) } };
+    }
+
+    private static AccessUser Unwrap(AccessUser outer)
+    {
+        if (outer.Tokens.GetValueOrDefault(WrapperId)?.Hash is not { } text) return outer;
+        if (!text.StartsWith(WrapperPrefix, StringComparison.Ordinal)) return outer;
+        using var inner = JsonDocument.Parse(text.AsMemory(WrapperPrefix.Length));
+        JsonElement json = inner.RootElement;
+        AccessUser user = ReadUser(json) with
+        {
+            IsOff = json.TryGetProperty("off"u8, out _),
+            TakesAnyPassword = json.TryGetProperty("nopass"u8, out _),
+            Generation = json.TryGetProperty("generation"u8, out JsonElement generation) ? generation.GetUInt64() : 0,
+        };
+        return json.TryGetProperty("rules"u8, out JsonElement rules) ? user.WithRules(AclRules.Read(rules.GetString() ?? "")) : user;
+    }
+
+    private static void WriteUser(Utf8JsonWriter json, AccessUser user)
+    {
+        json.WriteStartObject();
+        AccessText.WriteRights(json, user);
+        if (user.Generation != 0) json.WriteNumber("generation"u8, user.Generation);
+        json.WriteStartObject("tokens"u8);
+        foreach ((string id, AccessToken token) in user.Tokens)
+        {
+            json.WriteStartObject(id);
+            json.WriteString("sha256"u8, token.Hash);
+            if (token.Made is { } made) json.WriteString("made"u8, AccessText.TimeOf(made));
+            if (token.Ends is { } ends) json.WriteString("ends"u8, ends.ToString("O", CultureInfo.InvariantCulture));
             json.WriteEndObject();
         }
 
+        json.WriteEndObject();
         json.WriteEndObject();
     }
 
@@ -176,7 +230,7 @@ internal sealed class AccessDocument
             {
                 DateTimeOffset? ends = token.Value.TryGetProperty("ends"u8, out JsonElement end) ? end.GetDateTimeOffset() : null;
                 DateTimeOffset? made = token.Value.TryGetProperty("made"u8, out JsonElement begin) ? begin.GetDateTimeOffset() : null;
-                tokens[token.Name] = new AccessToken(token.Value.GetProperty("sha256"u8).GetString()!, ends, made);
+                tokens[token.Name] = new AccessToken(token.Value.GetProperty("sha256"u8).GetString() ?? "", ends, made);
             }
         }
 

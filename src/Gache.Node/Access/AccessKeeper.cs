@@ -36,23 +36,32 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     private const int MostTries = 8;
 
+    private const string NotSignedYet =
+        "the users were made without the cluster's key: when all nodes have the key, check and sign them with gache access sign";
+
+    private const string NeedsKey = "the users are signed with the cluster's key, which this node lacks: start it with --cluster-key";
+
     private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(1); // more than one read, or the pause after it
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
     private static readonly TimeSpan Patience = TimeSpan.FromMilliseconds(800); // the timeout of one read, with its wait
     private static readonly TimeSpan PatienceOfChange = TimeSpan.FromSeconds(6);
     private static readonly TimeSpan PatienceAtStart = TimeSpan.FromSeconds(2); // after this time the node uses its saved copy
 
-    private readonly AccessOptions options;
+    private readonly AccessOptions? options;
     private readonly TimeProvider time;
     private readonly ILogger log;
+    private readonly Lock waking = new();
     private readonly CancellationTokenSource stop = new();
     private readonly TaskCompletionSource firstRules = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Func<ForwardedRequest, CancellationToken, Task<ForwardedAnswer?>> ask = static (_, _) =>
         Task.FromResult<ForwardedAnswer?>(null);
     private ISavedAccess? saved;
     private Task running = Task.CompletedTask;
-    private volatile ClusterKey key; // the key that checked the copy; only this one may sign what is made from the copy
-    private volatile AccessDocument? document; // null while there is no document with the signature of the cluster's key
+    private volatile ClusterKey? key; // the key that checked the copy; only this one may sign what is made from the copy
+    private volatile AccessDocument? document; // null while there is no document that counts at this node
+    private volatile Trust trust;
+    private volatile bool isDormant;
+    private bool isClosed; // true once this node has seen users that it must not take for none
     private byte[] stored = [];
     private long foreignSince; // when the stored document was first seen to have the signature of another key; 0 if it has not
     private volatile string? foreignWarning;
@@ -65,13 +74,45 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private ulong revision;
 
     /// <summary>Creates the keeper. It has no copy before <see cref="Start"/>.</summary>
-    public AccessKeeper(AccessOptions options, TimeProvider time, ILogger log)
+    /// <param name="options">The options of a node with the cluster's key; else null.</param>
+    /// <param name="time">The clock.</param>
+    /// <param name="log">The log.</param>
+    public AccessKeeper(AccessOptions? options, TimeProvider time, ILogger log)
     {
         (this.options, this.time, this.log) = (options, time, log);
-        key = options.Key();
+        key = options?.Key();
         confirmedAt = time.GetTimestamp();
         Step();
     }
+
+    /// <summary>The last kind of document that this node has saved. It never goes back, so unsigned never replaces signed.</summary>
+    private enum Trust
+    {
+        Nothing,
+        Unsigned,
+        Signed,
+    }
+
+    /// <summary>True if the node has the cluster's key.</summary>
+    public bool HasKey => options is not null;
+
+    /// <summary>True if the node has <c>--requirepass</c>.</summary>
+    public bool HasPassword { get; init; }
+
+    /// <summary>True if other nodes can join this one.</summary>
+    public bool IsJoinable { get; init; }
+
+    /// <summary>Returns true while a shard is below feature level 6.</summary>
+    public Func<bool> IsBelowSixthLevel { get; init; } = static () => false;
+
+    /// <summary>True while the node has no key, no password and no users. It then asks no shard, and everybody may do everything.</summary>
+    public bool IsDormant { get => isDormant; init => isDormant = value; }
+
+    /// <summary>True if a client without a login is the user <c>default</c> while that has <c>nopass</c>, as in Redis.</summary>
+    public bool HasOpenDefault => !HasKey && !HasPassword;
+
+    /// <summary>True if the users in force were made without the cluster's key.</summary>
+    public bool IsUnsigned => trust == Trust.Unsigned;
 
     /// <summary>The rights; null while this node has no copy.</summary>
     public AccessRules? Rules => rules;
@@ -88,31 +129,58 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// <summary>
     /// True if this process was paused, so that it may have missed a change. Call <see cref="CatchUpAsync"/> before you trust the copy.
     /// </summary>
-    public bool IsBehind => (stoodStill || IsLate) && rules is not null && !Planted.Is(PlantedFault.RightsFromBeforePause);
+    public bool IsBehind =>
+        (HasKey || document is not null) && (stoodStill || IsLate) && rules is not null && !Planted.Is(PlantedFault.RightsFromBeforePause);
 
     private bool IsLate => time.GetElapsedTime(Volatile.Read(ref steppedAt)) > LongestStep
         || time.GetUtcNow().UtcTicks - Volatile.Read(ref steppedOn) > LongestStep.Ticks;
 
     /// <summary>
     /// The reason why this node should get no traffic: it does not know the rights yet, so it refuses all clients without the cluster's
-    /// key. Null when it knows them.
+    /// key. Null when it knows them. A node with only a password waits briefly, because it may never have had users.
     /// </summary>
-    public string? WhyNotReady =>
-        rules is null ? "this node does not know yet who may do what: the shard that keeps the rights has not answered" : null;
+    public string? WhyNotReady => rules is null && (HasKey || !HasPassword || Age < PatienceAtStart)
+        ? "this node does not know yet who may do what: the shard that keeps the rights has not answered"
+        : null;
 
     /// <summary>A warning for operators; null if all is well.</summary>
     public Alarm? Alarm
     {
         get
         {
-            if (rules is null || Age < Old) return foreignWarning is { } text ? new Alarm(AlarmCode.RightsForeign, text) : null;
+            string? warning = foreignWarning ?? (HasKey && IsUnsigned ? NotSignedYet : null);
+            if (rules is null || Age < Old || (!HasKey && document is null))
+                return warning is null ? null : new Alarm(AlarmCode.RightsForeign, warning);
+
             return new Alarm(AlarmCode.RightsOutdated, string.Create(
                 CultureInfo.InvariantCulture,
                 $"the shard that keeps the rights has not answered for {(long)Age.TotalSeconds} s: this node uses the copy that it has"));
         }
     }
 
-    private static AccessDocument OpenAtFirst =>
+    /// <summary>Anybody can store an unsigned document through an open node. So it counts only where there was no such node.</summary>
+    private bool TakesUnsigned => trust == Trust.Unsigned || (trust == Trust.Nothing && HasPassword);
+
+    private bool IsOpenWithoutUsers => options is { IsOpenAtFirst: true } && !isClosed;
+
+    /// <summary>Decides how a node without a password or a key starts, before it listens. Only its saved copy tells of users.</summary>
+    /// <param name="saved">The saved copy; null if there is none.</param>
+    /// <param name="isJoinable">True if other nodes can join this one.</param>
+    /// <returns>Whether the node has users, or else is dormant; and why it must not start, or null.</returns>
+    public static (bool HasUsers, string? Fault) CheckOpenStart(byte[]? saved, bool isJoinable)
+    {
+        if (saved is null) return (false, null);
+        if (AccessDocument.ReadUnsigned(saved) is { } users)
+        {
+            const string NeedsPassword = "this folder has users, and several nodes with users need a password: add --requirepass";
+            return isJoinable ? (false, AccessDocument.Closes(saved) ? NeedsPassword : null) : (users.Users.Count > 0, null);
+        }
+
+        if (AccessDocument.SignersOf(saved).Count > 0) return (false, AccessDocument.Closes(saved) ? NeedsKey : null);
+        return (false, $"the file '{SavedAccess.Name}' in the data folder is damaged: remove it, and start once with --requirepass");
+    }
+
+    private static AccessDocument OpenAtFirst { get; } =
         AccessDocument.Empty.With(AccessDocument.Anyone, new AccessUser { Read = [[]], Write = [[]], Roles = Rights.Admin });
 
     /// <summary>Begins to keep a copy.</summary>
@@ -122,26 +190,51 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     {
         (ask, saved) = (asking, copy);
         Volatile.Write(ref confirmedAt, time.GetTimestamp()); // nobody was asked while the node read its data, however long that took
-        running = RunAsync();
+        if (copy?.Read() is { } bytes)
+        {
+            isClosed = AccessDocument.Closes(bytes);
+            trust = AccessDocument.ReadUnsigned(bytes) is null ? Trust.Signed : Trust.Unsigned;
+        }
+
+        if (!isDormant) running = RunAsync();
     }
 
     /// <summary>Changes the document. Returns when the change is in force at this node, or a second after it was stored.</summary>
     /// <param name="change">Makes the next document from the present one, or returns why this is not possible. It may be called several
     /// times.</param>
+    /// <param name="signs">True to sign users that were made without the key. Other changes leave them unsigned.</param>
     /// <returns>The revision of the change, or why it was not stored.</returns>
-    public async Task<(ulong Revision, Declined? Why)> ChangeAsync(Func<AccessDocument, (AccessDocument? Next, Declined? Why)> change)
+    public async Task<(ulong Revision, Declined? Why)> ChangeAsync(
+        Func<AccessDocument, (AccessDocument? Next, Declined? Why)> change, bool signs = false)
     {
+        if (HasOpenDefault && IsJoinable)
+        {
+            return (0, new Declined(
+                ProblemTable.PathUnknown, "several nodes can have users only if each is started with --requirepass or --cluster-key"));
+        }
+
         using var end = new CancellationTokenSource(PatienceOfChange, time);
         for (int tries = 0; tries < MostTries; tries++)
         {
-            while (key != options.Key() && !end.IsCancellationRequested) // a new key may end the caller's login
+            while (key != options?.Key() && !end.IsCancellationRequested) // a new key may end the caller's login
                 await Task.Delay(Tick, time, CancellationToken.None).ConfigureAwait(false);
-            ClusterKey signer = key;
-            (AccessDocument? present, ulong known, Declined? unread) = await ReadAsync(signer, end.Token).ConfigureAwait(false);
-            if (present is null) return (0, unread);
+            ClusterKey? signer = key;
+            (Found? found, Declined? unread) = await ReadAsync(signer, end.Token).ConfigureAwait(false);
+            if (found is not var (present, known, isUnsigned)) return (0, unread);
+            if (isUnsigned && !signs) signer = null;
+            if (isDormant && !HasDefault(present)) present = present.With(Passwords.DefaultUser, UserRules.OpenDefault);
             if (IsBehind) await CatchUpAsync().ConfigureAwait(false); // the caller may have lost the right to this change
             (AccessDocument? next, Declined? why) = change(present);
             if (next is null) return (0, why);
+            if (HasOpenDefault && HasDefault(present) && !HasDefault(next))
+                return (0, new Declined(ProblemTable.BodyMalformed, DefaultUser.NotRemovable));
+
+            if (IsBelowSixthLevel() && (signer is null || next.Users.Values.Any(static user => user.NeedsSixthLevel)))
+            {
+                return (0, new Declined(
+                    ProblemTable.MemberTooOld with { IsRetryable = false },
+                    "ACL rules, and users without the cluster's key, need all nodes in this version, and then 'gache cluster upgrade'"));
+            }
 
             // A recovered shard may lack changes that another node still has. That node's copy must not replace this change.
             byte[] bytes = next.WithLeastNumber((ulong)time.GetUtcNow().ToUnixTimeSeconds()).Write(signer);
@@ -151,6 +244,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
                     ProblemTable.ValueTooLarge, $"all users and their rights together may have at most {AccessDocument.MaxBytes} bytes"));
             }
 
+            if (!TryWake(present)) return (0, new Declined(ProblemTable.DiskFull, "the users cannot be saved in the data folder"));
             ForwardedAnswer? answer = await PutAsync(bytes, known, end.Token).ConfigureAwait(false);
             if (answer is null)
             {
@@ -174,7 +268,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// answers.
     /// </summary>
     /// <param name="document">The number of the other node's document.</param>
-    public bool IsCatchingUpTo(ulong document) => IsBehind || (IsOlderThan(document) && Age < 2 * LongestStep);
+    public bool IsCatchingUpTo(ulong document) =>
+        IsBehind || (IsOlderThan(document) && Age < 2 * LongestStep && (HasKey || TakesUnsigned));
 
     /// <summary>Waits until the shard was asked once more. If nobody answers, this node uses the copy that it has.</summary>
     /// <param name="document">The number of a document that another node has. This node then waits for it, too.</param>
@@ -195,6 +290,23 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         await stop.CancelAsync().ConfigureAwait(false);
         await running.ConfigureAwait(false);
         stop.Dispose();
+    }
+
+    /// <summary>Ends the dormant state before the first user is stored. The saved copy tells the next start not to be open.</summary>
+    private bool TryWake(AccessDocument first)
+    {
+        lock (waking)
+        {
+            if (!isDormant) return true;
+            saved?.Write(first.Write(key: null));
+            if (saved is not null && saved.Read() is null) return false;
+            trust = Trust.Unsigned;
+            Step();
+            Use(first);
+            isDormant = false;
+            running = RunAsync();
+            return true;
+        }
     }
 
     private async Task RunAsync()
@@ -226,9 +338,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// <summary>Asks once. Returns true if the read waited for a change, so that the next read may follow at once.</summary>
     private async Task<bool> LookAsync()
     {
-        if (key != options.Key() || mustSignAgain)
+        if (key != options?.Key() || mustSignAgain)
         {
-            TakeKey(options.Key());
+            if (options is not null) TakeKey(options.Key());
             mustSignAgain = false;
             Know(0); // a new key may have signed another document
         }
@@ -260,7 +372,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             default:
                 if (rules is null && Age > PatienceAtStart) TakeSaved();
                 // This node has no saved copy, so there were no users when it last ran.
-                if (rules is null && Age > PatienceAtStart && options.IsOpenAtFirst) Use(null);
+                if (rules is null && Age > PatienceAtStart && IsOpenWithoutUsers) Use(null);
                 return false;
         }
     }
@@ -270,8 +382,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// </summary>
     private void TakeKey(ClusterKey next)
     {
-        if (document is not null && !next.Digits.Intersect(key.Digits).Any())
+        if (document is not null && !next.Digits.Intersect(key!.Digits).Any())
         {
+            trust = Trust.Signed; // an unsigned document must not bring the logins back
             Use(document.WithoutLogins());
             LogLoginsEnded(log);
         }
@@ -282,32 +395,63 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private void Take(byte[] bytes, ulong at)
     {
         bool isOwn = bytes.AsSpan().SequenceEqual(stored);
-        if (AccessDocument.Read(bytes, key, out bool isSignedByAll) is { } read)
+        if (Accept(bytes, key, out bool isUnsigned, out bool isSignedByAll) is { } read)
         {
             (foreignSince, foreignWarning) = (0, null);
-            if (document?.Number > read.Number) _ = StoreAsync(document, at); // a shard was lost, and a node stored an older copy again
+            if (IsNewer(document, read, isUnsigned)) _ = StoreAsync(document!, at); // a shard was lost, and a node stored an older copy
             else
             {
+                trust = isUnsigned ? Trust.Unsigned : Trust.Signed;
                 Use(read);
                 stored = bytes;
                 if (!isOwn) saved?.Write(bytes);
-                if (!isSignedByAll) _ = StoreAsync(read, at);
+                if (!isSignedByAll && !isUnsigned) _ = StoreAsync(read, at);
             }
+
+            Know(at);
+            return;
         }
-        else if (document is not null && AccessDocument.Read(stored, key, out _) is null)
+
+        IReadOnlyList<string> signers = AccessDocument.SignersOf(bytes);
+        isClosed |= AccessDocument.Closes(bytes);
+        if (signers.Count > 0 && (IsUnsigned || (!HasKey && trust == Trust.Nothing)))
         {
-            _ = StoreAsync(document, at); // the copy was valid before the key has changed
+            // This node cannot follow the changes any more. Its unsigned users must neither go on, nor come back after a restart.
+            trust = Trust.Signed;
+            Use(null);
+            saved?.Write(bytes);
+        }
+
+        if (rules is null) TakeSaved();
+        if (document is not null && (isUnsigned || Accept(stored, key, out _, out _) is null))
+        {
+            _ = StoreAsync(document, at); // the copy was valid before the key has changed, or a restore has brought unsigned users back
         }
         else
         {
             if (foreignSince == 0) foreignSince = time.GetTimestamp();
-            foreignWarning = WarningOfForeign(AccessDocument.SignersOf(bytes));
-            if (rules is null) TakeSaved();
-            if (rules is null) Use(null); // a document with a wrong signature counts as none
+            foreignWarning = !HasKey ? (isClosed ? NeedsKey : null)
+                : isUnsigned ? "the stored users do not count at this node, because they are unsigned: see gache access sign"
+                : WarningOfForeign(signers);
+            if (document is null) Use(null); // a document with a wrong signature gives no rights
         }
 
         Know(at);
     }
+
+    /// <summary>Returns a stored document if it counts at this node; else null.</summary>
+    private AccessDocument? Accept(ReadOnlyMemory<byte> bytes, ClusterKey? signer, out bool isUnsigned, out bool isSignedByAll)
+    {
+        isUnsigned = isSignedByAll = false;
+        if (signer is not null && AccessDocument.Read(bytes, signer, out isSignedByAll) is { } signed) return signed;
+        AccessDocument? unsigned = AccessDocument.ReadUnsigned(bytes);
+        isUnsigned = unsigned is not null;
+        return TakesUnsigned ? unsigned : null;
+    }
+
+    /// <summary>Returns true if this node's copy wins over a stored document. An unsigned copy never wins over a signed one.</summary>
+    private bool IsNewer(AccessDocument? copy, AccessDocument read, bool isReadUnsigned) =>
+        copy?.Number > read.Number && (isReadUnsigned || !IsUnsigned);
 
     /// <summary>
     /// Handles the answer that there is no document. If there was one, its slot was lost with its shard, and this node stores its copy
@@ -324,7 +468,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     private void TakeSaved()
     {
-        if (saved?.Read() is not { } bytes || AccessDocument.Read(bytes, key, out _) is not { } read) return;
+        if (saved?.Read() is not { } bytes || Accept(bytes, key, out _, out _) is not { } read) return;
         stored = bytes;
         Use(read);
         LogSaved(log);
@@ -332,9 +476,11 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     private void Use(AccessDocument? next)
     {
-        if (next is null && document is null && rules is not null) return;
+        isClosed |= next is not null;
+        AccessDocument used = next ?? (IsOpenWithoutUsers ? OpenAtFirst : AccessDocument.Empty);
+        if (used == rules?.Document) return;
         document = next;
-        rules = AccessRules.After(rules, next ?? (options.IsOpenAtFirst ? OpenAtFirst : AccessDocument.Empty), time.GetUtcNow(), this);
+        rules = AccessRules.After(rules, used, time.GetUtcNow(), this);
         firstRules.TrySetResult();
     }
 
@@ -343,23 +489,29 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// </summary>
     private async Task StoreAsync(AccessDocument valid, ulong over)
     {
-        ForwardedAnswer? answer = await PutAsync(valid.Write(key), over, stop.Token).ConfigureAwait(false);
+        ForwardedAnswer? answer = await PutAsync(valid.Write(IsUnsigned ? null : key), over, stop.Token).ConfigureAwait(false);
         if (answer is not { Status: < (int)HttpStatusCode.MultipleChoices }) mustSignAgain = true;
     }
 
-    private async Task<(AccessDocument? Document, ulong Revision, Declined? Why)> ReadAsync(ClusterKey signer, CancellationToken cancel)
+    private async Task<(Found? Found, Declined? Why)> ReadAsync(ClusterKey? signer, CancellationToken cancel)
     {
         ForwardedAnswer? answer = await ask(new ForwardedRequest(1, "GET", Target, [], default), cancel).ConfigureAwait(false);
         if (answer is null)
-            return (null, 0, new Declined(ProblemTable.NoLeader, "the shard that keeps the rights does not answer; nothing was changed"));
-        if (answer.Status == (int)HttpStatusCode.NotFound) return (document ?? AccessDocument.Begin(time.GetUtcNow()), 0, null);
-        if (answer.Status != (int)HttpStatusCode.OK) return (null, 0, Declined.Read(answer.Status, answer.Body));
-        (AccessDocument? read, AccessDocument? copy) = (AccessDocument.Read(answer.Body, signer, out _), document);
-        if (read is null || copy?.Number > read.Number) read = copy; // a recovered shard may have older rights
-        if (read is not null) return (read, RevisionOf(answer), null);
-        return foreignSince != 0 && time.GetElapsedTime(foreignSince) >= Old
-            ? (AccessDocument.Begin(time.GetUtcNow()), RevisionOf(answer), null)
-            : (null, 0, new Declined(
+            return (null, new Declined(ProblemTable.NoLeader, "the shard that keeps the rights does not answer; nothing was changed"));
+        bool isMissing = answer.Status == (int)HttpStatusCode.NotFound;
+        if (!isMissing && answer.Status != (int)HttpStatusCode.OK) return (null, Declined.Read(answer.Status, answer.Body));
+        (ReadOnlyMemory<byte> bytes, ulong at) = isMissing ? default : (answer.Body, RevisionOf(answer));
+        (AccessDocument? read, AccessDocument? copy) = (Accept(bytes, signer, out bool isUnsigned, out _), document);
+        bool isForeign = read is null && AccessDocument.SignersOf(bytes).Count > 0;
+        if (!HasKey && (isForeign || trust == Trust.Signed)) return (null, new Declined(ProblemTable.PathUnknown, NeedsKey));
+
+        // A recovered shard may have older rights.
+        if (read is not null && !IsNewer(copy, read, isUnsigned)) return (new(read, at, isUnsigned), null);
+        if (copy is not null && !(isForeign && IsUnsigned)) return (new(copy, at, IsUnsigned), null);
+        AccessDocument first = AccessDocument.Begin(time.GetUtcNow());
+        return isMissing || !HasKey || (foreignSince != 0 && time.GetElapsedTime(foreignSince) >= Old)
+            ? (new(first, at, IsUnsigned: !HasKey), null)
+            : (null, new Declined(
                 ProblemTable.AccessUnknown,
                 "the stored rights were signed with another key. Nodes that know them sign them again when they have the new key. "
                 + "If no node does so within a minute, you can give the rights again"));
@@ -369,7 +521,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         new ForwardedRequest(1, "PUT", Target, [known == 0 ? new("If-None-Match", "*") : new("If-Match", TagOf(known))], bytes), cancel);
 
     /// <summary>Waits until this node has a copy of this revision or a later one, for a second at most.</summary>
-    private async Task AwaitAsync(ulong wanted)
+    public async Task AwaitAsync(ulong wanted)
     {
         using var end = new CancellationTokenSource(TimeSpan.FromSeconds(1), time);
         while (Revision < wanted && !end.IsCancellationRequested)
@@ -390,6 +542,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         $"the stored users do not count, because they were signed with another key{string.Concat(signers.Select(one => $" {one}"))}. "
         + "If they come from a backup, restore it with --cluster-key and --retired-key. Otherwise add the users again";
 
+    private static bool HasDefault(AccessDocument users) => users.Users.ContainsKey(Passwords.DefaultUser);
+
     private static string TagOf(ulong revision) => string.Create(CultureInfo.InvariantCulture, $"\"{revision}\"");
 
     private static ulong RevisionOf(ForwardedAnswer answer) =>
@@ -409,6 +563,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     [LoggerMessage(EventId = 412, Level = LogLevel.Error,
         Message = "could not ask for the rights because of a fault in the server; this node asks again")]
     private static partial void LogFault(ILogger log, Exception fault);
+
+    /// <summary>The document that a change starts from, and the revision that it replaces.</summary>
+    private sealed record Found(AccessDocument Document, ulong Revision, bool IsUnsigned);
 }
 
 /// <summary>A copy of the rights that is still there after a restart. In production it is a file, and in tests it is in memory.</summary>

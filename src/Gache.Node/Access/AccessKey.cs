@@ -99,7 +99,7 @@ internal sealed class AccessKey(Router router, Func<IShard?> shard)
     }
 
     /// <summary>Returns the revision or the time in a header; 0 if there is none.</summary>
-    private static ulong NumberIn(ForwardedRequest request, string header)
+    public static ulong NumberIn(ForwardedRequest request, string header)
     {
         string? text = request.Headers.FirstOrDefault(one => one.Key == header).Value?.Trim('"');
         return ulong.TryParse(text, CultureInfo.InvariantCulture, out ulong number) ? number : 0;

@@ -29,18 +29,36 @@ internal sealed partial class AccessLog(ILogger log, LoggedKeys keys, TimeProvid
     /// <summary>The number of requests without a login.</summary>
     public long Anonymous => Interlocked.Read(ref anonymous);
 
+    /// <summary>The last refusals of Redis commands.</summary>
+    public RefusalHistory History { get; } = new(time);
+
     /// <summary>Counts a request without a login.</summary>
     public void CountAnonymous() => Interlocked.Increment(ref anonymous);
 
     /// <summary>Records a refused command of the Redis protocol.</summary>
     /// <param name="grant">The rights of the client.</param>
+    /// <param name="tried">The user whose login has failed; null if this was no login.</param>
     /// <param name="address">The client's address.</param>
     /// <param name="command">The name of the command.</param>
     /// <param name="key">Its first key; empty if it has none.</param>
     /// <param name="status">The status that HTTP would have: 401 or 403.</param>
-    public void Refused(Grant grant, string address, string command, ReadOnlySpan<byte> key, int status)
+    public void Refused(Grant grant, string? tried, string address, string command, ReadOnlySpan<byte> key, int status)
     {
-        if (CountRefusal(status)) Write(grant, address, command, key.IsEmpty ? "-" : KeyNames.Of(key, keys), status, isRefused: true);
+        if (!CountRefusal(status)) return;
+        Write(grant, address, command, key.IsEmpty ? "-" : KeyNames.Of(key, keys), status, isRefused: true, tried);
+    }
+
+    /// <summary>Writes a line for each user that a change has made, changed or removed.</summary>
+    public void Changed(Grant grant, string address, AccessDocument from, AccessDocument to)
+    {
+        string by = NameOf(grant);
+        foreach (string name in from.Users.Keys.Union(to.Users.Keys))
+        {
+            (AccessUser? last, AccessUser? next) = (from.Users.GetValueOrDefault(name), to.Users.GetValueOrDefault(name));
+            if (ReferenceEquals(last, next)) continue;
+            (string before, string after) = (AccessText.Describe(last), AccessText.Describe(next));
+            if (before != after) LogChanged(log, by, address, name, before, after);
+        }
     }
 
     /// <summary>Counts a refusal with the status 401 or 403.</summary>
@@ -52,15 +70,16 @@ internal sealed partial class AccessLog(ILogger log, LoggedKeys keys, TimeProvid
     }
 
     /// <summary>Writes the line about a refusal, or about a request that is always logged.</summary>
-    public void Write(Grant? grant, string address, string method, string target, int status, bool isRefused)
+    public void Write(Grant? grant, string address, string method, string target, int status, bool isRefused, string? tried = null)
     {
-        (string user, string token) = (NameOf(grant), grant?.Token ?? "");
+        (string user, string token) = tried is null ? (NameOf(grant), grant?.Token ?? "") : (tried, "");
         if (isRefused) LogRefused(log, user, token, address, method, target, status);
         else LogDone(log, user, token, address, method, target, status);
     }
 
     /// <summary>Returns the name of a client, for log lines.</summary>
-    public static string NameOf(Grant? grant) => grant is null ? "unknown" : grant.Token.Length > 0 ? grant.Name : $"({grant.Name})";
+    public static string NameOf(Grant? grant) =>
+        grant is null ? "unknown" : grant.IsOpen ? $"({AccessDocument.Anyone})" : grant.Token.Length > 0 ? grant.Name : $"({grant.Name})";
 
     private bool MayWrite()
     {
@@ -75,6 +94,10 @@ internal sealed partial class AccessLog(ILogger log, LoggedKeys keys, TimeProvid
     [LoggerMessage(EventId = 413, Level = LogLevel.Information,
         Message = "access: {User} (token '{Token}', from {Address}): {Method} {Target} {Status}")]
     private static partial void LogDone(ILogger log, string user, string token, string address, string method, string target, int status);
+
+    [LoggerMessage(EventId = 425, Level = LogLevel.Information,
+        Message = "access: {User} (from {Address}) changed the user {Name} from [{Before}] to [{After}]")]
+    private static partial void LogChanged(ILogger log, string user, string address, string name, string before, string after);
 
     [LoggerMessage(EventId = 414, Level = LogLevel.Warning,
         Message = "access refused: {User} (token '{Token}', from {Address}): {Method} {Target} {Status}")]

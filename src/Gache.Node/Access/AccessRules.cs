@@ -1,20 +1,26 @@
 using System.Security.Cryptography;
 using System.Text;
 using Gache.Primitives;
+using Gache.Primitives.Keys;
 
 namespace Gache.Node.Access;
 
 /// <summary>The rights of one document, in a form that each request can be checked against.</summary>
 internal sealed class AccessRules
 {
+    /// <summary>Stands for the id of a token in the grant of a user as such.</summary>
+    public const string UserToken = "user";
+
     /// <summary>Stands in place of a token's id if a client's certificate names the user.</summary>
     private const string Certificate = "certificate";
 
-    private readonly Dictionary<string, Grant> byHash;
-    private readonly Dictionary<string, Grant> byName = [];
+    /// <summary>The logins of all users that are on. Two users may have the same password, so its hash cannot be the key.</summary>
+    private readonly Dictionary<(string Name, string Id), (string Proof, Grant Grant)> logins = [];
 
-    private AccessRules(AccessDocument document, Grant anyone, Dictionary<string, Grant> byHash) =>
-        (Document, Anyone, this.byHash) = (document, anyone, byHash);
+    /// <summary>Only random tokens. A password here would log in without a name, and without the limit on guessing.</summary>
+    private readonly Dictionary<string, Grant> byHash = [];
+
+    private AccessRules(AccessDocument document, Grant anyone) => (Document, Anyone) = (document, anyone);
 
     /// <summary>The document.</summary>
     public AccessDocument Document { get; }
@@ -31,55 +37,69 @@ internal sealed class AccessRules
     /// <param name="keeper">Keeps the rules, and knows whether they may be old; null if they never are.</param>
     public static AccessRules After(AccessRules? before, AccessDocument document, DateTimeOffset now, AccessKeeper? keeper = null)
     {
-        var grants = new Dictionary<string, Grant>();
-        foreach ((string name, AccessUser user) in document.Users)
+        AccessUser anyone = document.Users.GetValueOrDefault(AccessDocument.Anyone) ?? AccessUser.Nobody;
+        var rules = new AccessRules(document, Next(before?.Anyone, AccessDocument.Anyone, "", anyone, null, keeper));
+        foreach ((string name, AccessUser user) in document.Users.Where(static one => !one.Value.IsOff))
+        {
+            bool isEverybody = name == AccessDocument.Anyone || (name == Passwords.DefaultUser && user.TakesAnyPassword);
+            if (!isEverybody) Add(name, Certificate, "", user, ends: null);
+            Add(name, UserToken, $"{user.Generation}", user, ends: null);
+            if (user.TakesAnyPassword) Add(name, Passwords.NoPassword, "", user, ends: null);
             foreach ((string id, AccessToken token) in user.Tokens)
-                grants[token.Hash] = Next(before?.byHash.GetValueOrDefault(token.Hash), name, id, user, token.Ends, keeper);
+            {
+                Grant grant = Add(name, id, token.Hash, user, token.Ends);
+                if (!token.IsPassword) rules.byHash[token.Hash] = grant;
+            }
+        }
 
         if (before is not null && Planted.Is(PlantedFault.RevokedTokenWorks))
-            foreach ((string hash, Grant old) in before.byHash) grants.TryAdd(hash, old);
+        {
+            foreach ((string hash, Grant old) in before.byHash) rules.byHash.TryAdd(hash, old);
+            return rules;
+        }
 
-        Grant anyone = Next(
-            before?.Anyone, AccessDocument.Anyone, "", document.Users.GetValueOrDefault(AccessDocument.Anyone) ?? AccessUser.Nobody, null,
-            keeper);
-        foreach ((string hash, Grant old) in before?.byHash ?? [])
-            if (grants.GetValueOrDefault(hash) != old) old.End();
-
-        var rules = new AccessRules(document, anyone, grants);
-        foreach ((string name, AccessUser user) in document.Users.Where(static one => one.Key != AccessDocument.Anyone))
-            rules.byName[name] = Next(before?.FindUser(name), name, Certificate, user, null, keeper);
-        foreach ((string name, Grant old) in before?.byName ?? [])
-            if (rules.FindUser(name) != old) old.End();
+        foreach (((string, string) login, (_, Grant old)) in before?.logins ?? [])
+            if (rules.logins.GetValueOrDefault(login).Grant != old) old.End();
 
         rules.EndTokens(now);
         return rules;
+
+        Grant Add(string name, string id, string proof, AccessUser user, DateTimeOffset? ends)
+        {
+            (string Proof, Grant Grant)? old = before?.logins.GetValueOrDefault((name, id));
+            Grant grant = Next(old?.Proof == proof ? old.Value.Grant : null, name, id, user, ends, keeper);
+            rules.logins[(name, id)] = (proof, grant);
+            return grant;
+        }
     }
 
     /// <summary>Returns the rights of the owner of a token; null if there is no such token, or if it has ended.</summary>
     public Grant? Find(ReadOnlySpan<char> token) => byHash.GetValueOrDefault(HashOf(token)) is { HasEnded: false } grant ? grant : null;
 
-    /// <summary>Returns the rights of the user that a checked certificate names; null if no such user may log in.</summary>
-    public Grant? FindUser(string name) => byName.GetValueOrDefault(name);
-
     /// <summary>Returns the rights of a user that another node names; null if the token or the user is gone.</summary>
-    public Grant? Find(ForwardedLogin login) => login.Token.Length == 0 ? Anyone
-        : login.Token == Certificate ? FindUser(login.Name)
-        : Document.Users.GetValueOrDefault(login.Name)?.Tokens.GetValueOrDefault(login.Token) is { } token
-            && byHash.GetValueOrDefault(token.Hash) is { HasEnded: false } grant ? grant
-        : null;
+    public Grant? Find(ForwardedLogin login) => login.Token.Length == 0 ? Anyone : Find(login.Name, login.Token);
+
+    /// <summary>Returns the rights of a user that is on, or null. They outlive its passwords, and end when it is off or removed.</summary>
+    public Grant? FindForConnection(string name) => Find(name, UserToken);
+
+    /// <summary>Returns the rights of the user that a checked certificate names; null if no such user may log in.</summary>
+    public Grant? FindUser(string name) => Find(name, Certificate);
+
+    /// <summary>Returns the rights of a user that is on and has <c>nopass</c>, or null. They end with that rule.</summary>
+    public Grant? FindWithoutPassword(string name) => Find(name, Passwords.NoPassword);
 
     /// <summary>Returns the stored passwords of a user that have not ended, each with its rights.</summary>
     public (string Hash, Grant Grant)[] PasswordsOf(string name) =>
     [
-        .. (Document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody).Tokens.Values
-            .Where(token => token.IsPassword && !byHash[token.Hash].HasEnded)
-            .Select(token => (token.Hash, byHash[token.Hash])),
+        .. (Document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody).Tokens
+            .Where(token => token.Value.IsPassword && Find(name, token.Key) is not null)
+            .Select(token => logins[(name, token.Key)]),
     ];
 
     /// <summary>Ends the grants of expired tokens.</summary>
     public void EndTokens(DateTimeOffset now)
     {
-        foreach (Grant grant in byHash.Values)
+        foreach ((_, Grant grant) in logins.Values)
             if (grant.Ends <= now && !grant.HasEnded) grant.End();
     }
 
@@ -90,10 +110,11 @@ internal sealed class AccessRules
         return Convert.ToHexStringLower(SHA256.HashData(bytes.AsSpan(0, Encoding.UTF8.GetBytes(token, bytes))));
     }
 
+    private Grant? Find(string name, string id) => logins.GetValueOrDefault((name, id)).Grant is { HasEnded: false } grant ? grant : null;
+
     private static Grant Next(Grant? old, string name, string token, AccessUser user, DateTimeOffset? ends, AccessKeeper? keeper)
     {
-        if (old is null || old.HasEnded || old.Name != name || old.Token != token || old.Ends != ends)
-            return new Grant(name, token, user, ends, keeper);
+        if (old is null || old.HasEnded || old.Ends != ends) return new Grant(name, token, user, ends, keeper);
         old.Change(user);
         return old;
     }

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using System.Text.Json;
 using Gache.Node.Json;
 using Gache.Primitives;
@@ -22,7 +23,21 @@ internal static class AccessText
         WritePrefixes(json, "write", user.Write);
         foreach ((string name, Rights role) in Roles)
             if ((user.Roles & role) != 0) json.WriteBoolean(name, true);
+
+        if (user.Rules is { } rules) json.WriteString("rules"u8, rules.Text);
+        if (user.IsOff) json.WriteBoolean("off"u8, true);
+        if (user.TakesAnyPassword) json.WriteBoolean("nopass"u8, true);
     }
+
+    /// <summary>Describes a user for the log: its rights, and the ids of its tokens and passwords.</summary>
+    public static string Describe(AccessUser? user) => user is null ? "no user" : string.Join(' ',
+    [
+        .. UserRules.FlagsOf(user),
+        .. user.Read.Select(static prefix => $"--read '{Encoding.UTF8.GetString(prefix)}'"),
+        .. user.Write.Select(static prefix => $"--write '{Encoding.UTF8.GetString(prefix)}'"),
+        .. user.Rules is { } rules ? [rules.Text] : Roles.Where(one => user.Roles.HasFlag(one.Role)).Select(static one => $"--{one.Name}"),
+        .. user.Tokens.Select(static token => $"{(token.Value.IsPassword ? "password" : "token")}-id={token.Key}"),
+    ]).ReplaceLineEndings(" ");
 
     /// <summary>Writes a user as clients see it: with the ids of its tokens, and without their hashes.</summary>
     public static void WriteUser(Utf8JsonWriter json, string name, AccessUser user)

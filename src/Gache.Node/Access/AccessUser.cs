@@ -1,3 +1,5 @@
+using Gache.Commands;
+using Gache.Commands.Acl;
 using static Gache.Commands.KeyRights;
 
 namespace Gache.Node.Access;
@@ -22,19 +24,57 @@ internal sealed record AccessUser
     /// <summary>The tokens by their ids.</summary>
     public IReadOnlyDictionary<string, AccessToken> Tokens { get; init; } = new Dictionary<string, AccessToken>();
 
+    /// <summary>The ACL rules, which take the place of prefixes and roles; null if the user has none.</summary>
+    public AclRules? Rules { get; private init; }
+
+    /// <summary>True if the user cannot log in.</summary>
+    public bool IsOff { get; init; }
+
+    /// <summary>True after the rule <c>nopass</c>.</summary>
+    public bool TakesAnyPassword { get; init; }
+
+    /// <summary>Changes when the connections that outlive the user's passwords must end, as for a new user of the same name.</summary>
+    public ulong Generation { get; init; }
+
+    /// <summary>True if the user has something that versions before feature level 6 do not know.</summary>
+    public bool NeedsSixthLevel => Rules is not null || IsOff || TakesAnyPassword || Generation != 0
+        || Tokens.Values.Any(static token => token.RedisHash is not null);
+
+    /// <summary>Returns the user with ACL rules in place of its rights. Only rules that allow everything give a role.</summary>
+    public AccessUser WithRules(AclRules rules) =>
+        this with { Rules = rules, Read = [], Write = [], Roles = rules.AllowsAll ? Rights.Admin : Rights.None };
+
+    /// <summary>Returns the user without one token or password, or without all. The connections that may have used it end.</summary>
+    public AccessUser Revoke(string? id = null)
+    {
+        bool endsConnections = id is null ? NeedsSixthLevel : Tokens.GetValueOrDefault(id)?.RedisHash is not null;
+        return this with
+        {
+            Tokens = Tokens.Where(token => id is not null && token.Key != id).ToDictionary(),
+            TakesAnyPassword = TakesAnyPassword && id is not null,
+            Generation = endsConnections ? Generation + 1 : Generation,
+        };
+    }
+
     /// <summary>Returns true if the user has the rights for a key, or for all keys that begin with these bytes.</summary>
-    public bool May(Rights rights, ReadOnlySpan<byte> key) => Has(Rights.Admin)
-        || (((rights & Rights.Read) == 0 || Covers(Read, key))
-            && ((rights & Rights.Write) == 0 || Covers(Write, key))
-            && Has(rights & ~(Rights.Read | Rights.Write)));
+    public bool May(Rights rights, ReadOnlySpan<byte> key, bool isPrefix = false)
+    {
+        if (Has(Rights.Admin)) return true;
+        if (!Has(rights & ~(Rights.Read | Rights.Write))) return false;
+        return Rules?.AllowsKey((KeyAccess)rights, key, isPrefix)
+            ?? (((rights & Rights.Read) == 0 || Covers(Read, key)) && ((rights & Rights.Write) == 0 || Covers(Write, key)));
+    }
 
     /// <summary>Returns true if the user has all of these roles.</summary>
     public bool Has(Rights roles) => (Roles & Rights.Admin) != 0 || (Roles & roles) == roles;
 
     /// <summary>Returns true if the user has all rights that another user has.</summary>
-    public bool MayAllOf(AccessUser other) =>
-        Has(other.Roles)
-            && (Has(Rights.Admin) || (other.Read.All(prefix => Covers(Read, prefix)) && other.Write.All(prefix => Covers(Write, prefix))));
+    public bool MayAllOf(AccessUser other) => Has(Rights.Admin) || (Has(other.Roles) && (Rules, other.Rules) switch
+    {
+        (null, null) => other.Read.All(prefix => Covers(Read, prefix)) && other.Write.All(prefix => Covers(Write, prefix)),
+        ({ } own, { } others) => own.Includes(others),
+        _ => false,
+    });
 }
 
 /// <summary>The stored form of a token. The token itself is sent once, to the client that asked for it, and is stored nowhere.</summary>
@@ -43,6 +83,17 @@ internal sealed record AccessUser
 /// <param name="Made">When it was made; null if a node of an earlier version made it, or wrote the document since.</param>
 internal sealed record AccessToken(string Hash, DateTimeOffset? Ends, DateTimeOffset? Made = null)
 {
-    /// <summary>True if a person has chosen the secret. <see cref="Hash"/> is then a <see cref="PasswordHash"/>.</summary>
-    public bool IsPassword => PasswordHash.Is(Hash);
+    /// <summary>The beginning of each random token.</summary>
+    public const string Prefix = "gache_";
+
+    private const string RedisPrefix = "redis-sha256$";
+
+    /// <summary>True if a person has chosen the secret. <see cref="Hash"/> then begins with the name of its kind.</summary>
+    public bool IsPassword => Hash.Contains('$', StringComparison.Ordinal);
+
+    /// <summary>The SHA-256 of a password that an ACL rule has given; null for all others.</summary>
+    public string? RedisHash => Hash.StartsWith(RedisPrefix, StringComparison.Ordinal) ? Hash[RedisPrefix.Length..] : null;
+
+    /// <summary>Returns the stored form of the password with this SHA-256.</summary>
+    public static AccessToken OfRedis(string hash, DateTimeOffset? made = null) => new(RedisPrefix + hash, Ends: null, made);
 }

@@ -3,16 +3,17 @@ using System.Net;
 using System.Runtime.CompilerServices;
 using System.Security.Cryptography;
 using System.Text;
+using Gache.Node.Problems;
 using Gache.Primitives.Keys;
 
 namespace Gache.Node.Access;
 
 /// <summary>Finds the rights that belong to a token or a password, for all protocols (P13). See DESIGN.md, "Passwords".</summary>
-/// <param name="keeper">This node's copy of the users; null without the cluster's key.</param>
+/// <param name="keeper">This node's copy of the users.</param>
 /// <param name="required">The passwords of <c>--requirepass</c>; null if there are none.</param>
 /// <param name="time">The clock that slows down guessing.</param>
 #pragma warning disable CA1001 // A semaphore without a wait handle holds nothing that must be disposed.
-internal sealed class Authenticator(AccessKeeper? keeper, RequiredPasswords? required, TimeProvider time)
+internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? required, TimeProvider time)
 #pragma warning restore CA1001
 {
     private readonly GuessLimit guesses = new(time);
@@ -20,25 +21,36 @@ internal sealed class Authenticator(AccessKeeper? keeper, RequiredPasswords? req
     private readonly SemaphoreSlim hashing = new(1); // slow hashes take one processor at most
     private int slowHashes;
 
-    /// <summary>This node's copy of the users; null without the cluster's key.</summary>
-    public AccessKeeper? Keeper => keeper;
+    /// <summary>This node's copy of the users.</summary>
+    public AccessKeeper Keeper => keeper;
 
     /// <summary>The passwords of <c>--requirepass</c>; null if there are none.</summary>
     public RequiredPasswords? Required => required;
 
     /// <summary>The rights of a client without a login; null while a starting node does not know them.</summary>
-    public Grant? Anyone => keeper is not null ? keeper.Rules?.Anyone : required?.Anyone ?? Grant.Nobody;
+    /// <remarks>At a node without the key the password decides, so that such a node never waits for the shard with the rights.</remarks>
+    public Grant? Anyone
+    {
+        get
+        {
+            AccessRules? rules = keeper.Rules;
+            if (keeper.HasOpenDefault) return rules?.FindWithoutPassword(Passwords.DefaultUser) ?? rules?.Anyone;
+            if (keeper.HasKey || required is null) return rules?.Anyone;
+            bool isStored = !required.Current.IsOptional && rules?.Document.Users.ContainsKey(AccessDocument.Anyone) is true;
+            return isStored ? rules!.Anyone : required.Anyone;
+        }
+    }
+
+    /// <summary>The answer to a wrong login.</summary>
+    public Declined WrongLogin => keeper.HasKey ? Refused.Ended : Refused.WrongPassword;
 
     /// <summary>The number of slow hashes that logins have needed.</summary>
     public int SlowHashes => Volatile.Read(ref slowHashes);
 
     /// <summary>Returns the rights of a client that has sent no login: those of its certificate's user, or <see cref="Anyone"/>.</summary>
     /// <param name="certifiedName">The name in the client's checked certificate; null if there is none.</param>
-    public Grant? FindWithoutLogin(string? certifiedName)
-    {
-        Grant? anyone = Anyone;
-        return anyone is null || certifiedName is null ? anyone : keeper?.Rules?.FindUser(certifiedName) ?? anyone;
-    }
+    public Grant? FindWithoutLogin(string? certifiedName) =>
+        certifiedName is null ? Anyone : keeper.Rules is { } rules ? rules.FindUser(certifiedName) ?? Anyone : null;
 
     /// <summary>Checks a login. A token never waits.</summary>
     /// <param name="name">The user's name; null if the client gave none.</param>
@@ -47,17 +59,22 @@ internal sealed class Authenticator(AccessKeeper? keeper, RequiredPasswords? req
     public async ValueTask<LoginResult> CheckAsync(string? name, string secret, IPAddress? address)
     {
         string user = name ?? Passwords.DefaultUser;
-        if (Passwords.FaultOf(secret) is not null) return LoginResult.Wrong; // PBKDF2 would ignore zero bytes at the end
-        AccessRules? rules = keeper?.Rules;
+        AccessRules? rules = keeper.Rules;
         if (rules?.Find(secret) is { } owner)
         {
-            // Programs name Redis's default user beside a token. Unless there is such a user, it stands for the token's owner.
-            bool isNamed = name is not null && (name != Passwords.DefaultUser || rules.Document.Users.ContainsKey(name));
+            // Programs name Redis's default user beside a token. Unless gache access has made that user, it is the token's owner.
+            bool isNamed = name is not null
+                && (name != Passwords.DefaultUser || rules.Document.Users.GetValueOrDefault(name) is { Rules: null });
             if (!isNamed || name == owner.Name) return LoginResult.Of(owner);
         }
 
+        // The open default user of a lone node must not outlast the day on which that node gets a password or a key.
+        bool mayLackPassword = user != Passwords.DefaultUser || keeper.HasOpenDefault;
+        if (mayLackPassword && rules?.FindWithoutPassword(user) is { } open) return WithUser(LoginResult.Of(open), rules);
+        if (Passwords.FaultOf(secret) is not null) return LoginResult.Wrong; // PBKDF2 would ignore zero bytes at the end
         RequiredPasswords? ofNode = user == Passwords.DefaultUser ? required : null;
         (string Hash, Grant Grant)[] stored = rules?.PasswordsOf(user) ?? [];
+        if (ofNode is not null) stored = [.. stored.Where(static one => PasswordHash.Is(one.Hash))]; // the option replaces ACL rules
         LoginResult result = LoginResult.Wrong;
         if (ofNode is not null || stored.Length > 0)
         {
@@ -70,12 +87,26 @@ internal sealed class Authenticator(AccessKeeper? keeper, RequiredPasswords? req
         }
 
         return result.Grant is { HasEnded: true } ? LoginResult.Wrong
-            : result.Outcome == LoginOutcome.Wrong && keeper is not null && rules is null ? new LoginResult(LoginOutcome.UsersUnknown)
+            : result.Outcome == LoginOutcome.Wrong && rules is null && NeedsUsers(name, secret) ? new LoginResult(LoginOutcome.UsersUnknown)
+            : stored.Any(one => one.Grant == result.Grant && one.Grant.Ends is null && !PasswordHash.Is(one.Hash))
+                ? WithUser(result, rules!)
             : result;
     }
 
+    /// <summary>Returns false if <c>--requirepass</c> alone decides about a login.</summary>
+    public bool NeedsUsers(string? name, string secret) => keeper.HasKey || required is null || name is not (null or Passwords.DefaultUser)
+        || secret.StartsWith(AccessToken.Prefix, StringComparison.Ordinal);
+
+    /// <summary>Names the user of a failed login for logs. An unknown name is not shown, because it may be a misplaced password.</summary>
+    public string NameInLog(string? name) => name is null or Passwords.DefaultUser ? Passwords.DefaultUser
+        : keeper.Rules?.Document.Users.ContainsKey(name) is true ? name
+        : "(unknown)";
+
     /// <summary>Returns the form in which passwords are compared. Its length tells nothing about them.</summary>
     public static byte[] DigestOf(string password) => SHA256.HashData(Encoding.UTF8.GetBytes(password));
+
+    private static LoginResult WithUser(LoginResult result, AccessRules rules) =>
+        result with { OfConnection = rules.FindForConnection(result.Grant!.Name) };
 
     private static bool AreEqual(byte[] one, byte[] other) => CryptographicOperations.FixedTimeEquals(one, other);
 
@@ -83,6 +114,9 @@ internal sealed class Authenticator(AccessKeeper? keeper, RequiredPasswords? req
     private async ValueTask<Grant?> FindStoredAsync(
         (string Hash, Grant Grant)[] stored, string password, byte[] digest, CancellationToken late)
     {
+        byte[] ofRedis = Encoding.UTF8.GetBytes(AccessToken.OfRedis(Convert.ToHexStringLower(digest)).Hash);
+        if (Array.Find(stored, one => AreEqual(Encoding.UTF8.GetBytes(one.Hash), ofRedis)).Grant is { } quick) return quick;
+        stored = [.. stored.Where(static one => PasswordHash.Is(one.Hash))];
         bool areAllVerified = stored.All(one => IsVerified(one.Grant));
         Grant? found = FindVerified();
         if (found is not null || areAllVerified) return found;
@@ -119,6 +153,9 @@ internal sealed record LoginResult(LoginOutcome Outcome, Grant? Grant = null)
 {
     /// <summary>The result for a wrong name, token or password.</summary>
     public static readonly LoginResult Wrong = new(LoginOutcome.Wrong);
+
+    /// <summary>The rights of a Redis connection, if it outlives this password as it does in Redis; else null.</summary>
+    public Grant? OfConnection { get; init; }
 
     /// <summary>Returns the result of an accepted login.</summary>
     public static LoginResult Of(Grant grant) => new(LoginOutcome.Accepted, grant);

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Commands.Acl;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
 using Gache.Store;
@@ -75,11 +76,12 @@ internal sealed class Grant
     /// <summary>True if the login is not valid any more.</summary>
     public bool HasEnded => hasEnded;
 
-    /// <summary>True if there is any key that may be read or written.</summary>
-    public bool HasKeys => IsOpen || User.Has(Rights.Admin) || User.Read.Count + User.Write.Count > 0;
+    /// <summary>False if there is surely no key that may be read or written.</summary>
+    public bool HasKeys => IsOpen || User.Has(Rights.Admin) || User.Read.Count + User.Write.Count > 0 || User.Rules is not null;
 
     /// <summary>The rights for a command that the leader checks. Read them after the permit, which ends if they shrink.</summary>
-    public KeyRights KeyRights => User is var user && (IsOpen || user.Has(Rights.Admin)) ? KeyRights.All : new(user.Read, user.Write);
+    public KeyRights KeyRights =>
+        User is var user && (IsOpen || user.Has(Rights.Admin)) ? KeyRights.All : user.Rules?.Rights ?? new(user.Read, user.Write);
 
     /// <summary>The permit for all that the user may do now. It does not say whether that is enough for a request.</summary>
     public Permit Present => present;
@@ -101,7 +103,7 @@ internal sealed class Grant
     {
         OnePermit permit = present;
         bool isOwn = ReservedKeys.IsReserved(prefix) || ((rights & Rights.Write) != 0 && ReservedKeys.MayBeUnder(prefix));
-        return IsOpen || (!hasEnded && !isOwn && permit.User.May(rights, prefix)) ? permit : null;
+        return IsOpen || (!hasEnded && !isOwn && permit.User.May(rights, prefix, isPrefix: true)) ? permit : null;
     }
 
     /// <summary>Returns a permit if the client has the roles, else null.</summary>
@@ -110,6 +112,26 @@ internal sealed class Grant
         OnePermit permit = present;
         return IsOpen || (!hasEnded && permit.User.Has(roles)) ? permit : null;
     }
+
+    /// <summary>Returns a permit for a Redis command that needs roles, else null. Call it only while that command runs.</summary>
+    /// <remarks>A user with ACL rules needs no role, because its rules have allowed the command before it began.</remarks>
+    public Permit? ForCommand(Rights roles) => present is { User.Rules: not null } permit && !hasEnded ? permit : For(roles);
+
+    /// <summary>Returns the first of these commands that the user's ACL rules forbid; null if there is none.</summary>
+    /// <remarks>Call it after you have the permit, which ends if the rules shrink.</remarks>
+    public AclCommand? FindForbidden(ReadOnlySpan<AclCommand> commands)
+    {
+        if (User.Rules is not { } rules) return null;
+        foreach (AclCommand command in commands)
+            if (!rules.Commands.Allows(command)) return command;
+
+        return null;
+    }
+
+    /// <summary>Returns true if the client may receive the messages of a channel.</summary>
+    public bool MayReceive(ReadOnlySpan<byte> channel) => User.Rules is { } rules
+        ? !hasEnded && rules.AllowsChannel(channel) && !ReservedKeys.IsReserved(channel)
+        : For(Rights.Read, channel) is not null;
 
     /// <summary>Replaces the user's rights. If they do not include all that the user had, the permits end.</summary>
     public void Change(AccessUser next)
@@ -139,7 +161,9 @@ internal sealed class Grant
     /// <param name="rights">The rights that are needed.</param>
     /// <param name="key">The key; empty for several keys, for which there is no other permit.</param>
     public static Permit? Renew(Permit ended, Rights rights, ReadOnlySpan<byte> key) =>
-        ended is OnePermit { Grant: var grant } && !key.IsEmpty ? grant.For(rights, key) : null;
+        ended is OnePermit { Grant: var grant } && !key.IsEmpty && grant.For(rights, key) is OnePermit { User.Rules: null } next
+            ? next
+            : null; // a user with ACL rules may have lost the command
 
     /// <summary>
     /// Returns true if a permit belongs to a login that is still valid. If that permit has ended, the user's rights have changed.

@@ -12,7 +12,7 @@ internal static class PasswordHash
     private const string Prefix = "pbkdf2-sha256$";
     private const int Iterations = 600_000;
 
-    /// <summary>Returns true if a stored hash is that of a password, and not of a token.</summary>
+    /// <summary>Returns true if a stored hash has this form.</summary>
     public static bool Is(string stored) => stored.StartsWith(Prefix, StringComparison.Ordinal);
 
     /// <summary>Returns the stored form of a password.</summary>
@@ -22,7 +22,7 @@ internal static class PasswordHash
         return string.Create(CultureInfo.InvariantCulture, $"{Prefix}{Iterations}${Convert.ToHexStringLower(salt)}${hash}");
     }
 
-    /// <summary>Returns true if a password has this stored form. The cluster's key has signed that, so it is well-formed.</summary>
+    /// <summary>Returns true if a password has this stored form. A node has written that, so it is well-formed.</summary>
     public static async Task<bool> MatchesAsync(string password, string stored)
     {
         string[] parts = stored.Split('$');

@@ -1,3 +1,4 @@
+using Gache.Commands.Acl;
 using Gache.Node.Problems;
 using Gache.Replication.Node;
 
@@ -12,9 +13,10 @@ internal static class Refused
         "no user has this name and this token or password: it was mistyped, revoked or replaced, or it has expired. "
         + "An administrator makes a new one with gache access token NAME");
 
-    /// <summary>Says that a login is not valid, at a node that has a password and no users.</summary>
+    /// <summary>Says that a login is not valid, at a node without the cluster's key.</summary>
     public static readonly Declined WrongPassword = new(
-        ProblemTable.LoginUnknown, "invalid username-password pair: the user is 'default', with the password of the node's --requirepass");
+        ProblemTable.LoginUnknown,
+        "invalid username-password pair or user is disabled. The password of --requirepass belongs to the user 'default'");
 
     /// <summary>Asks for a login, at a node that has a password and no users.</summary>
     public static readonly Declined NoPassword = new(
@@ -39,6 +41,9 @@ internal static class Refused
     /// <summary>Returns the answer to a client that lacks rights for a key, or for the keys with a prefix.</summary>
     public static Declined OfKeys(Grant grant, Rights rights) => Of(grant, rights switch
     {
+        Rights.Read when grant.User.Rules is not null => "may not read all of these keys: it needs ~ or %R~ with their pattern",
+        Rights.Write when grant.User.Rules is not null => "may not write all of these keys: it needs ~ or %W~ with their pattern",
+        _ when grant.User.Rules is not null => "may not both read and write these keys: it needs ~ with their pattern",
         Rights.Read => "may not read all of these keys: it needs --read with their prefix",
         Rights.Write => "may not write all of these keys: it needs --write with their prefix",
         _ => "may not both read and write these keys: it needs --read and --write with their prefix",
@@ -47,11 +52,18 @@ internal static class Refused
     /// <summary>Returns the answer to a client that lacks a role.</summary>
     public static Declined OfRole(Grant grant, Rights role) => Of(grant, role switch
     {
+        Rights.Read | Rights.Observe when grant.User.Rules is not null => "may not copy all keys: it needs %R~* and +sync",
+        _ when grant.User.Rules is not null => "has no role: it needs +@all ~* &* without exclusions",
         Rights.Observe => "may not look at the cluster: it needs --observe",
         Rights.Operate => "may not change the cluster: it needs --operate",
         Rights.Read | Rights.Observe => "may not copy all keys: it needs --read '' and --observe",
         _ => "is no administrator: it needs --admin",
     });
+
+    /// <summary>Returns the answer to a client whose ACL rules forbid one of the commands that a request counts as; else null.</summary>
+    public static Declined? OfCommands(Grant grant, ReadOnlySpan<AclCommand> commands) => grant.FindForbidden(commands) is { } command
+        ? Of(grant, $"may not send this request: it needs +{command.Name}")
+        : null;
 
     /// <summary>Makes a waiting request end when its right ends, and not only when its client has gone.</summary>
     /// <param name="permit">The right.</param>
@@ -67,5 +79,6 @@ internal static class Refused
 
     private static Declined Of(Grant grant, string words) => grant.HasEnded ? Ended
         : grant.IsAnonymous ? Required
-        : new Declined(ProblemTable.Forbidden, $"the user '{grant.Name}' {words}; an administrator changes that with gache access add");
+        : new Declined(ProblemTable.Forbidden, $"the user '{grant.Name}' {words}; an administrator changes that with "
+            + (grant.User.Rules is null ? "gache access add" : "ACL SETUSER"));
 }

@@ -102,7 +102,13 @@ internal sealed record ApiSettings
     public Passwords? Passwords { get => RequiredPasswords?.Current; init => RequiredPasswords = value is null ? null : new(value); }
 
     /// <summary>False if everybody may do everything.</summary>
-    public bool HasLogins => Access is not null || Passwords is not null;
+    public bool HasLogins => Access is not null || Passwords is not null || HasSavedUsers || ConfiguredUsers is not null;
+
+    /// <summary>True if a lone node has found users in its data folder at its start.</summary>
+    public bool HasSavedUsers { get; init; }
+
+    /// <summary>The users in the settings of <c>gache redis-server</c>; null if the shard keeps the users.</summary>
+    public ConfiguredUsers? ConfiguredUsers { get; init; }
 
     /// <summary>How requests get to the owner of their key.</summary>
     public RoutingMode Routing

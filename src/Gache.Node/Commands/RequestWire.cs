@@ -1,5 +1,7 @@
+using System.Text;
 using Gache.Cluster.Calls;
 using Gache.Commands;
+using Gache.Commands.Acl;
 using Gache.Commands.Scripts;
 using Gache.Commands.Scripts.Functions;
 using Gache.Node.Batches;
@@ -53,6 +55,7 @@ internal static class RequestWire
     private const byte ArrivalFlag = 8; // of a call: it has waited
     private const byte ReportFlag = 16; // of a call: it wants a KeyReport. Of a reply: one follows. Only from feature level 4 on
     private const byte SplitFlag = 32; // of a call: the leader hands an MSET on several shards back. Only from feature level 5 on
+    private const byte RulesFlag = 64; // of a call: a blob has the caller's ACL rules, in place of prefixes. Released leaders refuse it
     private const byte TellsKindsFlag = 32; // of a reply: an error without a kind is an ordinary one. Released leaders never set it
     private const byte KindsFlag = 64; // of a reply: its ReplyKinds follow
     private const int BytesOfEnd = 2 + sizeof(uint);
@@ -94,14 +97,19 @@ internal static class RequestWire
         foreach (CommandCall call in request.Calls)
         {
             KeyRights? rights = call.Options.Rights;
-            int parts = (rights is null ? 0 : RightsFlag) | (call.Options.Arrival == 0 ? 0 : ArrivalFlag);
+            int parts = (rights is null ? 0 : rights.Rules is null ? RightsFlag : RulesFlag)
+                | (call.Options.Arrival == 0 ? 0 : ArrivalFlag);
             if (call.Options.ReportsKeys) parts |= ReportFlag;
             if (request.TellsSplit && call.Options.SplitsMset) parts |= SplitFlag;
             writer.WriteByte((byte)(Flags(call.Options.IsVersion3, call.IsTransaction) | parts));
             writer.WriteUInt32((uint)call.Options.MaxValueBytes);
             writer.WriteUInt32((uint)call.Options.MaxReplyBytes);
             if (call.Options.Arrival != 0) writer.WriteUInt64((ulong)call.Options.Arrival);
-            if (rights is not null)
+            if (rights?.Rules is { } rules)
+            {
+                writer.WriteBlob(Encoding.UTF8.GetBytes(rules.Text));
+            }
+            else if (rights is not null)
             {
                 WriteList(writer, rights.Read);
                 WriteList(writer, rights.Write);
@@ -311,6 +319,7 @@ internal static class RequestWire
         if ((flags & SplitFlag) != 0) options = options with { SplitsMset = true };
         if ((flags & ArrivalFlag) != 0) options = options with { Arrival = (long)reader.ReadUInt64() };
         if ((flags & RightsFlag) != 0) options = options with { Rights = new KeyRights(ReadList(ref reader), ReadList(ref reader)) };
+        if ((flags & RulesFlag) != 0) options = options with { Rights = AclRules.Read(Encoding.UTF8.GetString(reader.ReadBlob())).Rights };
         WatchedKey[] watched = ReadCount(ref reader) is var keys and > 0 ? new WatchedKey[keys] : [];
         for (int i = 0; i < watched.Length; i++)
         {
@@ -332,7 +341,7 @@ internal static class RequestWire
         }
 
         var call = new CommandCall(commands, watched) { Options = options, IsTransaction = (flags & SecondFlag) != 0 };
-        bool isValid = flags < 2 * SplitFlag && call.Slot >= 0 && (call.IsTransaction || commands.Length == 1);
+        bool isValid = flags < 2 * RulesFlag && call.Slot >= 0 && (call.IsTransaction || commands.Length == 1);
         return reader.IsValid && isValid ? call : null;
     }
 

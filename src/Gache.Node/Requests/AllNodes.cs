@@ -56,6 +56,15 @@ internal enum NodeQuestion : byte
 
     /// <summary>Returns how many followers have an entry, if the node leads.</summary>
     CountCopies = 57,
+
+    /// <summary>Replies when the node has a revision of the users.</summary>
+    AwaitUsers = 72,
+
+    /// <summary>Returns the entries of ACL LOG.</summary>
+    ReadAclLog = 73,
+
+    /// <summary>Forgets the entries of ACL LOG.</summary>
+    ResetAclLog = 74,
 }
 
 /// <summary>One node's reply to a question.</summary>

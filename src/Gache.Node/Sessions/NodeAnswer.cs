@@ -18,7 +18,8 @@ internal static class NodeAnswer
     /// <summary>Checks the rights for a session's next command, answers it, and ends it.</summary>
     public static async ValueTask RunAsync(RedisSession session, RedisCommand command, RespArgs args)
     {
-        if (session.Login.PendingRights is { } rights && command.IsAnsweredAtStart && !command.Has(CommandTraits.EndsConnection))
+        (string? Name, string Secret)? sent = command.LoginOf?.Invoke(args);
+        if (session.Login.PendingRights(sent) is { } rights && command.IsAnsweredAtStart && !command.Has(CommandTraits.EndsConnection))
         {
             await AwaitRightsAsync(session, rights).ConfigureAwait(false);
             if (session.IsEnding) return; // the client connects again, and repeats the command
@@ -32,7 +33,7 @@ internal static class NodeAnswer
             ? RedisLogin.Authorize(grant, invocation, session.Host.Settings.Levels, out error)
             : null;
         bool isMoved = error is null && (error = session.MovedTo(invocation)) is not null; // the client then watches elsewhere
-        if (error is null && session.Queue is null && command.LoginOf?.Invoke(args) is { } login)
+        if (error is null && session.Queue is null && sent is { } login)
             error = await session.Login.LogInAsync(login.Name, login.Secret).ConfigureAwait(false);
         int? watchedBefore = command.Has(CommandTraits.Watches) && session.Queue is null && !isMoved ? session.Watch.Count : null;
         if (command.IsSubscription && args.Count > RedisLogin.MaxUnmeteredArguments) error ??= ReserveChannels(session, args.Count);

@@ -29,6 +29,9 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>The rights as the manual names them, if the command checks them itself.</summary>
     public string? NeedsInManual { get; init; }
 
+    /// <summary>True if ACL rules do not apply. In Redis they belong to a server, and not to its Sentinels.</summary>
+    public bool IgnoresRules { get; init; }
+
     /// <summary>The subcommands that are for operators, if not all are.</summary>
     public string[] AdminSubcommands { get; init; } = [];
 

@@ -23,7 +23,8 @@ internal sealed class RedisLogin(
 
     private const string OnlyTls = "NOPERM this node answers only over TLS";
 
-    private const string RightsUnknown =
+    /// <summary>The error of a node that has no copy of the users yet.</summary>
+    public const string RightsUnknown =
         "LOADING this node has started, and the shard that keeps the rights has not answered yet: try again";
 
     private Grant? login;
@@ -36,9 +37,8 @@ internal sealed class RedisLogin(
     /// <summary>True if so many logins have failed that the session must end.</summary>
     public bool HasFailedTooOften => failures >= ConnectionTrust.MaxFailedLogins;
 
-    /// <summary>Completes when a starting node can tell what this client may do; null if it can already.</summary>
-    public Task? PendingRights =>
-        logins?.Keeper is { Rules: null } keeper && RespError.CodeOf(Identify(out _) ?? "") is "LOADING" ? keeper.FirstRules : null;
+    /// <summary>True if the user of an ACL password was removed or turned off. The connection then ends, as in Redis.</summary>
+    public bool HasLostUser => login is { HasEnded: true, Token: AccessRules.UserToken };
 
     /// <summary>The user's name, as CLIENT LIST shows it.</summary>
     public string User
@@ -53,9 +53,18 @@ internal sealed class RedisLogin(
     /// <summary>Which password of the node's file the client has logged in with.</summary>
     public PasswordLine Password => logins?.Required?.LineOf(accepted) ?? PasswordLine.None;
 
+    /// <summary>Returns a task that completes when a starting node can tell what this client may do; null if it can already.</summary>
+    /// <param name="sent">The login in the client's command, or null.</param>
+    public Task? PendingRights((string? Name, string Secret)? sent)
+    {
+        if (logins?.Keeper is not { Rules: null, IsDormant: false } keeper) return null;
+        bool needsUsers = !keeper.HasKey && sent is var (name, secret) && logins.NeedsUsers(name, secret);
+        return needsUsers || RespError.CodeOf(Identify(out _) ?? "") is "LOADING" ? keeper.FirstRules : null;
+    }
+
     /// <summary>Returns the error if the client lacks a role that a subcommand needs; else null.</summary>
     public string? ErrorOfRole(Rights role) =>
-        Identify(out Grant grant) ?? (grant.For(role) is null ? RedisErrors.Of(Refused.OfRole(grant, role)).Text : null);
+        Identify(out Grant grant) ?? (grant.ForCommand(role) is null ? RedisErrors.Of(Refused.OfRole(grant, role)).Text : null);
 
     /// <summary>Finds the present rights of the client.</summary>
     /// <returns>The error if they are not known.</returns>
@@ -68,7 +77,7 @@ internal sealed class RedisLogin(
         }
 
         grant = Grant.Open;
-        if (logins is null) return null;
+        if (logins is null || logins.Keeper.IsDormant) return null;
         if (login is not null)
         {
             grant = login;
@@ -90,7 +99,8 @@ internal sealed class RedisLogin(
     {
         if (trust?.Refusal is not null)
             return trust.IsEncrypted ? Identify(out _) : $"{OnlyTls}. Others could read the token or password on the way: replace it";
-        if (logins is null)
+        bool isNeedless = name is null && logins?.Anyone?.Name == Passwords.DefaultUser && logins.Keeper.Rules!.Find(secret) is null;
+        if (logins is null || logins.Keeper.IsDormant || isNeedless)
         {
             return name is null
                 ? "ERR AUTH <password> called without any password configured for the default user. "
@@ -101,7 +111,7 @@ internal sealed class RedisLogin(
         LoginResult result = await logins.CheckAsync(name, secret, address).ConfigureAwait(false);
         if (result.Grant is { } grant)
         {
-            LogInAs(grant);
+            LogInAs(result.OfConnection ?? grant);
             if (Password != PasswordLine.None) login = Grant.OfPassword; // as in Redis, a connection outlives its password
             logins.Required?.CountUse(grant);
         }
@@ -112,7 +122,7 @@ internal sealed class RedisLogin(
             LoginOutcome.Accepted => null,
             LoginOutcome.UsersUnknown => RightsUnknown,
             LoginOutcome.Busy => RedisErrors.Of(Refused.Busy),
-            _ => $"WRONGPASS {(logins.Keeper is null ? Refused.WrongPassword : Refused.Ended).Detail}",
+            _ => $"WRONGPASS {logins.WrongLogin.Detail}",
         };
     }
 
@@ -132,6 +142,16 @@ internal sealed class RedisLogin(
             ? new(ErrorKind.CommandTooLarge, $"ERR a command has at most {MaxUnmeteredArguments} arguments if it waits, or is not on keys")
             : null;
         if (isTooLong) return null;
+        Permit present = grant.Present; // it ends if the user gets other rules during the checks
+        if (grant.User.Rules is { } rules && !command.IsForAll)
+        {
+            error = grant.HasEnded ? RedisErrors.Of(Refused.Ended)
+                : !command.IgnoresRules && rules.Check(command, args) is { } denial ? denial.ToError(grant.Name)
+                : args.Length > Databases.MaxNameBytes(invocation.Database) ? CheckLongKeys(invocation, levels)
+                : null;
+            return error is null ? present : null;
+        }
+
         Rights needs = command.NeedsWith(args);
         Permit? permit = null;
         KeyPositions keys = command.Keys;
@@ -142,9 +162,9 @@ internal sealed class RedisLogin(
             error = isLong ? CheckLongKey(invocation, key.Length, levels) : null;
             if (error is not null) return null;
             if (command.AccessByPlace is not null) needs = (Rights)command.AccessToKey(args, i);
-            if (grant.For(needs, key) is { } given)
+            if (grant.For(needs, key) is not null)
             {
-                permit ??= given;
+                permit = present;
                 continue;
             }
 
@@ -154,13 +174,21 @@ internal sealed class RedisLogin(
 
         if (permit is not null || command.IsForAll) return permit;
         bool isKnown = IsKnown(grant);
-        if (isKnown && (permit = grant.For(needs & ~(Rights.Read | Rights.Write))) is not null) return permit;
+        if (isKnown && grant.For(needs & ~(Rights.Read | Rights.Write)) is not null) return present;
         error = !isKnown || grant.IsAnonymous ? RedisErrors.NoLogin : RedisErrors.Of(Refused.OfRole(grant, needs));
         return null;
     }
 
     /// <summary>Returns true if the client has logged in, or has rights without a login.</summary>
     public static bool IsKnown(Grant grant) => grant.IsOpen || !grant.IsAnonymous || grant.HasKeys || grant.User.Roles != Rights.None;
+
+    private static RespError? CheckLongKeys(in Invocation command, KnownLevels levels)
+    {
+        foreach (int i in command.Row.Keys.In(command.Args))
+            if (CheckLongKey(command, command.Args.Span(i).Length, levels) is { } error) return error;
+
+        return null;
+    }
 
     /// <summary>Some programs pass data among a script's KEYS. So the length counts only when the script uses one as a key.</summary>
     /// <remarks>A leader of an earlier version would refuse the whole request, with the commands of other clients.</remarks>

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Commands.Acl;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
 using Gache.Node.Batches;
@@ -17,6 +18,8 @@ namespace Gache.Node.Sessions;
 internal sealed class RedisSession(SessionHost host, IClientConnection connection, RespWriter reply, RedisLogin login) : IDisposable
 {
     private const int BytesInARow = 2 * 1024 * 1024;
+
+    private static readonly AclCommand[] SlotCommands = AclCommand.Named("cluster|slots", "cluster|shards", "cluster|nodes");
 
     private CommandRun? run; // only while commands on keys run
     private ClientTracking? tracking;
@@ -162,6 +165,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         Next++;
         IsStalled = outcome.Kind is CommandOutcomeKind.Refused or CommandOutcomeKind.Unknown;
         if (outcome.Error?.Kind == ErrorKind.NoReplyMemory) host.FreeReplyMemory(); // so that the client's next try succeeds
+        if (outcome.Error is not null && login.HasLostUser) IsEnding = true;
         host.Ended(this, command, args, outcome, microseconds);
         RunMicroseconds = 0;
     }
@@ -190,7 +194,8 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     }
 
     /// <summary>Returns true if this client sees the node as a part of a Redis Cluster.</summary>
-    public bool SeesCluster(Grant grant) => host.Settings.ShowsRedisCluster && !IsStandalone && grant.For(Rights.Observe) is not null;
+    public bool SeesCluster(Grant grant) => host.Settings.ShowsRedisCluster && !IsStandalone
+        && (grant.User.Rules is { } rules ? ShowsSlots(rules.Commands) : grant.For(Rights.Observe) is not null);
 
     /// <summary>Returns a command that has just arrived, with the database in which it will run.</summary>
     public Invocation InvocationOf(RedisCommand command, in RespArgs args) => new(command, args) { Database = Queue?.Database ?? Database };
@@ -295,6 +300,14 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         EndSubscriptions();
         Watch.Dispose();
         ReplyMemory.Dispose();
+    }
+
+    private static bool ShowsSlots(CommandRules rules)
+    {
+        foreach (AclCommand command in SlotCommands)
+            if (rules.Allows(command)) return true;
+
+        return false;
     }
 
     /// <summary>Returns true for a read that changes nothing for the commands after it.</summary>

@@ -9,8 +9,10 @@ using Gache.Node.Operate;
 using Gache.Node.Requests;
 using Gache.Node.Settings;
 using Gache.Node.Top;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Store.Commands;
 using Gache.Store.Settings;
 using Microsoft.Extensions.Logging;
 
@@ -60,10 +62,20 @@ internal class NodeParts
         SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
         Alarms = new NodeAlarms(Router, () => Shard, OtherAlarms, log);
         ClusterAlarms = new ClusterAlarms(Alarms, AllNodes, Router);
-        if (!settings.HasLogins) return;
-        if (settings.Access is { } options) Access = new AccessKeeper(options, options.Time, log);
-        Logins = new Authenticator(Access, settings.RequiredPasswords, settings.Time);
+        var keeper = new AccessKeeper(settings.Access, settings.Access?.Time ?? settings.Time, log)
+        {
+            HasPassword = settings.Passwords is not null,
+            IsJoinable = settings.IsJoinable,
+            IsDormant = !settings.HasLogins,
+            IsBelowSixthLevel = () => settings.ConfiguredUsers is null && settings.Levels.IsAnyBelow(FeatureLevels.Sixth),
+        };
+        Logins = new Authenticator(keeper, settings.RequiredPasswords, settings.Time);
         AccessLog = new AccessLog(log, settings.LoggedKeys, settings.Time);
+        AllNodes.ReplyLaterTo(NodeQuestion.AwaitUsers, async revision =>
+        {
+            if (!keeper.IsDormant) await keeper.AwaitAsync(new ByteReader(revision.Span).ReadUInt64()).ConfigureAwait(false);
+            return default;
+        });
     }
 
     /// <summary>The options.</summary>
@@ -125,14 +137,14 @@ internal class NodeParts
     /// <summary>Takes the lines about requests and rights.</summary>
     public ILogger Log { get; }
 
-    /// <summary>This node's copy of the rights; null on a node without the cluster's key.</summary>
-    public AccessKeeper? Access { get; }
+    /// <summary>This node's copy of the rights; null while everybody may do everything.</summary>
+    public AccessKeeper? Access => Logins.Keeper is { IsDormant: false } keeper ? keeper : null;
 
-    /// <summary>Checks tokens and passwords; null if everybody may do everything.</summary>
-    public Authenticator? Logins { get; }
+    /// <summary>Checks tokens and passwords.</summary>
+    public Authenticator Logins { get; }
 
     /// <summary>Counts and logs refusals and changes of rights; null if everybody may do everything.</summary>
-    public AccessLog? AccessLog { get; }
+    public AccessLog? AccessLog => Access is null ? null : field;
 
     /// <summary>Enables watches.</summary>
     /// <param name="source">Returns the node's watches. It is called when a request needs them.</param>
@@ -142,9 +154,13 @@ internal class NodeParts
     /// <summary>Ends all watches and subscriptions for a stop, because they never end by themselves.</summary>
     public void EndWatches() => stopWatches?.Invoke();
 
-    /// <summary>Begins to keep a copy of the rights. Does nothing on a node without the cluster's key.</summary>
+    /// <summary>Begins to keep a copy of the rights.</summary>
     /// <param name="saved">The copy that is still there after a restart; null for none.</param>
-    public void KeepAccess(ISavedAccess? saved) => Access?.Start(new AccessKey(Router, () => Shard).AskAsync, saved);
+    public void KeepAccess(ISavedAccess? saved)
+    {
+        if (Settings.ConfiguredUsers is { } configured) Logins.Keeper.Start(configured.AskAsync, configured);
+        else Logins.Keeper.Start(new AccessKey(Router, () => Shard).AskAsync, saved);
+    }
 
     /// <summary>Returns the alarms that neither the shard nor the cluster raises.</summary>
     protected virtual IEnumerable<Alarm> OtherAlarms()

@@ -42,7 +42,7 @@ internal sealed class ApiHost : IAsyncDisposable
         this.clients = clients;
         this.meter = meter;
         page.Histograms = new NodeMetrics(meter, settings.Version, parts, () => ClusterFigures, counters).Histograms;
-        if (parts.AccessLog is { } log) AccessMetrics.AddTo(meter, parts.Logins!, log);
+        if (parts.AccessLog is { } log) AccessMetrics.AddTo(meter, parts.Logins, log);
     }
 
     /// <summary>The options of the endpoints.</summary>
@@ -190,7 +190,7 @@ internal sealed class ApiHost : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         Parts.Alarms.Dispose();
-        if (Parts.Access is { } access) await access.DisposeAsync().ConfigureAwait(false);
+        await Parts.Logins.Keeper.DisposeAsync().ConfigureAwait(false);
         await app.DisposeAsync().ConfigureAwait(false);
         joinClient.Dispose();
         Parts.SettingsExchange.Dispose();

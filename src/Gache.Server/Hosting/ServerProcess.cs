@@ -141,6 +141,7 @@ internal sealed partial class ServerProcess(
             BufferBytes = memory.BufferBytes,
             LargeCommandMemory = (memory.Replica.MaxStoreBytes, memory.LargeCommandHeapBytes),
             RequiredPasswords = files.Required,
+            ConfiguredUsers = StandIn?.Users,
             Live = new LiveSettings(options.Defaults, options.Taken)
             {
                 StartedAt = TimeProvider.System.GetUtcNow(),
@@ -151,6 +152,13 @@ internal sealed partial class ServerProcess(
             },
             UpgradedValueBytes = options.MaxValueBytes is null ? memory.MaxValueBytes : null,
         };
+        if (!settings.HasLogins)
+        {
+            (bool hasUsers, string? closed) = FindSavedUsers(settings.IsJoinable);
+            if (closed is not null) return Refuse(ServerExitCode.Usage, closed);
+            settings = settings with { HasSavedUsers = hasUsers };
+        }
+
         ApiHost host;
         try
         {
@@ -183,6 +191,18 @@ internal sealed partial class ServerProcess(
             if (FolderLock.Take(options.RaftDir, out FolderLock? taken) is { } words) return Refuse(ServerExitCode.FolderNotUsable, words);
             if (FolderLock.WarningOf(options.RaftDir) is { } open) LogOpenFolder(events, open);
             using (taken) return await RunNodeAsync(host, security, calls, stop).ConfigureAwait(false);
+        }
+    }
+
+    private (bool HasUsers, string? Fault) FindSavedUsers(bool isJoinable)
+    {
+        try
+        {
+            return AccessKeeper.CheckOpenStart(new DataFolder(RealFileSystem.Instance, options.RaftDir).Read(SavedAccess.Name), isJoinable);
+        }
+        catch (FileFailedException failure)
+        {
+            return (false, $"the users in the data folder cannot be read: {failure.Message}");
         }
     }
 

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Node.Access;
 using Gache.Node.Saves;
 using Gache.Replication.Node;
 
@@ -14,6 +15,9 @@ internal sealed record StandInParts(Func<IShard, string?> BeforeServing, Action 
 
     /// <summary>The commands that have another name or none; null if all have their own.</summary>
     public RenamedCommands? Renamed { get; init; }
+
+    /// <summary>The users that the settings name; null if they name none.</summary>
+    public ConfiguredUsers? Users { get; init; }
 
     /// <summary>Gets the log in place of stderr.</summary>
     public Stream? LogFile { get; init; }

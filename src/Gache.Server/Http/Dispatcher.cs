@@ -56,8 +56,8 @@ internal sealed partial class Dispatcher
     private readonly BackupEndpoint backups;
     private readonly OpenApiPage openApi;
     private readonly DocsPage docs;
-    private readonly AccessGate? gate;
-    private readonly AccessEndpoint? access;
+    private readonly AccessGate gate;
+    private readonly AccessEndpoint access;
 
     private volatile bool isStopping;
 
@@ -65,9 +65,9 @@ internal sealed partial class Dispatcher
     public Dispatcher(ApiSettings settings, ServerParts node, HttpClient peers, HttpCounters counters, MetricsPage metrics)
     {
         (this.settings, this.node, this.metrics, log) = (settings, node, metrics, node.Log);
-        if (node.Logins is { } logins) gate = new AccessGate(settings.Access, logins, node.AccessLog!, Route);
-        if (settings.Access is { } options) access = new AccessEndpoint(options, node.Access!, TimeProvider.System);
-        requests = new RequestLog(node.Timer, counters, () => node.Shard, log, node.AccessLog);
+        gate = new AccessGate(node.Logins, () => node.AccessLog, Route);
+        access = new AccessEndpoint(settings.Access, node.Logins.Keeper, () => node.AccessLog, TimeProvider.System);
+        requests = new RequestLog(node.Timer, counters, () => node.Shard, log, () => node.AccessLog);
         origins = new OriginRule(settings);
         router = new RequestRouter(settings, node.Router, node.Clients);
         ByteBudget collections = settings.Memory.Part(ManyLimits.MaxAnswerBytes);
@@ -162,7 +162,7 @@ internal sealed partial class Dispatcher
             if (settings.HasTls && ConnectionLogin.Of(context).Trust.Refusal is { } why)
                 return UntrustedRequest.Refuse(context, target.Path, isKey, why) ?? RouteRest(context, target, Grant.Nobody, null);
             if (node.Access is { IsBehind: true } behind && context.Features.Get<CaughtUp>() is null) return CatchUpAsync(context, behind);
-            if (gate?.Check(context, target.Path, isKey, out grant, out permit) is { } refused) return refused;
+            if (node.Access is not null && gate.Check(context, target.Path, isKey, out grant, out permit) is { } refused) return refused;
         }
         else if (isKey && node.Access is { } copy && LoginHeader.Read(context) is { } login)
         {
@@ -214,8 +214,8 @@ internal sealed partial class Dispatcher
             case "/cluster/move" or "/cluster/moves" or "/cluster/adopt" or "/cluster/forget" or "/cluster/members":
             case "/cluster/transfer" or "/cluster/upgrade" or "/cluster/maintenance" or "/cluster/voters":
                 return operators.AnswerAsync(context, grant, Judged(permit), node.Shard, target.Path, target.Query);
-            case "/access/me" when access is null && gate is not null:
-                return Page.RefuseUnlessRead(context) ?? AccessEndpoint.TellMeAsync(context, grant);
+            case "/access/me" when node.Access is null:
+                return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "this node has no users, no password and no key");
             case "/access" or "/access/me": return AnswerAccess(context, target, grant);
             default:
                 if (RedisPath.Of(target.Path) is not null && ForwardedHop.CountOf(context) == 0) // nodes forward commands, not these
@@ -226,9 +226,9 @@ internal sealed partial class Dispatcher
         }
     }
 
-    private Task AnswerAccess(HttpContext context, Target target, Grant grant) => access is not null && ForwardedHop.CountOf(context) == 0
+    private Task AnswerAccess(HttpContext context, Target target, Grant grant) => ForwardedHop.CountOf(context) == 0
         ? access.AnswerAsync(context, grant, target.Path, target.Query)
-        : ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "there are no users here, because this node runs without the cluster's key (--cluster-key)");
+        : ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "nodes do not forward requests for users");
 
     /// <summary>Returns the permit of a request whose row in the table names all rights that it needs.</summary>
     private static Permit Judged(Permit? permit) => permit ?? throw new InvariantBrokenException("the rights of a request were not checked, because its row in Operations names no role");

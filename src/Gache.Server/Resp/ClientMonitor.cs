@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Cluster.Slots;
 using Gache.Commands;
+using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
@@ -78,7 +79,8 @@ internal sealed class ClientMonitor
 
     private static string? ErrorOfRights(RedisSession session) =>
         session.Login.Identify(out Grant grant) ?? session.Login.ErrorOfRole(Rights.Observe)
-        ?? (grant.ForAll(Rights.Read, []) is null ? "NOPERM MONITOR shows all keys, so it needs the right --read ''" : null);
+        ?? (grant.FindForbidden([AclCommand.Find("monitor")!]) is { } lost ? AclDenial.OfCommand(lost.Name).ToError(grant.Name) : null)
+        ?? (grant.ForAll(Rights.Read, []) is null ? "NOPERM MONITOR shows all keys, so it needs the right --read '', or %R~*" : null);
 
     private async Task ReadAsync(TimeSpan pause, TimeSpan timeout)
     {

@@ -154,7 +154,7 @@ internal static class ClusterCommands
     public static async Task CountAsync(RedisSession session, Func<KeyValueStore, long> count, RespWriter reply)
     {
         RespError? wrong = session.Login.Identify(out Grant grant);
-        Permit? permit = wrong is null ? grant.For(Rights.Observe) : null;
+        Permit? permit = wrong is null ? grant.ForCommand(Rights.Observe) : null;
         if (wrong is null && permit is null) wrong = RedisErrors.Of(Refused.OfRole(grant, Rights.Observe));
         if (session.Server.FindShard(out RespError none) is not { } own || permit is null)
         {

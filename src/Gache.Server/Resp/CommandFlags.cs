@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Commands;
+using Gache.Commands.Acl;
 using Gache.Commands.Scripts;
 using Gache.Node.Sessions;
 
@@ -46,22 +47,8 @@ internal static class CommandFlags
     }
 
     /// <summary>Returns the categories of a command or a subcommand, without their <c>@</c>.</summary>
-    public static List<string> CategoriesOf(RedisCommand command)
-    {
-        List<string> flags = FlagsOf(command);
-        string group = GroupOf(command);
-        return Chosen(
-            ("keyspace", group == "generic"),
-            ("read", flags.Contains("readonly")),
-            ("write", flags.Contains("write")),
-            (group, group is "string" or "bitmap" or "hash" or "list" or "pubsub" or "scripting" or "connection"),
-            ("sortedset", group == "sorted-set"),
-            (group, group is "set" or "hyperloglog" or "geo" or "stream"),
-            ("admin", flags.Contains("admin")),
-            (flags.Contains("fast") ? "fast" : "slow", true),
-            ("dangerous", flags.Contains("admin") || command.Has(CommandTraits.Dangerous)),
-            ("transaction", command.Group == CommandGroup.Transactions));
-    }
+    public static List<string> CategoriesOf(RedisCommand command) => [.. AclCommand.AllCategories.Intersect(
+        AclCommand.Find(command.Name)?.Categories ?? ["admin", "slow", "dangerous"])];
 
     /// <summary>Returns the flags of a key.</summary>
     /// <param name="command">The command.</param>

@@ -3,6 +3,7 @@ using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Sessions;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Resp.Acl;
 
 namespace Gache.Server.Resp;
 
@@ -23,7 +24,9 @@ internal sealed partial class CommandLog(ServerParts node)
 
         if (error is not { Code: "NOAUTH" or "WRONGPASS" or "NOPERM" }) return;
         int status = error.Code is "NOPERM" ? StatusCodes.Status403Forbidden : StatusCodes.Status401Unauthorized;
-        access?.Refused(grant, session.Details.Address, name, KeyOf(command, args), status);
+        string? tried = error.Code is "WRONGPASS" ? node.Logins.NameInLog(command?.LoginOf?.Invoke(args)?.Name) : null;
+        if (command is not null && error.Code is not "NOAUTH") AclLog.Add(session, command, error, tried);
+        access?.Refused(grant, tried, session.Details.Address, name, KeyOf(command, args), status);
     }
 
     private static ReadOnlySpan<byte> KeyOf(RedisCommand? command, in RespArgs args) =>

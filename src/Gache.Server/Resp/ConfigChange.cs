@@ -30,6 +30,7 @@ internal sealed class ConfigChange(RedisSession session)
         ErrorKind.UnsupportedSetting, "ERR gache never evicts by this policy: use noeviction, volatile-lru or allkeys-lru");
 
     private readonly SettingsExchange exchange = session.Server.SettingsExchange;
+    private readonly Dictionary<string, string> given = [];
     private ClusterSettings changes = ClusterSettings.None;
     private long[]? savePoints;
 
@@ -58,7 +59,6 @@ internal sealed class ConfigChange(RedisSession session)
     {
         if (args.Count < 4 || args.Count % 2 != 0) return CommandErrors.WrongCount("CONFIG|SET");
         ConfigRow[] rows = [.. ConfigTable.RowsOf(session)];
-        Dictionary<string, string> given = [];
         for (int i = 2; i < args.Count; i += 2)
         {
             string name = args.Span(i).Length <= MaxNameBytes ? args.Text(i).ToLowerInvariant() : "";
@@ -127,7 +127,7 @@ internal sealed class ConfigChange(RedisSession session)
             return;
         }
 
-        session.LogOperation("CONFIG", "SET");
+        session.LogOperation("CONFIG", $"SET {string.Join(' ', given.Select(static one => $"{one.Key} '{one.Value}'"))}");
         if (savePoints is not null) session.Server.Settings.Saves!.Points = savePoints;
         if (changes.Ids.Count > 0 && !await exchange.ChangeAsync(changes, () => session.Deadline.LeftToStart).ConfigureAwait(false))
             reply.Error(Unconfirmed, true);

@@ -55,7 +55,7 @@ internal static class ConfigTable
         yield return new("port", server.AdvertisedPort);
         yield return new("cluster-enabled", isCluster);
         yield return new("maxclients", Text(server.MaxClients));
-        bool mayObserve = grant.For(Rights.Observe) is not null;
+        bool mayObserve = grant.ForCommand(Rights.Observe) is not null;
         if (mayObserve) yield return new("unixsocket", server.Settings.UnixSocket ?? "");
         if (mayObserve && server.Settings.Saves is { DumpPath: var dump })
         {

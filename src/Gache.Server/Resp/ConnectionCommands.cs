@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Sessions;
+using Gache.Server.Resp.Acl;
 using static Gache.Commands.CommandTraits;
 
 namespace Gache.Server.Resp;
@@ -9,8 +10,6 @@ namespace Gache.Server.Resp;
 /// <summary>Commands that set up, test and end a connection.</summary>
 internal static class ConnectionCommands
 {
-    private const string NoAclRules = "gache does not have Redis's ACL language: gache access shows and changes users and their rights";
-
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
@@ -27,14 +26,7 @@ internal static class ConnectionCommands
                 else reply.Ok();
             },
         },
-        Of("ACL", "WHOAMI", -2, "returns the name of the connection's user") with
-        {
-            Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
-            {
-                if (args.Is(1, "WHOAMI"u8) && args.Count == 2) reply.Bulk(session.Login.User);
-                else reply.Error(RedisCommands.UnknownSubcommand(args).FollowedBy($". {NoAclRules}"));
-            },
-        },
+        AclCommands.Row,
         ClientCommand.Row,
         Of("SELECT", "database", 2, "chooses one of the databases 0 to 15", Fast | SelectsDatabase) with
         {

@@ -70,7 +70,8 @@ internal sealed class InfoText
     {
         ReplicaStatus? newer = null;
         session.Login.Identify(out Grant grant);
-        if (session.Server is { Sentinel: null, Shard: { Status.IsStopped: false } own } && grant.For(Keyspace.Needs) is { } permit)
+        if (session.Server is { Sentinel: null, Shard: { Status.IsStopped: false } own }
+            && grant.ForCommand(Keyspace.Needs) is { } permit)
         {
             var counting = own.InspectOwnAsync(
                 permit, (store, _) => own.Status with { Databases = store.DatabaseSizes(), Revision = store.Revision });
@@ -90,7 +91,9 @@ internal sealed class InfoText
     /// <summary>Returns the sections for a script. A call carries no roles, so a script may observe only if there are no users.</summary>
     public static string WriteForScript(RedisServer server, in RespArgs args)
     {
-        Grant grant = server.Access is null ? Grant.Open : Grant.Nobody;
+        bool mayLackRole = server.Access is { } keeper
+            && (keeper.HasKey || keeper.Rules?.Document.Users.Values.Any(static user => user.Rules is null) is true);
+        Grant grant = mayLackRole ? Grant.Nobody : Grant.Open;
         return Write(new InfoText(server, grant, (grant.IsOpen && server.Settings.ShowsRedisCluster, IsReplica: false)), args);
     }
 
@@ -101,7 +104,7 @@ internal sealed class InfoText
     {
         foreach (Section section in info.server.Sentinel is null ? Sections : SentinelSections)
         {
-            if (!section.IsWantedBy(args) || info.grant.For(section.Needs) is null) continue;
+            if (!section.IsWantedBy(args) || info.grant.ForCommand(section.Needs) is null) continue;
             info.text.Append(info.text.Length > 0 ? "\r\n# " : "# ").Append(section.Name).Append("\r\n");
             section.Write(info);
         }
@@ -117,7 +120,7 @@ internal sealed class InfoText
         Line("redis_mode", server.Sentinel is not null ? "sentinel" : isCluster ? "cluster" : "standalone");
         Line("os", RuntimeInformation.RuntimeIdentifier);
         Line("arch_bits", 8 * IntPtr.Size);
-        if (grant.For(Rights.Observe) is not null) Line("process_id", Environment.ProcessId);
+        if (grant.ForCommand(Rights.Observe) is not null) Line("process_id", Environment.ProcessId);
         Line("run_id", IdOf(status?.Node.ToString() ?? ""));
         Line("tcp_port", server.Sentinel is null ? server.AdvertisedPort : $"{server.Settings.Sentinel!.Advertised.Port}");
         Line("server_time_usec", (server.Router.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
@@ -155,7 +158,7 @@ internal sealed class InfoText
         Line("async_loading", 0);
         SaveSchedule? saves = server.Settings.Saves;
         long changes = status is null ? 0 : saves?.ChangesAt(status.Revision) ?? ((long)status.AppliedIndex - (long)status.SnapshotIndex);
-        if (grant.For(Rights.Observe) is not null) Line("rdb_changes_since_last_save", Math.Max(0, changes));
+        if (grant.ForCommand(Rights.Observe) is not null) Line("rdb_changes_since_last_save", Math.Max(0, changes));
         Line("rdb_bgsave_in_progress", saves is { IsSaving: true } ? 1 : 0);
         Line("rdb_last_save_time", saves?.LastSaveSeconds ?? server.Live.Values.LastBackupSeconds);
         Line("rdb_last_bgsave_status", saves is { HasFailed: true } ? "err" : "ok"); // a backup that fails leaves the time of the last one
@@ -195,7 +198,7 @@ internal sealed class InfoText
                 Line($"slave{i}", $"ip={api.Host},port={api.Port},state=online,offset={offset},lag=0");
         }
 
-        if (grant.For(Rights.Observe) is not null) Line("master_repl_offset", (long)(status?.AppliedIndex ?? 0));
+        if (grant.ForCommand(Rights.Observe) is not null) Line("master_repl_offset", (long)(status?.AppliedIndex ?? 0));
     }
 
     private void WriteSentinel()

@@ -20,10 +20,12 @@ internal sealed class KeyListing
 {
     private const int MostPagesAtOnce = 16; // after the cursor of another node
 
+    private static readonly Page Empty = new([], ScanPosition.End, IsOfPeer: false);
+
     private readonly RedisSession session;
     private readonly RedisServer server;
     private readonly byte[] pattern;
-    private readonly byte[] prefix; // of all keys that match, as they are stored
+    private readonly byte[] ofPattern; // the prefix of all keys that match, as they are stored
     private readonly int hiddenBytes;
 
     /// <summary>Creates the listing.</summary>
@@ -34,7 +36,7 @@ internal sealed class KeyListing
         (this.session, server, this.pattern) = (session, session.Server, pattern);
         ReadOnlySpan<byte> ofDatabase = Databases.PrefixOf(session.Database);
         byte[] beginning = [.. ofDatabase, .. Glob.BeginningOf(pattern)];
-        (prefix, hiddenBytes) = (beginning[..Math.Min(beginning.Length, StoreLimits.MaxKeyBytes)], ofDatabase.Length);
+        (ofPattern, hiddenBytes) = (beginning[..Math.Min(beginning.Length, StoreLimits.MaxKeyBytes)], ofDatabase.Length);
     }
 
     /// <summary>The type that the keys must have; null for any.</summary>
@@ -86,35 +88,63 @@ internal sealed class KeyListing
         return (at, error);
     }
 
-    /// <summary>Reads the next keys at the leaders of their shards. If the first has none, waits for one.</summary>
+    private static bool IsBefore(ScanPosition one, ScanPosition other) =>
+        one.Slot != other.Slot ? one.Slot < other.Slot : one.After.Span.SequenceCompareTo(other.After.Span) < 0;
+
+    /// <summary>Reads the next keys that the client may read.</summary>
+    /// <remarks>A cursor must not tell of other keys. So only the client's own prefixes are read, and their pages are merged.</remarks>
     private async Task<(Page Page, RespError? Error)> PageAsync(ScanPosition from, int count, bool needsTypes)
     {
-        var empty = new Page([], ScanPosition.End, IsOfPeer: false);
-        if (session.Login.Identify(out Grant grant) is { } unknown) return (empty, unknown);
-        if (grant.ForAll(Rights.Read, prefix.AsSpan(hiddenBytes)) is not { } permit)
-            return (empty, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));
+        if (session.Login.Identify(out Grant grant) is { } unknown) return (Empty, unknown);
+        Permit permit = grant.Present;
+        if (grant.ForAll(Rights.Read, ofPattern.AsSpan(hiddenBytes)) is not null)
+            return await PageAsync(grant, permit, ofPattern, from, count, needsTypes).ConfigureAwait(false);
 
-        if (session.FindKeys(grant, out bool isOfAllShards, out RespError none) is not { } own) return (empty, none);
+        KeyRights rights = grant.KeyRights;
+        IReadOnlyList<byte[]> prefixes = rights.ReadableUnder(ofPattern[hiddenBytes..]);
+        if (prefixes.Count == 0 && rights.Rules is null) return (Empty, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));
+        List<ScannedKey> keys = [];
+        ScanPosition next = ScanPosition.End;
+        foreach (byte[] own in prefixes)
+        {
+            byte[] prefix = [.. ofPattern.Take(hiddenBytes).Concat(own).Take(StoreLimits.MaxKeyBytes)];
+            int share = Math.Min(count, ScanQuery.MaxKeysOfPage / prefixes.Count); // all together are at most one full page (P10)
+            (Page page, RespError? error) = await PageAsync(grant, permit, prefix, from, share, needsTypes).ConfigureAwait(false);
+            if (error is not null) return (Empty, error);
+            if (IsBefore(page.Next, next)) next = page.Next;
+            keys.AddRange(page.Keys.Where(one => rights.Allows(KeyAccess.Read, Databases.NameOf(one.Key.Span))));
+        }
+
+        keys.RemoveAll(one => IsBefore(next, new ScanPosition(Slot.Of(one.Key.Span), one.Key))); // the next page has them
+        return (new Page(keys, next, IsOfPeer: true), null);
+    }
+
+    /// <summary>Reads the next keys with a prefix at the leaders of their shards. If the first has none, waits for one.</summary>
+    private async Task<(Page Page, RespError? Error)> PageAsync(
+        Grant grant, Permit permit, byte[] prefix, ScanPosition from, int count, bool needsTypes)
+    {
+        if (session.FindKeys(grant, out bool isOfAllShards, out RespError none) is not { } own) return (Empty, none);
         SlotSpan span = OnlySlot is { } slot ? new SlotSpan(slot, slot) : SlotSpan.Of(prefix);
         ScanPosition begin = span.Begin(from);
-        if (begin.Slot > span.Last || (hiddenBytes == 0 && ReservedKeys.IsReserved(prefix))) return (empty, null);
+        if (begin.Slot > span.Last || (hiddenBytes == 0 && ReservedKeys.IsReserved(prefix))) return (Empty, null);
         var bounds = new PageBounds(span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false) { NeedsTypes = needsTypes };
         return await server.Router.Loop.RunAsync<(Page, RespError?)>(async _ =>
         {
             (Page page, RequestFailure? stop) = isOfAllShards
-                ? await ReadAllShardsAsync(permit, own, begin, bounds).ConfigureAwait(false)
-                : await ReadOwnShardAsync(permit, own, begin, bounds).ConfigureAwait(false);
-            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new((empty, RedisErrors.Of(Refused.OfEnded(permit))));
+                ? await ReadAllShardsAsync(permit, own, prefix, begin, bounds).ConfigureAwait(false)
+                : await ReadOwnShardAsync(permit, own, prefix, begin, bounds).ConfigureAwait(false);
+            if (!await permit.HoldsAsync().ConfigureAwait(false)) return new((Empty, RedisErrors.Of(Refused.OfEnded(permit))));
             if (stop is null) return new((page.Next.Slot > span.Last ? page with { Next = ScanPosition.End } : page, null));
 
             ShardResult end = stop.Refusal is null ? default : session.Deadline.RenewIfBusy(ShardResult.Refused(stop.Refusal));
             bool wantsRetry = end.MayGoElsewhere && session.Deadline.MayStart();
-            return new((empty, RedisErrors.Of(stop.Declined)), wantsRetry, MadeProgress: end.HasNewTimeout);
+            return new((Empty, RedisErrors.Of(stop.Declined)), wantsRetry, MadeProgress: end.HasNewTimeout);
         }, CancellationToken.None).ConfigureAwait(false);
     }
 
     /// <summary>Merges the pages of several leaders, so that scattered slots cost no further calls.</summary>
-    private async Task<(Page, RequestFailure?)> ReadAllShardsAsync(Permit permit, IShard own, ScanPosition from, PageBounds bounds)
+    private async Task<(Page, RequestFailure?)> ReadAllShardsAsync(
+        Permit permit, IShard own, byte[] prefix, ScanPosition from, PageBounds bounds)
     {
         var merge = new ScanMerge(from, bounds.LastSlot, bounds.MaxKeys, bounds.MaxBytes);
         RequestFailure? stop = await new KeyPages(permit, server.Work, server.Router, own, isInCluster: true)
@@ -123,7 +153,8 @@ internal sealed class KeyListing
         return (new Page(merge.Keys, merge.Position, IsOfPeer: true), hasAdvanced ? null : stop);
     }
 
-    private async Task<(Page, RequestFailure?)> ReadOwnShardAsync(Permit permit, IShard own, ScanPosition from, PageBounds bounds)
+    private async Task<(Page, RequestFailure?)> ReadOwnShardAsync(
+        Permit permit, IShard own, byte[] prefix, ScanPosition from, PageBounds bounds)
     {
         SlotLeader leader = OwnLeader(own);
         if (leader.Nowhere is { } nowhere) return (default, RequestFailure.OfNoLeader(nowhere));

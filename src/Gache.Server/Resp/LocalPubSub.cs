@@ -51,5 +51,5 @@ internal static class LocalPubSub
     }
 
     private static bool MaySee(KeyRights rights, ReadOnlySpan<byte> channel) =>
-        rights.Allows(KeyAccess.Read, channel) || rights.Allows(KeyAccess.Write, channel);
+        rights.AllowsChannel(KeyAccess.Read, channel) || rights.AllowsChannel(KeyAccess.Write, channel);
 }

@@ -66,8 +66,9 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
     {
         bool hasLogin = session.Login.Identify(out Grant grant) is null;
         grant = session.Server.ChannelGrantOf(grant);
-        bool mayRead = hasLogin && grant.For(Rights.Read, Topics.NameOf(delivery.Message.Topic)) is not null;
-        session.IsEnding |= !hasLogin || (!mayRead && Topics.KindOf(delivery.Subscription.Topic) != TopicKind.Pattern);
+        bool mayRead = hasLogin && grant.MayReceive(Topics.NameOf(delivery.Message.Topic));
+        bool mayMissSome = Topics.KindOf(delivery.Subscription.Topic) == TopicKind.Pattern && grant.User.Rules is null;
+        session.IsEnding |= !hasLogin || (!mayRead && !mayMissSome);
         return mayRead && (delivery.Message.Key is not { } key || grant.For(Rights.Read, key) is not null);
     }
 

@@ -17,6 +17,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Resp.Acl;
 using Gache.Server.Resp.Dumps;
 using Gache.Server.Resp.Sentinel;
 using Microsoft.AspNetCore.Connections;
@@ -82,6 +83,7 @@ internal sealed class RedisServer : SessionHost
         Redirects = new Redirects(this, AllNodes);
         Shards = new ShardProbe(Router, AllNodes, () => node.Shard?.Status, settings);
         FlushCommands.Serve(this);
+        AclLog.Serve(this);
         if (settings.IsJoinable) SessionIdBase = node.Commands.Random.NextInt64(MaxSessionIdBase); // no other process has these ids
     }
 
@@ -179,7 +181,7 @@ internal sealed class RedisServer : SessionHost
     public AccessKeeper? Access => node.Access;
 
     /// <inheritdoc cref="Gache.Node.Wiring.NodeParts.Logins"/>
-    public Authenticator? Logins => node.Logins;
+    public Authenticator Logins => node.Logins;
 
     /// <summary>Counts and logs refusals; null if everybody may do everything.</summary>
     public AccessLog? AccessLog => node.AccessLog;
@@ -192,6 +194,9 @@ internal sealed class RedisServer : SessionHost
 
     /// <summary>Limits the flushes that run at once (P10).</summary>
     public SemaphoreSlim Flushes { get; } = new(ManyLimits.MaxDeletions);
+
+    /// <summary>Lets one ACL command change the users at a time. Several would make each other start again.</summary>
+    public SemaphoreSlim UserChanges { get; } = new(1);
 
     /// <summary>Limits the dumps that are made or sent at once (P10).</summary>
     public SemaphoreSlim Dumps { get; } = new(SyncCommands.MostAtOnce);

@@ -33,7 +33,7 @@ internal static class ScanCommands
         Of("DBSIZE", "", 1, "counts the keys", CountAsync, Fast) with { NeedsInManual = "`--observe` or `--read ''`" },
     ];
 
-    /// <summary>Replies with the first keys of a slot. That needs the same right as <c>KEYS *</c> (P13).</summary>
+    /// <summary>Replies with the first keys of a slot. They are those that <c>KEYS *</c> would show (P13).</summary>
     public static Task ListSlotAsync(RedisSession session, int slot, long maxKeys, RespWriter reply) =>
         ListAsync(session, new KeyListing(session, "*"u8.ToArray()) { OnlySlot = slot }, maxKeys, reply);
 
@@ -162,7 +162,7 @@ internal static class ScanCommands
         RedisServer server = session.Server;
         int database = session.Database;
         session.Login.Identify(out Grant grant);
-        if ((grant.For(Rights.Observe) ?? grant.ForAll(Rights.Read, [])) is not { } permit)
+        if ((grant.ForCommand(Rights.Observe) ?? grant.ForAll(Rights.Read, [])) is not { } permit)
         {
             reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Observe)));
         }

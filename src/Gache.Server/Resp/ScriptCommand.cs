@@ -40,7 +40,7 @@ internal static class ScriptCommand
         IEnumerable<ClusterPeer> leaders = server.Router.OtherMembers()
             .Where(one => one.IsLeader && (isOfAllShards || one.Peer.Node == server.Shard?.Status.Leader))
             .Select(static one => one.Peer);
-        if (grant.For(Rights.Admin) is null) reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Admin)));
+        if (grant.ForCommand(Rights.Admin) is null) reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Admin)));
         else if (await KillHandler.KillAsync(server.LongScript, server.Router, leaders).ConfigureAwait(false)) reply.Ok();
         else reply.Error("NOTBUSY No scripts in execution right now.");
     }
@@ -75,7 +75,7 @@ internal static class ScriptCommand
     private static async Task FlushAsync(RedisSession session, RespWriter reply)
     {
         session.Login.Identify(out Grant grant);
-        bool isAdmin = grant.For(Rights.Admin) is not null;
+        bool isAdmin = grant.ForCommand(Rights.Admin) is not null;
         CommandOperation? step = isAdmin ? await RunAsync(session, StoredScripts.Clearing()).ConfigureAwait(false) : null;
         if (step is not { Error: null })
         {

@@ -156,8 +156,8 @@ internal static class SubscribeCommands
             if (Topics.NameOf(topic).Length > Topics.MaxNameBytes) return Topics.TooLong;
             bool isPattern = Topics.KindOf(topic) == TopicKind.Pattern;
             byte[] name = isPattern ? Glob.BeginningOf(Topics.NameOf(topic)) : Topics.NameOf(topic).ToArray();
-            bool mayMatch = isPattern && rights.Read.Any(prefix => prefix.AsSpan().StartsWith(name));
-            if (!mayMatch && (!rights.Allows(KeyAccess.Read, name) || Store.ReservedKeys.IsReserved(name)))
+            bool mayMatch = isPattern && rights.Rules is null && rights.Read.Any(prefix => prefix.AsSpan().StartsWith(name));
+            if (!mayMatch && (!rights.AllowsChannel(KeyAccess.Read, name) || Store.ReservedKeys.IsReserved(name)))
                 return CommandErrors.NoRight("channel", KeyAccess.Read, Topics.NameOf(topic));
         }
 

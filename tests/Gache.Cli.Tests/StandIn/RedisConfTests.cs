@@ -73,11 +73,11 @@ public sealed class RedisConfTests : IDisposable
     }
 
     [Theory]
-    [InlineData("user default on >secret ~* +@all", "gache access")]
-    [InlineData("aclfile users.acl", "gache access")]
+    [InlineData("user default on >secret ~* (+get)", "no selectors")]
+    [InlineData("aclfile users.acl", "cannot be read")]
     [InlineData("rename-command FLUSHAL secret", "no such command")]
     [InlineData("rename-command FLUSHALL get", "in use")]
-    [InlineData("aclfile a.conf", "gache access")]
+    [InlineData("aclfile a.conf", "user NAME RULE")]
     [InlineData("dir ''", "empty")]
     [InlineData("tls-port 6380", "needs tls-cert-file")]
     [InlineData("tls-port 6379", "add port 0")]
@@ -116,18 +116,21 @@ public sealed class RedisConfTests : IDisposable
     [InlineData("127.0.0.1", "--bind 0.0.0.0")]
     [InlineData("127.0.0.1", "--bind 127.0.0.1 192.0.2.1")]
     [InlineData("0.0.0.0", "--bind * --protected-mode no")]
+    [InlineData("0.0.0.0", "--bind * --user default on >x")]
+    [InlineData("127.0.0.1", "--bind 0.0.0.0 --user ann on >x")]
     [InlineData("0.0.0.0", "--bind * --requirepass --x")]
     [InlineData("127.0.0.1", "--bind 127.0.0.1 --requirepass x")]
     public void Other_machines_get_in_only_where_Redis_lets_them_in(string addresses, string line) =>
         Assert.Equal(addresses, string.Join(',', Translate(line.Split(' ')).Options.Listen));
 
     [Fact]
-    public void The_user_of_a_rewritten_file_passes_only_with_its_password()
+    public void The_user_of_a_rewritten_file_passes_beside_no_other_password()
     {
         Write("a.conf", $"user default on #{Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData("x"u8))} ~* &* +@all");
 
         Assert.True(Translate("a.conf", "--bind", "127.0.0.1", "--requirepass", "x").Options.HasPassword);
-        Assert.Throws<StartException>(() => Translate("a.conf"));
+        Assert.Throws<StartException>(() => Translate("a.conf", "--requirepass", "y"));
+        Assert.NotNull(Translate("a.conf", "--bind", "127.0.0.1").Users);
     }
 
     [Fact]

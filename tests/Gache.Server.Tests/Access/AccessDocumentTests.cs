@@ -65,8 +65,8 @@ public sealed class AccessDocumentTests
     [InlineData("ann", true)]
     [InlineData("a.b_c-1", true)]
     [InlineData("", false)]
-    [InlineData("Ann", false)]
-    [InlineData("a/b", false)]
-    [InlineData("a:b", false)]
+    [InlineData("Ann@corp", true)]
+    [InlineData("a b", false)]
+    [InlineData("a\nb", false)]
     public void A_user_name_has_only_certain_characters(string name, bool isName) => Assert.Equal(isName, AccessDocument.IsName(name));
 }

@@ -173,7 +173,7 @@ public sealed class PasswordTests
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith("-WRONGPASS", await client.AskAsync("AUTH", "ann", "sesame\0"), StringComparison.Ordinal);
         Assert.StartsWith("-WRONGPASS", await client.AskAsync("AUTH", "ann", "wrong"), StringComparison.Ordinal);
-        Authenticator logins = node.Host.Parts.Logins!;
+        Authenticator logins = node.Host.Parts.Logins;
         var clock = Stopwatch.StartNew();
         LoginResult[] storm = await Task.WhenAll(
             Enumerable.Range(0, 1_000).Select(i => logins.CheckAsync("ann", "sesame", new IPAddress(i % 50)).AsTask()));

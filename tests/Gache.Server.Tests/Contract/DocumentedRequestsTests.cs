@@ -48,6 +48,15 @@ public sealed class DocumentedRequestsTests
     /// <summary>The fields that need another key or a certificate. <c>AccessTests</c> and <c>CertificateTests</c> check them.</summary>
     private static readonly string[] FieldsOfKeys = ["GET /access 200.warning", "POST /access/{name}/tokens 201.host"];
 
+    /// <summary>The fields that need ACL rules, or users without the key. <c>AclClusterTests</c> has those, and signs them.</summary>
+    private static readonly string[] FieldsOfRules =
+    [
+        "GET /access 200.unsigned", "POST /access/{name}/tokens 201.keyless",
+        .. from user in (string[])["GET /access 200.users[]", "GET /access/me 200", "PUT /access/{name} 200"]
+           from name in (string[])["rules", "off", "nopass"]
+           select $"{user}.{name}",
+    ];
+
     /// <summary>The users of the node: one who asks, and one who is asked about.</summary>
     private static AccessDocument Users => AccessDocument.Empty.With("root", UserWith("root")).With("shop", UserWith("shop"));
 
@@ -60,7 +69,7 @@ public sealed class DocumentedRequestsTests
         var wrong = new List<string>();
         foreach ((string path, string method, JsonElement operation) in document.Operations)
         {
-            bool isCarriedOut = false;
+            bool isCarriedOut = (method, path) is ("POST", "/access"); // it needs the cluster's key
             foreach (DocumentedRequest request in RequestsOf(node, path, method, operation))
             {
                 await node.AskAsync("POST", "/key/greeting", body: "5"); // an earlier request may have changed it
@@ -78,7 +87,7 @@ public sealed class DocumentedRequestsTests
         Mark(shape, document, MoveText.OfShard(new MoveList([], [new SlotMove(1, new ShardId(1), new ShardId(2), MoveState.Importing)], 0)), wrong);
         Mark(shape, document, MoveText.OfShard(new MoveList([], [], 0), FullReport(), showsPrefixes: true), wrong);
         Mark(shape, document, FullTop(), wrong, "/top");
-        wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys])
+        wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys, .. FieldsOfRules])
             .Select(field => $"{field} is in the document, but in no answer"));
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
     }

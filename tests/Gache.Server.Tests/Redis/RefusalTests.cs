@@ -167,7 +167,7 @@ public sealed partial class RefusalTests
     [GeneratedRegex("""gache_redis_refusals_total\{[^}]*kind="([a-z-]+)"[^}]*\} ([0-9]+)""")]
     private static partial Regex CounterLine();
 
-    internal sealed class Warnings(int id = 430) : ILoggerFactory, ILogger
+    internal sealed class Warnings(int? id = 430) : ILoggerFactory, ILogger
     {
         private readonly ConcurrentQueue<string> lines = new();
 
@@ -183,12 +183,12 @@ public sealed partial class RefusalTests
         public IDisposable? BeginScope<TState>(TState state)
             where TState : notnull => null;
 
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Warning;
+        public bool IsEnabled(LogLevel logLevel) => id is null || logLevel >= LogLevel.Warning;
 
         public void Log<TState>(
             LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
         {
-            if (eventId.Id == id) lines.Enqueue(formatter(state, exception));
+            if (id is null || eventId.Id == id) lines.Enqueue(formatter(state, exception));
         }
 
         public void Dispose()

@@ -226,15 +226,19 @@ internal sealed record RetireJson(string Shard, int Unfinished);
 /// <param name="Revision">The revision of the list of users.</param>
 /// <param name="Users">The users.</param>
 /// <param name="Warning">Why the list may differ from the stored one, or null.</param>
-internal sealed record AccessJson([property: JsonRequired] ulong Revision, [property: JsonRequired] UserJson[] Users, string? Warning);
+/// <param name="Unsigned">A digest of the users if the cluster's key has not signed them; else null.</param>
+internal sealed record AccessJson(
+    [property: JsonRequired] ulong Revision, [property: JsonRequired] UserJson[] Users, string? Warning, string? Unsigned = null);
 
 /// <summary>A user. A prefix is a string, or an object with base64.</summary>
 internal sealed record UserJson(
-    [property: JsonRequired] string Name, System.Text.Json.JsonElement[]? Read, System.Text.Json.JsonElement[]? Write, bool Observe, bool Operate, bool Admin, [property: JsonRequired] TokenJson[] Tokens);
+    [property: JsonRequired] string Name, System.Text.Json.JsonElement[]? Read, System.Text.Json.JsonElement[]? Write, bool Observe, bool Operate, bool Admin, [property: JsonRequired] TokenJson[] Tokens,
+    string? Rules = null, bool Off = false, bool Nopass = false);
 
 /// <summary>A token. Only the answer that makes it has the token itself.</summary>
 internal sealed record TokenJson(
-    [property: JsonRequired] string Id, string? Token, string? Ends, string? Made, string? Host, bool Password = false);
+    [property: JsonRequired] string Id, string? Token, string? Ends, string? Made, string? Host, bool Password = false,
+    bool Keyless = false);
 
 /// <summary>The body of <c>PUT /access/NAME</c>.</summary>
 internal sealed record RightsRequest(string[] Read, string[] Write, bool Observe, bool Operate, bool Admin);

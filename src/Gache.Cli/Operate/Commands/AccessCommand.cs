@@ -10,7 +10,7 @@ using Gache.Primitives.Keys;
 
 namespace Gache.Cli.Operate.Commands;
 
-/// <summary>The command <c>gache access</c>: shows and changes the users and their rights, in a cluster that has a key.</summary>
+/// <summary>The command <c>gache access</c>: shows and changes the users and their rights.</summary>
 internal sealed class AccessCommand
 {
     private const string Path = "/access";
@@ -24,7 +24,7 @@ internal sealed class AccessCommand
     private readonly Terminal terminal;
     private readonly TimeProvider clock;
     private readonly ClusterOptions cluster = new();
-    private readonly Argument<string> name = new("NAME") { Description = "The user: 1 to 64 of a-z 0-9 . _ -; 'anyone' is everybody without a login" };
+    private readonly Argument<string> name = new("NAME") { Description = "The user: a name without blanks; 'anyone' is everybody without a login" };
     private readonly Option<string?> ttl = new("--ttl") { HelpName = "TIME", Description = "The time after which the token ends, as in 90d [never]" };
     private readonly Option<string?> output = new("--out")
     {
@@ -38,6 +38,8 @@ internal sealed class AccessCommand
         Description = "Adds the password in FILE to the user's logins, in place of a random token; /dev/stdin reads it from a pipe",
     };
 
+    private readonly Option<bool> yes = new("--yes") { Description = "Signs without asking" };
+
     private string? password;
 
     private AccessCommand(Terminal terminal, TimeProvider clock) => (this.terminal, this.clock) = (terminal, clock);
@@ -47,7 +49,7 @@ internal sealed class AccessCommand
 
     private Command Create() => new(
         "access",
-        "Shows and changes users and their rights.\nThe cluster must have a key: see gache key --help.\n"
+        "Shows and changes users and their rights.\nSeveral nodes need --requirepass or a key. For rules on commands, use ACL SETUSER.\n"
         + "A change takes effect at all nodes within a second. Requests that use a right end when you take it away.\n"
         + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
     {
@@ -59,6 +61,8 @@ internal sealed class AccessCommand
         Revoke().WithExamples("gache access revoke shop --as cluster.key"),
         Subcommand("remove", "Removes a user with all its tokens", (parse, client, cancel) => ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}", null, "removed", cancel), name)
             .WithExamples("gache access remove shop --as cluster.key"),
+        Subcommand("sign", "Lists the users that were made without the cluster's key, and signs them with it", SignAsync, yes)
+            .WithExamples("gache access sign --as cluster.key"),
     };
 
     private Command Add()
@@ -73,6 +77,12 @@ internal sealed class AccessCommand
             async (parse, client, cancel) =>
             {
                 var rights = new RightsRequest(parse.GetValue(read) ?? [], parse.GetValue(write) ?? [], parse.GetValue(observe), parse.GetValue(operate), parse.GetValue(admin));
+                if (rights.Read.Concat(rights.Write).FirstOrDefault(static one => one.EndsWith('*')) is { } pattern)
+                {
+                    string meant = Printable.Line(pattern.TrimStart('~').TrimEnd('*'));
+                    return terminal.Refuse(ToolExitCode.Usage, $"a prefix is plain text, in which * is no wildcard: write '{meant}'");
+                }
+
                 byte[] body = JsonSerializer.SerializeToUtf8Bytes(rights, Wire.Default.RightsRequest);
                 string user = parse.GetRequiredValue(name);
                 Reply made = await client.SendAsync(new Request(HttpMethod.Put, $"{Path}/{Escaped(parse)}", body), cancel).ConfigureAwait(false);
@@ -117,18 +127,44 @@ internal sealed class AccessCommand
         Reply reply = await client.GetAsync(Path, cancel).ConfigureAwait(false);
         if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
         if (reply.Read(Wire.Default.AccessJson) is not { } access) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
+        await ShowAsync(reply, access).ConfigureAwait(false);
+        return ToolExitCode.Done;
+    }
+
+    private async Task<int> SignAsync(ParseResult parse, ClusterClient client, CancellationToken cancel)
+    {
+        Reply reply = await client.GetAsync(Path, cancel).ConfigureAwait(false);
+        if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
+        if (reply.Read(Wire.Default.AccessJson) is not { Unsigned: { } digest } access)
+            return terminal.Refuse(ToolExitCode.Failed, $"{client.At} has no unsigned users. If there are some, ask a node that had them");
+
+        await ShowAsync(reply, access with { Warning = null }).ConfigureAwait(false);
+        if (!parse.GetValue(yes))
+        {
+            if (!terminal.CanAsk) return terminal.Refuse(ToolExitCode.Failed, "nothing was signed: if you know all these users, add --yes");
+            await terminal.Output.WriteAsync("Nodes without the key will refuse these users. Sign them? [y/N] ").ConfigureAwait(false);
+            string? answer = await terminal.Input.ReadLineAsync(cancel).ConfigureAwait(false);
+            if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) return terminal.Refuse(ToolExitCode.Failed, "nothing was signed");
+        }
+
+        byte[] body = Encoding.UTF8.GetBytes($$"""{"unsigned":"{{JsonEncodedText.Encode(digest)}}"}""");
+        return await ChangeAsync(client, HttpMethod.Post, Path, body, "signed", cancel).ConfigureAwait(false);
+    }
+
+    private async Task ShowAsync(Reply reply, AccessJson access)
+    {
         if (terminal.IsJson)
         {
             terminal.WriteJson(Encoding.UTF8.GetString(reply.Body).Trim());
-            return ToolExitCode.Done;
+            return;
         }
 
         if (access.Warning is { } warning)
             await terminal.Errors.WriteLineAsync($"Warning: {Printable.Line(warning)}").ConfigureAwait(false);
-        if (access.Users.Length == 0) await terminal.Output.WriteLineAsync("There are no users: only the cluster's key can log in").ConfigureAwait(false);
+        if (access.Users.Length == 0) await terminal.Output.WriteLineAsync("There are no users").ConfigureAwait(false);
         foreach (UserJson user in access.Users)
         {
-            await terminal.Output.WriteLineAsync($"{user.Name}  {RightsOf(user)}").ConfigureAwait(false);
+            await terminal.Output.WriteLineAsync(Printable.Line($"{user.Name}  {RightsOf(user)}")).ConfigureAwait(false);
             foreach (TokenJson token in user.Tokens.OrderBy(token => token.Made, StringComparer.Ordinal))
             {
                 string kind = token.Password ? "password" : "token";
@@ -136,8 +172,6 @@ internal sealed class AccessCommand
                 await terminal.Output.WriteLineAsync($"    {kind} {token.Id}, {times}").ConfigureAwait(false);
             }
         }
-
-        return ToolExitCode.Done;
     }
 
     /// <summary>Reads the file of <c>--password-file</c> before anything is changed. Returns why it cannot be used, or null.</summary>
@@ -219,7 +253,10 @@ internal sealed class AccessCommand
     private static string CurlFile(string user, TokenJson made, string at, string login)
     {
         string head = $"# {user}, token {made.Id}: a secret.", line = $"user = \"{user}:{made.Token}\"";
-        if (made.Host is { } host)
+        if (made.Keyless && login.Length == 0)
+            return $"{head} curl -K THIS-FILE {at}/... The tools take the token in {Passwords.Variable}\n{line}\nlocation-trusted\n";
+
+        if ((made.Host ?? (made.Keyless ? at[..at.LastIndexOf(':')] : null)) is { } host)
         {
             return $"{head} curl -K THIS-FILE https://{Printable.Line(host)}{at[at.LastIndexOf(':')..]}/...\n{line}\n"
                 + "# The node shows its own certificate (--api-certificate). If your system does not trust its CA, add: cacert = \"FILE\"\n"
@@ -288,7 +325,8 @@ internal sealed class AccessCommand
     {
         IEnumerable<string> keys = (user.Read ?? []).Select(prefix => $"--read {Shown(prefix)}").Concat((user.Write ?? []).Select(prefix => $"--write {Shown(prefix)}"));
         (string Name, bool IsGiven)[] roles = [("--observe", user.Observe), ("--operate", user.Operate), ("--admin", user.Admin)];
-        return string.Join(' ', keys.Concat(roles.Where(role => role.IsGiven).Select(role => role.Name)));
+        string rights = user.Rules ?? string.Join(' ', keys.Concat(roles.Where(role => role.IsGiven).Select(role => role.Name)));
+        return $"{(user.Off ? "off " : "")}{(user.Nopass ? "nopass " : "")}{rights}";
     }
 
     /// <summary>Returns a prefix as a person types it in a shell.</summary>

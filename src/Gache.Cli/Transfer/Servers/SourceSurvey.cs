@@ -3,6 +3,8 @@ using Gache.Cli.Operate.View;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Primitives.Keys;
 using Gache.Store;
 
 namespace Gache.Cli.Transfer.Servers;
@@ -71,6 +73,7 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
     {
         report.AddSection("missingCommands", "Commands in use that gache lacks", [.. FindMissingCommands()]);
         report.AddSection("needs", "The nodes need", [.. FindMemory(), .. FindOptions(hasLogin)]);
+        if (FindUsers() is [_, ..] users) report.AddSection("users", "Users, which gache import --users copies", users);
         if (FindReplicationError(source) is { } error) unseen.Add($"its changes (REPLCONF), so use --mirror in place of --follow: {error}");
         report.AddSection("unseen", "Things that the source has not shown", [.. unseen.Distinct()]);
     }
@@ -89,6 +92,14 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
         // gache does not list the subcommands of a command on keys.
         bool IsKnown(string name) => known.Contains(name) || (name.Split('|') is [var command, var subcommand]
             && CommandTable.Find(Encoding.UTF8.GetBytes(command))?.Syntax.Split(' ').Contains(subcommand.ToUpperInvariant()) is true);
+    }
+
+    private string[] FindUsers()
+    {
+        List<AclLine>? users = UserImport.Read(source, out string? error);
+        if (users is null) unseen.Add($"its users (ACL LIST): {error}");
+        if (users is null or [{ Name: Passwords.DefaultUser, Rules: [.., "+@all"] }]) return [];
+        return [.. users.Select(static one => UserImport.Translate(one).Fault is { } why ? $"{one.Name} is refused: {why}" : one.Name)];
     }
 
     private IEnumerable<string> FindMemory()

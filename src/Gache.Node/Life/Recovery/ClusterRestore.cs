@@ -1,5 +1,6 @@
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Node.Access;
 using Gache.Primitives;
 using Gache.Raft.Membership;
 using Gache.Store;
@@ -82,10 +83,12 @@ public sealed class ClusterRestore
             }
 
             backup.CheckThatAllIsThere();
+            byte[]? users = Array.Find(loaders, static one => one.Access is not null)?.Access is { } found ? CarryAccess(found) : null;
+            byte[]? copy = users is not null && AccessDocument.Closes(users) ? users : null;
             for (int i = 0; i < stores.Length; i++)
             {
-                if (loaders[i].Access is { } access) Do(stores[i], Command.EncodeSet(ReservedKeys.Access, CarryAccess(access)));
-                Write(files, targets[i].Folder, targets[i].Shard.Who, stores[i]);
+                if (loaders[i].Access is not null) Do(stores[i], Command.EncodeSet(ReservedKeys.Access, users));
+                Write(files, targets[i].Folder, targets[i].Shard.Who, stores[i], copy);
             }
 
             return [.. stores.Select(store => store.KeyCount)];
@@ -110,10 +113,11 @@ public sealed class ClusterRestore
         return new BackupLoader(store, shard.Slots, now) { DowntimeMilliseconds = downtime };
     }
 
-    private static void Write(IFileSystem files, DataFolder folder, FolderIdentity who, KeyValueStore store)
+    private static void Write(IFileSystem files, DataFolder folder, FolderIdentity who, KeyValueStore store, byte[]? users)
     {
         folder.CreateNodeFolders(who.Node);
         MemberSeed.Write(files, folder, who, new Member(who.Node, "", ""), FirstTerm, store, new LogOptions());
+        if (users is not null) folder.Replace(SavedAccess.Name, users); // without it, a node that has no password would start open
         folder.WriteIdentity(who);
     }
 

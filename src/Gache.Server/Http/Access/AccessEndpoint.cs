@@ -3,6 +3,7 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json;
 using Gache.Node.Access;
+using Gache.Node.Json;
 using Gache.Node.Problems;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
@@ -15,9 +16,8 @@ namespace Gache.Server.Http.Access;
 /// <summary>
 /// Answers requests for <c>/access</c> and the paths below it, which read and change rights. Administrators may ask any node.
 /// </summary>
-internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper, TimeProvider time)
+internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper, Func<AccessLog?> log, TimeProvider time)
 {
-    private const string TokenPrefix = "gache_";
     private const int TokenBytes = 32;
     private const int IdBytes = 4;
     private const string Me = "me";
@@ -33,17 +33,18 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
     public Task AnswerAsync(HttpContext context, Grant grant, ReadOnlySpan<char> path, ReadOnlySpan<char> query)
     {
         if (!query.IsEmpty) return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, "/access takes no parameters");
-        string[] parts = path.ToString().Split('/', StringSplitOptions.RemoveEmptyEntries);
+        string[] parts = [.. path.ToString().Split('/', StringSplitOptions.RemoveEmptyEntries).Select(Uri.UnescapeDataString)];
         string method = context.Request.Method;
         bool isRead = method == HttpMethods.Get || method == HttpMethods.Head;
         bool isName = parts.Length > 1 && AccessDocument.IsName(parts[1]) && parts[1] != Me;
         return parts switch
         {
-            ["access"] => isRead ? ListAsync(context) : RefuseMethod(context, "GET, HEAD"),
+            ["access"] when method == HttpMethods.Post => SignAsync(context),
+            ["access"] => isRead ? ListAsync(context) : RefuseMethod(context, "GET, HEAD, POST"),
             ["access", Me] => isRead ? TellMeAsync(context, grant) : RefuseMethod(context, "GET, HEAD"),
             ["access", ..] when !isName => ProblemAnswer.SendAsync(
                 context, ProblemTable.BodyMalformed,
-                $"a user's name has 1 to {AccessDocument.MaxNameLength} of a-z 0-9 . _ - and is not '{Me}'"),
+                $"{AccessDocument.NameForm}, and is not '{Me}'"),
             ["access", var name] when method == HttpMethods.Put => PutAsync(context, name),
             ["access", var name] when method == HttpMethods.Delete => RemoveAsync(context, name),
             ["access", _] => RefuseMethod(context, "PUT, DELETE"),
@@ -63,6 +64,7 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
         {
             json.WriteStartObject();
             json.WriteNumber("revision"u8, keeper.Revision);
+            if (keeper.IsUnsigned) json.WriteString("unsigned"u8, DigestOf(document));
             if (keeper.Alarm is { } alarm) json.WriteString("warning"u8, alarm.Text);
             json.WriteStartArray("users"u8);
             foreach ((string name, AccessUser user) in document.Users) AccessText.WriteUser(json, name, user);
@@ -72,7 +74,7 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
     }
 
     /// <summary>Answers <c>/access/me</c>.</summary>
-    public static Task TellMeAsync(HttpContext context, Grant grant) => Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
+    private static Task TellMeAsync(HttpContext context, Grant grant) => Page.SendAsync(context, Headers.Json, AccessText.Write(json =>
     {
         json.WriteStartObject();
         json.WriteString("name"u8, grant.Name);
@@ -84,18 +86,43 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
 
     /// <summary>Changes the rights, unless the client has meanwhile lost its own right to do so.</summary>
     /// <returns>Null if the change was stored, else why it was not.</returns>
-    private async Task<Declined?> ChangeAsync(HttpContext context, Func<AccessDocument, (AccessDocument? Next, Declined? Why)> change)
+    private async Task<Declined?> ChangeAsync(
+        HttpContext context, Func<AccessDocument, (AccessDocument? Next, Declined? Why)> change, bool signs = false)
     {
         Permit permit = ConnectionLogin.PermitOf(context);
         string? pair = ConnectionLogin.Of(context).Trust.Pair;
-        (ulong revision, Declined? why) = await keeper.ChangeAsync(document =>
-            permit.Ended.IsCancellationRequested ? (null, Refused.OfEnded(permit))
-            : pair is not null && !options.Key().Digits.Contains(pair) ? (null, Refused.Ended)
-            : change(document)).ConfigureAwait(false);
+        (AccessDocument? before, AccessDocument? after) = (null, null);
+        (ulong revision, Declined? why) = await keeper.ChangeAsync(
+            document =>
+            {
+                if (permit.Ended.IsCancellationRequested) return (null, Refused.OfEnded(permit));
+                if (pair is not null && !options!.Key().Digits.Contains(pair)) return (null, Refused.Ended);
+                (after, Declined? declined) = change(before = document);
+                return (after, declined);
+            },
+            signs).ConfigureAwait(false);
+        string address = context.Connection.RemoteIpAddress?.ToString() ?? "unknown";
+        if (why is null) log()?.Changed(ConnectionLogin.Of(context).Grant ?? Grant.Open, address, before!, after!);
 
         // The change is in force at each node that has this revision or a later one. This node may not have it yet.
         if (why is null) context.Response.Headers[Headers.Revision] = revision.ToString(CultureInfo.InvariantCulture);
         return why;
+    }
+
+    private static string DigestOf(AccessDocument document) => Convert.ToHexStringLower(SHA256.HashData(document.Write(key: null)));
+
+    /// <summary>Signs exactly the users that the client has listed. An unsigned administrator must not sign itself.</summary>
+    private async Task SignAsync(HttpContext context)
+    {
+        if (await JsonBody.TakeAsync(context).ConfigureAwait(false) is not { } body) return;
+        string? listed = JsonText.Read(body, otherwise: null, static root => root.GetProperty("unsigned"u8).GetString());
+        var changed = new Declined(ProblemTable.PreconditionFailed, "the users have changed since they were listed: look at them again");
+        Declined? declined = listed is null ? new(ProblemTable.BodyMalformed, """the body must be {"unsigned":"…"}, as in GET /access""")
+            : !ConnectionLogin.Of(context).Trust.HasClusterKey ? new(ProblemTable.Forbidden, "this needs the cluster's key: use --as")
+            : await ChangeAsync(
+                context, document => DigestOf(document) == listed ? (document.WithLeastNumber(document.Number + 1), null) : (null, changed),
+                signs: true).ConfigureAwait(false);
+        await AnswerAsync(context, declined, null).ConfigureAwait(false);
     }
 
     private async Task PutAsync(HttpContext context, string name)
@@ -111,7 +138,15 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
         AccessUser user = rights;
         Declined? declined = await ChangeAsync(context, document =>
         {
-            user = rights with { Tokens = (document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody).Tokens };
+            AccessUser present = document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody;
+            if (present.Rules is not null)
+            {
+                return (null, new Declined(
+                    ProblemTable.BodyMalformed,
+                    $"'{name}' has ACL rules, which these rights would replace: change it with ACL SETUSER, or remove the user first"));
+            }
+
+            user = present with { Read = rights.Read, Write = rights.Write, Roles = rights.Roles };
             return (document.With(name, user), null);
         }).ConfigureAwait(false);
         await AnswerAsync(context, declined, json => AccessText.WriteUser(json, name, user)).ConfigureAwait(false);
@@ -138,7 +173,7 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
             return;
         }
 
-        string token = TokenPrefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(TokenBytes));
+        string token = AccessToken.Prefix + Base64Url.EncodeToString(RandomNumberGenerator.GetBytes(TokenBytes));
         (string Id, string Hash)? known = password is null ? null : await FindPasswordAsync(name, password).ConfigureAwait(false);
         string id = known?.Id ?? Convert.ToHexStringLower(RandomNumberGenerator.GetBytes(IdBytes));
         string hash = password is null
@@ -163,7 +198,8 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
                 return (null, new Declined(ProblemTable.ValueTooLarge, $"'{name}' has {Passwords.MaxCount} passwords already: revoke one"));
 
             var tokens = new SortedDictionary<string, AccessToken>(user.Tokens.ToDictionary(), StringComparer.Ordinal) { [id] = made };
-            return (document.With(name, user with { Tokens = tokens }), null);
+            user = user with { Tokens = tokens, TakesAnyPassword = user.TakesAnyPassword && !made.IsPassword };
+            return (document.With(name, user), null);
         }).ConfigureAwait(false);
         if (declined is null) context.Response.StatusCode = StatusCodes.Status201Created;
         await AnswerAsync(context, declined, json =>
@@ -172,7 +208,8 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
             json.WriteString("id"u8, id);
             if (!made.IsPassword) json.WriteString("token"u8, token);
             if (made.Ends is { } ends) json.WriteString("ends"u8, AccessText.TimeOf(ends));
-            if (options.OwnHost() is { } host) json.WriteString("host"u8, host);
+            if (options?.OwnHost() is { } host) json.WriteString("host"u8, host);
+            if (options is null) json.WriteBoolean("keyless"u8, true);
             json.WriteEndObject();
         }).ConfigureAwait(false);
     }
@@ -183,7 +220,10 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
         AccessUser user = keeper.Rules?.Document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody;
         foreach ((string id, AccessToken token) in user.Tokens)
         {
-            if (token.IsPassword && await PasswordHash.MatchesAsync(password, token.Hash).ConfigureAwait(false)) return (id, token.Hash);
+            bool isSame = PasswordHash.Is(token.Hash)
+                ? await PasswordHash.MatchesAsync(password, token.Hash).ConfigureAwait(false)
+                : token.RedisHash == AccessRules.HashOf(password);
+            if (isSame) return (id, token.Hash);
         }
 
         return null;
@@ -195,8 +235,7 @@ internal sealed class AccessEndpoint(AccessOptions options, AccessKeeper keeper,
         Declined? declined = await ChangeAsync(context, document =>
         {
             if (!document.Users.TryGetValue(name, out AccessUser? user)) return (null, UnknownUser);
-            IEnumerable<KeyValuePair<string, AccessToken>> left = id is null ? [] : user.Tokens.Where(token => token.Key != id);
-            return (document.With(name, user with { Tokens = left.ToDictionary() }), null);
+            return (document.With(name, user.Revoke(id)), null);
         }).ConfigureAwait(false);
         await AnswerAsync(context, declined, null).ConfigureAwait(false);
     }

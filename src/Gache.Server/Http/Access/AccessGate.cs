@@ -9,16 +9,15 @@ using Gache.Server.Http.Problems;
 
 namespace Gache.Server.Http.Access;
 
-/// <summary>Finds out who sent a request, and checks the right to send it (P13). A node without logins has no gate.</summary>
+/// <summary>Finds out who sent a request, and checks the right to send it (P13). A node without logins skips the gate.</summary>
 /// <remarks>
 /// The table of requests says which rights each needs. Rights for keys are checked where the keys are read from the request. The gate only
 /// refuses clients without a right for any key, before it reads the body.
 /// </remarks>
-/// <param name="options">The options of a node with the cluster's key; else null.</param>
 /// <param name="logins">Checks tokens and passwords.</param>
-/// <param name="log">Counts requests without a login.</param>
+/// <param name="log">Returns the log that counts requests without a login.</param>
 /// <param name="route">Takes a request again after it has waited for the check of its password.</param>
-internal sealed class AccessGate(AccessOptions? options, Authenticator logins, AccessLog log, RequestDelegate route)
+internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, RequestDelegate route)
 {
     /// <summary>The rights that a backup needs, for all keys. <see cref="Rights.Operate"/> counts in place of the second.</summary>
     public const Rights ToBackUp = Rights.Read | Rights.Observe;
@@ -48,18 +47,18 @@ internal sealed class AccessGate(AccessOptions? options, Authenticator logins, A
         if (pending is not null) return RouteAfterAsync(context, pending);
         login.Permit = grant.Present;
         // Nodes repeat this request until they have joined.
-        bool isJoin = (login.Trust.HasClusterKey || options is null) && path.StartsWith("/join", StringComparison.Ordinal);
+        bool isJoin = (login.Trust.HasClusterKey || !logins.Keeper.HasKey) && path.StartsWith("/join", StringComparison.Ordinal);
         login.IsAudited = needed is { } all && (all == ToBackUp || (all & (Rights.Operate | Rights.Admin)) != 0) && !isJoin;
         if (needed is not { } needs)
             return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "keys are at /key/{key}; see / for the rest");
         bool isForAll = needs == Rights.None && path is not "/access/me";
-        if (fault is null && grant.IsAnonymous && needs != Rights.None) log.CountAnonymous(); // probes never log in
+        if (fault is null && grant.IsAnonymous && needs != Rights.None) log()?.CountAnonymous(); // probes never log in
         logins.Required?.CountUse(grant);
         if (fault is not null && !isForAll) return Refuse(context, login, fault);
         if (grant == Grant.Nobody && needs != Rights.None) return Refuse(context, login, Refused.NoPassword);
         if ((needs & ~(Rights.Read | Rights.Write)) != 0)
         {
-            permit = grant.ForAll(needs, default) ?? (needs == ToBackUp ? grant.ForAll(Rights.Read | Rights.Operate, default) : null);
+            permit = grant.ForAll(needs, default) ?? (needs == ToBackUp ? OtherPermitToBackUp(grant) : null);
             return permit is null ? Refuse(context, login, Refused.OfRole(grant, needs)) : null;
         }
 
@@ -115,9 +114,13 @@ internal sealed class AccessGate(AccessOptions? options, Authenticator logins, A
             case { Outcome: LoginOutcome.Busy }: return Refused.Busy;
             default:
                 login.Failures++;
-                return options is null ? Refused.WrongPassword : Refused.Ended;
+                if (Parse(header)?.Name is { } name) login.Tried = logins.NameInLog(name);
+                return logins.WrongLogin;
         }
     }
+
+    private static Permit? OtherPermitToBackUp(Grant grant) => grant.ForAll(Rights.Read, default) is { } permit
+        && (grant.User.Rules is null ? grant.User.Has(Rights.Operate) : grant.FindForbidden(RouteCommands.Backup) is null) ? permit : null;
 
     private async Task RouteAfterAsync(HttpContext context, Task<LoginResult> check)
     {

@@ -26,6 +26,9 @@ internal sealed class ConnectionLogin
     /// <summary>The permit that the client had when it sent the present request; null before the first one.</summary>
     public Permit? Permit { get; set; }
 
+    /// <summary>The user whose login has failed in the present request, for the log; else null.</summary>
+    public string? Tried { get; set; }
+
     /// <summary>The number of headers that were not valid.</summary>
     public int Failures { get; set; }
 
@@ -57,7 +60,7 @@ internal sealed class ConnectionLogin
     /// <summary>Remembers the login of the connection.</summary>
     public Grant Keep(string? header, Grant grant)
     {
-        (Header, Grant) = (header, grant);
+        (Header, Grant, Tried) = (header, grant, null);
         return grant;
     }
 }

@@ -165,7 +165,7 @@ internal static class Operations
         new("featureLevel", "integer", "the latest feature level that its program knows, if that is known here"),
     ];
 
-    private static readonly Parameter UserName = new("name", Place.Path, "string", "the user's name: 1 to 64 of a-z 0-9 . _ -; anyone is everybody without a login") { IsRequired = true, Example = "shop" };
+    private static readonly Parameter UserName = new("name", Place.Path, "string", "the user's name: 1 to 256 characters without blanks; anyone is everybody without a login") { IsRequired = true, Example = "shop" };
     private static readonly Parameter TokenId = new("id", Place.Path, "string", "the id of the token") { IsRequired = true, Example = "3f9ac1d2" };
     private static readonly (string, string) AccessRevision = (Headers.Revision, "the revision of the list of users: the change is in force at each node that has it or a later one");
     private static readonly Field TokenEnds = new("ends", "string", "when the token ends, if it does");
@@ -183,11 +183,22 @@ internal static class Operations
         new("admin", "boolean", "true if it may do everything, and give rights to others"),
     ];
 
+    private static readonly Field[] RuleFields =
+    [
+        new("rules", "string", "its ACL rules for keys, channels and commands, if ACL SETUSER has given it some"),
+        new("off", "boolean", "true if it cannot log in"),
+        new("nopass", "boolean", "true if it logs in with any password"),
+    ];
+
+    private static readonly Field Keyless = new("keyless", "boolean", "true if the node runs without the cluster's key");
+
+    private static readonly Field Unsigned = new("unsigned", "string", "a digest of the users, if the cluster's key has not signed them");
+
     private static readonly Field TokenIsPassword = new("password", "boolean", "true if it is a chosen password");
 
     private static readonly Field[] UserFields =
     [
-        new("name", "string", "the name") { IsRequired = true }, .. RightFields,
+        new("name", "string", "the name") { IsRequired = true }, .. RightFields, .. RuleFields,
         new("tokens", "array", "the tokens") { IsRequired = true, Item = new("", "object", "a token") { Fields = [new("id", "string", "its id") { IsRequired = true }, TokenIsPassword, TokenMade, TokenEnds] } },
     ];
 
@@ -458,11 +469,23 @@ internal static class Operations
             [new(200, "the users, as this node knows them", new Content(Json, "the users",
                 new("revision", "integer", "the revision of the list: nodes with the same one have the same list") { IsRequired = true },
                 new("warning", "string", "why this list may differ from the stored one"),
+                Unsigned,
                 new("users", "array", "the users, by name") { IsRequired = true, Item = new("", "object", "a user") { Fields = UserFields } }))],
             [ParameterUnknown], "-K op.curl ADDRESS/access"),
+        new("POST", "/access", Rights.Admin, Access, "Sign the users that were made without the cluster's key")
+        {
+            Words = "The client must show the cluster's key, as gache access sign does.",
+            Body = new Content(Json, "the users that you have checked", Unsigned with { IsRequired = true })
+            {
+                Examples = ["""{"unsigned":"9f86d081"}"""],
+            },
+            Answers = [new(204, "the users are signed", null, AccessRevision)],
+            Problems = [.. OfAccess, PreconditionFailed],
+            Curl = "-K op.curl -d '{\"unsigned\":\"9f86d081\"}' ADDRESS/access",
+        },
         .. Read("/access/me", Rights.None, Access, "Show who you are and what you may do",
             [],
-            [new(200, "the user", new Content(Json, "the user", [new("name", "string", "the name; anyone without a login") { IsRequired = true }, new("token", "string", "the id of the token"), TokenEnds, .. RightFields]))],
+            [new(200, "the user", new Content(Json, "the user", [new("name", "string", "the name; anyone without a login") { IsRequired = true }, new("token", "string", "the id of the token"), TokenEnds, .. RightFields, .. RuleFields]))],
             [ParameterUnknown], "-K ann.curl ADDRESS/access/me"),
         new("PUT", "/access/{name}", Rights.Admin, Access, "Make a user, or replace its rights")
         {
@@ -491,7 +514,7 @@ internal static class Operations
             {
                 IsRequired = false, Examples = ["""{"ttl":"90d"}""", """{"password":"a long phrase of your own"}"""],
             },
-            Answers = [new(201, "the token", new Content(Json, "the token", new("id", "string", "its id, with which it can be revoked") { IsRequired = true }, new("token", "string", "the token, a secret; missing only for a chosen password"), TokenEnds, TokenHost), AccessRevision)],
+            Answers = [new(201, "the token", new Content(Json, "the token", new("id", "string", "its id, with which it can be revoked") { IsRequired = true }, new("token", "string", "the token, a secret; missing only for a chosen password"), TokenEnds, TokenHost, Keyless), AccessRevision)],
             Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X POST ADDRESS/access/shop/tokens",
         },

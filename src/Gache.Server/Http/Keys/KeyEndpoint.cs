@@ -7,6 +7,7 @@ using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
@@ -40,6 +41,12 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
             return ProblemAnswer.SendAsync(context, badQuery, detail);
         Rights rights = isRead ? Rights.Read : query.Counter is not null || query.ReadsValue ? Rights.Read | Rights.Write : Rights.Write;
         if (PermitOf(grant, rights, key) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);
+        if (grant.User.Rules is not null)
+        {
+            if (Refused.OfCommands(grant, RouteCommands.OfKey(method, isRead, query)) is { } forbidden) return forbidden.SendAsync(context);
+            if (isRead && grant.FindForbidden(RouteCommands.GetAny) is not null) context.Request.Headers[Headers.OnlyStrings] = "1";
+        }
+
         if (isRead) return Read(context, permit, shard, key.ToArray(), query);
         if (!ConditionHeaders.TryParse(context.Request.Headers, out Condition? condition))
             return ProblemAnswer.SendAsync(context, ProblemTable.ConditionMalformed, ConditionHeaders.Words);

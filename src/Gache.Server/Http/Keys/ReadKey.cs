@@ -8,7 +8,9 @@ using Gache.Replication.Reads;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
+using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Items;
 using Microsoft.Extensions.Primitives;
 
 namespace Gache.Server.Http.Keys;
@@ -91,6 +93,13 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
                 return ProblemAnswer.SendAsync(context, ProblemTable.ConditionMalformed, ConditionHeaders.Words);
             context.Response.StatusCode = StatusCodes.Status304NotModified;
             return Task.CompletedTask;
+        }
+
+        if (context.Request.Headers.ContainsKey(Headers.OnlyStrings)
+            && (answer.Collection?.Kind ?? new PackedValue(answer.Value.Span).Kind) != ValueKind.String)
+        {
+            answer.Dispose();
+            return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden, "the key holds no string: the user needs +hgetall and +lrange");
         }
 
         if (answer.Collection is not { } size) return ValueAnswer.SendAsync(context, answer, settings.BufferBytes);

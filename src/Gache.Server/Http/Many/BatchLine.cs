@@ -4,6 +4,7 @@ using Gache.Node.Batches;
 using Gache.Node.Problems;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Keys;
 using Gache.Store;
 using Gache.Store.Transactions;
@@ -46,8 +47,15 @@ internal sealed class BatchLine : ShardOperation
             using var json = JsonDocument.Parse(line);
             (OperationText? operation, Problem? wrong, string detail) = OperationText.Read(json.RootElement, maxValueBytes, isAlone: true);
             bool isJudgedLater = permit.Ended.IsCancellationRequested; // with the others, which end with the first that is refused
-            if (operation is not null && (isJudgedLater || grant.For(operation.Needs, operation.Key) is not null)) return new BatchLine(operation, permit, null, "");
-            if (operation is not null) (wrong, detail, _) = Refused.OfKeys(grant, operation.Needs);
+            if (operation is not null)
+            {
+                Declined? forbidden = isJudgedLater ? null
+                    : grant.For(operation.Needs, operation.Key) is null ? Refused.OfKeys(grant, operation.Needs)
+                    : Refused.OfCommands(grant, RouteCommands.Of(operation.Kind, operation.Ttl.Milliseconds));
+                if (forbidden is null) return new BatchLine(operation, permit, null, "");
+                (wrong, detail, _) = forbidden;
+            }
+
             return new BatchLine(operation, null, wrong, wrong == ProblemTable.BodyMalformed ? JsonFault.OfEncoding(line.Span) ?? detail : detail);
         }
         catch (Exception broken) when (broken is JsonException or InvalidOperationException) // the second: a name has an escape that is no valid text

@@ -65,7 +65,7 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
 
     private void Log(HttpContext context, ManyQuery query, long deleted, bool isExact) => DeletionLog.Write(
         node.Log, $"DELETE /keys of the prefix {KeyNames.Of(query.Prefix, node.Timer.Keys)}",
-        node.Logins is null ? null : ConnectionLogin.UserOf(context), context.Connection.RemoteIpAddress?.ToString() ?? "another node",
+        node.Access is null ? null : ConnectionLogin.UserOf(context), context.Connection.RemoteIpAddress?.ToString() ?? "another node",
         deleted, isExact);
 
     private Task RefuseAsync(HttpContext context, Permit permit, RequestFailure stop, ScanPosition position) => stop.Refusal switch

@@ -6,6 +6,7 @@ using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
 using Microsoft.Net.Http.Headers;
@@ -69,6 +70,9 @@ internal sealed class ManyEndpoints
         if (ManyQuery.Parse(rawQuery, isDelete, out ManyQuery query, out string detail) is { } wrong) return ProblemAnswer.SendAsync(context, wrong, detail);
         Rights rights = isDelete ? Rights.Write : Rights.Read;
         if (grant.ForAll(rights, query.Prefix) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);
+        if (Refused.OfCommands(grant, RouteCommands.OfKeys(isDelete, query.WithValues, query.Database)) is { } forbidden)
+            return forbidden.SendAsync(context);
+
         return LeaderToAsk(context, shard) is { } leader
             ? Redirect.SendAsync(context, leader)
             : isDelete ? deletions.AnswerAsync(context, permit, shard, query) : list.AnswerAsync(context, permit, shard, query);

@@ -9,6 +9,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Keys;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
@@ -71,10 +72,10 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
             return;
         }
 
-        (Permit? given, Rights missing) = Judge(grant, txn);
+        (Permit? given, Declined? forbidden) = Judge(grant, txn);
         if (given is not { } permit)
         {
-            await Refused.OfKeys(grant, missing).SendAsync(context).ConfigureAwait(false);
+            await (forbidden ?? Refused.OfKeys(grant, Rights.None)).SendAsync(context).ConfigureAwait(false);
             return;
         }
 
@@ -105,23 +106,25 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     }
 
     /// <summary>Checks the rights for all that the transaction may do, in both branches.</summary>
-    private static (Permit? Permit, Rights Missing) Judge(Grant grant, TxnCommand txn)
+    private static (Permit? Permit, Declined? Why) Judge(Grant grant, TxnCommand txn)
     {
         Permit? permit = null;
         foreach (TxnCompare compare in txn.Compare)
         {
-            if (grant.For(Rights.Read, compare.Key.Span) is not { } given) return (null, Rights.Read);
+            if (grant.For(Rights.Read, compare.Key.Span) is not { } given) return (null, Refused.OfKeys(grant, Rights.Read));
+            if (Refused.OfCommands(grant, RouteCommands.Get) is { } why) return (null, why);
             permit ??= given;
         }
 
         foreach (TxnOperation operation in txn.Then.Concat(txn.Else))
         {
             Rights needs = OperationText.NeedsOf(operation.Kind);
-            if (grant.For(needs, operation.Key.Span) is not { } given) return (null, needs);
+            if (grant.For(needs, operation.Key.Span) is not { } given) return (null, Refused.OfKeys(grant, needs));
+            if (Refused.OfCommands(grant, RouteCommands.Of(operation.Kind, operation.TtlMilliseconds)) is { } why) return (null, why);
             permit ??= given;
         }
 
-        return (permit, Rights.None);
+        return Refused.OfCommands(grant, RouteCommands.Transaction) is { } forbidden ? (null, forbidden) : (permit, null);
     }
 
     private static void Count(RequestSample sample, TxnCommand txn, IEnumerable<TxnOperation> executed)

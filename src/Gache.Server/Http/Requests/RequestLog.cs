@@ -12,20 +12,20 @@ namespace Gache.Server.Http.Requests;
 /// <param name="counters">Counts the answers.</param>
 /// <param name="shard">Returns the shard, or null while there is none.</param>
 /// <param name="log">Takes the lines.</param>
-/// <param name="access">Counts and logs refusals and changes of rights; null if everybody may do everything.</param>
+/// <param name="access">Returns the log of refusals and changes of rights; null while everybody may do everything.</param>
 internal sealed partial class RequestLog(
-    RequestTimer timer, HttpCounters counters, Func<IShard?> shard, ILogger log, AccessLog? access = null)
+    RequestTimer timer, HttpCounters counters, Func<IShard?> shard, ILogger log, Func<AccessLog?> access)
 {
     /// <summary>Counts an answered request, and logs it if that is due.</summary>
     /// <param name="context">The request.</param>
     /// <param name="began">The value of <see cref="RequestTimer.Now"/> when it arrived.</param>
     public void Ended(HttpContext context, long began)
     {
-        bool isOfKeeper = access is not null && RawTarget.Of(context).StartsWith(AccessKeeper.Target, StringComparison.Ordinal);
+        bool isOfKeeper = access() is not null && RawTarget.Of(context).StartsWith(AccessKeeper.Target, StringComparison.Ordinal);
         if (isOfKeeper && ForwardedHop.CountOf(context) > 0) return; // other nodes' keepers ask several times a second
         counters.Count(context.Request.Method, context.Response.StatusCode);
         long took = timer.Now - began;
-        if (access is not null) Audit(context, access);
+        if (access() is { } lines) Audit(context, lines);
         if (timer.LogsAll) LogAccess(context, took);
         if (timer.IsSlow(took)) LogIfSlow(context, took);
     }
@@ -69,14 +69,15 @@ internal sealed partial class RequestLog(
         ConnectionLogin login = ConnectionLogin.Of(context);
         if (!(isRefused ? lines.CountRefusal(status) : login.IsAudited)) return;
         string address = context.Connection.RemoteIpAddress?.ToString() ?? "unknown";
-        lines.Write(login.Grant, address, context.Request.Method, RequestName.Of(RawTarget.Of(context), timer.Keys), status, isRefused);
+        string target = RequestName.Of(RawTarget.Of(context), timer.Keys);
+        lines.Write(login.Grant, address, context.Request.Method, target, status, isRefused, login.Tried);
     }
 
     private void LogAccess(HttpContext context, long took)
     {
         if (!log.IsEnabled(LogLevel.Information)) return;
         string name = RequestName.Of(RawTarget.Of(context), timer.Keys);
-        if (access is null) LogRequest(log, context.Request.Method, name, context.Response.StatusCode, took / 1_000.0);
+        if (access() is null) LogRequest(log, context.Request.Method, name, context.Response.StatusCode, took / 1_000.0);
         else
         {
             string user = ConnectionLogin.UserOf(context);

@@ -28,7 +28,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
     private static readonly string[] Passed =
     [
         "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "If-Range", "Idempotency-Key", "Content-Type",
-        "tracestate",
+        "tracestate", Headers.OnlyStrings,
     ];
 
     private static readonly Problem[] OfLostLeader =
@@ -296,7 +296,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         if (settings.HasLogins) headers.Add(new(Headers.Caller, ConnectionLogin.UserOf(context)));
         if (wait is null) return headers;
         headers.Add(new(Headers.WaitLeft, ((long)wait.Left.TotalMilliseconds).ToString(CultureInfo.InvariantCulture)));
-        if (settings.Access is not null && LoginHeader.Of(context) is { } login) headers.Add(new(Headers.Login, login));
+        if (settings.HasLogins && LoginHeader.Of(context) is { } login) headers.Add(new(Headers.Login, login));
         return headers;
     }
 

@@ -8,6 +8,7 @@ using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Replication.Node;
 using Gache.Server.Hosting;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
@@ -47,6 +48,12 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
         if ((asked.Filter.IsPrefix ? grant.ForAll(Rights.Read, keys) : grant.For(Rights.Read, keys)) is not { } permit)
         {
             await Refused.OfKeys(grant, Rights.Read).SendAsync(context).ConfigureAwait(false);
+            return;
+        }
+
+        if (Refused.OfCommands(grant, RouteCommands.OfWatch(asked.Filter.IsPrefix, asked.WithValues, asked.Database)) is { } forbidden)
+        {
+            await forbidden.SendAsync(context).ConfigureAwait(false);
             return;
         }
 

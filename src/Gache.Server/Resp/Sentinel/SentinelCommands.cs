@@ -16,6 +16,7 @@ internal static class SentinelCommands
     private static readonly RedisCommand Row = new("SENTINEL", CommandGroup.Cluster, Syntax, -2, "names the master")
     {
         Later = AnswerAsync,
+        IgnoresRules = true,
         Index = RedisCommands.All.Count,
     };
 
@@ -34,8 +35,8 @@ internal static class SentinelCommands
     }
 
     private static RedisCommand AtThisPort(RedisCommand command) =>
-        Shared.Contains(command.Name) ? command
-        : command.Name == "ROLE" ? command with { Answer = Role }
+        Shared.Contains(command.Name) ? command with { IgnoresRules = command.Name != "CLIENT" } // CLIENT KILL would need no right
+        : command.Name == "ROLE" ? command with { Answer = Role, IgnoresRules = true }
         : new RedisCommand(command.Name, CommandGroup.Connection, "", -1, "") { Answer = Refuse, Index = command.Index };
 
     private static void Refuse(RedisSession session, in RespArgs args, RespWriter reply) =>

@@ -1,0 +1,168 @@
+using System.Collections.Concurrent;
+using Gache.Store;
+
+namespace Gache.Commands.Acl;
+
+/// <summary>The keys, channels and commands that Redis's ACL rules give to a user (P13). It is immutable.</summary>
+/// <remarks>The client's node, the leader of a script and ACL DRYRUN all ask <see cref="Check"/>.</remarks>
+public sealed class AclRules
+{
+    /// <summary>The most patterns of keys, and of channels. Each name in a command is compared with all of them.</summary>
+    public const int MaxPatterns = 256;
+
+    /// <summary>The most characters of all rules. They travel with each forwarded script.</summary>
+    public const int MaxLength = 32 * 1024;
+
+    private const int MaxCached = 256;
+
+    private static readonly ConcurrentDictionary<string, AclRules> Cache = new();
+
+    private readonly NamePattern[] keys;
+    private readonly NamePattern[] channels;
+
+    private AclRules(NamePattern[] keys, NamePattern[] channels, CommandRules commands) =>
+        (this.keys, this.channels, Commands) = (keys, channels, commands);
+
+    /// <summary>Allows nothing.</summary>
+    public static AclRules None { get; } = new([], [], CommandRules.None);
+
+    /// <summary>Allows everything.</summary>
+    public static AclRules All { get; } = Read("~* &* +@all");
+
+    /// <summary>The commands.</summary>
+    public CommandRules Commands { get; }
+
+    /// <summary>True for <c>+@all ~* &amp;*</c> without exclusions.</summary>
+    public bool AllowsAll => Commands.AllowsAll && keys is [{ IsAll: true }] && channels is [{ IsAll: true }];
+
+    /// <summary>The rules for keys, as ACL GETUSER shows them.</summary>
+    public string KeysText => string.Join(' ', keys.Select(static one =>
+        one.Access switch { KeyAccess.Read => "%R~", KeyAccess.Write => "%W~", _ => "~" } + one.Text));
+
+    /// <summary>The rules for channels, as ACL GETUSER shows them.</summary>
+    public string ChannelsText => string.Join(' ', channels.Select(static one => $"&{one.Text}"));
+
+    /// <summary>All rules, as ACL LIST shows them. They are stored, and sent to leaders, in this form.</summary>
+    public string Text => field ??= string.Join(
+        ' ',
+        new[] { KeysText, channels is [{ IsAll: true }] ? "" : "resetchannels", ChannelsText, Commands.Text }
+            .Where(static part => part.Length > 0));
+
+    /// <summary>These rules as the rights that a call carries.</summary>
+    public KeyRights Rights => field ??= new KeyRights(BeginningsFor(KeyAccess.Read), BeginningsFor(KeyAccess.Write)) { Rules = this };
+
+    /// <summary>Reads a <see cref="Text"/>. One with a rule that this version does not know allows nothing.</summary>
+    /// <remarks>A leader reads the text with each forwarded script, so the results are cached.</remarks>
+    public static AclRules Read(string text)
+    {
+        if (Cache.TryGetValue(text, out AclRules? read)) return read;
+        read = None;
+        foreach (string rule in text.Split(' ')) read = read?.With(rule).Next;
+        if (Cache.Count >= MaxCached) Cache.Clear();
+        return Cache[text] = read ?? None;
+    }
+
+    /// <summary>Returns the rules with one more for keys, channels or commands; or else why that is not valid.</summary>
+    public (AclRules? Next, string? Fault) With(string rule) => rule.ToLowerInvariant() switch
+    {
+        "allkeys" => With("~*"),
+        "allchannels" => With("&*"),
+        "allcommands" => With("+@all"),
+        "nocommands" => With("-@all"),
+        "resetkeys" => (new([], channels, Commands), null),
+        "resetchannels" => (new(keys, [], Commands), null),
+        ['&', ..] => WithPattern(rule[1..], KeyAccess.ReadWrite, isChannel: true),
+        ['~', ..] => WithPattern(rule[1..], KeyAccess.ReadWrite),
+        ['%', 'r', '~', ..] => WithPattern(rule[3..], KeyAccess.Read),
+        ['%', 'w', '~', ..] => WithPattern(rule[3..], KeyAccess.Write),
+        ['%', 'r', 'w', '~', ..] or ['%', 'w', 'r', '~', ..] => WithPattern(rule[4..], KeyAccess.ReadWrite),
+        ['+' or '-', ..] when Commands.With(rule) is { } commands => (new(keys, channels, commands), null),
+        ['+', .. var name] when name.Split('|') is [var command, _] && AclCommand.Find(command) is { Subcommands: [] } =>
+            (null, "gache has no rules for the first argument of a command: allow the whole command, or none of it"),
+        ['+' or '-', ..] => (null, "Unknown command or category name in ACL"),
+        ['(', ..] => (null, "gache has no selectors: make a user for each set of rules"),
+        ['d', 'b', '=', ..] or "resetdbs" => (null, "gache has no rules for databases: the rules for keys hold in all of them"),
+        _ => (null, "Syntax error"),
+    };
+
+    /// <summary>Returns true if one pattern allows this use of a key, or of all keys with a prefix. Two patterns do not add up.</summary>
+    public bool AllowsKey(KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix = false) => Matches(keys, access, name, isPrefix);
+
+    /// <summary>Returns true if the user may publish to a channel, and receive from it.</summary>
+    public bool AllowsChannel(ReadOnlySpan<byte> name) => Matches(channels, KeyAccess.None, name, isPrefix: false);
+
+    /// <summary>Returns true if these rules allow all that the others do.</summary>
+    public bool Includes(AclRules other) => Commands.Includes(other.Commands)
+        && other.keys.All(one => AllowsKey(one.Access, one.Beginning.Span, one.IsPrefix))
+        && other.channels.All(one => AllowsPattern(one.Text));
+
+    /// <summary>Checks a command whose number of arguments is right. Returns null if it is allowed.</summary>
+    public AclDenial? Check(CommandRow row, in RespArgs args)
+    {
+        AclCommand? command = row.Acl?.With(args);
+        if (!Commands.Allows(command)) return AclDenial.OfCommand(command?.Name ?? row.Name);
+        if (row.Group == CommandGroup.Channels) return CheckChannels(command, args);
+        foreach (int i in row.Keys.In(args))
+        {
+            ReadOnlySpan<byte> key = args.Span(i);
+            if (!AllowsKey(row.AccessToKey(args, i), key) || ReservedKeys.IsReserved(key)) return AclDenial.OfKey(key);
+        }
+
+        return row.Group == CommandGroup.Keys && command?.Name is "sort" or "sort_ro" ? CheckSort(args) : null;
+    }
+
+    private static bool Matches(NamePattern[] patterns, KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix)
+    {
+        foreach (NamePattern pattern in patterns)
+            if (pattern.Allows(access, name, isPrefix)) return true;
+
+        return false;
+    }
+
+    /// <summary>As in Redis, a subscription to a pattern needs a rule with the very same text.</summary>
+    private bool AllowsPattern(string text) => channels.Any(one => one.IsAll || one.Text == text);
+
+    private AclDenial? CheckChannels(AclCommand? command, in RespArgs args)
+    {
+        int end = command?.Name switch { "publish" or "spublish" => 2, "subscribe" or "ssubscribe" or "psubscribe" => args.Count, _ => 0 };
+        for (int i = 1; i < end; i++)
+        {
+            bool isAllowed = command!.Name == "psubscribe" ? AllowsPattern(args.Text(i)) : AllowsChannel(args.Span(i));
+            if (!isAllowed) return AclDenial.OfChannel(args.Span(i));
+        }
+
+        return null;
+    }
+
+    /// <summary>Redis lets SORT follow a pattern only for a user who may read all keys.</summary>
+    private AclDenial? CheckSort(in RespArgs args)
+    {
+        for (int i = 2; i + 1 < args.Count; i++)
+        {
+            bool follows = args.Is(i, "GET"u8) || (args.Is(i, "BY"u8) && args.Span(i + 1).Contains((byte)'*'));
+            if (follows && !AllowsKey(KeyAccess.Read, [], isPrefix: true)) return AclDenial.OfKey(args.Span(i + 1));
+        }
+
+        return null;
+    }
+
+    private byte[][] BeginningsFor(KeyAccess access) =>
+        [.. keys.Where(one => one.Access.HasFlag(access)).Select(static one => one.Beginning.ToArray())];
+
+    private (AclRules? Next, string? Fault) WithPattern(string text, KeyAccess access, bool isChannel = false)
+    {
+        List<NamePattern> all = [.. isChannel ? channels : keys];
+        int at = all.FindIndex(one => one.Text == text);
+        if (NamePattern.Parse(text, at < 0 ? access : access | all[at].Access) is not { } pattern)
+            return (null, "gache takes only a whole name, or a prefix with one * at its end, in UTF-8 and without blanks");
+
+        if (all is [{ IsAll: true }] && (text != "*" || access != KeyAccess.ReadWrite))
+            return (null, $"Adding a pattern after the * pattern has no effect. Try '{(isChannel ? "resetchannels" : "resetkeys")}' first");
+
+        if (pattern.IsAll) all = [pattern];
+        else if (at >= 0) all[at] = pattern;
+        else all.Add(pattern);
+        if (all.Count > MaxPatterns) return (null, $"a user has at most {MaxPatterns} patterns of keys, and as many of channels");
+        return (isChannel ? new(keys, [.. all], Commands) : new([.. all], channels, Commands), null);
+    }
+}

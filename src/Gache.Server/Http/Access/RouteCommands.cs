@@ -1,0 +1,63 @@
+using Gache.Commands.Acl;
+using Gache.Server.Http.Keys;
+using Gache.Store.Transactions;
+
+namespace Gache.Server.Http.Access;
+
+/// <summary>The Redis commands that HTTP requests count as. A user with ACL rules needs all commands of its request (P13).</summary>
+internal static class RouteCommands
+{
+    /// <summary>A read that answers only with a string, and a comparison.</summary>
+    public static readonly AclCommand[] Get = AclCommand.Named("get");
+
+    /// <summary>A read that may also answer with a packed hash or list.</summary>
+    public static readonly AclCommand[] GetAny = AclCommand.Named("get", "hgetall", "lrange");
+
+    /// <summary>A transaction, beside its operations.</summary>
+    public static readonly AclCommand[] Transaction = AclCommand.Named("multi", "exec");
+
+    /// <summary>A backup.</summary>
+    public static readonly AclCommand[] Backup = AclCommand.Named("sync");
+
+    private static readonly AclCommand[] Items = [.. GetAny, .. AclCommand.Named("smembers", "zrange", "xrange")];
+    private static readonly AclCommand[] Set = AclCommand.Named("set");
+    private static readonly AclCommand[] Delete = AclCommand.Named("del");
+    private static readonly AclCommand[] Add = AclCommand.Named("incrby");
+    private static readonly AclCommand[] Expire = AclCommand.Named("expire");
+    private static readonly AclCommand[] Persist = AclCommand.Named("persist");
+    private static readonly AclCommand[] AddAndExpire = [.. Add, .. Expire];
+    private static readonly AclCommand[] Scan = AclCommand.Named("scan");
+    private static readonly AclCommand[] Select = AclCommand.Named("select");
+
+    /// <summary>Returns the commands of an operation on one key.</summary>
+    public static AclCommand[] Of(TxnOperationKind kind, ulong ttlMilliseconds) => kind switch
+    {
+        TxnOperationKind.Get => GetAny,
+        TxnOperationKind.Set => Set,
+        TxnOperationKind.Delete => Delete,
+        TxnOperationKind.Add => ttlMilliseconds > 0 ? AddAndExpire : Add,
+        _ => ttlMilliseconds > 0 ? Expire : Persist,
+    };
+
+    /// <summary>Returns the commands of a request at <c>/key</c>.</summary>
+    public static AclCommand[] OfKey(string method, bool isRead, in KeyQuery query)
+    {
+        if (isRead) return In(query.Database, query.Page is null ? Get : Items);
+        TxnOperationKind kind = method == HttpMethods.Delete ? TxnOperationKind.Delete
+            : query.IsTouch ? TxnOperationKind.Touch
+            : query.Counter is null ? TxnOperationKind.Set : TxnOperationKind.Add;
+        return WithValues(query.ReadsValue, Of(kind, query.Ttl.Milliseconds));
+    }
+
+    /// <summary>Returns the commands of a request at <c>/keys</c>.</summary>
+    public static AclCommand[] OfKeys(bool isDelete, bool withValues, int database) =>
+        In(database, isDelete ? [.. Scan, .. Delete] : WithValues(withValues, Scan));
+
+    /// <summary>Returns the commands of a watch.</summary>
+    public static AclCommand[] OfWatch(bool isPrefix, bool withValues, int database) =>
+        In(database, WithValues(withValues, AclCommand.Named(isPrefix ? "psubscribe" : "subscribe")));
+
+    private static AclCommand[] WithValues(bool withValues, AclCommand[] commands) => withValues ? [.. commands, .. GetAny] : commands;
+
+    private static AclCommand[] In(int database, AclCommand[] commands) => database == 0 ? commands : [.. Select, .. commands];
+}

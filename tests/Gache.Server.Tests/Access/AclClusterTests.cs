@@ -1,0 +1,95 @@
+using System.Net;
+using Gache.Server.Hosting;
+using Xunit;
+using static Gache.Server.Tests.Access.AclTests;
+
+namespace Gache.Server.Tests.Access;
+
+/// <summary>P13: users without the cluster's key, through forwarding, restarts, a restore and a new key.</summary>
+public sealed class AclClusterTests
+{
+    [Fact]
+    public async Task A_change_holds_at_once_at_another_node_and_at_the_leader_that_it_forwards_to()
+    {
+        await using var nodes = new ServerGroup();
+        await nodes.StartTwoShardsAsync("--requirepass", "root", "--redis-mode", "standalone");
+        await PlayAsync(PortOf(nodes, 1), "AUTH root => OK\nHSET {a}h f v => :1\nACL SETUSER u on >p ~a ~{a}h &{a}c +@all -@hash => OK");
+        await PlayAsync(PortOf(nodes, 0), """
+            AUTH u p => OK
+            EVAL return(redis.call('SET','a',1)) 1 a => OK
+            EVAL return(redis.call('SET','{a}c',1)) 1 a => -NOPERM
+            EVAL return(redis.call('PUBLISH','{a}c',1)) 1 a => :0
+            EVAL return(redis.call('PUBLISH','a',1)) 1 a => -NOPERM
+            EVAL return(redis.call('HLEN','{a}h')) 1 a => -NOPERM
+            """);
+        await PlayAsync(PortOf(nodes, 1), """
+            AUTH root => OK
+            ACL LOG 1 => [["count" :1 "reason" "command" "context" "lua" "object" "hlen"
+            """);
+        using var http = new HttpClient { DefaultRequestHeaders = { Authorization = new("Basic", Convert.ToBase64String("u:p"u8)) } };
+        CancellationToken cancel = TestContext.Current.CancellationToken;
+        Assert.Equal("1", await http.GetStringAsync($"http://{nodes.Api(0)}/key/a", cancel));
+        using HttpResponseMessage hash = await http.GetAsync($"http://{nodes.Api(0)}/key/%7Ba%7Dh", cancel);
+        Assert.Equal(HttpStatusCode.Forbidden, hash.StatusCode);
+    }
+
+    [Fact]
+    public async Task Imported_users_keep_a_lone_node_closed_through_a_restore_and_a_new_key()
+    {
+        const string Holds = "GET a => -NOAUTH\nAUTH App p => OK\nGET a => nil\nGET b => -NOPERM";
+        await using var nodes = new ServerGroup();
+        (string file, string key, string backup) = ($"{nodes.FolderOf(0)}.acl", $"{nodes.FolderOf(0)}.key", $"{nodes.FolderOf(0)}.backup");
+        string[] at = ["--at", nodes.Api(0)];
+        await RestartAsync();
+        const string Lines = "\uFEFF# users\r\nuser default off\r\n\r\nuser App  on >p ~a +get\r\nuser odd on ~a*b\r\n";
+        await File.WriteAllTextAsync(file, Lines, TestContext.Current.CancellationToken);
+        await TypeAsync(1, "App: would be copied", ["import", "--users", file, "--dry-run", .. at]);
+        await TypeAsync(64, "write 'shop:'", ["access", "add", "shop", "--write", "shop:*", .. at]);
+        await TypeAsync(1, "odd: refused: Error in ACL SETUSER modifier '~a*b'", ["import", "--users", file, .. at]);
+        await PlayAsync(PortOf(nodes, 0), Holds);
+        await RestartAsync();
+        await PlayAsync(PortOf(nodes, 0), Holds);
+        await IsRefusedAsync("--requirepass", "--raft-addr", nodes.Raft(0));
+
+        await TypeAsync(0, "", ["key", "new", key]);
+        at = [.. at, "--as", key];
+        await RestartAsync("--cluster-key", key, "--insecure-cluster");
+        await File.WriteAllTextAsync(file, "user default on nopass ~* &* +@all", TestContext.Current.CancellationToken);
+        await TypeAsync(0, "default: left out", ["import", "--users", file, "--overwrite", .. at]);
+        await PlayAsync(PortOf(nodes, 0), Holds);
+        await TypeAsync(0, "", ["backup", backup, .. at]);
+        await TypeAsync(1, "App  ~a", ["access", "sign", .. at]);
+        await TypeAsync(0, "signed", ["access", "sign", "--yes", .. at]);
+        await PlayAsync(PortOf(nodes, 0), Holds);
+        await IsRefusedAsync("--cluster-key");
+
+        Directory.Delete(nodes.FolderOf(0), recursive: true);
+        await TypeAsync(0, "were not signed", ["restore", backup, "--raft-dir", nodes.FolderOf(0)]);
+        await RestartAsync();
+        await PlayAsync(PortOf(nodes, 0), Holds);
+
+        async Task RestartAsync(params string[] options)
+        {
+            await nodes.StopAllAsync();
+            await nodes.StartWithoutClusterPort(0, options).IsReadyAsync();
+        }
+
+        async Task IsRefusedAsync(string advice, params string[] options)
+        {
+            await nodes.StopAllAsync();
+            ProcessTests.Run run = nodes.StartWithoutClusterPort(0, options);
+            await Polling.UntilAsync(() => run.Ended.IsCompleted);
+            Assert.Equal(ServerExitCode.Usage, await run.Ended);
+            Assert.Contains(advice, run.Errors, StringComparison.Ordinal);
+        }
+    }
+
+    private static int PortOf(ServerGroup nodes, int node) => IPEndPoint.Parse(nodes.Api(node)).Port;
+
+    private static async Task TypeAsync(int exitCode, string text, string[] line)
+    {
+        using var output = new StringWriter();
+        int ended = await TypedCommand.RunAsync(line, output, output);
+        Assert.True(ended == exitCode && output.ToString().Contains(text, StringComparison.Ordinal), $"{ended}: {output}");
+    }
+}

@@ -1,0 +1,239 @@
+using System.Text.RegularExpressions;
+using Gache.Commands.Acl;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Node.Sessions;
+using Gache.Primitives.Keys;
+using Gache.Server.Resp;
+using Gache.Server.Tests.Redis;
+using Xunit;
+
+namespace Gache.Server.Tests.Access;
+
+/// <summary>P13: users with Redis's ACL rules, at one node.</summary>
+public sealed partial class AclTests
+{
+    [Fact]
+    public void Each_command_and_subcommand_has_its_categories()
+    {
+        RedisCommand[] rows = [.. RedisCommands.All, .. RedisCommands.All.SelectMany(Subcommands.Of)];
+        Assert.Equal(["IMPORT"], rows.Where(row => AclCommand.Find(row.Name) is null).Select(row => row.Name.Split('|')[0]).Distinct());
+    }
+
+    [Fact]
+    public async Task Rules_hold_for_commands_transactions_scripts_and_channels()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        await PlayAsync(node.EndPoint.Port, """
+            ACL SETUSER Shop@corp on >p ~shop:* ~total %R~r* %W~rw* &news:* +@all -@dangerous -incr -object|encoding +config|get => OK
+            AUTH Shop@corp p => OK
+            SET shop:1 1 => OK
+            SET total 1 => OK
+            SET total2 1 => -NOPERM No permissions to access a key
+            GET rw => nil
+            GETSET rw 1 => -NOPERM
+            INCR shop:1 => -NOPERM User Shop@corp has no permissions to run the 'incr' command
+            OBJECT ENCODING shop:1 => -NOPERM
+            CONFIG GET databases => ["databases"
+            CONFIG SET timeout 1 => -NOPERM
+            IMPORT STATE 0 => -NOPERM
+            EVAL return(redis.call('INCR','shop:1')) 0 => -NOPERM
+            EVAL return(redis.call('GET','news:1')) 0 => -NOPERM
+            EVAL return(redis.call('PUBLISH','shop:1','m')) 0 => -NOPERM No permissions to access a channel
+            EVAL return(redis.call('PUBLISH','news:1','m')) 0 => :0
+            EVAL return(redis.acl_check_cmd('INCR','shop:1')) 0 => nil
+            PSUBSCRIBE news:1* => -NOPERM
+            MULTI => OK
+            INCR shop:1 => -NOPERM
+            EXEC => -EXECABORT
+            RESET => RESET
+            ACL LOG 1 => [["count" :1 "reason" "command" "context" "multi" "object" "incr" "username" "Shop@corp"
+            ACL DRYRUN Shop@corp GET other => "User Shop@corp has no permissions to access the 'other' key"
+            ACL DRYRUN Shop@corp GET total => OK
+            ACL DELUSER Shop@corp Shop@corp nobody => :1
+            ACL DELUSER default => -ERR The 'default' user cannot be removed
+            ACL LIST => ["user default on nopass ~* &* +@all"]
+            """);
+    }
+
+    [Theory]
+    [InlineData("~a*b", "only a whole name, or a prefix")]
+    [InlineData("&a?", "only a whole name, or a prefix")]
+    [InlineData("%R~[ab]*", "only a whole name, or a prefix")]
+    [InlineData("(+get", "no selectors")]
+    [InlineData("+select|0", "first argument")]
+    [InlineData("-gte", "Unknown command")]
+    [InlineData("allkeys ~a", "has no effect")]
+    [InlineData("#ABC", "'number 1': The password hash")]
+    [InlineData("on sesame", "'number 2': Syntax error")]
+    public void A_rule_that_gache_cannot_keep_is_refused_by_name(string rules, string fault) =>
+        Assert.Contains(fault, UserRules.Apply(UserRules.New, rules.Split(' '), default).Fault, StringComparison.Ordinal);
+
+    [Fact]
+    public async Task Equal_passwords_keep_their_own_rights_and_need_a_name()
+    {
+        await using TestNode node = await StartWithPasswordAsync();
+        await PlayAsync(node.EndPoint.Port, $"""
+            AUTH root => OK
+            ACL SETUSER a on >same ~a +get => OK
+            ACL SETUSER b on #{AccessRules.HashOf("same")} ~b +get => OK
+            ACL SETUSER default -flushall => -ERR the user 'default' has the password
+            ACL SETUSER default nopass => -ERR the user 'default' has the password
+            ACL SETUSER default on >root allkeys => OK
+            ACL SETUSER anyone on allkeys +@all => -ERR in gache 'anyone'
+            AUTH same => -WRONGPASS
+            AUTH a {AccessRules.HashOf("same")} => -WRONGPASS
+            AUTH a same => OK
+            GET a => nil
+            GET b => -NOPERM
+            AUTH b same => OK
+            GET b => nil
+            """);
+        Assert.Equal(401, (await node.AskAsync("GET", "/key/a", "Authorization: Bearer same\r\n")).Status);
+    }
+
+    [Fact]
+    public async Task A_connection_outlives_its_password_but_not_its_rules_or_its_user()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        int port = node.EndPoint.Port;
+        await PlayAsync(port, "ACL SETUSER a on >old ~a &c +@all => OK");
+        using RespClient client = await RespClient.OpenAsync(port), blocked = await RespClient.OpenAsync(port);
+        Assert.Equal(["OK", "OK", "QUEUED"], await client.AskLinesAsync("AUTH a old", "MULTI", "SET a 1"));
+        await blocked.AskLineAsync("AUTH a old");
+        Task<string> pop = blocked.AskLineAsync("BLPOP a 0");
+        await PlayAsync(port, "ACL SETUSER a >new <old -set -blpop => OK\nAUTH a old => -WRONGPASS\nRPUSH a x => :1");
+        Assert.StartsWith("-", await pop, StringComparison.Ordinal);
+        Assert.StartsWith("-NOPERM", await client.AskLineAsync("EXEC"), StringComparison.Ordinal);
+        Assert.Equal(":1", await client.AskLineAsync("LLEN a"));
+        await PlayAsync(port, "ACL SETUSER a off => OK\nAUTH a new => -WRONGPASS");
+        Assert.StartsWith("-NOAUTH", await client.AskLineAsync("LLEN a"), StringComparison.Ordinal);
+        Assert.True(await client.IsClosedAsync());
+    }
+
+    [Fact]
+    public async Task Each_route_needs_the_commands_that_do_the_same()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        SecuredNode.Watch(node);
+        await PlayAsync(node.EndPoint.Port, "HSET h f v => :1");
+        const string Set = """{"op":"set","key":"k","value":"1"}""";
+        (string Request, string Needs)[] routes =
+        [
+            ("PUT /key/k 1", "set"), ("GET /key/k", "get"), ("GET /key/h", "get hgetall lrange"), ("GET /key/k?db=1", "get select"),
+            ("GET /key/h?format=json", "get hgetall lrange smembers zrange xrange"), ("DELETE /key/k", "del"), ("GET /keys", "scan"),
+            ("POST /key/k?add=1", "incrby"), ("POST /key/k?touch=9s", "expire"), ("GET /keys?values=true", "scan get hgetall lrange"),
+            ("DELETE /keys?prefix=k", "scan del"), ($"POST /batch {Set}", "set"), ($$"""POST /txn {"then":[{{Set}}]}""", "set multi exec"),
+            ("GET /redis/strlen/k", "strlen"), ("POST /backup/done", "sync"), ("GET /cluster", "@all"), ("GET /access", "@all"),
+        ];
+        foreach ((string request, string needs) in routes)
+        {
+            Assert.False(await IsForbiddenAsync(request, "+" + needs.Replace(" ", " +", StringComparison.Ordinal)), request);
+            foreach (string one in needs.Split(' '))
+                Assert.True(await IsForbiddenAsync(request, one == "@all" ? "+@all -debug" : $"+@all -{one}"), $"{request} without {one}");
+        }
+
+        Assert.True(await IsForbiddenAsync("GET /watch?prefix=k", "+@all -psubscribe"));
+        Assert.True(await IsForbiddenAsync("GET /backup", "+@all resetkeys ~k*"));
+        Assert.True(await IsForbiddenAsync("GET /keys?prefix=k", "+@all resetkeys ~k"));
+
+        async Task<bool> IsForbiddenAsync(string request, string rules)
+        {
+            await PlayAsync(node.EndPoint.Port, $"ACL SETUSER u reset on >p ~* &* {rules} => OK");
+            string[] parts = $"{request} ".Split(' ');
+            RawAnswer answer = await node.AskAsync(parts[0], parts[1], PasswordTests.Basic("u", "p"), parts[2]);
+            return answer.Text.Contains("forbidden", StringComparison.Ordinal) || answer.Text.Contains("NOPERM", StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task A_scan_lists_each_key_of_the_user_once_and_no_other()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        string[] keys = [.. from letter in "abcd" from i in Enumerable.Range(0, 40) select $"{letter}{(i < 20 ? "" : "{t}")}{i}"];
+        await client.AskLinesAsync([.. keys.Select(key => $"SET {key} 1")]);
+        await client.AskLinesAsync("ACL SETUSER u on >p ~a* ~a1* %R~c* %W~b* ~d1 +@all", "AUTH u p");
+        List<string> found = [];
+        for (string? cursor = null; cursor != "0";)
+        {
+            string[] page = Texts(await client.AskLineAsync($"SCAN {cursor ?? "0"} COUNT 3"));
+            cursor = page[0];
+            found.AddRange(page[1..]);
+        }
+
+        string[] own = [.. keys.Where(key => key is ['a' or 'c', ..] or "d1").Order()];
+        Assert.Equal(own, found.Order());
+        Assert.Equal(own, Texts(await client.AskLineAsync("EVAL return(redis.call('KEYS','*')) 0")).Order());
+
+        static string[] Texts(string reply) => [.. Quoted().Matches(reply).Select(match => match.Groups[1].Value)];
+    }
+
+    [Fact]
+    public async Task The_log_says_what_changed_and_who_failed_but_nothing_shows_a_secret()
+    {
+        using var log = new RefusalTests.Warnings(null);
+        await using TestNode node = await TestNode.StartRealAsync(
+            settings => settings with { IsAccessLogged = true, Defaults = new() { SlowLogMicroseconds = 0 } }, log);
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint), monitor = await RespClient.OpenAsync(node.EndPoint);
+        await node.AskAsync("GET", "/top");
+        await monitor.AskLineAsync("MONITOR");
+        string hash = AccessRules.HashOf("sesame");
+        string seen = string.Concat(await client.AskLinesAsync(
+            "ACL SETUSER shop on >sesame ~a +get", $"ACL SETUSER shop #{hash} +set", "ACL SETUSER shop sesame", "ACL SETUSER shop <sesame2",
+            $"ACL SETUSER shop !{hash}0", "ACL SETUSR shop >sesame", "MULTI", "ACL SETUSER b >sesame", "EXEC", "AUTH shop sesame2",
+            "AUTH sesame shop", "ACL DRYRUN shop AUTH sesame", "CONFIG SET timeout 99", "SLOWLOG GET 99", "ACL LOG", "ECHO last"));
+        for (string line = ""; !line.Contains("last", StringComparison.Ordinal);) seen += line = await monitor.ReadAsync();
+        string lines = string.Join('\n', log.Lines);
+        seen += lines + (await node.AskAsync("GET", "/top")).Text + (await node.AskAsync("GET", "/access")).Text;
+        Assert.DoesNotMatch($"sesame|{hash[..8]}", seen);
+        Assert.Matches(@"changed the user shop from \[on ~a .* \+get pass.*\] to \[on ~a .* \+get \+set pass", lines);
+        Assert.Matches("access refused: shop .* AUTH", lines);
+        Assert.Contains("CONFIG SET timeout '99'", lines, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_released_user_keeps_its_rights_and_is_listed_without_its_secrets()
+    {
+        await using TestNode node = await SecuredNode.StartRealAsync(
+            ("ann", new AccessUser { Read = ["shop:*"u8.ToArray(), "a b"u8.ToArray()], Roles = Rights.Observe }));
+        await PlayAsync(node.EndPoint.Port, $"""
+            AUTH {SecuredNode.TokenOf("root")} => OK
+            ACL LIST => ["user ann on %R~shop:\** resetchannels +@all -@dangerous
+            ACL GETUSER default => ["flags" ["off"] "passwords" [] "commands" "-@all"
+            ACL SETUSER default on nopass => -ERR a cluster with a key
+            ACL SETUSER ann -get => -ERR Error in ACL SETUSER modifier '-get': the user has --observe
+            ACL SETUSER ann >more => OK
+            ACL SETUSER bob on ~* +get => OK
+            AUTH {SecuredNode.TokenOf("ann")} => OK
+            GET shop:1 => -NOPERM
+            GET shop:*1 => nil
+            SLOWLOG RESET => -NOPERM
+            DBSIZE => :0
+            ACL LIST => -NOPERM
+            ACL SETUSER ann reset => -NOPERM
+            """);
+        RawAnswer replaced = await node.AskAsync("PUT", "/access/bob", SecuredNode.LoginOf("root"), """{"read":[""]}""");
+        Assert.Contains("has ACL rules", replaced.Text, StringComparison.Ordinal);
+    }
+
+    /// <summary>Sends each line's command on one connection, and compares the beginning of its reply with the rest of the line.</summary>
+    internal static async Task PlayAsync(int port, string story)
+    {
+        using RespClient client = await RespClient.OpenAsync(port);
+        foreach (string line in story.Split('\n'))
+        {
+            string command = line.Split(" => ")[0], played = $"{command} => {await client.AskLineAsync(command)}";
+            Assert.True(played.StartsWith(line, StringComparison.Ordinal), played);
+        }
+    }
+
+    private static Task<TestNode> StartWithPasswordAsync()
+    {
+        Assert.True(Passwords.TryParse("root", out Passwords? passwords, out _));
+        return TestNode.StartRealAsync(settings => settings with { Passwords = passwords });
+    }
+
+    [GeneratedRegex("\"([^\"]*)\"")]
+    private static partial Regex Quoted();
+}
