@@ -229,7 +229,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             if (HasOpenDefault && HasDefault(present) && !HasDefault(next))
                 return (0, new Declined(ProblemTable.BodyMalformed, DefaultUser.NotRemovable));
 
-            if (IsBelowSixthLevel() && (signer is null || next.Users.Values.Any(static user => user.NeedsSixthLevel)))
+            // Only the first such change asks for the level. A shard of an earlier level that joins later must not block a revocation.
+            if (IsBelowSixthLevel() && (isUnsigned ? known == 0 : next.HasAclUsers && !present.HasAclUsers))
             {
                 return (0, new Declined(
                     ProblemTable.MemberTooOld with { IsRetryable = false },

@@ -253,7 +253,7 @@ public sealed class AccessTests
         Assert.DoesNotContain("shop", (await node.AskAsync("GET", "/access", root)).Text, StringComparison.Ordinal);
 
         foreach (string body in (string[])["", "[]", """{"raed":["a"]}""", """{"read":"a"}""", """{"admin":1}""", """{"read":[1]}"""]) AssertProblem.Is(await node.AskAsync("PUT", "/access/shop", root, body), 400, "body-malformed");
-        AssertProblem.Is(await node.AskAsync("PUT", "/access/Shop", root, "{}"), 400, "body-malformed");
+        AssertProblem.Is(await node.AskAsync("PUT", "/access/sh%20op", root, "{}"), 400, "body-malformed");
     }
 
     [Fact]

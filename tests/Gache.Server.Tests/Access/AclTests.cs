@@ -124,7 +124,8 @@ public sealed partial class AclTests
             ("GET /key/h?format=json", "get hgetall lrange smembers zrange xrange"), ("DELETE /key/k", "del"), ("GET /keys", "scan"),
             ("POST /key/k?add=1", "incrby"), ("POST /key/k?touch=9s", "expire"), ("GET /keys?values=true", "scan get hgetall lrange"),
             ("DELETE /keys?prefix=k", "scan del"), ($"POST /batch {Set}", "set"), ($$"""POST /txn {"then":[{{Set}}]}""", "set multi exec"),
-            ("GET /redis/strlen/k", "strlen"), ("POST /backup/done", "sync"), ("GET /cluster", "@all"), ("GET /access", "@all"),
+            ("GET /redis/strlen/k", "strlen"), ("POST /backup/done", "sync"), ("GET /cluster", "sync"), ("GET /access", "@all"),
+            ("GET /cluster/alarms", "@all"),
         ];
         foreach ((string request, string needs) in routes)
         {

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
 using Gache.Replication.Node;
@@ -152,12 +153,17 @@ internal sealed class RightsWorld(World world, SeededRandom random, WorkloadOpti
         {
             case 0: return document => document.With(name, null);
             case 1: return document => document.With(name, UserIn(document) with { Tokens = AccessUser.Nobody.Tokens });
-            case 2: return document => document.With(name, UserIn(document) with { Read = read });
+            case 2: return document => document.With(name, Reading(UserIn(document)));
             default:
                 string token = $"gache_{tokens.Count}";
                 tokens.Add((name, token));
-                return document => document.With(name, WithToken(token) with { Read = read });
+                return document => document.With(name, Reading(WithToken(token)));
         }
+
+        // One user has ACL rules with whole names.
+        AccessUser Reading(AccessUser user) => name == "u0"
+            ? user.WithRules(AclRules.Read(string.Concat(read.Select(static key => $"%R~{Encoding.UTF8.GetString(key)} ")) + "+get"))
+            : user with { Read = read };
 
         AccessUser UserIn(AccessDocument document) => document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody;
     }
@@ -216,7 +222,8 @@ internal sealed class RightsWorld(World world, SeededRandom random, WorkloadOpti
 
     private static bool May(AccessDocument document, string token, string key) =>
         document.Users.Values.Any(user => user.Tokens.Values.Any(one => one.Hash == AccessRules.HashOf(token))
-            && user.Read.Any(prefix => key.StartsWith(Encoding.UTF8.GetString(prefix), StringComparison.Ordinal)));
+            && (user.Rules?.Text.Split(' ').Contains($"%R~{key}")
+                ?? user.Read.Any(prefix => key.StartsWith(Encoding.UTF8.GetString(prefix), StringComparison.Ordinal))));
 
     private RightsNode[] Members() =>
     [

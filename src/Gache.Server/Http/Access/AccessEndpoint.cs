@@ -118,6 +118,7 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
         string? listed = JsonText.Read(body, otherwise: null, static root => root.GetProperty("unsigned"u8).GetString());
         var changed = new Declined(ProblemTable.PreconditionFailed, "the users have changed since they were listed: look at them again");
         Declined? declined = listed is null ? new(ProblemTable.BodyMalformed, """the body must be {"unsigned":"…"}, as in GET /access""")
+            : !keeper.IsUnsigned ? new(ProblemTable.PreconditionFailed, "this node has no unsigned users")
             : !ConnectionLogin.Of(context).Trust.HasClusterKey ? new(ProblemTable.Forbidden, "this needs the cluster's key: use --as")
             : await ChangeAsync(
                 context, document => DigestOf(document) == listed ? (document.WithLeastNumber(document.Number + 1), null) : (null, changed),

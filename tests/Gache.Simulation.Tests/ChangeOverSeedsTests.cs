@@ -1,0 +1,35 @@
+using Gache.Primitives;
+using Gache.Simulation.Access;
+using Xunit;
+
+namespace Gache.Simulation.Tests;
+
+/// <summary>Users without the cluster's key, and their way to it (P13).</summary>
+public class ChangeOverSeedsTests
+{
+    private const int Seeds = 20;
+    private const int Rules = 6;
+
+    [Fact]
+    public async Task No_order_of_restarts_upgrades_restores_and_keys_opens_a_node()
+    {
+        HashSet<string> rules = [];
+        ulong[] seeds = SeedVariables.One is { } one ? [one] : [.. SeedVariables.Range(SeedVariables.Count ?? Seeds)];
+        foreach (ulong seed in seeds)
+        {
+            var world = new ChangeOverWorld(seed);
+            try
+            {
+                await Task.Run(world.Run, TestContext.Current.CancellationToken);
+            }
+            catch (InvariantBrokenException broken)
+            {
+                Assert.Fail($"{SeedVariables.Replay(seed, "keys_opens_a_node")}\n{broken.Message}");
+            }
+
+            rules.UnionWith(world.Checked.Keys);
+        }
+
+        if (seeds.Length >= Seeds) Assert.Equal(Rules, rules.Count);
+    }
+}
