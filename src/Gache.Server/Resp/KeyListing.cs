@@ -45,6 +45,9 @@ internal sealed class KeyListing
     /// <summary>The slot that the keys must have; null for any.</summary>
     public int? OnlySlot { get; init; }
 
+    /// <summary>True if a client that may read only some of the keys gets an error, and not those keys.</summary>
+    public bool MustBeWhole { get; init; }
+
     /// <summary>The keys that were found so far, as the client names them.</summary>
     public List<ReadOnlyMemory<byte>> Found { get; } = [];
 
@@ -102,7 +105,9 @@ internal sealed class KeyListing
 
         KeyRights rights = grant.KeyRights;
         IReadOnlyList<byte[]> prefixes = rights.ReadableUnder(ofPattern[hiddenBytes..]);
-        if (prefixes.Count == 0 && rights.Rules is null) return (Empty, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));
+        if (MustBeWhole || (prefixes.Count == 0 && rights.Rules is null))
+            return (Empty, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));
+
         List<ScannedKey> keys = [];
         ScanPosition next = ScanPosition.End;
         foreach (byte[] own in prefixes)

@@ -33,9 +33,9 @@ internal static class ScanCommands
         Of("DBSIZE", "", 1, "counts the keys", CountAsync, Fast) with { NeedsInManual = "`--observe` or `--read ''`" },
     ];
 
-    /// <summary>Replies with the first keys of a slot. They are those that <c>KEYS *</c> would show (P13).</summary>
+    /// <summary>Replies with the first keys of a slot. That needs the right to read all keys (P13).</summary>
     public static Task ListSlotAsync(RedisSession session, int slot, long maxKeys, RespWriter reply) =>
-        ListAsync(session, new KeyListing(session, "*"u8.ToArray()) { OnlySlot = slot }, maxKeys, reply);
+        ListAsync(session, new KeyListing(session, "*"u8.ToArray()) { OnlySlot = slot, MustBeWhole = true }, maxKeys, reply);
 
     private static RedisCommand Of(
         string name, string syntax, int arity, string summary, AnswerLater answer, CommandTraits traits = default) =>
@@ -50,9 +50,9 @@ internal static class ScanCommands
             return;
         }
 
-        RespError? error = ReadOptions(args, out byte[] pattern, out long count, out ValueKind? kind);
+        RespError? error = ReadOptions(args, out byte[] pattern, out long count, out ValueKind? kind, out bool mustBeWhole);
         if (kind is not null) error ??= session.ReserveReply(BodyLimits.AnswerShareBytes); // an earlier version sends values
-        var listing = new KeyListing(session, pattern) { Kind = kind };
+        var listing = new KeyListing(session, pattern) { Kind = kind, MustBeWhole = mustBeWhole };
         ScanPosition next = from;
         if (error is null && unknown != 0)
         {
@@ -76,14 +76,15 @@ internal static class ScanCommands
     }
 
     /// <summary>Reads the options of SCAN. Returns the error, or null.</summary>
-    private static string? ReadOptions(in RespArgs args, out byte[] pattern, out long count, out ValueKind? kind)
+    private static string? ReadOptions(in RespArgs args, out byte[] pattern, out long count, out ValueKind? kind, out bool mustBeWhole)
     {
-        (pattern, count, kind) = ("*"u8.ToArray(), 10, null);
+        (pattern, count, kind, mustBeWhole) = ("*"u8.ToArray(), 10, null, false);
         for (int i = 2; i < args.Count; i += 2)
         {
             if (i + 1 == args.Count) return CommandErrors.Syntax;
             if (args.Is(i, "MATCH"u8)) pattern = args.Span(i + 1).ToArray();
             else if (args.Is(i, "TYPE"u8)) kind = KindOf(args, i + 1);
+            else if (args.Is(i, "PARTIAL"u8) && args.Is(i + 1, "NO"u8)) mustBeWhole = true;
             else if (!args.Is(i, "COUNT"u8)) return CommandErrors.Syntax;
             else if (!Numbers.TryParse(args.Span(i + 1), out count)) return CommandErrors.NotANumber;
             else if (count < 1) return CommandErrors.Syntax;

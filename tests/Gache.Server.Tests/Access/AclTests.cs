@@ -167,6 +167,11 @@ public sealed partial class AclTests
         Assert.Equal(own, found.Order());
         Assert.Equal(own, Texts(await client.AskLineAsync("EVAL return(redis.call('KEYS','*')) 0")).Order());
 
+        await PlayAsync(node.EndPoint.Port, "ACL SETUSER default resetkeys ~a* => OK");
+        string[] export = ["export", "-", "--at", $"{node.EndPoint}"];
+        Assert.Equal(1, await TypedCommand.RunAsync(export, TextWriter.Null, TextWriter.Null));
+        Assert.Equal(0, await TypedCommand.RunAsync([.. export, "--prefix", "a"], TextWriter.Null, TextWriter.Null));
+
         static string[] Texts(string reply) => [.. Quoted().Matches(reply).Select(match => match.Groups[1].Value)];
     }
 

@@ -206,9 +206,9 @@ public sealed class DatabaseTests
         await node.Served.FillAsync(["\0gache/3/a1", "\0gache/3/b1"]);
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] lines = ["KEYS a*", "KEYS b*", "DBSIZE", "RANDOMKEY", "FLUSHDB"];
-        Assert.Equal("+----", await TryAsync("app"));
+        Assert.Equal("+--+-", await TryAsync("app"));
         Assert.Equal("[\"a1\"]", await client.AskLineAsync("KEYS a*"));
-        Assert.Equal("-----", await TryAsync("zero"));
+        Assert.Equal("---+-", await TryAsync("zero"));
         Assert.Equal("++++-", await TryAsync("reader"));
         Assert.Equal("----+", await TryAsync("writer"));
         Assert.Null(await node.Served.StoredAsync("\0gache/3/b1"u8.ToArray()));

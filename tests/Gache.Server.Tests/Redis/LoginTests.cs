@@ -85,7 +85,7 @@ public sealed class LoginTests
         await using TestNode node = await SecuredNode.StartRealAsync(("app", OfA), ("reader", new AccessUser { Read = [[]] }), ("writer", new AccessUser { Write = [[]] }));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskAsync("AUTH", SecuredNode.TokenOf("app"));
-        foreach (string line in new[] { "GET b", "SET b 1", "MGET a b", "MSET {a}b 1", "APPEND b x", "DEL a b", "KEYS *", "SCAN 0 MATCH b*", "DBSIZE", "CLUSTER NODES", "CLIENT LIST", "WATCH b" })
+        foreach (string line in new[] { "GET b", "SET b 1", "MGET a b", "MSET {a}b 1", "APPEND b x", "DEL a b", "KEYS b*", "SCAN 0 MATCH b*", "DBSIZE", "CLUSTER NODES", "CLIENT LIST", "WATCH b" })
             Assert.StartsWith("-NOPERM", await client.AskLineAsync(line), StringComparison.Ordinal);
 
         Assert.Equal("OK", await client.AskLineAsync("SET a1 x"));

@@ -23,8 +23,15 @@ internal sealed class KeyScanner(RespSession session)
 
     /// <summary>Returns the selected keys, page by page.</summary>
     /// <exception cref="TransferException">The server refuses that.</exception>
-    public IEnumerable<KeyPage> Scan(KeySelection selection) =>
-        session.FindShards().SelectMany(slot => FindDatabases(slot, selection)).SelectMany(place => Scan(place, selection));
+    public IEnumerable<KeyPage> Scan(KeySelection selection)
+    {
+        // gache lists only the user's own keys, which would pass for all. Released versions lack this option, and refuse the scan itself.
+        var probe = new RespCommand(null, "SCAN", 0, "MATCH", selection.ToPattern(), "COUNT", 1, "PARTIAL", "NO");
+        if (session.IsGache && session.Run(probe).Error is { } error && RespErrors.CodeOf(error) == "NOPERM")
+            throw new TransferException($"{session.Name} does not list all these keys, so choose yours with --prefix: {error}");
+
+        return session.FindShards().SelectMany(slot => FindDatabases(slot, selection)).SelectMany(place => Scan(place, selection));
+    }
 
     /// <summary>Returns the selected databases of a shard. It may leave out empty ones.</summary>
     /// <exception cref="TransferException">The server does not tell them.</exception>
