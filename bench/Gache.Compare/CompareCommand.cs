@@ -24,7 +24,7 @@ internal static class CompareCommand
         Option<int?> mostKeys = NumberOption.Create(
             "--most-keys", "N", "growth, collections: the most keys or items [10000000]", 10_000, 100_000_000);
         Option<int?> mostCallers = NumberOption.Create("--most-connections", "N", "growth: the largest number of connections [10000]", 10, 10_000);
-        Option<int?> items = NumberOption.Create("--items", "N", "the items of a collection [1000000]", 20_000, 10_000_000);
+        Option<int?> items = NumberOption.Create("--items", "N", "the number of items or keys [1000000]", 20_000, 10_000_000);
         var only = new Option<string?>("--only")
         {
             HelpName = "NAMES",
@@ -35,7 +35,7 @@ internal static class CompareCommand
         {
             HelpName = "NAMES",
             Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]; "
-                + "with three nodes [set,get,get16,zrange,hgetall,getlarge,setlarge,window]",
+                + "with three nodes [set,get,get16,zrange,hgetall,getlarge,setlarge,window]; backup [writes,dump]",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
         Option<TimeSpan[]?> roundTrips = RoundTripsOption.Create();
@@ -63,9 +63,9 @@ internal static class CompareCommand
             var word = name == "builds" ? new Command(name, what) { other, rounds, seconds } : new Command(name, what) { rounds, seconds, only, dry };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
             if (name == "growth") word.Options.Add(mostCallers);
-            if (name == "large") word.Options.Add(items);
+            if (name is "large" or "backup") word.Options.Add(items);
             if (name == "network") word.Options.Add(roundTrips);
-            if (name is "redis" or "deployed" or "slowdisk" or "memory") word.Options.Add(works);
+            if (name is "redis" or "deployed" or "slowdisk" or "memory" or "backup") word.Options.Add(works);
             if (name is "redis" or "followers" or "stalls") word.Options.Add(beside);
             word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
 

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using Gache.Primitives;
+using Gache.Store.Backups;
 using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Eviction;
@@ -22,6 +23,7 @@ public sealed partial class KeyValueStore : IDisposable
     private readonly SlotTable table;
     private StoreTime time;
     private SnapshotRestore? restore;
+    private SlotFiller? filler;
 
     /// <summary>Creates an empty store.</summary>
     public KeyValueStore() => table = new SlotTable(ledger);
@@ -284,6 +286,8 @@ public sealed partial class KeyValueStore : IDisposable
         table.Capture?.Abandon();
         restore?.Dispose();
         restore = null;
+        filler?.Dispose();
+        filler = null;
         table.Clear();
         ResetSlots();
         RestoreSettings(default);
@@ -297,6 +301,16 @@ public sealed partial class KeyValueStore : IDisposable
 
     /// <summary>Frees all memory, except large values that readers still pin.</summary>
     public void Dispose() => Clear();
+
+    /// <summary>Adds records of a backup to a slot that is being imported. Returns false if one is not valid.</summary>
+    /// <remarks>No entry has this change, so it is only for a store without a log.</remarks>
+    internal bool TryFill(int slot, ReadOnlySpan<byte> records)
+    {
+        Invariant.Holds(table is { Capture: null, Backups: [] }, "a backup is loaded into a store that is being copied");
+        if (PhaseOf(slot) != SlotPhase.Importing || (filler ??= new(table, ledger)).Add(slot, records) is not { } revision) return false;
+        Revision = Math.Max(Revision, revision);
+        return true;
+    }
 
     /// <summary>Finds the record of a key that has not expired.</summary>
     internal bool TryFind(int slot, ReadOnlySpan<byte> key, out BlockRecord record)

@@ -11,7 +11,7 @@ namespace Gache.Compare.Modes;
 
 /// <summary>
 /// Measures how long a backup of a million keys takes, how large it is, and how much it slows writes down. The writes come in an open loop
-/// at half of the peak rate.
+/// at half of the peak rate. <see cref="BackupRace"/> then compares backup and restore with those of Valkey.
 /// </summary>
 internal static class BackupMode
 {
@@ -20,6 +20,15 @@ internal static class BackupMode
     private const int ValueBytes = 100;
 
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
+    {
+        string[] works = ["writes", "dump"];
+        options.CheckWorks(works);
+        works = options.Works ?? (RedisProgram.FindAll() is [] ? ["writes"] : works);
+        if (works.Contains("writes")) await MeasureWritesAsync(bench, options, stop).ConfigureAwait(false);
+        if (works.Contains("dump")) await new BackupRace(bench, options, stop).RunAsync().ConfigureAwait(false);
+    }
+
+    private static async Task MeasureWritesAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
         string circumstances = bench.Circumstances(options);
         var table = new MarkdownTable(
@@ -66,15 +75,18 @@ internal static class BackupMode
         Console.WriteLine(text.ToString());
     }
 
-    /// <summary>Runs the program to its end and returns the seconds that it took.</summary>
-    private static async Task<double> TimeAsync(CancellationToken stop, params string[] arguments)
+    /// <summary>Runs a program to its end and returns the seconds that it took.</summary>
+    public static async Task<double> TimeAsync(string program, string[] arguments, CancellationToken stop)
     {
         var clock = Stopwatch.StartNew();
-        using Process process = Process.Start(new ProcessStartInfo(Workbench.Built("GACHE_COMPARE_NODE"), arguments) { RedirectStandardError = true, RedirectStandardOutput = true })!;
+        using Process process = Process.Start(new ProcessStartInfo(program, arguments) { RedirectStandardError = true, RedirectStandardOutput = true })!;
         string words = await process.StandardError.ReadToEndAsync(stop).ConfigureAwait(false);
         await process.WaitForExitAsync(stop).ConfigureAwait(false);
-        return process.ExitCode == 0 ? clock.Elapsed.TotalSeconds : throw new CompareException($"{arguments[0]} ended with {process.ExitCode}: {words}");
+        return process.ExitCode == 0 ? clock.Elapsed.TotalSeconds : throw new CompareException($"{Path.GetFileName(program)} ended with {process.ExitCode}: {words}");
     }
+
+    private static Task<double> TimeAsync(CancellationToken stop, params string[] arguments) =>
+        TimeAsync(Workbench.Built("GACHE_COMPARE_NODE"), arguments, stop);
 
     private static string Median(List<double> seconds) => seconds.Order().ElementAt(seconds.Count / 2).ToString("0.0", CultureInfo.InvariantCulture);
 

@@ -28,6 +28,11 @@ public interface IFile : IDisposable
     /// <exception cref="FileFailedException">The sync failed (P3: never retried).</exception>
     void Sync();
 
+    /// <summary>Lets the disk begin with what was written, so that the next <see cref="Sync"/> is short. It promises nothing.</summary>
+    void BeginWriteback()
+    {
+    }
+
     /// <summary>Makes later reads come from the disk, as far as the system allows. Otherwise cached pages would hide damage on the disk.</summary>
     void ForgetCached();
 }

@@ -105,6 +105,9 @@ internal static partial class NativeCalls
         return null;
     }
 
+    /// <summary>Starts to write a file's dirty pages. It does not wait, so the next sync still reports their errors.</summary>
+    public static void BeginWriteback(SafeFileHandle file) => _ = SyncFileRange(file, 0, 0, flags: 2); // SYNC_FILE_RANGE_WRITE
+
     /// <summary>Asks the system to drop a file's clean pages from the page cache. The system may keep them.</summary>
     public static void ForgetCached(SafeFileHandle file) => _ = FAdvise(file, 0, 0, DontNeed);
 
@@ -139,6 +142,9 @@ internal static partial class NativeCalls
 
     [LibraryImport("libc", EntryPoint = "lseek", SetLastError = true)]
     private static partial long Seek(SafeFileHandle file, long offset, int whence);
+
+    [LibraryImport("libc", EntryPoint = "sync_file_range")]
+    private static partial int SyncFileRange(SafeFileHandle file, long offset, long length, uint flags);
 
     [LibraryImport("libc", EntryPoint = "posix_fadvise")]
     private static partial int FAdvise(SafeFileHandle file, long offset, long length, int advice);

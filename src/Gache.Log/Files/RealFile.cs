@@ -58,6 +58,11 @@ internal sealed class RealFile(string path, SafeFileHandle handle) : IFile
         if (error != 0) throw new FileFailedException(FileOperation.Sync, path, error, NativeCalls.Describe(error));
     }
 
+    public void BeginWriteback()
+    {
+        if (OperatingSystem.IsLinux()) NativeCalls.BeginWriteback(handle);
+    }
+
     public void ForgetCached()
     {
         if (OperatingSystem.IsLinux()) NativeCalls.ForgetCached(handle);

@@ -12,12 +12,14 @@ public sealed class SnapshotWriter : IDisposable
 
     // Syncing much data at once delays the log's sync, which waits for the same disk.
     private const long SyncEveryBytes = 1 << 20;
+    private const long UrgentSyncEveryBytes = 16 << 20; // another node may use the disk
 
     private readonly SnapshotFolder folder;
     private readonly SnapshotFileHead head;
     private readonly ByteWriter buffer = new(MaxChunkBytes + SnapshotChunkFormat.HeadBytes);
     private readonly string temporaryPath;
     private IFile? file;
+    private long startedBytes; // the disk has been told to write them
     private long syncedBytes;
     private ulong chunks;
 
@@ -40,6 +42,9 @@ public sealed class SnapshotWriter : IDisposable
     /// <summary>The size of the file so far, in bytes.</summary>
     public long Length { get; private set; }
 
+    /// <summary>True if the node does not run yet. The disk then writes while the caller makes the next chunks.</summary>
+    public bool IsUrgent { get; set; }
+
     /// <summary>Writes one chunk. A reader gets the same chunk back.</summary>
     /// <param name="chunk">1 to <see cref="MaxChunkBytes"/> bytes.</param>
     /// <exception cref="FileFailedException">The disk failed or is full. Call <see cref="Abandon"/> then.</exception>
@@ -48,7 +53,14 @@ public sealed class SnapshotWriter : IDisposable
         Invariant.Holds(chunk.Length is > 0 and <= MaxChunkBytes, $"a chunk of {chunk.Length} bytes");
         WriteFramed((uint)chunk.Length, chunk);
         chunks++;
-        if (Length - syncedBytes < SyncEveryBytes) return;
+        if (Length - startedBytes < SyncEveryBytes) return;
+        startedBytes = Length;
+        if (IsUrgent && Length - syncedBytes < UrgentSyncEveryBytes)
+        {
+            file!.BeginWriteback();
+            return;
+        }
+
         file!.Sync();
         syncedBytes = Length;
     }

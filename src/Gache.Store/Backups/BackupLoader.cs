@@ -5,7 +5,7 @@ using Gache.Store.Slots;
 
 namespace Gache.Store.Backups;
 
-/// <summary>Loads slots of a backup into a store, with the same commands that move slots between shards.</summary>
+/// <summary>Loads slots of a backup into a store. The commands that move slots between shards begin and end each slot.</summary>
 /// <remarks>
 /// So the times to live continue, and each slot counts only if its checksum equals that of its shard. The backup must be read to its end before the
 /// state is used.
@@ -20,7 +20,6 @@ public sealed class BackupLoader
     private readonly KeyValueStore store;
     private readonly SlotSet wanted;
     private readonly DateTimeOffset? restored;
-    private ulong chunk; // the next one of the present slot
 
     /// <summary>Prepares a store that has no keys. It must own the wanted slots.</summary>
     /// <param name="store">The store.</param>
@@ -81,9 +80,7 @@ public sealed class BackupLoader
     private void TakeRecords(int slot, bool isFirst, ReadOnlySpan<byte> records)
     {
         if (isFirst) Begin(slot);
-        SlotState now = store.SlotAt(slot);
-        bool isTaken = now.Phase == SlotPhase.Importing && TryDo(new SlotCommand(CommandKind.Import, slot, now.Epoch, Source, now.Transfer.Stream, chunk++).Encode(records));
-        if (!isTaken) throw Different(slot);
+        if (!store.TryFill(slot, records)) throw Different(slot);
     }
 
     private void Begin(int slot)
@@ -92,7 +89,6 @@ public sealed class BackupLoader
         bool isAgain = now.Phase == SlotPhase.Importing; // the slot was not complete, and comes once more
         if (isAgain) Do(new SlotCommand(CommandKind.Release, slot, now.Epoch, default, now.Transfer.Stream, int.MaxValue).Encode());
         Do(new SlotCommand(CommandKind.BeginImport, slot, isAgain ? now.Epoch : now.Epoch + 1, Source, now.Transfer.Stream + 1).Encode());
-        chunk = 0;
     }
 
     private void Complete(int slot, in CopiedSlots copied)
@@ -118,9 +114,9 @@ public sealed class BackupLoader
             .Encode());
     }
 
-    private void Do(byte[] command) => Invariant.Holds(TryDo(command), $"a slot could not be loaded: command {command[0]} was refused");
-
-    private bool TryDo(byte[] command) => store.Apply(store.AppliedIndex + 1, command).Status == ApplyStatus.Done;
+    private void Do(byte[] command) => Invariant.Holds(
+        store.Apply(store.AppliedIndex + 1, command).Status == ApplyStatus.Done,
+        $"a slot could not be loaded: command {command[0]} was refused");
 
     private static BackupDamagedException Different(int slot) => new($"slot {slot} differs from what was backed up");
 }

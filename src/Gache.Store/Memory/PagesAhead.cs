@@ -14,7 +14,8 @@ internal sealed unsafe class PagesAhead : IDisposable
     private readonly Task taking;
 
     /// <summary>Begins to take pages.</summary>
-    public PagesAhead() => taking = Task.Run(TakeAll);
+    public PagesAhead() => // the thread waits while enough pages are ready, and a restore may fill many stores at once
+        taking = Task.Factory.StartNew(TakeAll, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
 
     /// <summary>Returns a page. It belongs to the caller. Returns null where the system has no huge pages.</summary>
     /// <remarks>It never waits for the other thread: if no page is ready, the caller gets one that the system clears when it is used.</remarks>

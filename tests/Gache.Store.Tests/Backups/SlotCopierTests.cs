@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Store.Backups;
 using Gache.Store.Commands;
+using Gache.Store.Moves;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 using Gache.Store.Tests.Moves;
@@ -35,6 +36,37 @@ public sealed class SlotCopierTests : IDisposable
     }
 
     /// <summary>A restore makes a new shard, which no earlier version has to understand.</summary>
+    /// <summary>Earlier versions copied a slot as a move does: its changes follow its records.</summary>
+    [Theory]
+    [InlineData(1)]
+    [InlineData(100_000)]
+    public async Task Records_that_are_out_of_order_are_loaded_too(int frameBytes)
+    {
+        const int Count = 600;
+        int slot = Slot.Of("{t}"u8);
+        for (int i = 0; i < Count; i += 2) store.Set(Tagged(i), StoreDriver.Value(i * 5, i));
+        var backup = new BackupWriter(default, DateTimeOffset.UnixEpoch);
+        using SlotExport export = store.BeginExport(slot);
+        backup.WriteRecords(slot, isFirst: true, export.Next(frameBytes));
+        CatchUp();
+        for (int i = 0; i < Count; i += 3) store.Set(Tagged(i), StoreDriver.Value(i, 1));
+        for (int i = 0; i < Count; i += 7) store.Delete(Tagged(i));
+        CatchUp();
+        backup.WriteSlots(new(slot, slot, CopiedStore.Shard, 0, 1, store.Revision, 1, 0, store.KeyCount, store.SlotChecksum(slot)));
+        backup.WriteEnd();
+
+        using KeyValueStore loaded = await CopiedStore.LoadAsync(backup.Pending.ToArray());
+
+        for (int i = 0; i < Count; i++) Assert.Equal(store.TryGet(slot, Tagged(i), out _), loaded.TryGet(slot, Tagged(i), out _));
+
+        static byte[] Tagged(int number) => [.. "{t}"u8, (byte)(number >> 8), (byte)number];
+
+        void CatchUp()
+        {
+            while (!export.IsCaughtUp) backup.WriteRecords(slot, isFirst: false, export.Next(frameBytes));
+        }
+    }
+
     [Fact]
     public async Task A_shard_from_a_backup_begins_with_the_latest_feature_level()
     {

@@ -41,6 +41,7 @@ internal static class MemberSeed
         {
             using SnapshotWriter writer = snapshots.Write(new SnapshotFileHead(
                 who.Shard, mark, capture.Head.FeatureLevel, capture.Head.Checksum, capture.Head.StoreTimeMilliseconds));
+            writer.IsUrgent = true;
             var head = new ByteWriter();
             capture.Head.WriteTo(head);
             writer.AppendAll(head.Written);

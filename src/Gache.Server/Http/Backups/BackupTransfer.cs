@@ -15,13 +15,15 @@ namespace Gache.Server.Http.Backups;
 /// <summary>Sends one backup to its client. Copies a page when the one before was sent, or earlier if too many old records wait.</summary>
 internal sealed class BackupTransfer
 {
-    /// <summary>The same speed as for a snapshot. At full speed a backup would keep one processor busy, which clients need.</summary>
-    private const double BytesASecond = 25 << 20;
+    /// <summary>The pauses for writes alone would slow a backup to this speed, and no further.</summary>
+    private const double LeastBytesASecond = 100 << 20;
 
-    /// <summary>Each write since the last page lengthens the pause, as if the page had this many bytes more. It doubles at most.</summary>
-    private const int BytesAWrite = 768;
+    /// <summary>A backup at full speed keeps a processor busy. So it pauses this long for each write since the page before.</summary>
+    private const double PauseSecondsAWrite = 50e-6;
 
-    private static readonly TimeSpan MostSavedUp = TimeSpan.FromMilliseconds(40);
+    /// <summary>Shorter pauses are added up, because a timer is not exact enough for them.</summary>
+    private static readonly TimeSpan ShortestPause = TimeSpan.FromMilliseconds(2);
+
     private static readonly TimeSpan PollEvery = TimeSpan.FromMilliseconds(20);
 
     private readonly HttpContext context;
@@ -31,7 +33,7 @@ internal sealed class BackupTransfer
     private readonly SlotCopier copier;
     private readonly BackupWriter backup;
     private CopyState state;
-    private long due = TimeProvider.System.GetTimestamp(); // when the next page may follow
+    private TimeSpan owedPause; // negative after a pause that took too long
     private ulong revision; // of the last page
     private double writes; // between the last two pages
 
@@ -123,21 +125,22 @@ internal sealed class BackupTransfer
     private Task<bool> Send(ReadOnlySpan<byte> bytes, bool isPaced)
     {
         context.Response.BodyWriter.Write(bytes);
-        return FlushAsync(isPaced ? bytes.Length + Math.Min(bytes.Length, writes * BytesAWrite) : 0);
+        return FlushAsync(TimeSpan.FromSeconds(isPaced ? Math.Min(bytes.Length / LeastBytesASecond, writes * PauseSecondsAWrite) : 0));
     }
 
-    /// <summary>Waits for the client, and longer if pages come too fast. After a slow client the backup does not run faster.</summary>
-    private async Task<bool> FlushAsync(double pacedBytes)
+    /// <summary>Waits for the client, and then pauses.</summary>
+    private async Task<bool> FlushAsync(TimeSpan pause)
     {
         TimeProvider time = TimeProvider.System;
         try
         {
             FlushResult taken = await context.Response.BodyWriter.FlushAsync(context.RequestAborted).ConfigureAwait(false);
             if (taken.IsCompleted || taken.IsCanceled) return false;
-            long earliest = time.GetTimestamp() - (long)(MostSavedUp.TotalSeconds * time.TimestampFrequency);
-            due = Math.Max(due, earliest) + (long)(pacedBytes / BytesASecond * time.TimestampFrequency);
-            TimeSpan early = time.GetElapsedTime(time.GetTimestamp(), due);
-            if (early > TimeSpan.FromMilliseconds(1)) await Task.Delay(early, context.RequestAborted).ConfigureAwait(false);
+            owedPause += pause;
+            if (owedPause < ShortestPause) return true;
+            long began = time.GetTimestamp();
+            await Task.Delay(owedPause, context.RequestAborted).ConfigureAwait(false);
+            owedPause -= time.GetElapsedTime(began);
             return true;
         }
         catch (OperationCanceledException)
