@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: bd9d7284c65f1d70
+# Written by ./render from ../helm. Checksum: 11dbe1f07602b60d
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

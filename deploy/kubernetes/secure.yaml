@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 91ae7d186a16f49b
+# Written by ./render from ../helm. Checksum: 103270da6d5e3d38
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

@@ -150,8 +150,12 @@ with_login() {
     echo key = /certs/tls.key
     {{- end }}
   } | "$@" --as /dev/stdin
+  {{- else if .Values.keySecret }}
+  "$@" --as /backup-user/backup.curl
+  {{- else if $user }}
+  GACHE_PASSWORD="$(sed -n 's/^user = "[^:]*:\(.*\)".*/\1/p' /backup-user/backup.curl)" "$@"
   {{- else }}
-  "$@"{{ if $user }} --as /backup-user/backup.curl{{ end }}
+  "$@"
   {{- end }}
 }
 {{- end }}

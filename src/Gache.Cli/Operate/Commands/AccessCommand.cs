@@ -253,7 +253,7 @@ internal sealed class AccessCommand
     private static string CurlFile(string user, TokenJson made, string at, string login)
     {
         string head = $"# {user}, token {made.Id}: a secret.", line = $"user = \"{user}:{made.Token}\"";
-        if (made.Keyless && login.Length == 0)
+        if (made.Keyless && made.Host is null && login.Length == 0)
             return $"{head} curl -K THIS-FILE {at}/... The tools take the token in {Passwords.Variable}\n{line}\nlocation-trusted\n";
 
         if ((made.Host ?? (made.Keyless ? at[..at.LastIndexOf(':')] : null)) is { } host)
