@@ -107,6 +107,7 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word("growth", "Measures many keys, many connections and large values.", 3, GrowthMode.RunAsync, 2));
         compare.Subcommands.Add(Word("stalls", "Measures the slowest writes at a steady rate.", 1, StallsMode.RunAsync, 120));
         compare.Subcommands.Add(Word("past", "Measures the cost of --keep-log, and import --as-of.", 11, PastMode.RunAsync, 3));
+        compare.Subcommands.Add(Word("archive", "Measures the cost of backup --follow.", 8, ArchiveMode.RunAsync, 5));
         compare.Subcommands.Add(Word("shards", "Compares requests at three shards and at one.", 9, ShardsMode.RunRequestsAsync, 1));
         compare.Subcommands.Add(Word("rebalance", "Compares a rebalance with Valkey's.", 1, ShardsMode.RunRebalanceAsync));
         compare.Subcommands.Add(Word(

@@ -55,7 +55,19 @@ backup:
   size: 10Gi
   className: ""
 
-# A file on the volume of backups, or "latest". While it is set, no node runs: see README.md.
+# Copies every write into a bucket. It logs in as the backups do.
+archive:
+  # s3://BUCKET/PATH; empty for no archive.
+  address: ""
+  keep: 7d
+  # A Secret with the AWS_ variables, or a ServiceAccount with a role.
+  secret: ""
+  serviceAccount: ""
+
+# With the restore of an archive: an earlier moment, such as 2027-01-31T14:02Z.
+restoreAsOf: ""
+
+# A file on the volume of backups, "latest", or s3://BUCKET/PATH. While it is set, no node runs: see README.md.
 restore: ""
 
 # Objects for the Prometheus Operator.

@@ -51,11 +51,11 @@ groups:
           summary: "{{ $labels.instance }} knows a shard that stops if one more machine fails"
           description: "gache cluster show names the shard. Start its silent member again, or start a new node with --raft-join, which takes its place. A shard needs three voters on three machines."
       - alert: GacheBackupOld
-        expr: time() - max without (instance) (gache_backup_last_timestamp_seconds) > 26 * 3600
+        expr: time() - max without (instance) (gache_backup_last_timestamp_seconds) > 26 * 3600 unless max without (instance) (gache_archive_last_timestamp_seconds) > time() - 3600
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "no backup of the cluster has ended in the last 26 hours"
+          summary: "no backup of the cluster has ended in the last 26 hours, and it has no recent archive"
           description: "Read the log of the job that runs gache backup, or set one up."
       - alert: GacheManyLeaderChanges
         expr: increase(gache_server_leader_changes_seen_total[15m]) > 4

@@ -189,6 +189,9 @@ public enum PlantedFault
 
     /// <summary>No leader corrects the calendar. After an election or a jump of its clock, entries have wrong dates.</summary>
     CalendarNeverCorrected,
+
+    /// <summary>A replay from an archive takes a gap in the log for a time without writes.</summary>
+    ArchiveGapCountsAsQuiet,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

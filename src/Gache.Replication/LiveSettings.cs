@@ -1,3 +1,4 @@
+using Gache.Replication.Archives;
 using Gache.Store.Settings;
 
 namespace Gache.Replication;
@@ -40,6 +41,9 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
 
     /// <summary>All that this node knows. As a leader it brings that into its shard's log.</summary>
     public ShardSettings Known => known;
+
+    /// <summary>How far the archive of the cluster reaches.</summary>
+    public ArchiveReport Archive => ArchiveReport.In(known.Cluster);
 
     /// <summary>The part of <see cref="Known"/> that this node's replica has applied.</summary>
     public ClusterSettings Stored => stored;
@@ -94,6 +98,10 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     public void NoteBackup(DateTimeOffset now) =>
         Merge(known.Cluster.With(SettingId.LastBackup, now.ToUnixTimeSeconds(), (ulong)Math.Max(0, now.ToUnixTimeMilliseconds())));
 
+    /// <summary>Records how far the archive reaches, in the same way.</summary>
+    public void NoteArchive(ArchiveReport report, DateTimeOffset now) =>
+        Merge(known.Cluster.WithText(SettingId.Archive, report.Encode(), (ulong)Math.Max(0, now.ToUnixTimeMilliseconds())));
+
     /// <summary>Takes the settings of the replica's store. It is cheap while they stay the same.</summary>
     internal void NoteStored(ClusterSettings applied)
     {
@@ -105,7 +113,7 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     /// <summary>Gives each setting of an earlier run a later version without a value, so that it is never in force.</summary>
     /// <remarks>A lone node knows its own changes before its log has them. So it needs no clock to tell them from earlier ones.</remarks>
     private ClusterSettings WithoutEarlierRuns(ClusterSettings applied) => applied.Ids
-        .Where(id => id != SettingId.LastBackup && ClusterOption.All.All(option => option.Id != id))
+        .Where(id => id is not (SettingId.LastBackup or SettingId.Archive) && ClusterOption.All.All(option => option.Id != id))
         .Where(id => applied.TextOf(id) is not null && !known.Cluster.Includes(applied.Only(one => one == id)))
         .Aggregate(applied, static (all, id) => all.With(id, value: null, date: 0));
 

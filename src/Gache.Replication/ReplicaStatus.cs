@@ -244,6 +244,9 @@ public sealed record ReplicaStatus
     /// <summary>The earliest moment that this replica can give, in milliseconds since 1970; 0 if it can give none.</summary>
     public ulong EarliestDate { get; init; }
 
+    /// <summary>False if the replica keeps only the log that a start needs.</summary>
+    public bool KeepsPast { get; init; }
+
     /// <summary>The size of the files that are kept only for that, in bytes.</summary>
     public long PastBytes { get; init; }
 

@@ -135,6 +135,7 @@ internal sealed class StatusSource(
             MaxKeptAnswers = space.Answers.Limit,
             FreeDiskBytes = space.FreeBytes,
             EarliestDate = past.EarliestDate,
+            KeepsPast = past.IsWanted,
             IsPastCut = past.IsCut,
             PastBytes = space.PastBytes,
             Checksum = comparison.Latest.Checksum,

@@ -178,7 +178,7 @@ public sealed class InstallTests : IDisposable
     /// <summary>Copies what a service needs, and returns the names of the units.</summary>
     private string[] WriteUnits()
     {
-        string[] units = ["gache-backup.service", "gache-backup.timer", "gache.service"];
+        string[] units = ["gache-archive.service", "gache-backup.service", "gache-backup.timer", "gache.service"];
         foreach (string file in units.Append("gache.env").Append("gache-needrestart.conf")) script.Write($"deploy/systemd/{file}", Repository.Read($"deploy/systemd/{file}"));
         return units;
     }

@@ -100,6 +100,7 @@ public class PlantedFaultsTests
             Faults = [FaultKind.Kill, FaultKind.Reset],
             Replica = RedisSeedsTests.Options.Replica with { MaxReceiptBytes = 0 },
         },
+        ArchiveGapCountsAsQuiet => MixedWorld.Of(Features.Past | Features.Tallies) with { Faults = [FaultKind.Kill] },
         CalendarNeverCorrected => MixedWorld.Of(Features.Past | Features.Tallies) with { Faults = [FaultKind.Clock, FaultKind.Kill] },
         DamagedMemberVotes => RotSeedsTests.Options with { Faults = [FaultKind.Rot, FaultKind.Rot, FaultKind.BlackOut] },
         NotAppliedOnTruncation => new() { Machines = 5, Faults = [FaultKind.Split, FaultKind.OneWayCut, FaultKind.AtMessage] },

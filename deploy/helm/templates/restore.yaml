@@ -1,4 +1,5 @@
 {{- if .Values.restore }}
+{{- $isInBucket := hasPrefix "s3://" .Values.restore }}
 # The StatefulSet finds the volume of its first pod by this name.
 apiVersion: v1
 kind: PersistentVolumeClaim
@@ -18,6 +19,9 @@ spec:
   template:
     spec:
       {{- include "gache.pod" . | nindent 6 }}
+      {{- if and $isInBucket (.Values.archive).serviceAccount }}
+      serviceAccountName: {{ quote .Values.archive.serviceAccount }}
+      {{- end }}
       restartPolicy: Never
       containers:
         - name: restore
@@ -33,8 +37,17 @@ spec:
                 exit 1
               fi
               if [ "$FILE" = latest ]; then FILE=$(ls [0-9]*Z.gache | tail -n 1); fi
-              gache restore "$FILE" --raft-dir /data/gache ${KEY:+--cluster-key "$KEY"}
+              gache restore "$FILE" --raft-dir /data/gache ${KEY:+--cluster-key "$KEY"} ${AS_OF:+--as-of "$AS_OF"}
+          {{- if and $isInBucket (.Values.archive).secret }}
+          envFrom: [{secretRef: {name: {{ quote .Values.archive.secret }}}}]
+          {{- end }}
           env:
+            {{- if $isInBucket }}
+            - {name: TMPDIR, value: /data}
+            {{- end }}
+            {{- with .Values.restoreAsOf }}
+            - {name: AS_OF, value: {{ quote . }}}
+            {{- end }}
             - {name: FILE, value: {{ quote .Values.restore }}}
             {{- if .Values.keySecret }}
             - {name: KEY, value: /key/cluster.key}
@@ -46,5 +59,9 @@ spec:
         - name: data
           persistentVolumeClaim: {claimName: data-{{ .Release.Name }}-0}
         - name: backups
+          {{- if $isInBucket }}
+          emptyDir: {}
+          {{- else }}
           persistentVolumeClaim: {claimName: {{ .Release.Name }}-backups}
+          {{- end }}
 {{- end }}

@@ -1,5 +1,8 @@
 using System.CommandLine;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using Gache.Cli.Archives;
+using Gache.Cli.Archives.Stores;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Past;
@@ -8,9 +11,12 @@ using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives.Files;
+using Gache.Replication.Archives;
+using Gache.Replication.Past;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
 using Gache.Store.Backups;
+using Gache.Store.Settings;
 using Command = System.CommandLine.Command;
 
 namespace Gache.Cli.Backups;
@@ -27,11 +33,15 @@ internal static class BackupCommand
     /// <summary>Creates the command that takes or checks a backup.</summary>
     public static Command CreateBackup(Terminal terminal)
     {
-        var file = new Argument<string>("FILE") { Description = "The file to write; - for stdout. An existing file is replaced when the new one is complete" };
+        var file = new Argument<string?>("FILE")
+        {
+            Description = "The file or s3://BUCKET/NAME to write; - for stdout. An existing one is replaced when the new one is complete",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         var cluster = new ClusterOptions(LocalNode.Address(Environment.GetEnvironmentVariables()).ToString());
         var verify = new Option<bool>("--verify") { Description = "Takes no backup: reads FILE as a restore does, and says whether it is complete. Needs no cluster" };
         var command = new Command("backup",
-            "Copies all data of a running cluster into one file.\n"
+            "Copies all data of a running cluster into one file, or every write into an archive.\n"
             + "The file has every write that was acknowledged before the backup began, and each transaction as a whole or not at all.\n"
             + "The default address follows GACHE_PORT and GACHE_LISTEN.")
         {
@@ -39,17 +49,24 @@ internal static class BackupCommand
         };
         var past = new PastOptions(TimeProvider.System);
         past.AddTo(command);
+        var follow = new FollowOptions();
+        follow.AddTo(command);
         cluster.AddTo(command).WithExamples(
-            "gache backup nightly.gache", "gache backup --verify nightly.gache", "gache backup before.gache --as-of 10m");
+            "gache backup nightly.gache", "gache backup --verify nightly.gache", "gache backup before.gache --as-of 10m",
+            "gache backup --follow s3://bucket/shop");
         command.SetAction(parse => RunAsync(terminal, async stop =>
         {
-            string name = parse.GetRequiredValue(file);
+            string name = parse.GetValue(file) ?? "";
+            bool isOfArchive = follow.AreGiven(parse, parse.GetValue(file), parse.GetValue(verify) || past.AreGiven(parse));
             if (parse.GetValue(verify) && past.AreGiven(parse))
                 throw new BackupFailedException(ServerExitCode.Usage, "--verify only reads FILE: run it by itself, after the backup");
+            if (parse.GetValue(verify) && await NamedArchive.FindAsync(name, stop).ConfigureAwait(false) is { } archive)
+                return await VerifyRun.RunAsync(archive, terminal.Errors, stop).ConfigureAwait(false);
             if (parse.GetValue(verify)) return await BackupCheck.RunAsync(name, terminal.Errors, stop).ConfigureAwait(false);
             ClusterTarget target = await Task.Run(() => cluster.Read(parse, out ClusterTarget read) is { } fault // a FIFO may block
                 ? throw new BackupFailedException(ServerExitCode.Usage, fault)
                 : read).WaitAsync(stop).ConfigureAwait(false);
+            if (isOfArchive) return await follow.RunAsync(parse, parse.GetValue(file), target, terminal.Errors, stop).ConfigureAwait(false);
             if (past.AreGiven(parse)) return await WritePastAsync(name, past, parse, target, terminal.Errors, stop).ConfigureAwait(false);
             using ClusterClient node = await ClusterClient.OpenAsync(target).WaitAsync(stop).ConfigureAwait(false);
             return await BackupRun.RunAsync(name, node.At, target.Login, terminal.Errors, stop).ConfigureAwait(false);
@@ -60,7 +77,8 @@ internal static class BackupCommand
     /// <summary>Creates the command that makes a new cluster from a backup.</summary>
     public static Command CreateRestore(Terminal terminal)
     {
-        var file = new Argument<string>("FILE") { Description = "The backup; - for stdin" };
+        var file = new Argument<string>("FILE") { Description = "The backup or the archive, also as s3://BUCKET/PATH; - for stdin" };
+        var past = new PastOptions(TimeProvider.System);
         var folder = new Option<string>("--raft-dir") { Description = "The new data folder. It must be missing or empty", HelpName = "DIR", Required = true };
         var shards = new Option<int>("--shards") { Description = "Divides the slots evenly over this many shards, and makes a folder DIR/shardN for each", HelpName = "N", DefaultValueFactory = _ => 1 };
         var key = new Option<string?>("--cluster-key")
@@ -78,22 +96,27 @@ internal static class BackupCommand
             Description = "Counts the time since the backup against each time to live, so that expired keys do not come back",
         };
         var command = new Command("restore",
-            "Makes a new cluster with the data of a backup.\n"
+            "Makes a new cluster with the data of a backup or an archive.\n"
             + "The new cluster and the old one are separate, so the old one may keep running.\n"
             + "Keys with a time to live, such as locks, get the time that was left when the backup was taken.")
         {
-            file, folder, shards, downtime, key, retired,
+            file, folder, past.AsOf, shards, downtime, key, retired,
         };
-        command.WithExamples("gache restore nightly.gache --raft-dir ./restored");
+        command.WithExamples(
+            "gache restore nightly.gache --raft-dir ./restored", "gache restore s3://bucket/shop --raft-dir ./restored --as-of 14:02");
         command.SetAction(parse => RunAsync(terminal, async stop =>
         {
             int count = parse.GetValue(shards);
             if (count is < 1 or > ClusterRestore.MaxShards) throw new BackupFailedException(ServerExitCode.Usage, $"--shards {count} is not possible: name a number from 1 to {ClusterRestore.MaxShards}");
             RestoredUsers users = await Task.Run(() => new RestoredUsers(parse.GetValue(key), parse.GetValue(retired))) // a FIFO may block
                 .WaitAsync(stop).ConfigureAwait(false);
+            var progress = BackupProgress.Of(terminal.Errors);
             return await RestoreRun.RunAsync(
-                parse.GetRequiredValue(file), parse.GetRequiredValue(folder), count, parse.GetValue(downtime), users,
+                parse.GetRequiredValue(file), Open, parse.GetRequiredValue(folder), count, parse.GetValue(downtime), users,
                 terminal.Output, terminal.Errors, stop).ConfigureAwait(false);
+
+            Task<(Stream, ClusterSettings)> Open() =>
+                past.OpenAsync(parse, parse.GetRequiredValue(file), progress.Say, text => progress.Tell(() => text), stop);
         }));
         return command;
     }
@@ -102,12 +125,14 @@ internal static class BackupCommand
         string file, PastOptions past, ParseResult parse, ClusterTarget cluster, TextWriter errors, CancellationToken stop)
     {
         var progress = BackupProgress.Of(errors);
-        using BackupTarget target = await Task.Run(() => BackupTarget.Open(file)).WaitAsync(stop).ConfigureAwait(false);
+        IBackupTarget target = await IBackupTarget.OpenAsync(file, stop).ConfigureAwait(false);
+        await using ConfiguredAsyncDisposable closing = target.ConfigureAwait(false);
         try
         {
-            long keys = await past.WriteAsync(parse, cluster, Tell, text => progress.Tell(() => text), Write, stop).ConfigureAwait(false);
-            target.Finish();
-            Tell($"{(file == Pipe ? "the backup" : file)} has the {BackupProgress.Number(keys)} keys of that moment");
+            long keys = await past.WriteAsync(parse, cluster, progress.Say, text => progress.Tell(() => text), Write, stop)
+                .ConfigureAwait(false);
+            await target.FinishAsync(stop).ConfigureAwait(false);
+            progress.Say($"{(file == Pipe ? "the backup" : file)} has the {BackupProgress.Number(keys)} keys of that moment");
             return ServerExitCode.Stopped;
         }
         finally
@@ -116,12 +141,6 @@ internal static class BackupCommand
         }
 
         ValueTask Write(ReadOnlyMemory<byte> bytes, long storeBytes) => target.WriteAsync(bytes, storeBytes, stop);
-
-        void Tell(string line)
-        {
-            progress.Clear();
-            errors.WriteLine(line);
-        }
     }
 
     private static async Task<int> RunAsync(Terminal terminal, Func<CancellationToken, Task<int>> run)
@@ -141,6 +160,11 @@ internal static class BackupCommand
         {
             return terminal.Refuse(failure.ExitCode, failure.Message);
         }
+        catch (Exception failure) when (failure is ArchiveException or PastRefusedException)
+        {
+            bool isLoss = failure is ArchiveException { IsLoss: true };
+            return terminal.Refuse(isLoss ? ServerExitCode.DamagedData : ServerExitCode.AddressUnavailable, failure.Message);
+        }
         catch (Exception failure) when (failure is FileFailedException or LogFailedException or IOException or UnauthorizedAccessException)
         {
             return terminal.Refuse(ServerExitCode.DiskFailed, failure.Message);
@@ -158,6 +182,13 @@ internal static class BackupCommand
     public static async Task<Stream> OpenAsync(string file, CancellationToken stop)
     {
         if (file == Pipe) return Console.OpenStandardInput();
+        if (S3Store.Parse(file) is { } store)
+        {
+            return await store.OpenAsync("", stop).ConfigureAwait(false) is { } download
+                ? new BufferedStream(download, 1 << 20)
+                : throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"the bucket has no backup or archive at {file}");
+        }
+
         try
         {
             // A FIFO opens only when it has a writer, and a signal must end that wait.

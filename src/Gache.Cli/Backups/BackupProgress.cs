@@ -32,6 +32,13 @@ internal sealed class BackupProgress(TextWriter errors, bool isTerminal, TimePro
         else errors.WriteLine(words());
     }
 
+    /// <summary>Writes a line that stays.</summary>
+    public void Say(string line)
+    {
+        Clear();
+        errors.WriteLine(line);
+    }
+
     /// <summary>Removes the line on a terminal, so that the last words stand alone.</summary>
     public void Clear()
     {

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Runtime.CompilerServices;
 using Gache.Primitives.Keys;
 using Gache.Server.Hosting;
 using Gache.Server.Http.Backups;
@@ -27,7 +28,7 @@ internal sealed class BackupRun
     private const int EnoughBytes = 1 << 20;
 
     private readonly BackupSources sources;
-    private readonly BackupTarget target;
+    private readonly IBackupTarget target;
     private readonly BackupProgress progress;
     private readonly CopiedShards copied = new();
     private readonly Dictionary<string, BackupPoint> points = []; // for each shard: the latest that its leader named
@@ -36,7 +37,8 @@ internal sealed class BackupRun
     private long lastReceived = TimeProvider.System.GetTimestamp();
     private int brokenCopies; // since the last slot was complete
 
-    private BackupRun(BackupSources sources, BackupTarget target, BackupProgress progress) => (this.sources, this.target, this.progress) = (sources, target, progress);
+    private BackupRun(BackupSources sources, IBackupTarget target, BackupProgress progress) =>
+        (this.sources, this.target, this.progress) = (sources, target, progress);
 
     /// <summary>Takes a backup.</summary>
     /// <param name="file">The file, or <see cref="BackupCommand.Pipe"/>.</param>
@@ -49,7 +51,8 @@ internal sealed class BackupRun
     public static async Task<int> RunAsync(string file, string at, Login? login, TextWriter errors, CancellationToken stop)
     {
         var progress = BackupProgress.Of(errors);
-        using BackupTarget target = await Task.Run(() => BackupTarget.Open(file)).WaitAsync(stop).ConfigureAwait(false);
+        IBackupTarget target = await IBackupTarget.OpenAsync(file, stop).ConfigureAwait(false);
+        await using ConfiguredAsyncDisposable closing = target.ConfigureAwait(false);
         using var sources = new BackupSources(at, login);
         var run = new BackupRun(sources, target, progress);
         try
@@ -92,7 +95,7 @@ internal sealed class BackupRun
         backup!.WriteSettings(settings.Aggregate(ClusterSettings.None, static (all, one) => all.Merge(one)));
         backup.WriteEnd();
         await FlushAsync(stop).ConfigureAwait(false);
-        target.Finish();
+        await target.FinishAsync(stop).ConfigureAwait(false);
         await sources.ReportDoneAsync(stop).ConfigureAwait(false);
     }
 

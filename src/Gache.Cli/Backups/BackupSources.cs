@@ -42,7 +42,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     private static readonly string UnknownCluster = default(ClusterId).ToString();
 
     private readonly GacheClient client = new ClusterTarget([at], login).Connect();
-    private readonly List<string> known = [at]; // first the node that the user named, then all that it has named
+    private readonly List<string> known = [at]; // the nodes to ask for the shards, in that order
     private readonly ConcurrentDictionary<string, bool> answersDirectly = []; // for each member whose last request succeeded
 
     /// <summary>The cluster's id; empty if no node has answered yet.</summary>
@@ -57,18 +57,46 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <summary>True if a leader runs a version that does not know backups. Waiting does not help then.</summary>
     public bool IsTooOld { get; private set; }
 
+    /// <summary>How long a node may take to list the shards.</summary>
+    public TimeSpan FindTimeout { get; set; } = LongestSilence;
+
+    /// <summary>The node that has listed the shards last.</summary>
+    public string PreferredNode => known[0];
+
     /// <inheritdoc/>
     public void Dispose() => client.Dispose();
 
     /// <summary>Returns the shards, as the first node that answers knows them.</summary>
     public async Task<IReadOnlyList<BackupSource>> FindAsync(CancellationToken stop)
     {
-        foreach (string node in known.ToArray())
+        for (int left = known.Count; left > 0; left--, PreferNextNode())
         {
-            if (await GetClusterAsync(node, stop).ConfigureAwait(false) is { Count: > 0 } shards) return shards;
+            if (await GetClusterAsync(PreferredNode, stop).ConfigureAwait(false) is not { Count: > 0 } shards) continue;
+
+            // Only a node that knows all leaders is believed about who has left.
+            if (shards.TrueForAll(static shard => shard.Leader.Length > 0)) known.RemoveRange(1, known.Count - 1);
+            known.AddRange([.. shards.SelectMany(static shard => shard.Members.Concat(shard.Learners)).Append(at).Except(known)]);
+            return shards;
         }
 
         return [];
+    }
+
+    /// <summary>Returns true if members are reached only through the node that the user named.</summary>
+    public bool IsRelayed() => answersDirectly.Any(static member => !member.Value);
+
+    /// <summary>Lets the next search begin at this node.</summary>
+    public void Prefer(string node)
+    {
+        known.Remove(node);
+        known.Insert(0, node);
+    }
+
+    /// <summary>Lets the next search begin at another node.</summary>
+    public void PreferNextNode()
+    {
+        known.Add(known[0]);
+        known.RemoveAt(0);
     }
 
     /// <summary>
@@ -117,11 +145,35 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <exception cref="HttpRequestException">It does not answer.</exception>
     /// <exception cref="BackupFailedException">The login is not valid, or lacks a right.</exception>
     public Task<HttpResponseMessage?> OpenAsync(string shard, string member, SlotSet wanted, ulong index, CancellationToken cancel) =>
-        OpenAsync(shard, member, $"slots={wanted}", index, cancel);
+        OpenAsync(shard, member, $"&slots={wanted}", index, cancel);
 
-    /// <summary>Asks a member for its past in the same way.</summary>
-    public Task<HttpResponseMessage?> OpenAsync(string shard, string member, PastMoment moment, ulong index, CancellationToken cancel) =>
-        OpenAsync(shard, member, BackupQuery.Write(moment), index, cancel);
+    /// <summary>Asks a member for its past in the same way, and gives the pieces to a function until that returns false.</summary>
+    /// <exception cref="PastRefusedException">The member refuses, or breaks off.</exception>
+    public async Task ReadPastAsync(
+        string shard, string member, PastMoment moment, ulong index, bool follows, Func<ReadOnlyMemory<byte>, Task<bool>> take,
+        CancellationToken stop)
+    {
+        using var silence = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        try
+        {
+            silence.CancelAfter(LongestSilence);
+            using HttpResponseMessage answer =
+                await OpenAsync(shard, member, BackupQuery.Write(moment, follows), index, silence.Token).ConfigureAwait(false)
+                ?? throw new PastRefusedException(PastFault.Unavailable, Trouble);
+            using Stream stream = await answer.Content.ReadAsStreamAsync(silence.Token).ConfigureAwait(false);
+            while (true)
+            {
+                silence.CancelAfter(LongestSilence);
+                ReadOnlyMemory<byte> piece = await PastReplay.ReadPieceAsync(stream, silence.Token).ConfigureAwait(false);
+                silence.CancelAfter(Timeout.InfiniteTimeSpan); // a large command or an upload takes its time
+                if (!await take(piece).ConfigureAwait(false)) return;
+            }
+        }
+        catch (Exception e) when (!stop.IsCancellationRequested && e is HttpRequestException or IOException or OperationCanceledException)
+        {
+            throw new PastRefusedException(PastFault.Unavailable, Note(member, e));
+        }
+    }
 
     /// <summary>Tells the first node that answers that a complete backup has ended. Earlier versions refuse that.</summary>
     public async Task ReportDoneAsync(CancellationToken stop)
@@ -144,7 +196,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
 
     private async Task<HttpResponseMessage?> OpenAsync(string shard, string member, string wanted, ulong index, CancellationToken cancel)
     {
-        string query = string.Create(CultureInfo.InvariantCulture, $"shard={shard}&{wanted}&min-index={index}");
+        string query = string.Create(CultureInfo.InvariantCulture, $"shard={shard}{wanted}&min-index={index}");
         HttpResponseMessage answer = await AskAsync(HttpMethod.Get, member, query, cancel).ConfigureAwait(false);
         if (answer.IsSuccessStatusCode) return answer;
         Trouble = $"{member} refuses: {DetailOf(await answer.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false)) ?? $"HTTP {(int)answer.StatusCode}"}";
@@ -173,16 +225,16 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         return next;
     }
 
-    /// <summary>Remembers why a node could not be used. The next request to it chooses its way again.</summary>
-    public void Note(string node, Exception failure)
+    /// <summary>Remembers and returns why a node could not be used. The next request to it chooses its way again.</summary>
+    public string Note(string node, Exception failure)
     {
         answersDirectly.TryRemove(node, out _);
-        Trouble = failure switch
+        return Trouble = failure switch
         {
             HttpRequestException tls when ConnectFaults.IsOfTls(tls) => $"{node}: {ConnectFaults.Describe(tls)}",
             HttpRequestException { InnerException: not IOException } request =>
                 $"{node} does not answer: {ConnectFaults.Describe(request)}",
-            OperationCanceledException => $"{node} was silent for {LongestSilence.TotalSeconds:0} s",
+            OperationCanceledException => $"{node} was silent for too long",
             _ => $"{node} broke off",
         };
     }
@@ -197,7 +249,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// Sends <c>/backup</c> to a member: directly, which costs no other node anything, or else through the node that the user named.
     /// Each member has its own way. After a failure the member is probed again, so the next request takes the other way if it must.
     /// </summary>
-    private async Task<HttpResponseMessage> AskAsync(HttpMethod method, string member, string query, CancellationToken cancel)
+    public async Task<HttpResponseMessage> AskAsync(HttpMethod method, string member, string query, CancellationToken cancel)
     {
         if (!answersDirectly.TryRemove(member, out bool isDirect))
             isDirect = await NodeHttp.ReachesAsync(GetAsync, member, Cluster, cancel).ConfigureAwait(false);
@@ -228,7 +280,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
 
     /// <summary>Returns when the head of the answer is there. It fails with the same exception as the reading of the body.</summary>
     /// <exception cref="HttpRequestException">The node does not answer.</exception>
-    private async Task<HttpResponseMessage> SendOnceAsync(HttpMethod method, Uri uri, CancellationToken cancel)
+    public async Task<HttpResponseMessage> SendOnceAsync(HttpMethod method, Uri uri, CancellationToken cancel)
     {
         using var request = new HttpRequestMessage(method, uri);
         try
@@ -250,7 +302,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     private async Task<List<BackupSource>> GetClusterAsync(string node, CancellationToken stop)
     {
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        limit.CancelAfter(LongestSilence);
+        limit.CancelAfter(FindTimeout);
         var shards = new List<BackupSource>();
         try
         {
@@ -294,7 +346,6 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
             if (member.TryGetProperty("storeBytes", out JsonElement bytes)) LargestStoreBytes = Math.Max(LargestStoreBytes, bytes.GetInt64());
         }
 
-        foreach (string member in members.Except(known).ToArray()) known.Add(member);
         return new BackupSource(shard.GetProperty("shard").GetString()!, leader, members, slots ?? new SlotSet())
         {
             Learners = [.. AddressesOf("learner")],
@@ -312,6 +363,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     private static string? TextOf(HttpResponseMessage answer, string header) =>
         answer.Headers.TryGetValues(header, out IEnumerable<string>? values) ? values.First() : null;
 
-    private static string? DetailOf(byte[] problem) =>
+    /// <summary>Returns the text of a node's error; null if the body is none.</summary>
+    public static string? DetailOf(byte[] problem) =>
         JsonText.Read(problem, otherwise: null, root => root.GetProperty("detail").GetString());
 }

@@ -6,7 +6,7 @@ using Gache.Server.Hosting;
 namespace Gache.Cli.Backups;
 
 /// <summary>The target of a backup: a file that gets its name when it is complete and synced, or a pipe.</summary>
-internal sealed class BackupTarget : IDisposable
+internal sealed class BackupTarget : IBackupTarget
 {
     private const string Stdout = "/dev/stdout";
 
@@ -33,7 +33,7 @@ internal sealed class BackupTarget : IDisposable
         }
 
         if (Directory.Exists(file))
-            throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{file} is a folder: name a file in it");
+            throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{file} is a folder: name a file in it, or add --follow");
         try
         {
             return new BackupTarget(OutputFile.Open(file, isSecret: true));
@@ -76,11 +76,12 @@ internal sealed class BackupTarget : IDisposable
 
     /// <summary>Gives the file its name.</summary>
     /// <exception cref="BackupFailedException">The disk is full or failed.</exception>
-    public void Finish()
+    public Task FinishAsync(CancellationToken cancel)
     {
         try
         {
             output.Finish();
+            return Task.CompletedTask;
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -89,7 +90,11 @@ internal sealed class BackupTarget : IDisposable
     }
 
     /// <summary>Closes the target. Removes a file that was not finished.</summary>
-    public void Dispose() => output.Dispose();
+    public ValueTask DisposeAsync()
+    {
+        output.Dispose();
+        return default;
+    }
 
     /// <summary>Refuses to take disk space that a node needs. Whether a node uses this disk is not known.</summary>
     private void LeaveSpace(int length, long neededBytes)

@@ -4,6 +4,7 @@ using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Server.Hosting;
 using Gache.Store.Backups;
+using Gache.Store.Settings;
 
 namespace Gache.Cli.Backups;
 
@@ -15,6 +16,7 @@ internal static class RestoreRun
 
     /// <summary>Restores a backup.</summary>
     /// <param name="file">The backup, or <see cref="BackupCommand.Pipe"/>.</param>
+    /// <param name="open">Opens it, and returns the settings that the operator must apply.</param>
     /// <param name="folder">The new data folder, or the folder of several.</param>
     /// <param name="shards">The number of shards.</param>
     /// <param name="countsDowntime">True if the time since the backup counts against each time to live.</param>
@@ -25,8 +27,8 @@ internal static class RestoreRun
     /// <returns>The exit code.</returns>
     /// <exception cref="BackupFailedException">The backup or the folder cannot be used.</exception>
     public static async Task<int> RunAsync(
-        string file, string folder, int shards, bool countsDowntime, RestoredUsers users, TextWriter output, TextWriter errors,
-        CancellationToken stop)
+        string file, Func<Task<(Stream, ClusterSettings)>> open, string folder, int shards, bool countsDowntime, RestoredUsers users,
+        TextWriter output, TextWriter errors, CancellationToken stop)
     {
         string root = Path.GetFullPath(folder);
         var restore = new ClusterRestore(shards, TimeProvider.System.GetUtcNow(), Random.Shared)
@@ -41,7 +43,8 @@ internal static class RestoreRun
 
         // A file is read once for each shard, so that only one shard is in memory. A pipe can be read only once. The file stays open, because its name
         // may soon belong to a later backup.
-        using Stream stream = await BackupCommand.OpenAsync(file, stop).ConfigureAwait(false);
+        (Stream opened, ClusterSettings former) = await open().ConfigureAwait(false);
+        using Stream stream = opened;
         int atOnce = stream.CanSeek ? 1 : shards;
         var progress = BackupProgress.Of(errors);
         var taken = new List<FolderLock>();
@@ -78,7 +81,8 @@ internal static class RestoreRun
 
         output.WriteLine($"done: {root} has the {BackupProgress.Number(keys)} keys of the backup, as a new cluster that no other node knows.");
         if (countsDowntime) output.WriteLine("Keys that have expired since the backup are in that count, but no client will get them.");
-        foreach (string line in Next(folder, shards, users.KeyOption).Concat(users.Notes)) output.WriteLine(line);
+        foreach (string line in Next(folder, shards, users.KeyOption).Concat(FormerOptions.Describe(former)).Concat(users.Notes))
+            output.WriteLine(line);
         return ServerExitCode.Stopped;
     }
 

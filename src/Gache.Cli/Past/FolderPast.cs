@@ -31,6 +31,9 @@ internal sealed record FolderPast(ShardId Id, ClusterId Cluster, IReadOnlyList<s
     }
 
     /// <inheritdoc/>
+    public IReadOnlyList<string> MembersFor(PastMoment moment) => Members;
+
+    /// <inheritdoc/>
     public Task<bool> ReadAsync(string member, PastMoment moment, Func<ReadOnlyMemory<byte>, bool> take, CancellationToken stop)
     {
         string path = Path.GetFullPath(member);

@@ -21,7 +21,7 @@ internal sealed class LivePast(BackupSources sources, BackupSource shard, Backup
     public bool HasSlots => shard.Slots.Count > 0;
 
     /// <inheritdoc/>
-    public IReadOnlyList<string> Members { get; } = [.. shard.Members, .. shard.Learners];
+    public IReadOnlyList<string> MembersFor(PastMoment moment) => [.. shard.Members, .. shard.Learners];
 
     /// <summary>Returns all shards of the cluster; none if no node answers.</summary>
     /// <exception cref="BackupFailedException">The login lacks a right.</exception>
@@ -38,26 +38,9 @@ internal sealed class LivePast(BackupSources sources, BackupSource shard, Backup
     public async Task<bool> ReadAsync(string member, PastMoment moment, Func<ReadOnlyMemory<byte>, bool> take, CancellationToken stop)
     {
         if (point is { Settings: null }) throw PastRefusedException.BelowLevel(); // an earlier version would not know the request
-        using var silence = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        try
-        {
-            silence.CancelAfter(BackupSources.LongestSilence);
-            using HttpResponseMessage answer =
-                await sources.OpenAsync(shard.Shard, member, moment, point?.Index ?? 0, silence.Token).ConfigureAwait(false)
-                ?? throw new PastRefusedException(PastFault.Unavailable, sources.Trouble);
-            using Stream stream = await answer.Content.ReadAsStreamAsync(silence.Token).ConfigureAwait(false);
-            while (true)
-            {
-                silence.CancelAfter(BackupSources.LongestSilence);
-                ReadOnlyMemory<byte> piece = await PastReplay.ReadPieceAsync(stream, silence.Token).ConfigureAwait(false);
-                silence.CancelAfter(Timeout.InfiniteTimeSpan); // a large command takes its time here, too
-                if (!take(piece)) return point is not null;
-            }
-        }
-        catch (Exception e) when (!stop.IsCancellationRequested && e is HttpRequestException or IOException or OperationCanceledException)
-        {
-            sources.Note(member, e);
-            throw new PastRefusedException(PastFault.Unavailable, sources.Trouble);
-        }
+        await sources.ReadPastAsync(shard.Shard, member, moment, point?.Index ?? 0, follows: false, Take, stop).ConfigureAwait(false);
+        return point is not null;
+
+        Task<bool> Take(ReadOnlyMemory<byte> piece) => Task.FromResult(take(piece));
     }
 }

@@ -1,12 +1,14 @@
 using System.CommandLine;
+using Gache.Cli.Archives;
 using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Server.Hosting;
+using Gache.Store.Settings;
 
 namespace Gache.Cli.Past;
 
-/// <summary>The options by which <c>backup</c> and <c>import</c> take the data of an earlier moment.</summary>
+/// <summary>The options by which <c>backup</c>, <c>restore</c> and <c>import</c> take the data of an earlier moment.</summary>
 internal sealed class PastOptions(TimeProvider clock)
 {
     private readonly Option<string?> asOf = new("--as-of")
@@ -20,6 +22,9 @@ internal sealed class PastOptions(TimeProvider clock)
         HelpName = "DIR",
         Description = "with --as-of: read the folder of a stopped node; repeat it for each shard",
     };
+
+    /// <summary>The option for the moment, for a command that reads only archives.</summary>
+    public Option AsOf => asOf;
 
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
@@ -51,6 +56,19 @@ internal sealed class PastOptions(TimeProvider clock)
         if (all is []) throw new BackupFailedException(ServerExitCode.AddressUnavailable, sources.Trouble);
         IPastShard[] shards = [.. all.Where(shard => shard.Cluster == all[0].Cluster).DistinctBy(static shard => shard.Id)];
         return await run.WriteAsync(shards, bytes => write(bytes, sources.LargestStoreBytes), stop).ConfigureAwait(false);
+    }
+
+    /// <summary>Opens a backup, or makes one of an archive's moment. Only an archive has the settings that no restore applies.</summary>
+    /// <exception cref="BackupFailedException">The options are not valid, or the moment cannot be had.</exception>
+    public async Task<(Stream Backup, ClusterSettings Settings)> OpenAsync(
+        ParseResult parse, string address, Action<string> tell, Action<string> showProgress, CancellationToken stop)
+    {
+        if (parse.GetValue(folders) is [_, ..]) throw new BackupFailedException(ServerExitCode.Usage, "an archive needs no --raft-dir");
+        TypedMoment? moment = AreGiven(parse) ? ReadMoment(parse) : null;
+        if (await NamedArchive.FindAsync(address, stop).ConfigureAwait(false) is { } archive)
+            return await archive.ReplayAsync(moment, clock, tell, showProgress, stop).ConfigureAwait(false);
+        if (moment is not null) throw new BackupFailedException(ServerExitCode.Usage, $"--as-of needs an archive, and {address} has none");
+        return (await BackupCommand.OpenAsync(address, stop).ConfigureAwait(false), ClusterSettings.None);
     }
 
     private TypedMoment ReadMoment(ParseResult parse)

@@ -1,7 +1,9 @@
+using Gache.Cli.Archives;
 using Gache.Cli.Backups;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 using Gache.Store.Backups;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 
 namespace Gache.Cli.Past;
@@ -19,6 +21,9 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
     private const ulong CloseDeletionMilliseconds = 60_000;
 
     private readonly Dictionary<IPastShard, PastRefusedException> leftOut = [];
+
+    /// <summary>All settings of the moment. They are known after <see cref="WriteAsync"/>.</summary>
+    public ClusterSettings Settings { get; private set; } = ClusterSettings.None;
 
     /// <summary>Writes the backup, and returns its number of keys.</summary>
     /// <exception cref="BackupFailedException">The moment cannot be had for all slots. The backup then lacks its end.</exception>
@@ -53,13 +58,14 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         }
 
         SlotSet missing = backup is null ? SlotSet.All : await backup.FinishAsync().ConfigureAwait(false);
-        if (backup is null || missing.Count > 0) throw Incomplete(missing);
+        if (backup is null || missing.Count > 0) throw shards[0] is ArchivePast ? NotArchived(missing) : Incomplete(missing);
         if (backup.Overlapping.Count > 0)
             tell($"warning: slots {backup.Overlapping} moved at that moment, so a transaction on several slots may be there only in part");
+        Settings = backup.Settings;
         return backup.Keys;
     }
 
-    private static string NameOf(IPastShard shard) => shard.Id.ToString()[..PastMoment.ShardDigits];
+    private static string NameOf(IPastShard shard) => PastMoment.NameShard(shard.Id);
 
     /// <summary>Returns the refusal that helps most.</summary>
     private static PastRefusedException Best(List<PastRefusedException> refusals) =>
@@ -75,6 +81,10 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
             .MaxBy(static refusal => refusal.EarliestDate);
         if (latest is not null) throw new BackupFailedException(BackupCommand.NotDone, latest.Message);
     }
+
+    private BackupFailedException NotArchived(SlotSet missing) => new(
+        BackupCommand.NotDone,
+        string.Join("; ", leftOut.Values.Select(static one => one.Message).Prepend($"the archive lacks slots {missing} for that moment")));
 
     private BackupFailedException Incomplete(SlotSet missing) => new(
         BackupCommand.NotDone,
@@ -127,7 +137,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
     {
         PastMoment moment = typed.PlaceOf(shard.Id) ?? new PastMoment(date);
         List<PastRefusedException> refusals = [];
-        foreach (string member in shard.Members.TakeWhile(_ => Best(refusals).Fault != PastFault.Ambiguous))
+        foreach (string member in shard.MembersFor(moment).TakeWhile(_ => Best(refusals).Fault != PastFault.Ambiguous))
         {
             var replay = new PastReplay(shard.Id);
             try

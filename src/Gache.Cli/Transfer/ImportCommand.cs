@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.CommandLine.Parsing;
 using System.Text;
+using Gache.Cli.Archives;
 using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Past;
@@ -9,6 +10,7 @@ using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Follow;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Replication.Archives;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.Transfer;
@@ -17,7 +19,8 @@ namespace Gache.Cli.Transfer;
 internal static class ImportCommand
 {
     private const string OneSource =
-        "--as-of reads the cluster's own past, and takes no FILE or --from. Put a time with spaces in quotes, and commas between places";
+        "--as-of reads the cluster's own past or an archive, and no other source. "
+        + "Put a time with spaces in quotes, and commas between places";
 
     private static readonly string[] OfKeys =
         ["--prefix", "--db", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl", "--count-downtime", "--conflict-prefix"];
@@ -27,7 +30,7 @@ internal static class ImportCommand
     {
         var file = new Argument<string?>("FILE")
         {
-            Description = "dump.rdb, appendonlydir, a backup, JSON of gache export, etcdctl or consul; - is stdin",
+            Description = "dump.rdb, appendonlydir, a backup or archive, JSON of gache export, etcdctl or consul; - is stdin",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var from = new Option<string?>("--from")
@@ -62,6 +65,7 @@ internal static class ImportCommand
             "gache import dump.rdb",
             "gache import nightly.gache --prefix user:",
             "gache import --as-of 14:02 --prefix order:",
+            "gache import s3://bucket/shop --as-of 26h",
             "gache import --from redis://old:6379 --dry-run",
             "gache import --from redis://old:6379 --follow",
             "gache import --finish",
@@ -70,7 +74,8 @@ internal static class ImportCommand
         command.SetAction((parse, _) =>
         {
             (string? path, string? url) = (parse.GetValue(file), parse.GetValue(from));
-            if (url is null && path is not null && path.Contains("://", StringComparison.Ordinal)) (path, url) = (null, path);
+            bool isStored = url is null && path is not null && NamedArchive.MayBeAt(path);
+            if (url is null && !isStored && path?.Contains("://", StringComparison.Ordinal) is true) (path, url) = (null, path);
             bool finishes = parse.GetValue(live.Finish), aborts = parse.GetValue(live.Abort);
             bool choosesKeys = OfKeys.Any(name => parse.GetResult(name) is OptionResult { Implicit: false });
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
@@ -79,7 +84,7 @@ internal static class ImportCommand
                 : live.FindConflict(parse, hasFile: path is not null, hasServer: url is not null) is { } conflict ? conflict
                 : finishes || aborts ? null
                 : FaultOfConflictPrefix(parse, parse.GetValue(conflictPrefix)) is { } fault ? fault
-                : past.AreGiven(parse) ? ((path ?? url) is null ? null : OneSource)
+                : past.AreGiven(parse) ? (isStored || (path ?? url) is null ? null : OneSource)
                 : (path is null) == (url is null) ? "give one source: a FILE, - for stdin, or --from redis://HOST:PORT"
                 : url is not null && parse.GetValue(downtime) ? KeyFile.DowntimeNeedsBackup
                 : null;
@@ -94,8 +99,8 @@ internal static class ImportCommand
                 else if (parse.GetValue(live.Follow)) run.Follow(redis!, gache, confirm);
                 else if (confirm is not null) run.Mirror(redis!, gache, confirm);
                 else if (redis is not null) run.Move(redis, gache);
-                else if (path is not null) run.Move(path, terminal.InputBytes, parse.GetValue(leaseTtl), parse.GetValue(downtime), gache);
-                else MovePast(past, parse, options.Cluster!, run, parse.GetValue(downtime), gache);
+                else if (isStored || path is null) MovePast(past, parse, path, options.Cluster!, run, parse.GetValue(downtime), gache);
+                else run.Move(path, terminal.InputBytes, parse.GetValue(leaseTtl), parse.GetValue(downtime), gache);
             });
         });
         return command;
@@ -110,16 +115,18 @@ internal static class ImportCommand
         _ => null,
     };
 
-    /// <summary>Writes a backup of the moment into a temporary file, and imports that.</summary>
+    /// <summary>Imports a backup from a bucket, or one that is made of an archive's moment or of the cluster's own past.</summary>
     private static void MovePast(
-        PastOptions past, ParseResult parse, ClusterTarget cluster, TransferRun run, bool countsDowntime, RespEndpoint gache)
+        PastOptions past, ParseResult parse, string? path, ClusterTarget cluster, TransferRun run, bool countsDowntime, RespEndpoint gache)
     {
         TransferReport report = run.Report;
         try
         {
-            using FileStream backup = NamelessFile.CreateStream();
-            past.WriteAsync(parse, cluster, report.Tell, text => report.Progress = text, (bytes, _) => backup.WriteAsync(bytes), default)
-                .GetAwaiter().GetResult();
+            using Stream backup = path is null
+                ? NamelessFile.CreateStream()
+                : past.OpenAsync(parse, path, report.Tell, Show, default).GetAwaiter().GetResult().Backup;
+            if (path is null)
+                past.WriteAsync(parse, cluster, report.Tell, Show, (part, _) => backup.WriteAsync(part), default).GetAwaiter().GetResult();
             (backup.Position, report.Progress) = (0, null);
             run.Move("-", backup, leaseTtl: null, countsDowntime, gache);
         }
@@ -128,9 +135,15 @@ internal static class ImportCommand
             bool isUsage = failure.ExitCode == ServerExitCode.Usage;
             throw new TransferException(failure.Message, isUsage ? ToolExitCode.Usage : ToolExitCode.Failed);
         }
+        catch (ArchiveException failure)
+        {
+            throw new TransferException(failure.Message);
+        }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new TransferException($"{failure.Message}. The folder that TMPDIR names needs space for a backup");
         }
+
+        void Show(string text) => report.Progress = text;
     }
 }

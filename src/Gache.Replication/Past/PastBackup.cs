@@ -16,7 +16,9 @@ public sealed class PastBackup(BackupWriter backup, Func<ReadOnlyMemory<byte>, V
     private readonly Dictionary<int, (ulong Epoch, long Keys, UInt128 Checksum)> written = [];
     private readonly Dictionary<ShardId, ulong[]> epochs = []; // of all slots, as each shard knew them at the moment
     private readonly List<HandedCopy> handed = [];
-    private ClusterSettings settings = ClusterSettings.None;
+
+    /// <summary>All settings of the shards so far, also those that no backup holds.</summary>
+    public ClusterSettings Settings { get; private set; } = ClusterSettings.None;
 
     /// <summary>The number of keys so far.</summary>
     public long Keys => written.Values.Sum(static slot => slot.Keys);
@@ -47,7 +49,7 @@ public sealed class PastBackup(BackupWriter backup, Func<ReadOnlyMemory<byte>, V
         while (copier.CopyNext(store, replay.StoreTime, backup) == CopyState.More) await FlushAsync(EnoughBytes).ConfigureAwait(false);
         epochs[replay.Shard] = [.. Enumerable.Range(0, Slot.Count).Select(slot => store.SlotAt(slot).Epoch)];
         handed.AddRange(replay.Handed.All);
-        settings = settings.Merge(store.Settings.Cluster.ForBackup());
+        Settings = Settings.Merge(store.Settings.Cluster);
     }
 
     /// <summary>Adds the slots that were between two shards, and ends the backup if it has all slots.</summary>
@@ -62,7 +64,7 @@ public sealed class PastBackup(BackupWriter backup, Func<ReadOnlyMemory<byte>, V
         var missing = SlotSet.Of(0, Slot.Count - 1);
         foreach (int slot in written.Keys) missing.Remove(slot);
         if (missing.Count > 0) return missing;
-        backup.WriteSettings(settings);
+        backup.WriteSettings(Settings.ForBackup());
         backup.WriteEnd();
         await FlushAsync(0).ConfigureAwait(false);
         return missing;

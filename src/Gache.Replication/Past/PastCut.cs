@@ -9,7 +9,7 @@ namespace Gache.Replication.Past;
 internal sealed class PastCut(ShardId shard, PastStart start, PastMoment moment)
 {
     /// <summary>A moment must have each entry that is so much older. That is a second, less the calendar's error.</summary>
-    private const ulong PromisedMilliseconds = 900;
+    public const ulong PromisedMilliseconds = 900;
 
     private StoreCalendar calendar = start.Calendar;
     private ulong time = start.StoreTime;
@@ -19,6 +19,10 @@ internal sealed class PastCut(ShardId shard, PastStart start, PastMoment moment)
 
     /// <summary>True once an entry after the moment was seen.</summary>
     public bool IsFound => cut is not null;
+
+    /// <summary>Returns the refusal of a time that has come twice, with the places to choose from.</summary>
+    public static PastRefusedException Ambiguous(string places) =>
+        new(PastFault.Ambiguous, $"a leader's clock went back, and has shown this time more than once. Name a place instead: {places}");
 
     /// <summary>Takes the next entry. Returns true if the state at the moment has it.</summary>
     public bool Includes(in Entry entry)
@@ -52,8 +56,7 @@ internal sealed class PastCut(ShardId shard, PastStart start, PastMoment moment)
         string places = lastEarly == 0
             ? $"{PastMoment.NamePlace(shard, lastIncluded)} for the last"
             : $"{PastMoment.NamePlace(shard, lastIncluded)} for the first, or {PastMoment.NamePlace(shard, lastEarly)} for the last";
-        throw new PastRefusedException(
-            PastFault.Ambiguous, $"a leader's clock went back, and has shown this time more than once. Name a place instead: {places}");
+        throw Ambiguous(places);
     }
 
     /// <summary>Times to live go on while no entry comes.</summary>

@@ -30,11 +30,14 @@ internal sealed class PastKeeper(StepState state, SnapshotFolder snapshots, Spac
     /// <summary>True if the shard has dated moments before <see cref="EarliestDate"/>.</summary>
     public bool IsCut => oldest is { Calendar.IsSet: true };
 
+    /// <summary>False if the options ask for no past.</summary>
+    public bool IsWanted => state.Options.Past?.KeepFor > TimeSpan.Zero;
+
     /// <summary>Trims the past if that may be needed. Called every tenth tick, while the step has the store.</summary>
     public void Check()
     {
         if (state.Options.Past is not { } retention || state.IsLoading) return;
-        folder.IsKeeping = retention.KeepFor > TimeSpan.Zero && state.Store.FeatureLevel >= FeatureLevels.Fifth && !space.IsOwnLow;
+        folder.IsKeeping = IsWanted && state.Store.FeatureLevel >= FeatureLevels.Fifth && !space.IsOwnLow;
         ulong date = oldest is null ? 0 : oldest.Calendar.IsSet ? oldest.Date : state.Store.Calendar.FirstDate;
         EarliestDate = date == 0 ? 0 : PastMoment.FirstAfter(date);
 

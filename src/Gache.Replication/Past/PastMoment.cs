@@ -12,11 +12,17 @@ public readonly record struct PastMoment(ulong Value, bool IsIndex = false)
     public const int ShardDigits = 8;
 
     /// <summary>The log is cut so much before a date, so that no small error of the calendar lets a later write in.</summary>
-    internal const ulong MarginMilliseconds = 200;
+    public const ulong MarginMilliseconds = 200;
+
+    /// <summary>The index up to which the reader has the state already. It then gets no snapshot. Only an index can have this.</summary>
+    public ulong? After { get; init; }
+
+    /// <summary>Returns the beginning of a shard's id.</summary>
+    public static string NameShard(ShardId shard) => shard.ToString()[..ShardDigits];
 
     /// <summary>Returns an index of a shard as <c>--as-of</c> takes it.</summary>
     public static string NamePlace(ShardId shard, ulong index) =>
-        string.Create(CultureInfo.InvariantCulture, $"{shard.ToString()[..ShardDigits]}:{index}");
+        string.Create(CultureInfo.InvariantCulture, $"{NameShard(shard)}:{index}");
 
     /// <summary>Returns a date as <c>--as-of</c> takes it.</summary>
     public static string NameDate(ulong date) =>

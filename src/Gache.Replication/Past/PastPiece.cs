@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using System.Text;
 using Gache.Primitives;
 
 namespace Gache.Replication.Past;
@@ -16,6 +17,7 @@ internal enum PastPieceKind : byte
     Entries = 3,
 
     /// <summary>The date (8) and store time (8) of the moment, and whether the log goes on after it (1).</summary>
+    /// <remarks>The checksum of the state (16) may follow.</remarks>
     End = 4,
 
     /// <summary>Stands in place of any other: a <see cref="PastFault"/> (1), the earliest date (8), and a text.</summary>
@@ -27,6 +29,7 @@ internal static class PastPiece
 {
     public const int HeadBytes = 2 * sizeof(uint);
 
+    private const int BodyOffset = HeadBytes + 2;
     private const int MaxBytes = 32 << 20;
     private const int KeptBufferBytes = 2 << 20;
 
@@ -45,6 +48,41 @@ internal static class PastPiece
         buffer.PatchUInt32(0, (uint)(buffer.Length - HeadBytes));
         buffer.PatchUInt32(sizeof(uint), Crc32C.Compute(buffer.Written[HeadBytes..]));
         return buffer.WrittenMemory;
+    }
+
+    /// <summary>Returns a whole piece in the buffer.</summary>
+    public static ReadOnlyMemory<byte> Encode(ByteWriter buffer, PastPieceKind kind, int percent, ReadOnlySpan<byte> body)
+    {
+        Begin(buffer, kind, percent);
+        buffer.WriteBytes(body);
+        return End(buffer);
+    }
+
+    /// <summary>Returns a <see cref="PastPieceKind.End"/> in the buffer.</summary>
+    public static ReadOnlyMemory<byte> EncodeEnd(ByteWriter buffer, ulong date, ulong storeTime, bool isProven, UInt128? checksum = null)
+    {
+        Begin(buffer, PastPieceKind.End, 100);
+        buffer.WriteUInt64(date);
+        buffer.WriteUInt64(storeTime);
+        buffer.WriteBoolean(isProven);
+        if (checksum is { } known) buffer.WriteUInt128(known);
+        return End(buffer);
+    }
+
+    /// <summary>Returns the kind and the body of a piece.</summary>
+    /// <exception cref="PastRefusedException">The piece is a refusal, or of an unknown kind.</exception>
+    public static (PastPieceKind Kind, ReadOnlyMemory<byte> Body) Open(ReadOnlyMemory<byte> piece) =>
+        (KindOf(piece.Span), piece[BodyOffset..]);
+
+    /// <summary>Returns the kind of a piece, or fails as <see cref="Open"/> does.</summary>
+    public static PastPieceKind KindOf(ReadOnlySpan<byte> piece)
+    {
+        var kind = (PastPieceKind)piece[HeadBytes];
+        if (kind is >= PastPieceKind.Start and <= PastPieceKind.End) return kind;
+        if (kind != PastPieceKind.Refusal) throw new PastRefusedException(PastFault.Unavailable, "it runs a newer version than this one");
+        var body = new ByteReader(piece[BodyOffset..]);
+        (PastFault fault, ulong earliest) = ((PastFault)body.ReadByte(), body.ReadUInt64());
+        throw new PastRefusedException(fault, Encoding.UTF8.GetString(body.ReadBytes(body.Remaining)), earliest);
     }
 
     /// <summary>Reads and checks the next piece.</summary>

@@ -18,13 +18,14 @@ namespace Gache.Replication.Past;
 public sealed class PastReader(WriteAheadLog log, SnapshotFolder snapshots, PastMoment moment, ulong lastIndex)
 {
     private const int SnapshotPercent = 30;
+    private const int PieceBytes = 1 << 20;
 
     private readonly ByteWriter buffer = new();
 
     /// <summary>Returns the pieces. Each waits for the disk, and is valid until the next one is read.</summary>
     public IEnumerable<ReadOnlyMemory<byte>> Read()
     {
-        using IEnumerator<ReadOnlyMemory<byte>> pieces = ReadOrThrow().GetEnumerator();
+        using IEnumerator<ReadOnlyMemory<byte>> pieces = (moment.After is { } after ? ReadAfter(after) : ReadOrThrow()).GetEnumerator();
         PastRefusedException? refusal;
         while (TryMoveNext(pieces, out refusal)) yield return pieces.Current;
         if (refusal is null) yield break;
@@ -73,21 +74,49 @@ public sealed class PastReader(WriteAheadLog log, SnapshotFolder snapshots, Past
             ulong percent = SnapshotPercent + ((100 - SnapshotPercent) * (index - start.Index) / (last - start.Index));
             PastPiece.Begin(buffer, PastPieceKind.Entries, (int)percent);
             foreach (Entry entry in entries)
-            {
-                if (!cut.Includes(entry)) continue;
-                buffer.WriteUInt64(entry.Term);
-                buffer.WriteBlob(entry.Kind == EntryKind.Command ? entry.Payload.Span : default);
-            }
+                if (cut.Includes(entry)) Write(entry);
 
             yield return PastPiece.End(buffer);
         }
 
         (ulong date, ulong storeTime) = cut.Finish();
-        PastPiece.Begin(buffer, PastPieceKind.End, 100);
-        buffer.WriteUInt64(date);
-        buffer.WriteUInt64(storeTime);
-        buffer.WriteBoolean(cut.IsFound || moment.IsIndex);
-        yield return PastPiece.End(buffer);
+        yield return PastPiece.EncodeEnd(buffer, date, storeTime, cut.IsFound || moment.IsIndex);
+    }
+
+    /// <summary>Returns only entries, between an empty start and an end without a date.</summary>
+    private IEnumerable<ReadOnlyMemory<byte>> ReadAfter(ulong after)
+    {
+        yield return PastPiece.Encode(buffer, PastPieceKind.Start, 0, []);
+        foreach (IReadOnlyList<Entry> entries in ReadEntries(after, Math.Min(moment.Value, lastIndex)))
+        {
+            PastPiece.Begin(buffer, PastPieceKind.Entries, 0);
+            foreach (Entry entry in entries) Write(entry);
+            yield return PastPiece.End(buffer);
+        }
+
+        yield return PastPiece.EncodeEnd(buffer, 0, 0, isProven: false);
+    }
+
+    /// <summary>The log's index finds recent entries at once. Older ones need a search through their segment.</summary>
+    private IEnumerable<IReadOnlyList<Entry>> ReadEntries(ulong after, ulong last)
+    {
+        for (List<Entry> recent = []; after < last && log.TryRead(after + 1, last, PieceBytes, recent); recent.Clear())
+        {
+            after = recent[^1].Index;
+            yield return recent;
+        }
+
+        if (after >= last) yield break;
+        KeptLog kept = log.ListKept();
+        if (kept.Segments[0].FirstIndex > after + 1)
+            throw new PastRefusedException(PastFault.OutOfReach, $"it has no log after {PastMoment.NamePlace(snapshots.Shard, after)}");
+        foreach (IReadOnlyList<Entry> old in kept.Read(after, last)) yield return old;
+    }
+
+    private void Write(in Entry entry)
+    {
+        buffer.WriteUInt64(entry.Term);
+        buffer.WriteBlob(entry.Kind == EntryKind.Command ? entry.Payload.Span : default);
     }
 
     private IEnumerable<ReadOnlyMemory<byte>> ReadSnapshot(SnapshotFile? file)
@@ -97,11 +126,7 @@ public sealed class PastReader(WriteAheadLog log, SnapshotFolder snapshots, Past
         if (reader is not null) SnapshotLoading.ReadHead(reader).WriteTo(buffer);
         yield return PastPiece.End(buffer);
         for (long read = 0; reader is not null && reader.TryReadChunk(out ReadOnlyMemory<byte> chunk); read += chunk.Length)
-        {
-            PastPiece.Begin(buffer, PastPieceKind.Chunk, (int)(SnapshotPercent * read / reader.Length));
-            buffer.WriteBytes(chunk.Span);
-            yield return PastPiece.End(buffer);
-        }
+            yield return PastPiece.Encode(buffer, PastPieceKind.Chunk, (int)(SnapshotPercent * read / reader.Length), chunk.Span);
     }
 
     /// <summary>Returns the latest start before the moment. A date says nothing about a start that follows a setback.</summary>
@@ -113,13 +138,7 @@ public sealed class PastReader(WriteAheadLog log, SnapshotFolder snapshots, Past
         if (starts is not [var oldest, ..]) throw new PastRefusedException(PastFault.Unavailable, "it has no snapshot that can be read");
         (ulong index, ulong date) = oldest.Calendar.IsSet ? (oldest.Index, oldest.Date) : FindFirstDate(kept, starts);
         if (!moment.Includes(index, date))
-        {
-            bool wasDated = oldest.Calendar.IsSet && moment.Includes(0, oldest.Calendar.FirstDate);
-            throw new PastRefusedException(
-                wasDated ? PastFault.OutOfReach : PastFault.Undated,
-                $"the earliest moment that can be had is {PastMoment.NameDate(PastMoment.FirstAfter(date))}",
-                PastMoment.FirstAfter(date));
-        }
+            throw PastRefusedException.TooEarly(date, wasDated: oldest.Calendar.IsSet && moment.Includes(0, oldest.Calendar.FirstDate));
 
         return starts.Last(start =>
             moment.Includes(start.Index, start.Date) && (moment.IsIndex || start.Calendar.Setbacks == oldest.Calendar.Setbacks));

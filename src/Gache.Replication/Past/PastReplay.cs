@@ -1,4 +1,3 @@
-using System.Text;
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -52,8 +51,8 @@ public sealed class PastReplay(ShardId shard) : IDisposable
     /// <exception cref="PastRefusedException">The member cannot give the moment.</exception>
     public void Take(ReadOnlySpan<byte> piece)
     {
-        var body = new ByteReader(piece[PastPiece.HeadBytes..]);
-        var kind = (PastPieceKind)body.ReadByte();
+        var body = new ByteReader(piece[(PastPiece.HeadBytes + 1)..]);
+        PastPieceKind kind = PastPiece.KindOf(piece);
         Percent = body.ReadByte();
         if (kind is PastPieceKind.Entries or PastPieceKind.End) FinishRestore();
         switch (kind)
@@ -69,12 +68,9 @@ public sealed class PastReplay(ShardId shard) : IDisposable
                 break;
             case PastPieceKind.End:
                 (Date, StoreTime, IsProven, HasEnded) = (body.ReadUInt64(), body.ReadUInt64(), body.ReadBoolean(), true);
+                if (body.Remaining > 0 && body.ReadUInt128() != Store.Checksum)
+                    throw new PastRefusedException(PastFault.Unavailable, "the replay gives another state than its leader had");
                 break;
-            case PastPieceKind.Refusal:
-                (PastFault fault, ulong earliest) = ((PastFault)body.ReadByte(), body.ReadUInt64());
-                throw new PastRefusedException(fault, Encoding.UTF8.GetString(body.ReadBytes(body.Remaining)), earliest);
-            default:
-                throw new PastRefusedException(PastFault.Unavailable, "it runs a newer version than this program");
         }
     }
 

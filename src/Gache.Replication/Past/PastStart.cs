@@ -15,7 +15,7 @@ namespace Gache.Replication.Past;
 internal sealed record PastStart(SnapshotFile? File, ulong StoreTime, StoreCalendar Calendar, long RetiredBytes)
 {
     /// <summary>The last entry in the state.</summary>
-    public ulong Index => File?.Index ?? 0;
+    public ulong Index { get; init; } = File?.Index ?? 0;
 
     /// <summary>The date of that entry; 0 if it has none.</summary>
     public ulong Date => Calendar.DateOf(StoreTime);

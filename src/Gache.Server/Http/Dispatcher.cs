@@ -74,7 +74,7 @@ internal sealed partial class Dispatcher
         var packed = new PackedAnswer(settings, collections, node.Clients);
         var items = new ReadItems(new ItemPages(settings, node.Router, collections, node.Commands), collections, node.Clients);
         keys = new KeyEndpoint(settings, settings.Memory.Part(BodyLimits.MaxBytesOfAll), router, packed, items);
-        cluster = new ClusterPage(settings, node.Access);
+        cluster = new ClusterPage(settings, node.Access, node.Live);
         join = new JoinEndpoint(new JoinHop(peers));
         backups = new BackupEndpoint(settings, new BackupRelay(peers, router), time => router.Cluster?.HoldMoves(time));
         operators = new OperatorEndpoints(new OperatorForwarding(router), router.Leaders);
@@ -209,6 +209,7 @@ internal sealed partial class Dispatcher
             case "/keys" or "/batch" or "/txn": return many.AnswerAsync(context, grant, node.Shard, target.Path, target.Query);
             case "/backup": return backups.AnswerAsync(context, Judged(permit), node.Shard, target.Query);
             case "/backup/done": return BackupEndpoint.NoteDoneAsync(context, node.Live);
+            case "/backup/archive": return backups.NoteArchiveAsync(context, node.Live, target.Query);
             case "/watch":
                 return watch.AnswerAsync(context, grant, node.Shard, node.Watches, target.Query.ToString());
             case "/cluster/move" or "/cluster/moves" or "/cluster/adopt" or "/cluster/forget" or "/cluster/members":

@@ -33,6 +33,9 @@ internal sealed class NodeMetrics
         meter.CreateObservableGauge(
             "gache.backup.last_timestamp", () => node.Live.Values.LastBackupSeconds, "s",
             "when the last complete backup of the cluster ended; 0 if there was none");
+        meter.CreateObservableGauge(
+            "gache.archive.last_timestamp", () => (long)node.Live.Archive.Date / 1_000, "s",
+            "the newest moment that the archive of the cluster has; 0 if it has no archive");
         AddServer();
         AddRaft();
         AddDisk();

@@ -41,6 +41,7 @@ function drawSlots(shards, moves, colours, oldSince) {
   const tolerated = Math.min(...shards.filter(shard => slotsOf(shard) > 0).map(shard => shard.failuresTolerated));
   const pasts = shards.filter(shard => slotsOf(shard) > 0).map(earliestOf);
   const [oldest, earliest] = [Math.min(...pasts), Math.max(...pasts)];
+  const archived = shards.find(shard => shard.archivedUntil)?.archivedUntil;
   const text = [
     oldSince && t('old', { time: oldSince.toLocaleTimeString('en-GB') }),
     owned === ALL_SLOTS ? t('slots.all', { n: owned }) : t('slots.some', { n: owned, free: ALL_SLOTS - owned }),
@@ -48,6 +49,7 @@ function drawSlots(shards, moves, colours, oldSince) {
     !oldSince && Number.isFinite(tolerated) && t('tolerated', { n: tolerated }),
     !oldSince && Number.isFinite(earliest) && t('earliest', { time: new Date(earliest).toLocaleString('sv-SE') }),
     !oldSince && Number.isFinite(earliest) && oldest < earliest && t('earliest.some', { time: new Date(oldest).toLocaleString('sv-SE') }),
+    !oldSince && archived && t('archived', { time: new Date(archived).toLocaleString('sv-SE') }),
   ].filter(Boolean).join(' ');
   show(byId('slots'),
     el('p', null, text),

@@ -185,6 +185,7 @@ export default {
   "col.disk": "Disk",
   "col.version": "Version",
   "of": "{part} of {all}",
+  "archived": "The archive has all writes up to {time}.",
   "earliest": "--as-of reaches back to {time}.",
   "earliest.some": "If shards were added, it may reach back to {time}.",
   "free": "{size} free",

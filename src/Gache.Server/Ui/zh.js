@@ -174,6 +174,7 @@ export default {
   "col.disk": "磁盘",
   "col.version": "版本",
   "of": "{part} / {all}",
+  "archived": "归档包含 {time} 之前的所有写入。",
   "earliest": "--as-of 最早可回到 {time}。",
   "earliest.some": "如果后来添加过分片，则可能回到 {time}。",
   "free": "剩余 {size}",

@@ -50,7 +50,7 @@ public sealed class BackupLoader
         ArgumentNullException.ThrowIfNull(backup);
         if (kind == BackupFrameKind.Records && wanted.Contains(backup.Slot)) TakeRecords(backup.Slot, backup.IsFirst, backup.Records.Span);
         if (kind == BackupFrameKind.Withdrawal) Withdraw(SlotSet.Of(backup.Withdrawn.First, backup.Withdrawn.Last));
-        if (kind == BackupFrameKind.Settings) Do((ShardSettings.None with { Cluster = backup.Settings }).EncodeCommand());
+        if (kind == BackupFrameKind.Settings) Do((ShardSettings.None with { Cluster = backup.Settings.ForBackup() }).EncodeCommand());
         if (kind != BackupFrameKind.Slots) return;
         for (int slot = backup.Slots.First; slot <= backup.Slots.Last; slot++)
         {

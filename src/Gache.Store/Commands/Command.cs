@@ -95,6 +95,14 @@ public static class Command
         return !mark.IsEmpty;
     }
 
+    /// <summary>Returns true if this version knows the kind and the format of an encoded command.</summary>
+    public static bool IsKnown(ReadOnlySpan<byte> command) => FormatOf(command) switch
+    {
+        Format => ((CommandKind)command[0]).IsPlain(),
+        FormatWithOptions => ((CommandKind)command[0]).IsOfKey(),
+        _ => false,
+    };
+
     private static byte FormatOf(ReadOnlySpan<byte> command) => (byte)(command[1] & ~NumberedFlag);
 
     private static bool TryParseUnnumbered(ReadOnlySpan<byte> command, out CommandView view)
@@ -103,7 +111,7 @@ public static class Command
         var kind = (CommandKind)command[0];
         byte format = FormatOf(command);
         Invariant.Holds(
-            (format == Format && kind.IsPlain()) || (format == FormatWithOptions && kind.IsOfKey()),
+            IsKnown(command),
             $"command of kind {command[0]}, format {command[1]} is unknown to this version: start the newer one that wrote it");
         ulong time = TimeOf(command);
         if (kind == CommandKind.Time)

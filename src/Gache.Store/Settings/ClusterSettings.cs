@@ -97,7 +97,7 @@ public sealed class ClusterSettings
     /// <summary>Returns the settings that a backup holds. The options of a restored cluster come from its own command line.</summary>
     /// <remarks>That includes its memory and its eviction: the old values could remove keys that were just restored.</remarks>
     public ClusterSettings ForBackup() => Only(static id =>
-        id is not (SettingId.LastBackup or SettingId.MaxStoreBytes or SettingId.Evict or SettingId.Founders)
+        id is not (SettingId.LastBackup or SettingId.MaxStoreBytes or SettingId.Evict or SettingId.Founders or SettingId.Archive)
         && ClusterOption.All.All(option => option.Id != id));
 
     /// <summary>Returns some of the settings. That is this object if none is left out.</summary>

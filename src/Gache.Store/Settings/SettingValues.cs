@@ -53,6 +53,9 @@ public enum SettingId
     /// <summary>The members that would create a cluster if they lost their disk: a line for each, with its id and raft address.</summary>
     Founders = 32,
 
+    /// <summary>How far the archive reaches: a date, a blank, and the shards that have slots in it.</summary>
+    Archive = 40,
+
     /// <summary>The first of 32 ids for Redis's tuning of encodings. Clients only read these numbers back.</summary>
     FirstOfEncodings = 64,
 }

@@ -16,7 +16,7 @@ public readonly record struct StoreCalendar(ulong FirstDate, long Offset, uint S
     private const ulong LeastSetbackMilliseconds = 100;
 
     /// <summary>A clock that was wrong by more than any zone must not put all dates in doubt for as long.</summary>
-    private const ulong MostRepeatedMilliseconds = 26 * 3_600_000;
+    public const ulong MostRepeatedMilliseconds = 26 * 3_600_000;
 
     /// <summary>True if commands have dates.</summary>
     public bool IsSet => FirstDate != 0;

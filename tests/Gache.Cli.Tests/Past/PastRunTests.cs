@@ -29,7 +29,7 @@ public sealed class PastRunTests
 
         public bool HasSlots => true;
 
-        public IReadOnlyList<string> Members => ["member"];
+        public IReadOnlyList<string> MembersFor(PastMoment moment) => ["member"];
 
         public Task<bool> ReadAsync(string member, PastMoment moment, Func<ReadOnlyMemory<byte>, bool> take, CancellationToken stop) =>
             throw new PastRefusedException(fault, $"from {earliest}", earliest);

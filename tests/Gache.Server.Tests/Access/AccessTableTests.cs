@@ -29,7 +29,7 @@ public sealed class AccessTableTests
             foreach (Rights missing in Each.Where(one => (operation.Needs & one) != 0))
             {
                 Rights others = Each.Where(one => one != missing && one != Rights.Admin).Aggregate((all, one) => all | one);
-                if (operation.Path is "/backup" or "/backup/done" && missing == Rights.Observe)
+                if (operation.Path is "/backup" or "/backup/done" or "/backup/archive" && missing == Rights.Observe)
                 {
                     await CheckAsync("--operate in place of --observe", SecuredNode.LoginOf(NameOf(others)), 0, "");
                     others &= ~Rights.Operate;

@@ -1,5 +1,7 @@
 using Gache.Raft.Log;
+using Gache.Replication.Archives;
 using Gache.Replication.Past;
+using Gache.Simulation.Archives;
 using Gache.Simulation.Nodes;
 using Gache.Simulation.Shards;
 using Gache.Store;
@@ -9,19 +11,22 @@ using Gache.Store.Slots;
 
 namespace Gache.Simulation.Invariants;
 
-/// <summary>Asks random members for random moments, and compares the results with the leaders' clocks and the real states (P16).</summary>
+/// <summary>
+/// Asks members and the archive for random moments, and compares them with the leaders' clocks and the real states (P16).
+/// </summary>
 internal sealed class PastMoments(World world, SeededRandom random)
 {
     private static readonly TimeSpan MostPause = TimeSpan.FromSeconds(4);
 
     private readonly List<Proposal> proposals = [];
+    private readonly Archivers archivers = new(world, random.Fork());
 
     /// <summary>Begins to ask.</summary>
-    public void Begin() => world.Scheduler.After(random.Between(TimeSpan.Zero, MostPause), () =>
+    public void Begin()
     {
-        if (proposals.Count > 0) Ask(ChooseDate());
-        if (!world.IsHealed) Begin();
-    });
+        archivers.Begin();
+        Continue();
+    }
 
     /// <summary>Notes the leader's date of an entry that it has just proposed.</summary>
     public void See(Machine leader, in Entry entry)
@@ -32,6 +37,13 @@ internal sealed class PastMoments(World world, SeededRandom random)
         ulong date = (ulong)leader.Clock.UtcNow.ToUnixTimeMilliseconds();
         proposals.Add(new Proposal(leader.Shard, entry.Index, entry.Term, kind, date));
     }
+
+    private void Continue() => world.Scheduler.After(random.Between(TimeSpan.Zero, MostPause), () =>
+    {
+        if (proposals.Count > 0) Ask(ChooseDate());
+        if (proposals.Count > 0) AskArchive(random.Chance(0.7) ? ChooseDate() : null);
+        if (!world.IsHealed) Continue();
+    });
 
     /// <summary>Returns a date near an entry. Often the cut falls right into a move or a group.</summary>
     private ulong ChooseDate()
@@ -62,6 +74,28 @@ internal sealed class PastMoments(World world, SeededRandom random)
         else if (hasAll && world.HaveClocksAgreed) world.Fail(new("the past", $"all shards give {date}, but slots {missing} are missing"));
     }
 
+    /// <summary>Without a date it asks for the latest moment, which an intact archive must give.</summary>
+    private void AskArchive(ulong? date)
+    {
+        if (archivers.Archive.FindNewest() is not (var newest, { } whole)) return;
+        using var file = new MemoryStream();
+        var backup = new PastBackup(new BackupWriter(default, DateTimeOffset.UnixEpoch), bytes => file.WriteAsync(bytes));
+        foreach (ArchivedShard archived in date is null ? whole.Current : Mark.Merge(newest, whole))
+        {
+            using PastReplay? replay = archivers.Archive.Replay(archived, new(date ?? archived.Point.Index, IsIndex: date is null));
+            if (replay is null) continue;
+            world.Count("archived moments");
+            if (date is null) backup.AddAsync(replay).GetAwaiter().GetResult();
+            if (world.Shards.Find(one => one.Id == archived.Id) is not { } shard) continue;
+            shard.SeeReplayed(replay.Store, "the archive");
+            ulong first = archivers.Archive.ListSnapshotsAsync(shard.Id, default).AsTask().Now()[0].Last;
+            if (date is { } wanted) CheckCut("the archive", shard, wanted, replay.Store.AppliedIndex, first, archived.Point.Index);
+        }
+
+        if (date is null && archivers.IsIntact && backup.FinishAsync().Now() is { Count: > 0 } missing)
+            world.Fail(new("the archive", $"its latest moment lacks slots {missing}"));
+    }
+
     private static void Verify(MemoryStream file)
     {
         file.Position = 0;
@@ -76,7 +110,7 @@ internal sealed class PastMoments(World world, SeededRandom random)
 
     private bool TryReplay(Machine machine, ulong date, PastReplay replay)
     {
-        if (machine is not { IsUp: true, HasLostPower: false, Run: { IsSilent: false, Replica.IsLoading: false } run }) return false;
+        if (Archivers.Readable(machine) is not { Replica: not null } run) return false;
         ulong last = run.Replica.AppliedIndex;
         try
         {
@@ -89,16 +123,20 @@ internal sealed class PastMoments(World world, SeededRandom random)
 
         world.Count("past moments");
         machine.Shard.SeeReplayed(replay.Store, machine.Name);
-        ulong cut = replay.Store.AppliedIndex;
         ulong first = PastStart.FindAll(run.Member!.Loaded.Log.ListKept(), run.Member.Loaded.Snapshots, last)[0].Index;
-        foreach (Proposal one in proposals.Where(one => one.Shard == machine.Shard && one.Index > first && one.Index <= last))
+        CheckCut(machine.Name, machine.Shard, date, replay.Store.AppliedIndex, first, last);
+        return true;
+    }
+
+    /// <summary>Compares a cut with the dates of the entries after one index, and up to another.</summary>
+    private void CheckCut(string source, SimulatedShard shard, ulong date, ulong cut, ulong first, ulong last)
+    {
+        foreach (Proposal one in proposals.Where(one => one.Shard == shard && one.Index > first && one.Index <= last))
         {
             if (!one.Shard.HasCommitted(one.Index, one.Term) || one.Kind == CommandKind.EffectsPart) continue;
             if (one.Index <= cut ? one.Date > date : one.Date + 1_000 <= date)
-                world.Fail(new("the past", $"{machine.Name} gives entry {cut} for {date}, but {one.Kind} {one.Index} is of {one.Date}"));
+                world.Fail(new("the past", $"{source} gives entry {cut} for {date}, but {one.Kind} {one.Index} is of {one.Date}"));
         }
-
-        return true;
     }
 
     private sealed record Proposal(SimulatedShard Shard, ulong Index, ulong Term, CommandKind Kind, ulong Date);

@@ -8,7 +8,13 @@ namespace Gache.Cli.Operate.Act;
 /// <summary>A shard that is retired.</summary>
 /// <param name="Shard">The id of the shard.</param>
 /// <param name="NextSteps">Tells the operator what to do when the shard has no slots any more.</param>
-internal sealed record Retirement(string Shard, string NextSteps);
+internal sealed record Retirement(string Shard, string NextSteps)
+{
+    /// <summary>Returns the next steps for the emptied shard. Without its last entries, the archive would have a hole.</summary>
+    public string Advise(ShardJson? shard) => shard?.ArchivedUntil is not { } archived ? NextSteps
+        : $"Warning: the archive ends at {archived}, and lacks the last entries of this shard. Keep its nodes running, "
+            + "see that gache backup --follow runs, and type this command again";
+}
 
 /// <summary>Follows a shard until its nodes may stop. Updates a line on a terminal. Elsewhere writes JSON lines.</summary>
 /// <remarks>A node may show the new owner of a slot before that owner has confirmed it. So only the shard's own log counts.</remarks>
@@ -20,6 +26,7 @@ internal sealed class RetireProgress(ClusterClient client, Terminal terminal, Ti
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
 
     private readonly ProgressLines lines = new(terminal, clock);
+    private ShardJson? shard; // as it was seen last
 
     /// <summary>Returns the moves in a shard's own log, or null with the reply that has none.</summary>
     public static async Task<(MovesJson? Moves, Reply Reply)> MovesOfAsync(ClusterClient client, string shard, CancellationToken end)
@@ -46,7 +53,7 @@ internal sealed class RetireProgress(ClusterClient client, Terminal terminal, Ti
                 ? await DrawAsync(end).ConfigureAwait(false)
                 : await WaitAsync(seen => lines.Write(seen, Wire.Default.RetireJson), end).ConfigureAwait(false);
             if (fault is not null) return terminal.Refuse(ToolExitCode.Failed, $"{fault}. {Repeat}");
-            terminal.Output.WriteLine(Printable.Line($"shard {ClusterView.Short(goal.Shard)} has no slots any more. {goal.NextSteps}"));
+            terminal.Output.WriteLine(Printable.Line($"shard {ClusterView.Short(goal.Shard)} has no slots any more. {goal.Advise(shard)}"));
             return ToolExitCode.Done;
         }
         catch (OperationCanceledException)
@@ -74,7 +81,7 @@ internal sealed class RetireProgress(ClusterClient client, Terminal terminal, Ti
             }
             else if ((fault = await WhyNotEmptyAsync(end).ConfigureAwait(false)) is null)
             {
-                return null;
+                if (shard?.ArchivedUntil is null || clock.GetElapsedTime(lastMove) > Timeout) return null;
             }
 
             if (fault is not null && clock.GetElapsedTime(lastMove) > Timeout) return fault;
@@ -87,7 +94,7 @@ internal sealed class RetireProgress(ClusterClient client, Terminal terminal, Ti
         Reply reply = await client.GetAsync("/cluster", end).ConfigureAwait(false);
         if (!reply.IsSuccess || reply.Read(Wire.Default.ShardJsonArray) is not { } shards)
             return $"this command cannot follow the shard: {reply.Words}";
-        ShardJson? shard = Array.Find(shards, candidate => candidate.Shard == goal.Shard);
+        shard = Array.Find(shards, candidate => candidate.Shard == goal.Shard);
         return shard is { Slots.Length: > 0 } ? $"shard {ClusterView.Name(shard)} still has slots" : null;
     }
 

@@ -30,6 +30,9 @@ internal sealed record ShardJson
     /// <summary>How many more machines may fail before it stops. Older versions do not report it.</summary>
     public int? FailuresTolerated { get; init; }
 
+    /// <summary>The newest moment of the cluster's archive. Null if there is none, or if the shard has no slots in it.</summary>
+    public string? ArchivedUntil { get; init; }
+
     /// <summary>The shard's slots, as pairs of first and last slot.</summary>
     [JsonRequired]
     public int[][] Slots { get; init; } = [];

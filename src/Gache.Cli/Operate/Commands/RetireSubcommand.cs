@@ -60,7 +60,9 @@ internal static class RetireSubcommand
                 + "If all their folders are lost, see gache cluster adopt --help");
         }
 
-        return shard.Members.Any(member => member.Reachable is not false) ? StillRunning(retirement) : Remove(view, shard, takers[0]);
+        return shard.Members.Any(member => member.Reachable is not false)
+            ? StillRunning(retirement, shard)
+            : Remove(view, shard, takers[0]);
     }
 
     private static string? WhyNever(ShardJson shard, ShardJson[] others)
@@ -95,7 +97,7 @@ internal static class RetireSubcommand
             };
         }
 
-        if (survey is null || shard.Slots.Length == 0) return StillRunning(retirement);
+        if (survey is null || shard.Slots.Length == 0) return StillRunning(retirement, shard);
         ShardLoad[] loads =
         [
             new(shard.Shard, 0, ClusterView.SlotsOf(shard)),
@@ -146,8 +148,8 @@ internal static class RetireSubcommand
         };
     }
 
-    private static Plan StillRunning(Retirement retirement) => Plan.Refused(
-        $"shard {ClusterView.Short(retirement.Shard)} has no slots, but its nodes were running seconds ago. {retirement.NextSteps}");
+    private static Plan StillRunning(Retirement retirement, ShardJson shard) => Plan.Refused(
+        $"shard {ClusterView.Short(retirement.Shard)} has no slots, but its nodes were running seconds ago. {retirement.Advise(shard)}");
 
     private static string NextSteps(ShardJson shard, ShardJson staying) =>
         "Take its addresses out of your clients and of --cluster-members. Stop its nodes: "

@@ -59,6 +59,8 @@ internal static class ClusterText
         }
 
         foreach (string line in DescribePast(view)) yield return Printable.Line(line);
+        if (view.Shards.Select(shard => shard.ArchivedUntil).Max(StringComparer.Ordinal) is { } archived)
+            yield return Printable.Line($"latest moment in the archive: {archived}");
         if (DescribeTolerance(view) is { } tolerance) yield return tolerance;
         ShardJson?[] owners = view.Owners();
         int[] holes = [.. Enumerable.Range(0, owners.Length).Where(slot => owners[slot] is null)];

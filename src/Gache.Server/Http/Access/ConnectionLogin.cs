@@ -35,6 +35,9 @@ internal sealed class ConnectionLogin
     /// <summary>True if the present request gets a line in the log, however it ends.</summary>
     public bool IsAudited { get; set; }
 
+    /// <summary>The login that has last asked for an archive's log here. It asks every few seconds, and is audited once.</summary>
+    public Grant? Archiver { get; set; }
+
     /// <summary>Returns the name of the user who sent a request, for log lines. A node that forwards a request names the user.</summary>
     public static string UserOf(HttpContext context) => ForwardedHop.CountOf(context) > 0
         ? context.Request.Headers[Headers.Caller].ToString() is { Length: > 0 } caller ? caller : "a node"

@@ -3,10 +3,13 @@ using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Archives;
 using Gache.Replication.Node;
 using Gache.Replication.Past;
 using Gache.Replication.Reads;
 using Gache.Server.Hosting;
+using Gache.Server.Http.Access;
+using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Store;
@@ -20,13 +23,16 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
 {
     private const int MostAtOnce = 2;
 
+    /// <summary>Archives are counted apart, so that they keep no backup out. One node may pass on the requests for all shards.</summary>
+    private const int MostForArchives = 128;
+
     private static readonly TimeSpan LongestWaitForIndex = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LookAgain = TimeSpan.FromMilliseconds(10);
 
     /// <summary>The pause after each piece of the past leaves the disk and a processor to the clients.</summary>
     private static readonly TimeSpan BetweenPieces = TimeSpan.FromMilliseconds(2);
 
-    private readonly HashSet<HttpContext> running = []; // also the lock
+    private readonly Dictionary<HttpContext, bool> running = []; // true for those of archives; also the lock
     private bool isStopping;
 
     /// <summary>Cuts all backups off, because the node stops. Their clients continue at another member.</summary>
@@ -35,22 +41,40 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
         lock (running)
         {
             isStopping = true;
-            foreach (HttpContext context in running) context.Abort();
+            foreach (HttpContext context in running.Keys) context.Abort();
         }
     }
 
     /// <summary>Answers <c>POST /backup/done</c>. Only the client knows when it has all shards, and has stored them.</summary>
     public static Task NoteDoneAsync(HttpContext context, LiveSettings live)
     {
-        if (context.Request.Method != HttpMethods.Post)
-        {
-            context.Response.Headers.Allow = HttpMethods.Post;
-            return ProblemAnswer.SendAsync(context, ProblemTable.MethodNotAllowed, "use POST to say that a backup has ended");
-        }
-
+        if (context.Request.Method != HttpMethods.Post) return RefuseMethod(context, "use POST to say that a backup has ended");
         live.NoteBackup(TimeProvider.System.GetUtcNow());
         context.Response.StatusCode = StatusCodes.Status204NoContent;
         return Task.CompletedTask;
+    }
+
+    /// <summary>Answers <c>POST /backup/archive</c>.</summary>
+    public Task NoteArchiveAsync(HttpContext context, LiveSettings live, ReadOnlySpan<char> rawQuery)
+    {
+        if (context.Request.Method != HttpMethods.Post) return RefuseMethod(context, "use POST to say how far the archive reaches");
+        var report = new ArchiveReport(0, "");
+        var parameters = new QueryReader(rawQuery, HttpMethods.Post, "/backup/archive", QueryParameters.OfArchive);
+        while (parameters.Read())
+        {
+            string text = parameters.Text.ToString();
+            if (parameters.Parameter == QueryParameters.ArchivedUntil) report = report with { Date = (ulong)parameters.Number };
+            else if (Array.TrueForAll(text.Split(','), IsShard)) report = report with { Shards = text };
+            else parameters.RefuseValue("shards has the first eight digits of each shard's id, with commas");
+        }
+
+        if (parameters.Wrong is { } wrong) return ProblemAnswer.SendAsync(context, wrong, parameters.Detail);
+        if (report.Date != 0) AuditOnlyFirst(context);
+        live.NoteArchive(report, settings.Time.GetUtcNow());
+        context.Response.StatusCode = StatusCodes.Status204NoContent;
+        return Task.CompletedTask;
+
+        static bool IsShard(string digits) => digits.Length == PastMoment.ShardDigits && digits.All(char.IsAsciiHexDigitLower);
     }
 
     /// <summary>Answers the request.</summary>
@@ -65,17 +89,25 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
 
     private async Task AnswerAsync(HttpContext context, Permit permit, IShard shard, BackupQuery query)
     {
+        if (query is { Follows: true, AsOf: null or { After: > 0 } }) AuditOnlyFirst(context);
         ReplicaStatus own = shard.Status;
         if (query.Node is { } node && !own.Members.Any(member => member.Node == own.Node && member.ApiAddress == node))
         {
             Func<Task> pass = () => relay.SendAsync(context, permit, query);
-            await (context.Request.Method == HttpMethods.Head ? pass() : RunAsync(context, permit, pass)).ConfigureAwait(false);
+            bool isHead = context.Request.Method == HttpMethods.Head;
+            await (isHead ? pass() : RunAsync(context, permit, query.Follows, pass)).ConfigureAwait(false);
             return;
         }
 
         if (!query.Shard.IsNone && query.Shard != shard.Status.Shard)
         {
             await ProblemAnswer.SendAsync(context, ProblemTable.NotServing, $"this node does not belong to shard {query.Shard}; GET /cluster lists the members of that shard").ConfigureAwait(false);
+            return;
+        }
+
+        if (query is { Follows: true, AsOf: null })
+        {
+            await SendPointAsync(context, permit, shard).ConfigureAwait(false);
             return;
         }
 
@@ -97,15 +129,16 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
         Func<Task> send = query.AsOf is { } moment
             ? () => SendPastAsync(context, permit, shard.OpenPast(permit, moment, reached.Seen.Index))
             : () => SendAsync(context, permit, shard, query);
-        await RunAsync(context, permit, send).ConfigureAwait(false);
+        await RunAsync(context, permit, query.Follows, send).ConfigureAwait(false);
     }
 
     /// <summary>Sends a backup if there is capacity. Cuts it off when the right to it ends, or when the node stops.</summary>
-    private async Task RunAsync(HttpContext context, Permit permit, Func<Task> send)
+    private async Task RunAsync(HttpContext context, Permit permit, bool follows, Func<Task> send)
     {
-        if (!TryBegin(context))
+        if (!TryBegin(context, follows))
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, $"{MostAtOnce} backups are read from this node already: ask another member", TimeSpan.FromSeconds(1)).ConfigureAwait(false);
+            string detail = $"{(follows ? MostForArchives : MostAtOnce)} backups are read from this node already: ask another member";
+            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, detail, TimeSpan.FromSeconds(1)).ConfigureAwait(false);
             return;
         }
 
@@ -122,9 +155,44 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
         }
     }
 
-    private bool TryBegin(HttpContext context)
+    private bool TryBegin(HttpContext context, bool follows)
     {
-        lock (running) return !isStopping && running.Count < MostAtOnce && running.Add(context);
+        int most = follows ? MostForArchives : MostAtOnce;
+        lock (running) return !isStopping && running.Count(one => one.Value == follows) < most && running.TryAdd(context, follows);
+    }
+
+    private static Task RefuseMethod(HttpContext context, string detail)
+    {
+        context.Response.Headers.Allow = HttpMethods.Post;
+        return ProblemAnswer.SendAsync(context, ProblemTable.MethodNotAllowed, detail);
+    }
+
+    private void AuditOnlyFirst(HttpContext context)
+    {
+        if (!settings.HasLogins) return;
+        ConnectionLogin login = ConnectionLogin.Of(context);
+        if (login.Archiver == login.Grant) login.IsAudited = false;
+        login.Archiver = login.Grant;
+    }
+
+    /// <summary>Reads the date first. So the linearizable read after it sees each write that was acknowledged by then.</summary>
+    private async Task SendPointAsync(HttpContext context, Permit permit, IShard shard)
+    {
+        (ulong date, bool keepsPast) = ((ulong)settings.Time.GetUtcNow().ToUnixTimeMilliseconds(), shard.Status.KeepsPast);
+        (ulong, byte[]) Look(KeyValueStore store) => (store.AppliedIndex, ShardPoint.EncodeAnswer(store, date, keepsPast));
+
+        // An archiver refuses a member without a past. So that member answers also while it does not lead.
+        Inspected<(ulong Index, byte[] Answer)> point = keepsPast
+            ? await shard.InspectLatestAsync(permit, Look).ConfigureAwait(false)
+            : await shard.InspectOwnAsync(permit, (store, _) => Look(store)).ConfigureAwait(false);
+        if (point.Refusal is { } refusal)
+        {
+            await RefusalAnswer.SendAsync(context, refusal).ConfigureAwait(false);
+            return;
+        }
+
+        context.Response.Headers[Headers.Index] = point.Seen.Index.ToString(CultureInfo.InvariantCulture);
+        await Page.SendAsync(context, Headers.OctetStream, point.Seen.Answer).ConfigureAwait(false);
     }
 
     private static BackupPoint PointOf(KeyValueStore store) => new(

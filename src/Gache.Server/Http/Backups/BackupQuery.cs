@@ -21,9 +21,18 @@ internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong?
     /// <summary>The moment whose snapshot and log are wanted; null for the present slots.</summary>
     public PastMoment? AsOf { get; init; }
 
-    /// <summary>Returns the parameter for a moment.</summary>
-    public static string Write(PastMoment moment) =>
-        FormattableString.Invariant($"{(moment.IsIndex ? QueryParameters.AsOfIndex : QueryParameters.AsOfDate).Name}={moment.Value}");
+    /// <summary>True if an archive asks. Without a moment it wants the leader's point.</summary>
+    public bool Follows { get; init; }
+
+    /// <summary>Returns the parameters for a moment and for an archive, each after an ampersand.</summary>
+    public static string Write(PastMoment? moment, bool follows)
+    {
+        Parameter asOf = moment is { IsIndex: true } ? QueryParameters.AsOfIndex : QueryParameters.AsOfDate;
+        return One(asOf, moment?.Value) + One(QueryParameters.AfterIndex, moment?.After) + (follows ? "&follow=true" : "");
+
+        static string One(Parameter parameter, ulong? value) =>
+            value is null ? "" : FormattableString.Invariant($"&{parameter.Name}={value}");
+    }
 
     /// <summary>Reads a query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
@@ -31,12 +40,15 @@ internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong?
     {
         query = new BackupQuery(SlotSet.All, default, null);
         var parameters = new QueryReader(raw, HttpMethods.Get, "/backup", QueryParameters.OfBackup);
+        ulong? after = null;
         while (parameters.Read())
         {
             if (parameters.Parameter == QueryParameters.MinIndex) query = query with { MinIndex = (ulong)parameters.Number };
             else if (parameters.Parameter == QueryParameters.HoldMoves) query = query with { HoldSeconds = (int)parameters.Number };
             else if (parameters.Parameter == QueryParameters.AsOfDate) query = query with { AsOf = new((ulong)parameters.Number) };
             else if (parameters.Parameter == QueryParameters.AsOfIndex) query = query with { AsOf = new((ulong)parameters.Number, true) };
+            else if (parameters.Parameter == QueryParameters.AfterIndex) after = (ulong)parameters.Number;
+            else if (parameters.Parameter == QueryParameters.Follow) query = query with { Follows = parameters.IsTrue };
             else if (parameters.Parameter == QueryParameters.ShownBy) query = query with { Node = parameters.Text.ToString() };
             else if (parameters.Parameter == QueryParameters.BackedUpShard)
             {
@@ -47,6 +59,9 @@ internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong?
             else parameters.RefuseValue($"slots are numbers and ranges from 0 to {Slot.Count - 1}, as in slots=0-5000,7000");
         }
 
+        if (query.AsOf is { IsIndex: true } place) query = query with { AsOf = place with { After = after } };
+        else if (after is not null && parameters.Wrong is null)
+            parameters.Refuse(ProblemTable.ParameterAmbiguous, "after-index needs as-of-index");
         detail = parameters.Detail;
         return parameters.Wrong;
     }

@@ -27,7 +27,7 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
             string shard = query.Shard.IsNone ? "" : $"&shard={query.Shard}";
             string index = query.MinIndex is { } least ? FormattableString.Invariant($"&min-index={least}") : "";
             string hold = query.HoldSeconds is { } seconds ? FormattableString.Invariant($"&hold-moves={seconds}") : "";
-            string past = query.AsOf is { } moment ? $"&{BackupQuery.Write(moment)}" : "";
+            string past = BackupQuery.Write(query.AsOf, query.Follows);
             var address = new Uri($"http://{node}/backup?slots={query.Slots}{shard}{index}{hold}{past}");
             using var request = new HttpRequestMessage(HttpMethod.Parse(context.Request.Method), address);
             using HttpResponseMessage answer = await peers

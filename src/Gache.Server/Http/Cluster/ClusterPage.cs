@@ -9,6 +9,7 @@ using Gache.Node.Json;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
+using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Past;
 using Gache.Replication.Transport;
@@ -20,7 +21,7 @@ using Gache.Store.Slots;
 namespace Gache.Server.Http.Cluster;
 
 /// <summary>Answers <c>/cluster</c> with an array that has one object a shard. The five fields of the original program come first.</summary>
-internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
+internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access, LiveSettings live)
 {
     private static readonly string NodeIs = $"{QueryParameters.ShownBy.Name}=";
 
@@ -84,6 +85,8 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access)
         if (shard.FeatureLevel is { } level) json.WriteNumber("featureLevel", level);
         if (shard.Size > 0) json.WriteNumber("size", shard.Size);
         json.WriteNumber("failuresTolerated", shard.FailuresTolerated);
+        if (live.Archive.Awaits(shard.Shard, settings.Time.GetUtcNow()))
+            json.WriteString("archivedUntil", PastMoment.NameDate(live.Archive.Date));
         json.WritePropertyName("slots");
         WriteSlots(json, shard.Slots.Select(range => (range.First, range.Last)));
         json.WriteStartArray("members");

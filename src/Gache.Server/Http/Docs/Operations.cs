@@ -364,6 +364,7 @@ internal static class Operations
                 new("term", "integer", "its term") { IsRequired = true },
                 new("size", "integer", "the number of voters that it keeps by itself; missing below feature level 5"),
                 new("failuresTolerated", "integer", "how many more machines may fail before it stops"),
+                new("archivedUntil", "string", "the newest moment of the cluster's archive; missing if the shard has no slots there"),
                 new("founding", "boolean", "true if it is the cluster's first shard, which admits new shards"),
                 new("featureLevel", "integer", "the level of the commands that it may use, given only for the shard of the node that you ask; POST /cluster/upgrade raises it"), OperatorForms.SlotsOf("its slots") with { IsRequired = true },
                 new("members", "array", "its members") { IsRequired = true, Item = new("", "object", "a member") { Fields = Members } })
@@ -387,6 +388,13 @@ internal static class Operations
         {
             Words = "gache backup sends this. LASTSAVE and a metric of each node then tell the time.",
             Answers = [new(204, "the time is noted")],
+        },
+        new("POST", "/backup/archive", AccessGate.ToBackUp, Cluster, "Say how far the archive reaches")
+        {
+            Words = "gache backup --follow sends this. The nodes raise an alarm when it stops.",
+            Parameters = QueryParameters.OfArchive,
+            Answers = [new(204, "the report is noted")],
+            Problems = [ParameterUnknown, ParameterAmbiguous, ParameterMalformed],
         },
         new("POST", "/cluster/move", Rights.Operate, Cluster, "Move slots to a shard, online")
         {

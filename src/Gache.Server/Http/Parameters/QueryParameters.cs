@@ -159,6 +159,28 @@ internal static class QueryParameters
         Minimum = 0, Maximum = long.MaxValue, Example = "1",
     };
 
+    public static readonly Parameter AfterIndex = new("after-index", Place.Query, "integer", "only the entries after this one")
+    {
+        Minimum = 0, Maximum = long.MaxValue, Example = "0", Needs = (AsOfIndex, "1"),
+    };
+
+    public static readonly Parameter Follow = new(
+        "follow", Place.Query, "boolean", "for an archive; without as-of-index, the leader tells how far its log reaches")
+    {
+        Example = True,
+    };
+
+    public static readonly Parameter ArchivedUntil = new(
+        "until", Place.Query, "integer", "its newest moment, in milliseconds since 1970; 0 or none if there is no archive any more")
+    {
+        Minimum = 0, Maximum = 99_999_999_999_999, Example = "1800000000000",
+    };
+
+    public static readonly Parameter ArchivedShards = new("shards", Place.Query, "string", "the shards with slots at that moment")
+    {
+        Pattern = "^[0-9a-f]{8}(,[0-9a-f]{8})*$", Example = ExampleShard[..8],
+    };
+
     public static readonly Parameter HoldMoves = new(
         "hold-moves", Place.Query, "integer", "the node hands no slot to another shard for this many seconds; 0 ends that")
     {
@@ -197,7 +219,10 @@ internal static class QueryParameters
 
     /// <summary>The parameters of <c>/backup</c>.</summary>
     public static IReadOnlyList<Parameter> OfBackup { get; } =
-        [BackedUpSlots, BackedUpShard, MinIndex, HoldMoves, ShownBy, AsOfDate, AsOfIndex];
+        [BackedUpSlots, BackedUpShard, MinIndex, HoldMoves, ShownBy, AsOfDate, AsOfIndex, AfterIndex, Follow];
+
+    /// <summary>The parameters of <c>/backup/archive</c>.</summary>
+    public static IReadOnlyList<Parameter> OfArchive { get; } = [ArchivedUntil, ArchivedShards];
 
     /// <summary>The parameters of <c>/cluster/moves</c>.</summary>
     public static IReadOnlyList<Parameter> OfMoves { get; } = [MovesOf, Report, ReportedPrefixes];

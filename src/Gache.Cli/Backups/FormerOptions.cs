@@ -1,0 +1,31 @@
+using Gache.Cli.Terminals;
+using Gache.Node.Settings;
+using Gache.Store.Settings;
+
+namespace Gache.Cli.Backups;
+
+/// <summary>Names the options of a lost cluster that a restore does not apply.</summary>
+internal static class FormerOptions
+{
+    /// <summary>Returns lines for the operator; none if the cluster had only defaults.</summary>
+    public static IEnumerable<string> Describe(ClusterSettings settings)
+    {
+        SettingValues values = ClusterOption.Take(new SettingValues(), ClusterOption.All, settings).With(settings);
+        List<string> options = [];
+        if (settings.ValueOf(SettingId.MaxStoreBytes) is > 0 and var bytes)
+            options.Add(FormattableString.Invariant($"--max-memory {bytes}"));
+        foreach (ClusterOption option in ClusterOption.All.Where(option => option.Write(values) != option.Default))
+        {
+            string value = OptionTexts.PairsOf(option, values).First().Value;
+            options.Add(option == ClusterOption.Flush ? option.Name : $"{option.Name} {Quote(value)}");
+        }
+
+        if (options is []) yield break;
+        yield return "The old cluster had these options. Add them, once you have seen that the restored keys fit into the memory:";
+        yield return Printable.Line($"  {string.Join(' ', options)}");
+    }
+
+    private static string Quote(string value) => value.All(static one => char.IsAsciiLetterOrDigit(one) || one is ':' or ',' or '-')
+        ? value
+        : $"'{value.Replace("'", @"'\''", StringComparison.Ordinal)}'";
+}
