@@ -24,7 +24,9 @@ internal sealed record RedisReply(string Wire)
         NeedsUpgrade || (IsError && Array.Exists(Refusals, code => Wire.AsSpan(1).StartsWith(code, StringComparison.Ordinal)));
 
     /// <summary>True if the command was refused because its shard is below feature level 3.</summary>
-    public bool NeedsUpgrade => IsError && Wire.Contains("cluster upgrade", StringComparison.Ordinal);
+    /// <remarks>A spare that waits for an upgrade names it in <c>LOADING</c>. That says nothing about the command.</remarks>
+    public bool NeedsUpgrade =>
+        IsError && Wire.Contains("cluster upgrade", StringComparison.Ordinal) && !Wire.StartsWith("-LOADING", StringComparison.Ordinal);
 
     /// <summary>True if the command was refused because its keys are in several shards.</summary>
     public bool IsCrossSlot => Wire.StartsWith("-CROSSSLOT", StringComparison.Ordinal);

@@ -45,7 +45,10 @@ internal sealed class Transfers : IRedisWorkload
                 if (Check(bank, await connection.SendAsync(script).ConfigureAwait(false))) redis.Count(RedisCounts.Scripts);
                 break;
             case 3 when random.Chance(0.2): // seldom, because it repairs a wrong sum
-                await connection.SendAsync($"MSET {from} {amount} {to} {amount} {third} {-2 * amount}").ConfigureAwait(false);
+                // The taken options include standalone mode, which splits a lone MSET among shards.
+                bool maySplit = bank != banks[0] && redis.World.IsCluster && redis.World.Has(Features.TakenOptions);
+                string reset = $"MSET {from} {amount} {to} {amount} {third} {-2 * amount}";
+                await (maySplit ? connection.ExecAsync(reset) : connection.SendAsync(reset)).ConfigureAwait(false);
                 break;
             default:
                 await ReadAsync(connection, bank).ConfigureAwait(false);
