@@ -33,7 +33,7 @@ public sealed class ListRunTests : IDisposable
         foreach (TestKeys keys in (TestKeys[])[released, latest]) keys.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
     }
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, Repeats.Of(6))];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(0, Repeats.Of(Thorough.IsOn ? 6 : 3))];
 
     public void Dispose()
     {

@@ -1,9 +1,11 @@
+using Gache.Tests;
+
 namespace Gache.Repository.Tests;
 
 /// <summary>The files of the repository that this test was built from.</summary>
 internal static class Repository
 {
-    public static string Root { get; } = FindRoot();
+    public static string Root => Clone.Root;
 
     /// <summary>The path of the server that was built with this test, in the same configuration.</summary>
     public static string BuiltServer => Path.Combine(Root, "src/Gache.Cli/bin", new DirectoryInfo(AppContext.BaseDirectory.TrimEnd('/')).Parent!.Name, "net10.0");
@@ -19,14 +21,4 @@ internal static class Repository
             .Select(file => Path.GetRelativePath(Root, file).Replace('\\', '/'))
             .Where(file => !file.Split('/').Any(part => part is "bin" or "obj" or "TestResults"))
             .Order(StringComparer.Ordinal);
-
-    private static string FindRoot()
-    {
-        for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-        {
-            if (File.Exists(Path.Combine(folder.FullName, "Gache.slnx"))) return folder.FullName;
-        }
-
-        throw new InvalidOperationException($"no Gache.slnx above {AppContext.BaseDirectory}");
-    }
 }

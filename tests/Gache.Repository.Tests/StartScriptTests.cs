@@ -196,7 +196,8 @@ public sealed partial class StartScriptTests : IDisposable
     {
         using Process running = script.Start(arguments: "--stay");
         await running.StandardOutput.ReadLineAsync(Cancel);
-        string first = Path.GetDirectoryName(Directory.GetFiles(Path.Combine(script.Folder, ".gache-build/bin"), "gache", SearchOption.AllDirectories).Single())!;
+        string first = Path.GetDirectoryName(
+            Directory.GetFiles(Path.Combine(script.Folder, ".gache-build/bin"), "gache", SearchOption.AllDirectories).Single())!;
 
         script.Write("src/Gache.Server/Program.cs", "return 2;\n");
         await script.RunAsync(Cancel);
@@ -242,7 +243,8 @@ public sealed partial class StartScriptTests : IDisposable
         script.Write("tools/sleep", "#!/bin/bash\nexit 0\n", isExecutable: true); // a wait of a second ends at once
 
         using Process process = script.Start();
-        Assert.Equal("gache: building for the first time; this takes a minute or two ...", await process.StandardError.ReadLineAsync(Cancel));
+        Assert.Equal(
+            "gache: building for the first time; this takes a minute or two ...", await process.StandardError.ReadLineAsync(Cancel));
         await ReadUntilAsync(process.StandardError, "getting packages");
         await ReadUntilAsync(process.StandardError, "getting packages"); // repeated after half a minute
         await File.AppendAllTextAsync(Path.Combine(script.Folder, ".gache-build/build.log"), "Gache.Log -> Gache.Log.dll\n", Cancel);

@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text;
 using Microsoft.Extensions.Logging;
 using Xunit;
@@ -123,7 +122,7 @@ public sealed class BadInputTests
     [Fact]
     public async Task Random_bytes_and_random_requests_never_give_a_500_and_reach_no_log()
     {
-        var errors = new ErrorLog();
+        var errors = new KeptLog(LogLevel.Error);
         await using TestNode node = await TestNode.StartAsync(log: errors);
         var random = new Random(4);
         string[] parts = ["GET ", "POST ", "/key/", "%2", "%", "..", "/", "?level=", "&", "+", " HTTP/1.1\r\n", "Host: localhost\r\n", "Content-Length: 3\r\n",
@@ -147,13 +146,13 @@ public sealed class BadInputTests
         }
 
         Assert.Equal(200, (await node.AskAsync("GET", "/livez")).Status);
-        Assert.Empty(errors.Lines);
+        Assert.Empty(errors.All);
     }
 
     [Fact]
     public async Task A_fault_of_the_server_is_a_problem_without_a_stack_trace_and_is_logged()
     {
-        var errors = new ErrorLog();
+        var errors = new KeptLog(LogLevel.Error);
         await using TestNode node = await TestNode.StartAsync(log: errors);
         node.Shard.Gate = Task.FromException(new InvalidOperationException("secret words"));
 
@@ -161,7 +160,7 @@ public sealed class BadInputTests
 
         AssertProblem.Is(answer, 500, "fault", "unknown");
         Assert.DoesNotContain("secret", answer.Text, StringComparison.Ordinal);
-        Assert.Contains(errors.Lines, line => line.Contains("secret words", StringComparison.Ordinal));
+        Assert.Contains(errors.All, line => line.Contains("secret words", StringComparison.Ordinal));
     }
 
     [Fact]
@@ -178,32 +177,5 @@ public sealed class BadInputTests
     {
         RawAnswer answer = await node.AskAsync("GET", target);
         return (answer.Status, answer.Text);
-    }
-
-    private sealed class ErrorLog : ILoggerFactory, ILogger
-    {
-        public ConcurrentQueue<string> Lines { get; } = new();
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public void AddProvider(ILoggerProvider provider)
-        {
-            // It is the only logger.
-        }
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Error;
-
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
-        {
-            if (IsEnabled(logLevel)) Lines.Enqueue($"{formatter(state, exception)} {exception}");
-        }
-
-        public void Dispose()
-        {
-            // It holds no resources.
-        }
     }
 }

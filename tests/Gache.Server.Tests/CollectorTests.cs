@@ -4,7 +4,6 @@ using Gache.Node.Clients;
 using Gache.Server.Tracing;
 using Microsoft.AspNetCore.Http;
 using Microsoft.AspNetCore.Http.Features;
-using Microsoft.Extensions.Logging;
 using Xunit;
 
 namespace Gache.Server.Tests;
@@ -143,12 +142,12 @@ public sealed class CollectorTests
     [InlineData("OTEL_EXPORTER_OTLP_CERTIFICATE", "/no/such/file", "/no/such/file")]
     public async Task Traces_are_off_if_a_variable_says_so_or_is_not_supported(string name, string value, string? warning)
     {
-        var log = new Lines();
+        var log = new KeptLog();
         await using Collector collector = await Collector.StartAsync();
         using RequestTracing? tracing = RequestTracing.Open(null, Settings, Variables(("OTEL_EXPORTER_OTLP_ENDPOINT", $"{collector.Address}"), (name, value)), log);
         Assert.Null(tracing);
-        if (warning is null) Assert.Empty(log.Told);
-        else Assert.Contains(warning, Assert.Single(log.Told), StringComparison.Ordinal);
+        if (warning is null) Assert.Empty(log.All);
+        else Assert.Contains(warning, Assert.Single(log.All), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -167,11 +166,11 @@ public sealed class CollectorTests
     [InlineData("OTEL_EXPORTER_OTLP_COMPRESSION", "zip")]
     public async Task An_invalid_variable_is_ignored_with_a_warning_that_does_not_show_its_value(string name, string value)
     {
-        var log = new Lines();
+        var log = new KeptLog();
         await using Collector collector = await Collector.StartAsync();
         using (RequestTracing.Open(collector.Address, Settings, Variables((name, value)), log)) await AskAsync(Traced);
         Assert.Equal(1, collector.CountOf(Convert.FromHexString(Traced)));
-        string line = Assert.Single(log.Told);
+        string line = Assert.Single(log.All);
         Assert.StartsWith($"traces: {name} is ignored: ", line, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", line, StringComparison.Ordinal);
     }
@@ -217,17 +216,5 @@ public sealed class CollectorTests
         (request.Method, request.RawTarget) = ("GET", "/key/a");
         if (trace is not null) context.Request.Headers.TraceParent = $"00-{trace}-b7ad6b7169203331-{flags}";
         return RequestTracing.Around(_ => Task.CompletedTask)(context);
-    }
-
-    private sealed class Lines : ILogger
-    {
-        public List<string> Told { get; } = [];
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => true;
-
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) => Told.Add(formatter(state, exception));
     }
 }

@@ -47,7 +47,7 @@ public sealed class EventSinkTests
         Client client = await SendAsync(values);
         AssertSame(values, client.Values());
         Assert.InRange(client.MostAtOnce, 1, WatchBounds.MaxTextBytes);
-        Assert.InRange(client.NotedTaken, client.Text.Length / WatchBounds.MaxTextBytes, int.MaxValue);
+        Assert.InRange(client.NotedTaken, client.Length / WatchBounds.MaxTextBytes, int.MaxValue);
     }
 
     /// <summary>The text before a large value may already fill a piece.</summary>
@@ -114,7 +114,7 @@ public sealed class EventSinkTests
 
         public int NotedTaken { get; set; }
 
-        public string Text => Encoding.UTF8.GetString(all.ToArray());
+        public string Text => Encoding.UTF8.GetString(all.GetBuffer(), 0, (int)all.Length);
 
         public override bool CanRead => false;
 

@@ -1,5 +1,3 @@
-using System.Collections.Concurrent;
-using System.Globalization;
 using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
@@ -220,39 +218,13 @@ public sealed class RequestLogTests : IDisposable
         node.Shard.LogCounters!.Syncs.Add(to - TimeProvider.System.TimestampFrequency * milliseconds / 1_000, to);
     }
 
-    private sealed class Lines : ILoggerFactory, ILogger
+    private sealed class Lines() : KeptLog(LogLevel.Information)
     {
-        private readonly ConcurrentQueue<(int Event, string Line)> said = new();
-
-        public IEnumerable<string> All => said.Select(one => one.Line);
-
-        public string[] Of(params int[] events) => [.. said.Where(one => events.Contains(one.Event)).Select(one => one.Line)];
-
         /// <summary>Waits for lines, because a line is written after the answer was sent.</summary>
         public async Task<string[]> UntilAsync(int count, int ofEvent)
         {
             while (Of(ofEvent).Length < count) await Task.Delay(1, TestContext.Current.CancellationToken); // polls; the lines end the wait
             return Of(ofEvent);
-        }
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public void AddProvider(ILoggerProvider provider)
-        {
-            // It is the only logger.
-        }
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
-
-        public void Log<TState>(LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter) =>
-            said.Enqueue((eventId.Id, string.Create(CultureInfo.InvariantCulture, $"{formatter(state, exception)}")));
-
-        public void Dispose()
-        {
-            // It holds no resources.
         }
     }
 }

@@ -1,4 +1,5 @@
 using Gache.EndToEnd.Harness;
+using Gache.Tests;
 
 namespace Gache.EndToEnd.Deploy;
 
@@ -12,7 +13,7 @@ public sealed class GrowTests
     [Fact]
     public void The_guide_is_short() => Assert.InRange(Page.Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries).Length, 1, 800);
 
-    [Fact]
+    [Fact, ShortForm]
     public async Task A_running_shard_gets_a_second_one_and_gives_it_up_again()
     {
         await using var nodes = new DeployedNodes([.. NodesOf("--evict", 1, 3), .. NodesOf("--add-to", 4, 3)], 8000, password: Password);

@@ -60,6 +60,12 @@ internal sealed class ChildProcess : IAsyncDisposable
         start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
         start.Environment["DOTNET_TieredPGO"] = "0";
         start.Environment["DOTNET_TC_CallCountThreshold"] = "3E8"; // 1,000, in hexadecimal
+
+        // Nodes and commands need none of the machine's certificate authorities. To read them takes longer than the rest of a start.
+        // The start script, which has its sources beside it, may download packages.
+        if (Path.GetFileName(file) == "gache" && !Directory.Exists(Path.Combine(folder, Path.GetDirectoryName(file)!, "src")))
+            start.Environment["SSL_CERT_FILE"] = start.Environment["SSL_CERT_DIR"] = "/dev/null";
+
         return start;
     }
 

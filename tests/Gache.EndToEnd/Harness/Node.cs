@@ -7,10 +7,6 @@ namespace Gache.EndToEnd.Harness;
 /// <summary>One node. Its addresses and folder stay when its process is restarted.</summary>
 internal sealed class Node(string name, string folder, string? join = null, params string[] extra) : IAsyncDisposable
 {
-    /// <summary>A node needs none of the machine's certificate authorities. To read them takes longer than the rest of its start.</summary>
-    private static readonly Dictionary<string, string> NoAuthorities =
-        new() { ["SSL_CERT_FILE"] = "/dev/null", ["SSL_CERT_DIR"] = "/dev/null" };
-
     private readonly List<ChildProcess> processes = [];
 
     public string Name => name;
@@ -60,7 +56,7 @@ internal sealed class Node(string name, string folder, string? join = null, para
     {
         if (IsRunning) throw new InvalidOperationException($"{name} runs already");
         string[] line = [.. wrapper, ServerBinary.Path, .. Arguments];
-        processes.Add(new ChildProcess(name, line[0], line[1..], From, NoAuthorities) { HasNoChildren = wrapper.Length == 0 });
+        processes.Add(new ChildProcess(name, line[0], line[1..], From) { HasNoChildren = wrapper.Length == 0 });
         return Process;
     }
 

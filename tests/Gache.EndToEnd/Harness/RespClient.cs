@@ -58,13 +58,8 @@ internal sealed class RespClient : IDisposable
     }
 
     /// <summary>Encodes a command. Its words are Latin-1, so that a test can send any byte.</summary>
-    public static byte[] Encode(params string[] words)
-    {
-        var text = new StringBuilder();
-        text.Append(CultureInfo.InvariantCulture, $"*{words.Length}\r\n");
-        foreach (string word in words) text.Append(CultureInfo.InvariantCulture, $"${word.Length}\r\n{word}\r\n");
-        return Encoding.Latin1.GetBytes(text.ToString());
-    }
+    public static byte[] Encode(params string[] words) => Encoding.Latin1.GetBytes(
+        string.Concat([$"*{words.Length}\r\n", .. words.SelectMany(static word => (string[])[$"${word.Length}\r\n", word, "\r\n"])]));
 
     /// <summary>Sends a command and returns its reply.</summary>
     public async Task<string> AskAsync(params string[] words)

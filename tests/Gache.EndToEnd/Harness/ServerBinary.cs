@@ -13,7 +13,7 @@ internal static class ServerBinary
 
     private static readonly Lazy<string> Published = new(Publish);
 
-    public static string Root { get; } = FindRoot();
+    public static string Root => Clone.Root;
 
     /// <summary>
     /// The path of the server. <c>GACHE_TEST_SERVER</c> can name another published server, for example to measure another build.
@@ -51,15 +51,5 @@ internal static class ServerBinary
         string built = System.IO.Path.Combine(Root, ".gache-build/bin", File.ReadLines(System.IO.Path.Combine(Root, ".gache-build/seen")).First());
         inUse = new FileStream(System.IO.Path.Combine(built, ".in-use"), FileMode.Open, FileAccess.Read, FileShare.Read);
         return built;
-    }
-
-    private static string FindRoot()
-    {
-        for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-        {
-            if (File.Exists(System.IO.Path.Combine(folder.FullName, "Gache.slnx"))) return folder.FullName;
-        }
-
-        throw new InvalidOperationException($"no Gache.slnx above {AppContext.BaseDirectory}");
     }
 }

@@ -14,6 +14,8 @@ public sealed class KeyedWritesTests
     private static readonly int Additions =
         int.TryParse(Environment.GetEnvironmentVariable("GACHE_KEYED_ADDITIONS"), CultureInfo.InvariantCulture, out int additions) ? additions : 10_000;
 
+    private readonly ClientSpeed speed = new();
+
     [Fact]
     public Task Additions_that_are_repeated_through_kills_of_the_leader_are_counted_once() => CountThroughKillsAsync(clients: 8, kills: 4, additions: 1_600);
 
@@ -41,7 +43,7 @@ public sealed class KeyedWritesTests
     /// <param name="clients">The number of clients. Each has its own counter.</param>
     /// <param name="kills">How often the leader is killed.</param>
     /// <param name="additions">The number of acknowledged additions. They are divided evenly between the kills and the restarts.</param>
-    private static async Task CountThroughKillsAsync(int clients, int kills, int additions)
+    private async Task CountThroughKillsAsync(int clients, int kills, int additions)
     {
         await using Shard shard = await Shard.StartAsync();
         using var stop = new CancellationTokenSource();
@@ -64,19 +66,21 @@ public sealed class KeyedWritesTests
             $"{counts.Sum(count => count.Acknowledged)} additions acknowledged through {kills} kills, {counts.Sum(count => count.SentAgain)} of them sent again without an answer, {counts.Sum(count => count.Repeated)} once more after it: each counted once");
     }
 
-    private static Task GoOnAsync(string what, Count[] counts, int more)
+    private Task GoOnAsync(string what, Count[] counts, int more)
     {
         int from = counts.Sum(count => count.Acknowledged);
-        return Wait.UntilAsync(what, () => Task.FromResult(counts.Sum(count => count.Acknowledged) >= from + more), TimeSpan.FromSeconds(60));
+        return speed.HurryUntilAsync(
+            what, () => Task.FromResult(counts.Sum(count => count.Acknowledged) >= from + more), TimeSpan.FromSeconds(60));
     }
 
     /// <summary>Sends one addition after the other. Each is repeated unchanged, at any node, until it is acknowledged.</summary>
-    private static async Task CountAsync(Shard shard, int number, Count[] counts, CancellationToken stop)
+    private async Task CountAsync(Shard shard, int number, Count[] counts, CancellationToken stop)
     {
         var random = new Random(number);
         using var client = new Client(TimeSpan.FromMilliseconds(1_500)); // a short timeout, so that some answers are missed
         while (!stop.IsCancellationRequested)
         {
+            await speed.RestAsync();
             int before = counts[number].Acknowledged;
             bool wasAnswered = true;
             await Wait.UntilAsync("an addition is acknowledged", async () =>

@@ -45,7 +45,7 @@ public sealed class KillTests
     {
         await using Shard shard = await Shard.StartAsync();
         await using var writers = new Writers(shard.Nodes);
-        for (int round = 0; round < 5; round++)
+        for (int round = 0; round < (Thorough.IsOn ? 5 : 2); round++)
         {
             await writers.GoOnAsync();
             foreach (Node node in shard.Nodes) node.Process.Send(UnixSignal.Kill);

@@ -33,13 +33,14 @@ public sealed partial class ReleasedSurfaceTests
     public async Task Every_option_of_the_server_is_a_variable()
     {
         const string Unknown = "GACHE_NO_SUCH_OPTION";
-        string refusal = await SayAsync(Unknown);
-        Assert.Contains(Unknown, refusal, StringComparison.Ordinal);
-        foreach (string option in Texts(Released.GetProperty("options").GetProperty("")).Where(IsVariable))
-        {
-            string variable = $"GACHE_{option[2..].Replace('-', '_').ToUpperInvariant()}";
-            Assert.NotEqual(refusal.Replace(Unknown, variable, StringComparison.Ordinal), await SayAsync(variable));
-        }
+        Dictionary<string, string> variables = Texts(Released.GetProperty("options").GetProperty("")).Where(IsVariable)
+            .Select(static option => $"GACHE_{option[2..].Replace('-', '_').ToUpperInvariant()}").Append(Unknown)
+            .ToDictionary(static name => name, static name => name == "GACHE_REQUIREPASS" ? "open sesame" : ""); // empty means unset
+        await using var server = new ChildProcess("server", ServerBinary.Path, ["--raft-dir", "/proc/none"], Path.GetTempPath(), variables);
+        await server.ExitAsync();
+
+        string complaint = Assert.Single(server.Errors.Lines, static line => line.Contains("GACHE_", StringComparison.Ordinal));
+        Assert.Contains($"{Unknown} is not an option", complaint, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -87,14 +88,6 @@ public sealed partial class ReleasedSurfaceTests
     private static IEnumerable<string> Texts(JsonElement list) => list.EnumerateArray().Select(text => text.GetString()!);
 
     private static bool IsVariable(string option) => option.StartsWith("--", StringComparison.Ordinal) && option is not ("--help" or "--version");
-
-    /// <summary>Returns the output of a server that is started with this variable and an unusable folder.</summary>
-    private static async Task<string> SayAsync(string variable)
-    {
-        await using var server = new ChildProcess("server", ServerBinary.Path, ["--raft-dir", "/proc/none"], Path.GetTempPath(), new Dictionary<string, string> { [variable] = "%:%" });
-        await server.ExitAsync();
-        return server.Errors.ToString();
-    }
 
     private static IEnumerable<string> OptionsIn(IReadOnlyList<string> help) =>
         help.Where(line => line.StartsWith("  -", StringComparison.Ordinal))

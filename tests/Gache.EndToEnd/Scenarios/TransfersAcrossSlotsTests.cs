@@ -72,6 +72,7 @@ public sealed class TransfersAcrossSlotsTests
             Answer answer = await client.FollowAsync(HttpMethod.Post, url, body, ("Idempotency-Key", $"{number}-{n}"));
             if (answer.Status == 200) Interlocked.Increment(ref transfers);
             if (answer.Status == 400) Assert.Equal("txn-cross-slot", answer.Code);
+            if (answer.Status != 200) await Task.Delay(20, CancellationToken.None); // a refusal comes at once
         }
 
         static string Add(int account, int amount) => $$"""{"op":"add","key":"account{{account}}","value":{{amount}}}""";

@@ -17,7 +17,8 @@ public sealed class SlotMovesTests
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
         string[] shards = await cluster.ShardIdsAsync();
-        int moves = int.Parse(Environment.GetEnvironmentVariable("GACHE_SLOT_MOVES") ?? "20", CultureInfo.InvariantCulture);
+        int moves = int.Parse(
+            Environment.GetEnvironmentVariable("GACHE_SLOT_MOVES") ?? (Thorough.IsOn ? "20" : "6"), CultureInfo.InvariantCulture);
 
         // All keys of a tag are in one slot. They are written, read and counted while the slot changes its owner.
         await using var user = new TagUser(cluster, "{t}");

@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Raft.Tests.Stories;
@@ -25,7 +26,7 @@ public sealed class StoryTests
         string told = file.With(Tell(file, story));
         if (Environment.GetEnvironmentVariable(RewriteVariable) == "1")
         {
-            File.WriteAllText(Path.Combine(Root(), SourceFolder, story + ".txt"), told);
+            File.WriteAllText(Path.Combine(Clone.Root, SourceFolder, story + ".txt"), told);
             return;
         }
 
@@ -82,16 +83,6 @@ public sealed class StoryTests
     }
 
     private static string Read(string story) => File.ReadAllText(Path.Combine(Folder, story + ".txt"));
-
-    private static string Root()
-    {
-        for (DirectoryInfo? folder = new(AppContext.BaseDirectory); folder is not null; folder = folder.Parent)
-        {
-            if (File.Exists(Path.Combine(folder.FullName, "Gache.slnx"))) return folder.FullName;
-        }
-
-        throw new InvalidOperationException($"no Gache.slnx above {AppContext.BaseDirectory}");
-    }
 
     private sealed class StoryBrokenException(string message, Exception inner) : Exception(message, inner);
 }

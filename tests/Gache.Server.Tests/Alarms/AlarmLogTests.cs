@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Gache.Node.Alarms;
 using Gache.Replication;
 using Microsoft.Extensions.Logging;
@@ -10,10 +9,12 @@ namespace Gache.Server.Tests.Alarms;
 public sealed class AlarmLogTests : IDisposable
 {
     private readonly HandClock clock = new();
-    private readonly AlarmLines lines = new();
+    private readonly KeptLog lines = new(LogLevel.Information);
     private readonly AlarmLog log;
 
     public AlarmLogTests() => log = new AlarmLog(lines, clock);
+
+    private string[] Lines => lines.Of(590, 591);
 
     public void Dispose() => lines.Dispose();
 
@@ -30,7 +31,7 @@ public sealed class AlarmLogTests : IDisposable
         Assert.Equal(
             codes.SelectMany(static code =>
                 (string[])[$"alarm {code.Name()} begins: 0 MiB", $"alarm {code.Name()} has ended after 59 s. It was: 0 MiB"]),
-            lines.All);
+            Lines);
     }
 
     [Fact]
@@ -41,7 +42,7 @@ public sealed class AlarmLogTests : IDisposable
         Pass(6, second);
         Assert.Equal(
             ["alarm member-missing begins: a", "alarm member-missing begins: b", "alarm member-missing has ended after 0 s. It was: a"],
-            lines.All);
+            Lines);
     }
 
     [Theory]
@@ -56,11 +57,11 @@ public sealed class AlarmLogTests : IDisposable
         }
 
         Pass(600);
-        Assert.Equal(2 * begins, lines.All.Length);
+        Assert.Equal(2 * begins, Lines.Length);
 
         Pass(1, new Alarm(AlarmCode.MemoryLow, "again"));
         Pass(5);
-        Assert.EndsWith("It was: again", lines.All[^1], StringComparison.Ordinal);
+        Assert.EndsWith("It was: again", Lines[^1], StringComparison.Ordinal);
     }
 
     [Fact]
@@ -68,9 +69,9 @@ public sealed class AlarmLogTests : IDisposable
     {
         Pass(1, new Alarm(AlarmCode.MemoryLow, "low"));
         Pass(60, new Alarm(AlarmCode.MemoryFull, "full"));
-        Assert.Equal(["alarm memory-low begins: low", "alarm memory-full begins: full"], lines.All);
+        Assert.Equal(["alarm memory-low begins: low", "alarm memory-full begins: full"], Lines);
         Pass(5);
-        Assert.Equal(4, lines.All.Length);
+        Assert.Equal(4, Lines.Length);
     }
 
     [Fact]
@@ -81,8 +82,8 @@ public sealed class AlarmLogTests : IDisposable
         node.Host.Parts.Alarms.Start();
         node.Shard.Status = MemoryShard.Leading() with { Alarms = [new Alarm(AlarmCode.ImportUnfinished, "finish it")] };
 
-        await Polling.UntilAsync(() => lines.All.Length == 2);
-        Assert.Equal(["alarm insecure begins: open", "alarm import-unfinished begins: finish it"], lines.All);
+        await Polling.UntilAsync(() => Lines.Length == 2);
+        Assert.Equal(["alarm insecure begins: open", "alarm import-unfinished begins: finish it"], Lines);
     }
 
     private void Pass(int seconds, params Alarm[] raised)
@@ -91,36 +92,6 @@ public sealed class AlarmLogTests : IDisposable
         {
             clock.Pass(TimeSpan.FromSeconds(1));
             log.Update(raised);
-        }
-    }
-
-    private sealed class AlarmLines : ILoggerFactory, ILogger
-    {
-        private readonly ConcurrentQueue<string> lines = new();
-
-        public string[] All => [.. lines];
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public void AddProvider(ILoggerProvider provider)
-        {
-            // It is the only logger.
-        }
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => logLevel >= LogLevel.Information;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
-        {
-            if (eventId.Id is 590 or 591) lines.Enqueue(formatter(state, exception));
-        }
-
-        public void Dispose()
-        {
-            // It holds no resources.
         }
     }
 }

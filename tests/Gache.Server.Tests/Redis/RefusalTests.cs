@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using System.Text.RegularExpressions;
 using Gache.Commands;
 using Gache.EndToEnd.Harness;
@@ -167,33 +166,8 @@ public sealed partial class RefusalTests
     [GeneratedRegex("""gache_redis_refusals_total\{[^}]*kind="([a-z-]+)"[^}]*\} ([0-9]+)""")]
     private static partial Regex CounterLine();
 
-    internal sealed class Warnings(int? id = 430) : ILoggerFactory, ILogger
+    internal sealed class Warnings(int? id = 430) : KeptLog(id is null ? LogLevel.Trace : LogLevel.Warning)
     {
-        private readonly ConcurrentQueue<string> lines = new();
-
-        public IEnumerable<string> Lines => lines;
-
-        public ILogger CreateLogger(string categoryName) => this;
-
-        public void AddProvider(ILoggerProvider provider)
-        {
-            // It is the only logger.
-        }
-
-        public IDisposable? BeginScope<TState>(TState state)
-            where TState : notnull => null;
-
-        public bool IsEnabled(LogLevel logLevel) => id is null || logLevel >= LogLevel.Warning;
-
-        public void Log<TState>(
-            LogLevel logLevel, EventId eventId, TState state, Exception? exception, Func<TState, Exception?, string> formatter)
-        {
-            if (id is null || eventId.Id == id) lines.Enqueue(formatter(state, exception));
-        }
-
-        public void Dispose()
-        {
-            // It holds no resources.
-        }
+        public IEnumerable<string> Lines => id is int only ? Of(only) : All;
     }
 }

@@ -23,9 +23,6 @@ internal sealed class SimulatedContent(long sizeBytes)
     /// <summary>How many times that process has it open.</summary>
     public int Openings { get; set; }
 
-    /// <summary>The number of pages that differ from the disk, or may differ.</summary>
-    public int CachedPages => cache.Count;
-
     public int Read(long offset, Span<byte> into)
     {
         int count = (int)Math.Clamp(Length - offset, 0, into.Length);

@@ -6,6 +6,7 @@ using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Tests.Items;
 using Gache.Store.Time;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Store.Tests.Restarts;
@@ -24,7 +25,7 @@ public sealed class RestartTests
     public void A_restarted_replica_behaves_like_one_that_never_stopped()
     {
         int first = Number("GACHE_FIRST_SEED") ?? 1;
-        int count = Number("GACHE_SEEDS") ?? DefaultSeeds;
+        int count = Number("GACHE_SEEDS") ?? (Thorough.IsOn ? DefaultSeeds : 5);
         int restarts = 0;
         int moved = 0;
         HashSet<string> applied = [];
