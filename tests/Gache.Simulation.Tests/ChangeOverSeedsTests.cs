@@ -9,12 +9,13 @@ public class ChangeOverSeedsTests
 {
     private const int Seeds = 20;
     private const int Rules = 6;
+    private const ulong FailsAfterChange = 880_176; // its shard fails between a change and the next read
 
     [Fact]
     public async Task No_order_of_restarts_upgrades_restores_and_keys_opens_a_node()
     {
         HashSet<string> rules = [];
-        ulong[] seeds = SeedVariables.One is { } one ? [one] : [.. SeedVariables.Range(SeedVariables.Count ?? Seeds)];
+        ulong[] seeds = SeedVariables.One is { } one ? [one] : [.. SeedVariables.Range(SeedVariables.Count ?? Seeds), FailsAfterChange];
         foreach (ulong seed in seeds)
         {
             var world = new ChangeOverWorld(seed);

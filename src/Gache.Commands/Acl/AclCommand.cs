@@ -104,6 +104,11 @@ public sealed class AclCommand
         @slow @transaction: exec
         """;
 
+    /// <summary>Redis lets a producer send these with <c>%W~</c> alone. A user with prefixes also needs the right to read.</summary>
+    private const string MereWrites = "append setrange pfadd geoadd zadd zrem zremrangebylex zremrangebyrank zremrangebyscore "
+        + "lpush rpush lpushx rpushx linsert lset lrem ltrim "
+        + "hset hmset hsetnx hsetex hdel hexpire hpexpire hexpireat hpexpireat hpersist";
+
     private static readonly Dictionary<string, AclCommand> ByName = ReadTable();
 
     private AclCommand[] subcommands = [];
@@ -128,6 +133,9 @@ public sealed class AclCommand
 
     /// <summary>The subcommands.</summary>
     public IReadOnlyList<AclCommand> Subcommands => subcommands;
+
+    /// <summary>True if a rule for writing is enough for the command's key, whatever its row says.</summary>
+    internal bool OnlyWrites { get; private set; }
 
     /// <summary>The place in <see cref="All"/>. It differs between versions, so it never leaves the process.</summary>
     internal int Index { get; }
@@ -160,6 +168,7 @@ public sealed class AclCommand
         foreach (AclCommand one in all.Values)
             if (one.Name.Split('|') is [var parent, _]) all[parent].subcommands = [.. all[parent].subcommands, one];
 
+        foreach (string name in MereWrites.Split(' ')) all[name].OnlyWrites = true;
         return all;
     }
 }

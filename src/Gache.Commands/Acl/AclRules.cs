@@ -105,7 +105,8 @@ public sealed class AclRules
         foreach (int i in row.Keys.In(args))
         {
             ReadOnlySpan<byte> key = args.Span(i);
-            if (!AllowsKey(row.AccessToKey(args, i), key) || ReservedKeys.IsReserved(key)) return AclDenial.OfKey(key);
+            KeyAccess access = command is { OnlyWrites: true } ? KeyAccess.Write : row.AccessToKey(args, i);
+            if (!AllowsKey(access, key) || ReservedKeys.IsReserved(key)) return AclDenial.OfKey(key);
         }
 
         return row.Group == CommandGroup.Keys && command?.Name is "sort" or "sort_ro" ? CheckSort(args) : null;

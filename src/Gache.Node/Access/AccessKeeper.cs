@@ -61,6 +61,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private volatile AccessDocument? document; // null while there is no document that counts at this node
     private volatile Trust trust;
     private volatile bool isDormant;
+    private volatile Written? written; // a change of this node that is stored, while its caller waits for it to be in force
     private bool isClosed; // true once this node has seen users that it must not take for none
     private byte[] stored = [];
     private long foreignSince; // when the stored document was first seen to have the signature of another key; 0 if it has not
@@ -257,7 +258,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             if (answer.Status == (int)HttpStatusCode.PreconditionFailed) continue; // another client changed the document meanwhile
             if (answer.Status >= (int)HttpStatusCode.MultipleChoices) return (0, Declined.Read(answer.Status, answer.Body));
             ulong stored = RevisionOf(answer);
+            Written own = written = new(bytes, stored);
             await AwaitAsync(stored).ConfigureAwait(false);
+            Interlocked.CompareExchange(ref written, null, own);
             return (stored, null);
         }
 
@@ -371,6 +374,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
                 await MissAsync().ConfigureAwait(false);
                 return false;
             default:
+                // The shard may fail just after it has stored a change. This node must not confirm that change and go on without it.
+                if (written is { } own && own.Revision > revision) Take(own.Bytes, own.Revision);
                 if (rules is null && Age > PatienceAtStart) TakeSaved();
                 // This node has no saved copy, so there were no users when it last ran.
                 if (rules is null && Age > PatienceAtStart && IsOpenWithoutUsers) Use(null);
@@ -567,6 +572,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     /// <summary>The document that a change starts from, and the revision that it replaces.</summary>
     private sealed record Found(AccessDocument Document, ulong Revision, bool IsUnsigned);
+
+    private sealed record Written(byte[] Bytes, ulong Revision);
 }
 
 /// <summary>A copy of the rights that is still there after a restart. In production it is a file, and in tests it is in memory.</summary>

@@ -1,3 +1,4 @@
+using System.Text.Json;
 using System.Text.RegularExpressions;
 using Gache.Commands.Acl;
 using Gache.EndToEnd.Harness;
@@ -25,11 +26,13 @@ public sealed partial class AclTests
     {
         await using TestNode node = await TestNode.StartRealAsync();
         await PlayAsync(node.EndPoint.Port, """
-            ACL SETUSER Shop@corp on >p ~shop:* ~total %R~r* %W~rw* &news:* +@all -@dangerous -incr -object|encoding +config|get => OK
+            ACL SETUSER Shop@corp on >p ~shop:* ~total %R~r* %W~rw* %W~q &news:* +@all -@dangerous -incr -object|encoding +config|get => OK
             AUTH Shop@corp p => OK
             SET shop:1 1 => OK
             SET total 1 => OK
             SET total2 1 => -NOPERM No permissions to access a key
+            LPUSH q job => :1
+            LPOP q => -NOPERM
             GET rw => nil
             GETSET rw 1 => -NOPERM
             INCR shop:1 => -NOPERM User Shop@corp has no permissions to run the 'incr' command
@@ -221,6 +224,40 @@ public sealed partial class AclTests
             """);
         RawAnswer replaced = await node.AskAsync("PUT", "/access/bob", SecuredNode.LoginOf("root"), """{"read":[""]}""");
         Assert.Contains("has ACL rules", replaced.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void A_released_node_finds_no_right_and_no_login_in_a_user_with_rules()
+    {
+        AccessUser user = UserRules.Apply(UserRules.New, ["on", "~*", "&*", "+@all"], default).User!;
+        byte[] stored = SecuredNode.With(("app", user)).Write(SecuredNode.Key);
+        using var json = JsonDocument.Parse(stored);
+        JsonProperty only = Assert.Single(json.RootElement.GetProperty("users").GetProperty("app").EnumerateObject());
+        Assert.Equal("tokens", only.Name);
+        Assert.Matches(@"^level6\$", Assert.Single(only.Value.EnumerateObject()).Value.GetProperty("sha256").GetString());
+        var rules = AccessRules.After(null, AccessDocument.Read(stored, SecuredNode.Key, out _)!, default);
+        Assert.NotNull(rules.Find(SecuredNode.TokenOf("app"))?.For(Rights.Admin));
+        Assert.NotNull(rules.FindUser("app"));
+        Assert.Null(AccessRules.After(rules, rules.Document.With("app", user with { IsOff = true }), default).FindUser("app"));
+    }
+
+    [Fact]
+    public async Task The_users_of_an_aclfile_are_saved_and_loaded()
+    {
+        List<AclLine> lines = AclFile.Parse("user default off\nuser admin on >p +acl", "test");
+        AccessDocument first = ConfiguredUsers.Replace(AccessDocument.Empty, lines, UserRules.New, passwords: null, default);
+        var users = new ConfiguredUsers(first, TimeProvider.System) { FilePath = Path.GetTempFileName() };
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { ConfiguredUsers = users });
+        await PlayAsync(node.EndPoint.Port, """
+            PING => -NOAUTH
+            AUTH admin p => OK
+            ACL SETUSER saved => OK
+            ACL SAVE => OK
+            ACL SETUSER lost => OK
+            ACL LOAD => OK
+            ACL USERS => ["admin" "default" "saved"]
+            """);
+        File.Delete(users.FilePath);
     }
 
     /// <summary>Sends each line's command on one connection, and compares the beginning of its reply with the rest of the line.</summary>

@@ -80,7 +80,9 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
         json.WriteString("name"u8, grant.Name);
         if (grant.Token.Length > 0) json.WriteString("token"u8, grant.Token);
         if (grant.Ends is { } ends) json.WriteString("ends"u8, AccessText.TimeOf(ends));
-        AccessText.WriteRights(json, grant.User);
+        AccessUser user = grant.User;
+        if (user.Rules?.Rights is { } keys) user = user with { Read = keys.Read, Write = keys.Write }; // /ui looks for keys there
+        AccessText.WriteRights(json, user);
         json.WriteEndObject();
     }));
 
