@@ -106,7 +106,7 @@ public sealed class AclCommand
 
     /// <summary>Redis lets a producer send these with <c>%W~</c> alone. A user with prefixes also needs the right to read.</summary>
     private const string MereWrites = "append setrange pfadd geoadd zadd zrem zremrangebylex zremrangebyrank zremrangebyscore "
-        + "lpush rpush lpushx rpushx linsert lset lrem ltrim "
+        + "sadd srem lpush rpush lpushx rpushx linsert lset lrem ltrim "
         + "hset hmset hsetnx hsetex hdel hexpire hpexpire hexpireat hpexpireat hpersist";
 
     private static readonly Dictionary<string, AclCommand> ByName = ReadTable();
