@@ -279,7 +279,9 @@ public sealed class BackupTests : IDisposable
     {
         using var said = new StringWriter();
         int code = await TypedCommand.RunAsync(line, said, said);
-        string words = said.ToString();
+
+        // A busy machine adds lines of progress.
+        string words = string.Join('\n', said.ToString().Split('\n').Where(one => one.Split(':')[0] is not ("restoring" or "copying")));
         int at = end.Length == 0 ? -1 : words.IndexOf(end, StringComparison.Ordinal);
         return (code, at < 0 ? words : words[..at]);
     }
