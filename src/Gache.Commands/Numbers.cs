@@ -1,4 +1,5 @@
 using System.Buffers.Text;
+using Gache.Store;
 
 namespace Gache.Commands;
 
@@ -33,6 +34,33 @@ public static class Numbers
         at = Append(to, at, digits[..1]);
         if (digits.Length > 1) at = Append(to, Append(to, at, "."u8), digits[1..]);
         return Append(to, Append(to, at, whole > 0 ? "e+"u8 : "e-"u8), (ulong)Math.Abs(whole - 1));
+    }
+
+    /// <summary>Writes the same text as <see cref="Format"/>, but faster. It takes most numbers with up to three decimals.</summary>
+    /// <param name="number">The number.</param>
+    /// <param name="buffer">At least <see cref="MaxRealBytes"/> bytes.</param>
+    /// <param name="text">The part of the buffer that has the text.</param>
+    public static bool TryFormatThousandths(double number, Span<byte> buffer, out ReadOnlySpan<byte> text)
+    {
+        const long LeadingBit = 1L << 52;
+        text = default;
+        long bits = BitConverter.DoubleToInt64Bits(number);
+        int point = 1_075 - (int)((bits >> 52) & 0x7FF); // the bits behind the binary point
+        if (point is < 12 or > 59) return false; // above 2^41, doubles are nearly a thousandth apart
+
+        // The neighbours of the number are 1,000 away here, so a decimal within 500 reads back as this number.
+        // Grisu2 rounds its bounds inwards by less than 2. It may miss a decimal at the very edge, so we leave those to it.
+        ulong scaled = (ulong)((bits & (LeadingBit - 1)) | LeadingBit) * 1_000;
+        ulong thousandths = (scaled + (1UL << (point - 1))) >> point;
+        if (Math.Abs(unchecked((long)(scaled - (thousandths << point)))) > 490) return false;
+
+        (ulong whole, ulong rest) = Math.DivRem(thousandths, 1_000);
+        int end = DecimalText.MaxBytes, start = end - DecimalText.Format((long)whole, buffer).Length;
+        if (bits < 0) buffer[--start] = (byte)'-';
+        if (rest != 0) buffer[end++] = (byte)'.';
+        for (; rest != 0; rest = rest % 100 * 10) buffer[end++] = (byte)('0' + (rest / 100));
+        text = buffer[start..end];
+        return true;
     }
 
     /// <summary>Reads a number. Returns false if the bytes are not a number, or if it needs more than 64 bits.</summary>

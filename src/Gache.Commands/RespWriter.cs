@@ -148,7 +148,9 @@ public sealed class RespWriter(IBufferWriter<byte> output)
         Span<byte> text = stackalloc byte[Numbers.MaxRealBytes];
         long whole = double.ConvertToIntegerNative<long>(number);
         bool isCounter = whole is > 0 and < 1L << 53 && whole == number;
-        Real(isCounter ? DecimalText.Format(whole, text) : text[..Numbers.Format(number, text)]);
+        Real(isCounter ? DecimalText.Format(whole, text)
+            : Numbers.TryFormatThousandths(number, text, out ReadOnlySpan<byte> written) ? written
+            : text[..Numbers.Format(number, text)]);
     }
 
     /// <summary>Writes a floating-point number that is formatted already.</summary>
