@@ -10,14 +10,18 @@ public static class KeyMemory
 {
     private const int RecordBytes = Block.IndexBytes + BlockRecord.HeadBytes;
 
-    /// <summary>Returns the memory of a key without its items. A value outside the block, and an expiry, each hold the key again.</summary>
+    /// <summary>Returns the memory of a key without its items. A large value, and an expiry, each hold a short key again.</summary>
     /// <param name="keyBytes">The length of the key, with the prefix of its database.</param>
     /// <param name="valueBytes">The length of its value or its head.</param>
     /// <param name="expires">True if it has an expiry.</param>
-    public static long OfKey(int keyBytes, long valueBytes, bool expires) =>
-        RecordBytes + keyBytes + valueBytes
-        + (keyBytes + valueBytes > BlockRecord.InlineBytesMax ? sizeof(ulong) + LargeBytes.SizeOf(keyBytes) : 0)
-        + (expires ? sizeof(ulong) + OfDueKey(keyBytes) : 0);
+    public static long OfKey(int keyBytes, long valueBytes, bool expires)
+    {
+        bool isLarge = keyBytes + valueBytes > BlockRecord.InlineBytesMax;
+        return RecordBytes + BlockRecord.BytesOf(keyBytes, isLarge) + valueBytes
+            + (isLarge ? sizeof(ulong) + LargeBytes.SizeOf(keyBytes) : 0)
+            + (expires ? sizeof(ulong) : 0)
+            + (expires && keyBytes <= FirstDues.MaxCopiedKeyBytes ? OfDueKey(keyBytes) : 0);
+    }
 
     /// <summary>Returns the memory of a key's place in the order of expiry. A hash has one more if a field expires.</summary>
     public static long OfDueKey(int keyBytes) => RecordBytes + sizeof(ulong) + keyBytes;

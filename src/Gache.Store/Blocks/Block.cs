@@ -110,6 +110,14 @@ internal readonly unsafe struct Block(byte* at)
         return this[i];
     }
 
+    /// <summary>Adds undefined bytes to the end of record <paramref name="i"/>, or cuts some off. Its other bytes stay.</summary>
+    public void ResizeEnd(int i, int addedBytes)
+    {
+        Span<byte> kept = stackalloc byte[this[i].Length + Math.Min(addedBytes, 0)];
+        new Span<byte>(this[i].Address, kept.Length).CopyTo(kept);
+        kept.CopyTo(new Span<byte>(Resize(i, this[i].Length + addedBytes).Address, kept.Length));
+    }
+
     public void Remove(int i)
     {
         Resize(i, 0);

@@ -9,6 +9,7 @@ internal sealed unsafe partial class BlockForest
     /// <returns>The written record. The path is invalid after this call.</returns>
     public BlockRecord Put(ref BlockPath path, in RecordDraft draft)
     {
+        if (FirstDues.Cover(path.Slot, draft.Key.Length)) ChangeDues(ref path, path.IsFound ? path.Record.Due : 0, FirstDues.Of(draft.Due));
         if (path.RootLevel < 0) return PlantRoot(in path, draft);
         if (!path.IsFound)
         {

@@ -93,22 +93,25 @@ internal sealed unsafe partial class BlockForest
         }
     }
 
-    /// <summary>Counts the records below an entry again, after its child has lost or gained many.</summary>
+    /// <summary>Computes the counts or times of an entry again, after its child has lost or gained many records.</summary>
     private static void Recount(BlockRecord entry)
     {
         var child = new Block(entry.Child);
         if (Trees.IsOfItems(child.Slot)) (entry.ElementsBelow, entry.Below) = CountBefore(child, child.Count);
+        else if (!entry.Tail.IsEmpty) entry.DuesBelow = DuesIn(child);
     }
 
     /// <summary>Returns the entry for a child in its parent: all keys from the separator on are below it.</summary>
     /// <param name="separator">The key of the entry.</param>
     /// <param name="child">The child.</param>
-    /// <param name="count">The space for the child's two counts, until the entry is written.</param>
-    private static RecordDraft EntryFor(ReadOnlySpan<byte> separator, Block child, Span<long> count)
+    /// <param name="count">The space for the child's two counts or times, until the entry is written.</param>
+    private RecordDraft EntryFor(ReadOnlySpan<byte> separator, Block child, Span<long> count)
     {
         bool isCounted = Trees.IsOfItems(child.Slot);
         if (isCounted) (count[0], count[1]) = CountBefore(child, child.Count);
-        return new RecordDraft(separator, 0, (ulong)child.Address, isCounted ? MemoryMarshal.AsBytes(count) : default);
+        FirstDues dues = HasDues(child.Slot) ? DuesIn(child) : default;
+        if (dues.Exist) MemoryMarshal.Write(MemoryMarshal.AsBytes(count), in dues);
+        return new RecordDraft(separator, 0, (ulong)child.Address, isCounted || dues.Exist ? MemoryMarshal.AsBytes(count) : default);
     }
 
     /// <summary>Counts everything in or below the first entries of a block.</summary>

@@ -12,6 +12,7 @@ internal sealed unsafe partial class BlockForest
     public void Remove(ref BlockPath path, bool mayReturn = false)
     {
         if (IsCounted(in path)) CountOnPath(in path, -1, -path.Record.Elements);
+        if (HasDues(path.Slot)) ChangeDues(ref path, path.Record.CoveredDue, default);
         LongKeys.Discard(path.Record);
         path.Leaf.Remove(path.IndexAt(0));
         Shrunk(ref path, 0, keepsSize: mayReturn);
@@ -80,6 +81,7 @@ internal sealed unsafe partial class BlockForest
             merged.Resize(seam, restored.LengthIn(path.Slot, level)).Write(restored, LongKeys);
         }
 
+        if (HasDues(path.Slot)) InheritSpaceForDues(parent, i);
         BlockRecord entry = parent[i];
         entry.Child = merged.Address;
         Recount(entry);

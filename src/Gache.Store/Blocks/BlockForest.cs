@@ -98,6 +98,7 @@ internal sealed unsafe partial class BlockForest(NativeLedger ledger)
     public void Clear()
     {
         Array.Clear(roots);
+        rootDues = null;
         blocks.Clear();
         LongKeys.Clear();
     }

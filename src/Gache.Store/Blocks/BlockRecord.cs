@@ -11,9 +11,10 @@ namespace Gache.Store.Blocks;
 /// One record in a block: key length and flags (2 bytes), revision (8), key, expiry time if its flag is set (8), then the value or the address of a large value.
 /// </summary>
 /// <remarks>
-/// In an inner block the child's address takes the place of the revision, and the value is empty or the counts of that child.
+/// In an inner block the child's address takes the place of the revision, and the value is empty, or its counts or first times.
 /// A key above <see cref="BlockForest.MaxKeyBytes"/> has a mark in place of its length. The record holds its first 8 bytes, and the address
-/// of its copy in <see cref="LongKeys"/>.
+/// of its copy in <see cref="LongKeys"/>. A large value has a copy of the key anyway. Its record refers to that copy in the same way,
+/// already above <see cref="MaxKeyBytesOfLarge"/>.
 /// All items have one revision, so their leaves leave it out. A record is valid until <see cref="BlockForest.Settle"/>.
 /// </remarks>
 /// <param name="at">The first byte.</param>
@@ -55,9 +56,15 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     /// <summary>The bytes that a long key takes in its record.</summary>
     private const int LongKeyBytes = 2 * sizeof(ulong);
 
+    /// <summary>The longest key that a block holds although its large value has it, too. No format depends on it.</summary>
+    private const int MaxKeyBytesOfLarge = 512;
+
     public byte* Address => at;
 
     public int Length => length;
+
+    /// <summary>The length that the record would have with its whole key inside.</summary>
+    public int LengthWithKey => length - BytesOfKey + Key.Length;
 
     public ushort Flags => (ushort)(Unsafe.ReadUnaligned<ushort>(at) & ~KeyLengthMask);
 
@@ -67,6 +74,9 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
 
     /// <summary>The time at which the record expires, in its slot's time in milliseconds, or 0 if it never does.</summary>
     public ulong Due => Expires ? Unsafe.ReadUnaligned<ulong>(at + headBytes + BytesOfKey) : 0;
+
+    /// <summary>In a leaf of a tree of keys: the expiry time if <see cref="FirstDues"/> covers the key, and otherwise 0.</summary>
+    public ulong CoveredDue => KeyLength > FirstDues.MaxCopiedKeyBytes ? Due : 0;
 
     public bool IsHead => (Flags & HeadFlag) != 0;
 
@@ -92,7 +102,7 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     }
 
     /// <summary>The bytes of key and value that are outside the block.</summary>
-    public int OutsideBytes => IsLarge ? Large.Length + (HasLongKey ? 2 * Key.Length : 0) : 0; // a large value has the key, too
+    public int OutsideBytes => IsLarge ? Large.Length + (HasLongKey ? Key.Length : 0) : 0;
 
     /// <summary>The first eight bytes of the key as a big-endian number. Zeros fill up a shorter key.</summary>
     public ulong KeyBeginning
@@ -112,7 +122,11 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     public LargeBytes Large
     {
         get => new(Unsafe.ReadUnaligned<nint>(at + TailOffset));
-        set => Unsafe.WriteUnaligned(at + TailOffset, value.Address);
+        set
+        {
+            Unsafe.WriteUnaligned(at + TailOffset, value.Address);
+            if (HasLongKey) Unsafe.WriteUnaligned(at + headBytes + sizeof(ulong), value.KeyAddress);
+        }
     }
 
     /// <summary>The value, inside or outside the block.</summary>
@@ -142,6 +156,17 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     {
         get => Unsafe.ReadUnaligned<long>(at + length - (2 * sizeof(long)));
         set => Unsafe.WriteUnaligned(at + length - (2 * sizeof(long)), value);
+    }
+
+    /// <summary>In an inner block of a tree of keys: the earliest times below the child. Set them only in an entry with a tail.</summary>
+    public FirstDues DuesBelow
+    {
+        get => TailOffset == length ? default : Unsafe.ReadUnaligned<FirstDues>(at + TailOffset);
+        set
+        {
+            Primitives.Invariant.Holds(Tail.Length == FirstDues.Bytes, "an entry has no space for expiry times");
+            Unsafe.WriteUnaligned(at + TailOffset, value);
+        }
     }
 
     /// <summary>In a leaf of an item tree: the elements of a run, and 1 for any other record.</summary>
@@ -178,7 +203,16 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
         if (!IsLarge) return XxHash128.HashToUInt128(image[..end], slot);
 
         // Addresses differ between replicas, so use the checksums of a long key and of the value instead.
-        if (HasLongKey) Unsafe.WriteUnaligned(ref image[HeadBytes], XxHash128.HashToUInt128(Key));
+        if (Key.Length > BlockForest.MaxKeyBytes) Unsafe.WriteUnaligned(ref image[HeadBytes], XxHash128.HashToUInt128(Key));
+        else if (HasLongKey)
+        {
+            // The format has a key of this length inside its record.
+            Unsafe.WriteUnaligned(ref image[0], (ushort)(Key.Length | Flags));
+            image[(HeadBytes + LongKeyBytes)..end].CopyTo(image[(HeadBytes + Key.Length)..]);
+            Key.CopyTo(image[HeadBytes..]);
+            end += Key.Length - LongKeyBytes;
+        }
+
         Unsafe.WriteUnaligned(ref image[end - sizeof(ulong)], Large.Checksum);
         return XxHash128.HashToUInt128(image[..(end + sizeof(ulong))], slot);
     }
@@ -187,7 +221,6 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     public ulong LocalChecksumIn(int slot)
     {
         if (length < 2 * sizeof(ulong)) return Primitives.Crc32C.Compute(new ReadOnlySpan<byte>(at, length), (uint)slot);
-        if (HasLongKey) return (ulong)ChecksumIn(slot); // the key gets another address with each change
         (uint even, uint odd) = ((uint)slot, (uint)length);
         byte* last = at + length - (2 * sizeof(ulong));
         for (byte* next = at; next < last; next += 2 * sizeof(ulong)) (even, odd) = (Add(even, next), Add(odd, next + sizeof(ulong)));
@@ -197,17 +230,17 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     }
 
     /// <summary>Returns the bytes that a key of this length takes in a record.</summary>
-    public static int BytesOf(int keyLength) => keyLength > BlockForest.MaxKeyBytes ? LongKeyBytes : keyLength;
+    public static int BytesOf(int keyLength, bool hasLargeValue = false) =>
+        keyLength > MaxKeyBytesOfLarge && (hasLargeValue || keyLength > BlockForest.MaxKeyBytes) ? LongKeyBytes : keyLength;
 
-    /// <summary>Writes the record. A long key gets a copy in <paramref name="longKeys"/>.</summary>
+    /// <summary>Writes the record. A long key without a large value gets a copy in <paramref name="longKeys"/>.</summary>
     public void Write(in RecordDraft draft, LongKeys longKeys)
     {
-        int keyBytes = BytesOf(draft.Key.Length);
+        int keyBytes = draft.KeyBytes;
         bool isLong = keyBytes < draft.Key.Length;
         Unsafe.WriteUnaligned(at, (ushort)((isLong ? LongKeyMark : keyBytes) | draft.Flags));
         if (HasRevision) Unsafe.WriteUnaligned(at + sizeof(ushort), draft.Revision);
         draft.Key[..keyBytes].CopyTo(new Span<byte>(at + headBytes, keyBytes));
-        if (isLong) Unsafe.WriteUnaligned(at + headBytes + sizeof(ulong), longKeys.Add(draft.Key));
         byte* behind = at + headBytes + keyBytes;
         if (draft.Due != 0)
         {
@@ -216,5 +249,6 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
         }
 
         draft.Tail.CopyTo(new Span<byte>(behind, draft.Tail.Length));
+        if (isLong) Unsafe.WriteUnaligned(at + headBytes + sizeof(ulong), IsLarge ? Large.KeyAddress : longKeys.Add(draft.Key));
     }
 }

@@ -16,6 +16,7 @@ internal sealed unsafe class LeafWriter(BlockForest forest) : IDisposable
     private readonly byte[] fingerprints = new byte[MaxRecords];
     private readonly ushort[] ends = new ushort[MaxRecords];
     private PagesAhead? pages;
+    private FirstDues dues;
     private int slot;
     private int count;
     private int bytes;
@@ -31,6 +32,7 @@ internal sealed unsafe class LeafWriter(BlockForest forest) : IDisposable
         slot = of;
         var record = new BlockRecord(records + bytes, length, BlockRecord.HeadBytesIn(of, 0));
         record.Write(draft, forest.LongKeys);
+        if (FirstDues.Cover(of, draft.Key.Length)) dues = dues.With(FirstDues.Of(draft.Due));
         bytes += length;
         fingerprints[count] = (byte)Crc32C.Compute(draft.Key);
         ends[count++] = (ushort)bytes;
@@ -42,8 +44,8 @@ internal sealed unsafe class LeafWriter(BlockForest forest) : IDisposable
     {
         if (count == 0) return;
         if (forest.UsedBytes > HugeFromBytes) pages ??= new PagesAhead();
-        forest.AppendLeaf(slot, fingerprints.AsSpan(0, count), ends.AsSpan(0, count), new ReadOnlySpan<byte>(records, bytes), pages);
-        (count, bytes) = (0, 0);
+        forest.AppendLeaf(slot, fingerprints.AsSpan(0, count), ends.AsSpan(0, count), new ReadOnlySpan<byte>(records, bytes), dues, pages);
+        (count, bytes, dues) = (0, 0, default);
     }
 
     /// <inheritdoc/>

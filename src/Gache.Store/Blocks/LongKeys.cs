@@ -4,7 +4,8 @@ using Gache.Store.Memory;
 
 namespace Gache.Store.Blocks;
 
-/// <summary>The keys of a forest that are too long for its blocks. Each record owns a copy: its length (4 bytes), then its bytes.</summary>
+/// <summary>The keys of a forest that are too long for its blocks. Each record owns a copy: its length (2 bytes), then its bytes.</summary>
+/// <remarks>A record with a large value owns none. It uses <see cref="LargeBytes.KeyAddress"/>.</remarks>
 internal sealed unsafe class LongKeys(NativeLedger ledger)
 {
     private readonly HashSet<nint> all = [];
@@ -14,7 +15,7 @@ internal sealed unsafe class LongKeys(NativeLedger ledger)
     public long UsedBytes { get; private set; }
 
     /// <summary>Returns the bytes of the copy at an address.</summary>
-    public static ReadOnlySpan<byte> At(nint address) => new((byte*)address + sizeof(int), *(int*)address);
+    public static ReadOnlySpan<byte> At(nint address) => new((byte*)address + sizeof(ushort), *(ushort*)address);
 
     /// <summary>Returns a buffer for a key: the beginning of the given one, or a new one if the key is longer.</summary>
     public static Span<byte> BufferFor(int length, Span<byte> buffer) => length <= buffer.Length ? buffer[..length] : new byte[length];
@@ -30,11 +31,11 @@ internal sealed unsafe class LongKeys(NativeLedger ledger)
     /// <summary>Copies a key, and returns the address of the copy.</summary>
     public nint Add(ReadOnlySpan<byte> key)
     {
-        var copy = (byte*)NativeMemory.Alloc((nuint)(sizeof(int) + key.Length));
-        *(int*)copy = key.Length;
-        key.CopyTo(new Span<byte>(copy + sizeof(int), key.Length));
+        var copy = (byte*)NativeMemory.Alloc((nuint)(sizeof(ushort) + key.Length));
+        *(ushort*)copy = checked((ushort)key.Length);
+        key.CopyTo(new Span<byte>(copy + sizeof(ushort), key.Length));
         all.Add((nint)copy);
-        Count(sizeof(int) + key.Length);
+        Count(sizeof(ushort) + key.Length);
         return (nint)copy;
     }
 
@@ -42,7 +43,7 @@ internal sealed unsafe class LongKeys(NativeLedger ledger)
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public void Discard(BlockRecord record)
     {
-        if (record.HasLongKey) discarded.Add(record.LongKey);
+        if (record.HasLongKey && !record.IsLarge) discarded.Add(record.LongKey);
     }
 
     /// <summary>Frees the discarded copies.</summary>
@@ -65,7 +66,7 @@ internal sealed unsafe class LongKeys(NativeLedger ledger)
         foreach (nint copy in discarded)
         {
             all.Remove(copy);
-            Count(-(sizeof(int) + At(copy).Length));
+            Count(-(sizeof(ushort) + At(copy).Length));
             NativeMemory.Free((void*)copy);
         }
 

@@ -24,10 +24,13 @@ internal readonly ref struct RecordDraft
     /// <summary>The value, or the address of a large value.</summary>
     public ReadOnlySpan<byte> Tail { get; }
 
+    /// <inheritdoc cref="BlockRecord.BytesOf"/>
+    public int KeyBytes => BlockRecord.BytesOf(Key.Length, (Flags & BlockRecord.LargeFlag) != 0);
+
     /// <inheritdoc cref="BlockRecord.Elements"/>
     public int Elements => (Flags & BlockRecord.HeadFlag) != 0 ? Items.CompactFormat.PartsIn(Tail) : 1;
 
     /// <summary>Returns the length of the record in the blocks of a tree that have this level.</summary>
     public int LengthIn(int tree, int level) =>
-        BlockRecord.HeadBytesIn(tree, level) + BlockRecord.BytesOf(Key.Length) + (Due == 0 ? 0 : sizeof(ulong)) + Tail.Length;
+        BlockRecord.HeadBytesIn(tree, level) + KeyBytes + (Due == 0 ? 0 : sizeof(ulong)) + Tail.Length;
 }

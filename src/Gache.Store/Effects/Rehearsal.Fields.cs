@@ -19,7 +19,7 @@ public sealed partial class Rehearsal
         if (!TakesLargeCommands) Refuse(CommandEnd.Failed); // replicas below level 4 could not apply it
         if (!TryChange(collection) || undo.Keep(collection.Tree, key) is not BlockRecord old) return;
         ulong due = DueOf(collection.Slot, collection.Key, expiry);
-        Spend(WorkOfKeptByte * old.Length);
+        Spend(WorkOfKeptByte * old.LengthWithKey);
         growth += ((due == 0 ? 0 : 1) - (old.Expires ? 1 : 0)) * DueFields.BytesOf(key.Length);
         Write(new KeyEffect(EffectKind.SetItemDue, key) { Slot = collection.Slot, Due = due });
         table.SetDue(collection.Tree, key, due);

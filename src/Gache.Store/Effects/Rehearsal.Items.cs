@@ -156,7 +156,7 @@ public sealed partial class Rehearsal
         {
             cursor.SeekFrom(table.Blocks, collection.Tree, first);
             BlockRecord old = cursor.Record;
-            Spend(WorkOfKeptByte * old.Length);
+            Spend(WorkOfKeptByte * old.LengthWithKey);
             Note(collection, -1, -CollectionHead.BytesOfItem(old.Key.Length, old.Value.Length));
             undo.Keep(collection.Tree, old);
             table.Remove(ref cursor.Path, mayReturn: true);

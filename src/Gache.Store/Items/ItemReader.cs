@@ -59,7 +59,7 @@ public ref struct ItemReader
         version = table.Version;
         BlockRecord record = cursor.Record;
         Current = new Item(record, rank);
-        keys.Spend(WorkOfItem + record.Length + (record.IsLarge ? Current.Value.Length / BytesOfWork : 0));
+        keys.Spend(WorkOfItem + (record.IsLarge ? cursor.Record.LengthWithKey + (Current.Value.Length / BytesOfWork) : record.Length));
         return true;
     }
 }

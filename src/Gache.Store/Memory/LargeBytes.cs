@@ -2,7 +2,7 @@ using System.IO.Hashing;
 
 namespace Gache.Store.Memory;
 
-/// <summary>A large value in native memory of its own: head, bytes, key. A record holds its address.</summary>
+/// <summary>A large value in native memory of its own: head, key, bytes. A record holds its address.</summary>
 /// <remarks>The key leads back to the record when <see cref="ValueHeap"/> moves the value.</remarks>
 internal readonly unsafe struct LargeBytes(nint address)
 {
@@ -17,13 +17,16 @@ internal readonly unsafe struct LargeBytes(nint address)
     /// <summary>The checksum of the bytes. It is stored, because the checksum of the state needs it again when the record changes.</summary>
     public UInt128 Checksum => At->Checksum;
 
-    public Span<byte> Bytes => new((byte*)Address + HeadBytes, At->Length);
+    public Span<byte> Bytes => new((byte*)Address + HeadBytes + At->KeyLength, At->Length);
 
     /// <summary>The tree of the value's record.</summary>
     public int Tree => At->Tree;
 
     /// <summary>The key of the value's record.</summary>
-    public Span<byte> Key => new((byte*)Address + HeadBytes + At->Length, At->KeyLength);
+    public Span<byte> Key => new((byte*)Address + HeadBytes, At->KeyLength);
+
+    /// <summary>The address of the key with its length before it, as <see cref="Blocks.LongKeys.At"/> reads it.</summary>
+    public nint KeyAddress => (nint)(&At->KeyLength);
 
     /// <summary>The memory of head, bytes and key together, in bytes.</summary>
     public int Size => HeadBytes + At->Length + At->KeyLength;
@@ -82,6 +85,6 @@ internal readonly unsafe struct LargeBytes(nint address)
         public int Length;
         public int SlabOffset;
         public ushort Tree;
-        public ushort KeyLength;
+        public ushort KeyLength; // the key must follow directly
     }
 }

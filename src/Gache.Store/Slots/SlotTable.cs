@@ -13,7 +13,7 @@ using Gache.Store.Time;
 namespace Gache.Store.Slots;
 
 /// <summary>All records of the shard, by tree (<see cref="Trees"/>). It also keeps the count and the checksum of each tree.</summary>
-internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
+internal sealed class SlotTable(NativeLedger ledger, BlockForest blocks) : ValueHeap.IRecords
 {
     /// <summary>The memory of an empty table, in bytes: a root, a checksum and a count for each tree, and the slots' states.</summary>
     public const long EmptyBytes = Trees.Count * (8L + 16 + 8) + SlotOwnership.Bytes;
@@ -23,11 +23,15 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     private readonly long[] slotBytes = new long[Slot.Count];
     private byte[]? editedHead;
 
+    public SlotTable(NativeLedger ledger) : this(ledger, new BlockForest(ledger))
+    {
+    }
+
     /// <summary>The blocks. Change them only through this table.</summary>
-    public BlockForest Blocks { get; } = new(ledger);
+    public BlockForest Blocks { get; } = blocks;
 
     /// <summary>The expiry times of the keys.</summary>
-    public DueKeys Dues { get; } = new(ledger);
+    public DueKeys Dues { get; } = new(ledger, blocks);
 
     /// <summary>The expiry times of the fields of hashes.</summary>
     public DueFields DueFields { get; } = new(ledger);
@@ -230,10 +234,11 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
     {
         ReadOnlySpan<byte> key = path.Record.Key;
         BeforeChange(path.Slot, key, in path);
-        TakeOut(path.Slot, path.Record, key);
+        LargeBytes old = TakeOut(path.Slot, path.Record, key);
         Count(path.Slot, key, -1);
         Blocks.Remove(ref path, mayReturn);
         Blocks.Settle();
+        if (old.Address != 0) old.Release(ledger);
     }
 
     /// <summary>Removes the first records of a slot.</summary>
@@ -294,11 +299,13 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         int slot = path.Slot;
         BeforeChange(slot, draft.Key, in path);
         bool existed = path.IsFound;
-        if (existed) TakeOut(slot, path.Record, draft.Key);
+        LargeBytes old = default;
+        if (existed) old = TakeOut(slot, path.Record, draft.Key);
         else Count(slot, draft.Key, 1);
 
         TakeIn(slot, Blocks.Put(ref path, draft));
         Blocks.Settle();
+        if (old.Address != 0) old.Release(ledger);
         return existed;
     }
 
@@ -351,20 +358,22 @@ internal sealed class SlotTable(NativeLedger ledger) : ValueHeap.IRecords
         if (record.MayExpire) AddDues(slot, record);
     }
 
-    private void TakeOut(int slot, BlockRecord record, ReadOnlySpan<byte> key)
+    /// <summary>Returns the record's large value, if any. It may hold the key, so the caller releases it after the change.</summary>
+    private LargeBytes TakeOut(int slot, BlockRecord record, ReadOnlySpan<byte> key)
     {
         if (IsRehearsing) RehearsedChecksum -= record.LocalChecksumIn(slot);
         else AddChecksum(slot, UInt128.Zero - record.ChecksumIn(slot));
         slotBytes[(uint)slot % Slot.Count] -= BytesOf(record);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes -= record.Value.Length;
-        if (record.Flags == 0) return;
+        if (record.Flags == 0) return default;
         (ulong firstTime, ulong firstDate, _, _) = FieldDues.Of(record);
         if (firstTime != 0) Dues.Remove(DueKeys.HashesOf(slot), firstTime, key);
         if (firstDate != 0) Dues.Remove(DueKeys.HashesOf(slot), firstDate, key);
-        if (record.IsLarge) record.Large.Release(ledger);
-        if (!record.Expires) return;
+        LargeBytes large = record.IsLarge ? record.Large : default;
+        if (!record.Expires) return large;
         if (Trees.IsOfItems(slot)) DueFields.Remove(slot, record.Due, key);
         else Dues.Remove(slot, record.Due, key);
         if (IsReserved(slot, key)) Reserved.CountExpiry(key, -1);
+        return large;
     }
 }

@@ -33,7 +33,7 @@ internal sealed class Preimages(NativeLedger ledger)
             if (old.IsLarge)
             {
                 old.Large.AddReference();
-                largeBytes += LargeBytes.SizeOf(old.Large.Length);
+                largeBytes += LargeBytes.SizeOf(old.OutsideBytes);
             }
 
             Records.Put(ref path, new RecordDraft(key, old.Flags, old.Revision, old.Tail, old.Due));
@@ -56,8 +56,8 @@ internal sealed class Preimages(NativeLedger ledger)
 
             if (first.IsLarge)
             {
-                largeBytes -= LargeBytes.SizeOf(first.Large.Length);
-                first.Large.Release(ledger);
+                largeBytes -= LargeBytes.SizeOf(first.OutsideBytes);
+                first.Large.Release(ledger); // it may hold the key, which the removal does not read
             }
 
             Records.Remove(ref path);

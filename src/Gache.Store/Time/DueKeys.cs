@@ -7,8 +7,11 @@ using Gache.Store.Slots;
 namespace Gache.Store.Time;
 
 /// <summary>The keys of each slot that expire, the earliest first: for each slot a tree of (time, key). It needs no memory before the first key expires.</summary>
-/// <remarks>It is derived from the records. The times are those of the slot, so they stay valid when the slot moves.</remarks>
-internal sealed class DueKeys(NativeLedger ledger)
+/// <remarks>
+/// It is derived from the records. The times are those of the slot, so they stay valid when the slot moves.
+/// Longer keys are only counted here, and found through the <see cref="FirstDues"/> of their own tree. Both kinds come in one order (P5).
+/// </remarks>
+internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
 {
     private BlockForest? trees;
 
@@ -24,13 +27,13 @@ internal sealed class DueKeys(NativeLedger ledger)
     /// <summary>The memory that the trees use, in bytes.</summary>
     public long UsedBytes => trees?.UsedBytes ?? 0;
 
-    /// <summary>The trees, for reading ahead; null until a key has an expiry time.</summary>
+    /// <summary>The trees, for reading ahead; null until a short key has an expiry time.</summary>
     public BlockForest? Blocks => trees;
 
     /// <summary>Returns the number that stands for a slot's hashes, by their first fields that expire. Use it like a slot.</summary>
     public static int HashesOf(int slot) => Slot.Count + slot;
 
-    public bool AreThereIn(int slot) => trees is not null && !trees.IsEmpty(slot);
+    public bool AreThereIn(int slot) => (trees is not null && !trees.IsEmpty(slot)) || records.FirstDuesOf(slot).Exist;
 
     /// <summary>Finds the key of a slot that expires first.</summary>
     /// <param name="slot">The slot.</param>
@@ -43,27 +46,46 @@ internal sealed class DueKeys(NativeLedger ledger)
     {
         bool isFound = TryFirst(slot, isDated, out BlockRecord first);
         due = isFound ? BinaryPrimitives.ReadUInt64BigEndian(first.Key) : 0;
-        key = isFound ? LongKeys.Copy(first.Key[sizeof(ulong)..], buffer) : default;
-        return isFound;
+        ReadOnlySpan<byte> least = isFound ? first.Key[sizeof(ulong)..] : default;
+        ulong covered = records.FirstDuesOf(slot).Get(isDated);
+        if (covered != 0 && (!isFound || covered <= due))
+        {
+            ReadOnlySpan<byte> other = records.FirstKeyDueAt(slot, covered);
+            if (covered != due || other.SequenceCompareTo(least) < 0) least = other;
+            due = covered;
+        }
+
+        key = LongKeys.Copy(least, buffer);
+        return due != 0;
     }
 
     /// <summary>Returns the time at which the first key of a slot expires, or null if none does.</summary>
     /// <param name="slot">The slot.</param>
     /// <param name="isDated">True to look only at keys that expire at a date; false to leave these out.</param>
-    public ulong? FirstDueOf(int slot, bool isDated = false) =>
-        TryFirst(slot, isDated, out BlockRecord first) ? BinaryPrimitives.ReadUInt64BigEndian(first.Key) : null;
+    public ulong? FirstDueOf(int slot, bool isDated = false)
+    {
+        ulong covered = records.FirstDuesOf(slot).Get(isDated);
+        if (!TryFirst(slot, isDated, out BlockRecord first)) return covered == 0 ? null : covered;
+        ulong copied = BinaryPrimitives.ReadUInt64BigEndian(first.Key);
+        return covered == 0 ? copied : Math.Min(covered, copied);
+    }
 
     [SkipLocalsInit]
     public void Add(int slot, ulong due, ReadOnlySpan<byte> key)
     {
         Version++;
+        if (FirstDues.Cover(slot, key.Length))
+        {
+            Count(slot, due, 1);
+            return;
+        }
+
         trees ??= new BlockForest(ledger);
         Span<byte> named = stackalloc byte[BlockForest.MaxKeyBytes];
         named = Name(named, due, key);
         Unsafe.SkipInit(out BlockPath path);
         trees.Seek(slot, named, ref path);
-        if (!path.IsFound && Trees.IsOfKeys(slot)) KeyCount++;
-        if (!path.IsFound && Dates.Is(due)) DatedCount++;
+        if (!path.IsFound) Count(slot, due, 1);
         if (!path.IsFound) trees.Put(ref path, new RecordDraft(named, 0, 0, default));
         trees.Settle();
     }
@@ -72,12 +94,17 @@ internal sealed class DueKeys(NativeLedger ledger)
     public void Remove(int slot, ulong due, ReadOnlySpan<byte> key)
     {
         Version++;
+        if (FirstDues.Cover(slot, key.Length))
+        {
+            Count(slot, due, -1);
+            return;
+        }
+
         Span<byte> named = stackalloc byte[BlockForest.MaxKeyBytes];
         named = Name(named, due, key);
         Unsafe.SkipInit(out BlockPath path);
         trees!.Seek(slot, named, ref path);
-        if (path.IsFound && Trees.IsOfKeys(slot)) KeyCount--;
-        if (path.IsFound && Dates.Is(due)) DatedCount--;
+        if (path.IsFound) Count(slot, due, -1);
         if (path.IsFound) trees.Remove(ref path);
         trees.Settle();
     }
@@ -86,6 +113,12 @@ internal sealed class DueKeys(NativeLedger ledger)
     {
         trees?.Clear();
         (trees, KeyCount, DatedCount) = (null, 0, 0);
+    }
+
+    private void Count(int slot, ulong due, int change)
+    {
+        if (Trees.IsOfKeys(slot)) KeyCount += change;
+        if (Dates.Is(due)) DatedCount += change;
     }
 
     private bool TryFirst(int slot, bool isDated, out BlockRecord first)

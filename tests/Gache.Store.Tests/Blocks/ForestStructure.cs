@@ -27,12 +27,16 @@ internal static unsafe class ForestStructure
     private static long ElementsIn(Block block) =>
         Enumerable.Range(0, block.Count).Sum(i => block.Level == 0 ? block[i].Elements : block[i].ElementsBelow);
 
+    private static FirstDues DuesIn(Block block) => Enumerable.Range(0, block.Count)
+        .Select(i => block.Level == 0 ? FirstDues.Of(block[i].CoveredDue) : block[i].DuesBelow)
+        .Aggregate(static (all, one) => all.With(one));
+
     /// <summary>Returns the number of records below the block.</summary>
     private static long Check(Block block, int slot, int level, byte[]? from, byte[]? to, ref long blocks, ref long bytes)
     {
         blocks++;
         bytes += block.Capacity;
-        for (int i = 0; i < block.Count; i++) bytes += block[i].HasLongKey ? sizeof(int) + block[i].Key.Length : 0;
+        for (int i = 0; i < block.Count; i++) bytes += block[i].HasLongKey && !block[i].IsLarge ? sizeof(ushort) + block[i].Key.Length : 0;
         Assert.Equal(slot, block.Slot);
         Assert.Equal(level, block.Level);
         Assert.InRange(block.Count, 1, BlockSizes.MaxBytes / BlockRecord.HeadBytes);
@@ -60,6 +64,7 @@ internal static unsafe class ForestStructure
                 if (Trees.IsOfItems(slot))
                     Assert.Equal((below, ElementsIn(new Block(block[i].Child))), (block[i].Below, block[i].ElementsBelow));
 
+                if (Trees.IsOfKeys(slot)) Assert.Equal(DuesIn(new Block(block[i].Child)), block[i].DuesBelow);
                 records += below;
             }
 
