@@ -49,7 +49,7 @@ backup:
   enabled: false
   schedule: "0 3 * * *"
   keep: 7
-  # A Secret with the login of the job's own user: see README.md. It is needed with keySecret.
+  # A Secret with the login of the job's own user: see README.md. Without it, the job gets the key or the password.
   userSecret: ""
   # Space for two more copies than are kept, and 256 MiB.
   size: 10Gi

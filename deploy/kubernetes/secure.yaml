@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 103270da6d5e3d38
+# Written by ./render from ../helm. Checksum: f667698b0ad4e834
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

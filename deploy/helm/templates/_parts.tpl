@@ -120,15 +120,13 @@ volumes:
 {{- end }}
 
 {{/*
-The context for gache.container and gache.volumes in a pod that copies the data, as JSON. Such a pod never gets the cluster's key. With a
-user of its own it does not get the password either.
+The context for gache.container and gache.volumes in a pod that copies the data, as JSON. It gets one login: its own user, or else
+the cluster's key, or else the password.
 */}}
 {{- define "gache.backupContext" -}}
 {{- $user := .Values.backup.userSecret }}
-{{- if and .Values.keySecret (not $user) }}
-{{- fail "backups log in as a user of their own, and not with the cluster's key: set backup.userSecret, as the chart's README.md shows" }}
-{{- end }}
-{{- toJson (dict "isClient" true "userSecret" $user "Values" (omit .Values "keySecret" (ternary "" "passwordSecret" (empty $user)))) }}
+{{- $values := omit .Values (ternary "" "keySecret" (empty $user)) (ternary "" "passwordSecret" (empty (or $user .Values.keySecret))) }}
+{{- toJson (dict "isClient" true "userSecret" $user "Values" $values) }}
 {{- end }}
 
 {{/* Defines the shell function with_login for such a pod. It runs a command of gache with the pod's login, which no disk gets. */}}
@@ -136,10 +134,12 @@ user of its own it does not get the password either.
 {{- $user := .Values.backup.userSecret }}
 {{- $tls := .Values.tls | default dict -}}
 with_login() {
-  {{- if and .Values.passwordSecret (not $user) }}
+  {{- if and .Values.passwordSecret (not $user) (not .Values.keySecret) }}
   export GACHE_PASSWORD="$(sed '1s/^\xef\xbb\xbf//' /login/password | grep -m 1 -viE '^\s*(nopass)?\s*$')"
   {{- end }}
-  {{- if $tls.secret }}
+  {{- if and .Values.keySecret (not $user) }}
+  "$@" --as /key/cluster.key
+  {{- else if $tls.secret }}
   {
     {{- if $user }}
     grep -v '^cacert' /backup-user/backup.curl

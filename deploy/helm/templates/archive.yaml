@@ -1,4 +1,7 @@
 {{- if and (.Values.archive).address (not .Values.restore) }}
+{{- if and .Values.keySecret (not .Values.backup.userSecret) }}
+{{- fail "the archive logs in as a user of its own, not with the cluster's key: set backup.userSecret, as the chart's README.md shows" }}
+{{- end }}
 {{- $job := include "gache.backupContext" . | fromJson }}
 apiVersion: apps/v1
 kind: Deployment

@@ -15,6 +15,7 @@ public sealed class HelmTests
     [Theory(Explicit = true)]
     [InlineData(5, "passwordSecret=login", Password)]
     [InlineData(3, "passwordSecret=login,tls.secret=tls,tls.clientCertificates=optional", Password)]
+    [InlineData(3, "keySecret=key", null)]
     [InlineData(3, "keySecret=key,backup.userSecret=user", null)]
     [InlineData(3, "keySecret=key,backup.userSecret=user,tls.secret=tls,tls.clientCertificates=required", null)]
     public async Task The_jobs_keep_the_last_backups_and_restore_the_latest_for_all_pods(int voters, string secret, string? password)
@@ -25,8 +26,9 @@ public sealed class HelmTests
         await using DeployedNodes nodes = await StartAsync(running, password);
         await nodes.OneShardAsync(voters);
         Assert.Equal(0, await RunAsync(nodes, running["Job"])); // it tries the volume, and leaves no file
-        Assert.DoesNotContain(backup["spec"]["template"]["spec"]["volumes"].Items, volume => volume["name"].Text == "key");
-        if (password is null)
+        bool hasKey = backup["spec"]["template"]["spec"]["volumes"].Items.Any(volume => volume["name"].Text == "key");
+        Assert.Equal(secret == "keySecret=key", hasKey);
+        if (password is null && !hasKey)
         {
             const string AddUser = "cd /backup-user; gache key show \"$0\" --ca cluster.ca; "
                 + "gache access add backup --read '' --observe --at 0.0.0.0:8000 --as \"$0\" > backup.curl";
@@ -60,6 +62,25 @@ public sealed class HelmTests
         await nodes.StopAsync(Wait.Deadline);
         Directory.Delete(nodes.Here(0, "/data/gache"), recursive: true);
         Assert.NotEqual(0, await RunAsync(nodes, restoring["Job"])); // "latest" does not choose between two clusters
+    }
+
+    [Fact(Explicit = true)]
+    public async Task The_archive_and_its_restore_get_the_bucket_and_only_the_restore_gets_the_key()
+    {
+        const string Bucket = "s3://copies/shop";
+        const string Values = $"keySecret=key,backup.userSecret=user,archive.address={Bucket},archive.secret=aws";
+        Yaml archive = (await RenderAsync(Values))["Deployment"]["spec"]["template"]["spec"];
+        Yaml restore = (await RenderAsync($"{Values},restore={Bucket}"))["Job"]["spec"]["template"]["spec"];
+
+        foreach ((Yaml pod, string variable, string names) in new[] { (archive, "ARCHIVE", "user"), (restore, "FILE", "key data backups") })
+        {
+            Yaml container = Assert.Single(pod["containers"].Items);
+            Assert.Equal(Bucket, Manifest.VariablesOf(container, "job")[variable]);
+            Assert.Equal("aws", Assert.Single(container["envFrom"].Items)["secretRef"]["name"].Text);
+            Assert.Equal(names, string.Join(' ', pod["volumes"].Items.Select(volume => volume["name"].Text)));
+        }
+
+        Assert.False(restore["volumes"].Items[^1].Has("persistentVolumeClaim"));
     }
 
     [Fact(Explicit = true)]
@@ -101,7 +122,7 @@ public sealed class HelmTests
 
     [Theory(Explicit = true)]
     [InlineData("shards=0", "shards")]
-    [InlineData("keySecret=key,backup.enabled=true", "backup.userSecret")]
+    [InlineData("keySecret=key,archive.address=s3://copies/shop", "backup.userSecret")]
     [InlineData("tls.clientCertificates=required", "tls.secret")]
     [InlineData("voters=4", "voters")]
     [InlineData("backup.keep=0", "keep")]
