@@ -75,7 +75,7 @@ internal static class KeyCommand
         Option<string?> at = AtOption();
         var force = new Option<bool>("--force")
         {
-            Description = "After a theft: drops the old key without asking the nodes. All tokens end, and 'anyone' loses its rights",
+            Description = "After a theft: drops the old key without waiting for nodes. All tokens end, and 'anyone' loses its rights",
         };
         var keep = new Option<bool>("--keep-tokens")
         {
@@ -104,6 +104,8 @@ internal static class KeyCommand
             if (!ClusterKey.TryRead(source, out ClusterKey? key, out string? fault)) return terminal.Refuse(ToolExitCode.Failed, fault);
             bool isForced = parse.GetValue(force), isStolen = isForced && !parse.GetValue(keep);
             if (ReadNode(parse, at, out string? node) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
+            if (node is not null && await TrustSight.HasUnsignedUsersAsync(node, key, cancel).ConfigureAwait(false))
+                return terminal.Refuse(ToolExitCode.Failed, "the key stays, because the users are unsigned: first type gache access sign");
             bool asksNodes = key.Digits.Count > 1 && !isStolen && (!isForced || node is not null);
             if (asksNodes && await WhyTooEarlyAsync(node, key, isForced, cancel).ConfigureAwait(false) is { } early)
                 return terminal.Refuse(ToolExitCode.Failed, early);

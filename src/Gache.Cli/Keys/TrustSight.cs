@@ -35,6 +35,14 @@ internal static class TrustSight
         return (await Task.WhenAll(nodes.Select(node => AskAsync(client, node, key, cancel))).ConfigureAwait(false), null);
     }
 
+    /// <summary>Returns true if a node answers that its users are unsigned. A silent node must not hold up a rotation.</summary>
+    public static async Task<bool> HasUnsignedUsersAsync(string at, ClusterKey key, CancellationToken cancel)
+    {
+        using var client = new ClusterClient(at, new Login(key));
+        Reply reply = await client.GetAsync("/access", cancel).ConfigureAwait(false);
+        return reply.IsSuccess && reply.Read(Wire.Default.AccessJson) is { Unsigned: not null };
+    }
+
     /// <summary>Returns why the old key cannot be dropped yet, or null. A running node that skips the first step ends all tokens.</summary>
     /// <param name="nodes">The answers of all nodes.</param>
     /// <param name="isForced">True if it is enough that the nodes which answer trust both keys.</param>

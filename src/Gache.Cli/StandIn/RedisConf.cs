@@ -96,7 +96,8 @@ internal sealed class RedisConf
         bool hasAllChannels = Take("acl-pubsub-default")?.OneOf("allchannels", "resetchannels") == "allchannels";
         Directive[] lines = [.. directives.Where(static line => line.Name == "user")];
         Directive? file = Take("aclfile");
-        return RedisUsers.Read(lines, file, PathOf(file), hasAllChannels, draft.Passwords, out needsLogin);
+        bool hasKey = draft.ClusterKeyFile is not null;
+        return RedisUsers.Read(lines, file, PathOf(file), hasAllChannels, draft.Passwords, hasKey, out needsLogin);
     }
 
     private RenamedCommands? RenameCommands()

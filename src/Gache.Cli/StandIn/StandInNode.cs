@@ -130,6 +130,9 @@ internal sealed record StandInNode(ServerOptions Options)
         {
             try
             {
+                string mark = Path.Combine(data, ConfiguredUsers.MarkName);
+                if (Users is null) File.Delete(mark);
+                else File.WriteAllText(mark, "");
                 turn?.TakeOver();
                 saver?.Shard = shard;
                 return null;

@@ -48,7 +48,7 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
         (AccessUser? user, string? fault) = Translate(line);
         if (user is null) return ($"refused: {fault}", true);
         if (known is not null && AreEqual(user, known)) return ("the same in gache", false);
-        if (line.Name == Passwords.DefaultUser && known is not null)
+        if (line.Name == Passwords.DefaultUser && known is not null && mode != TransferMode.Verify)
         {
             // gache always lists this user. It counts as missing while it is as a node without a password makes it.
             bool isOpen = AreEqual(known, UserRules.OpenDefault);

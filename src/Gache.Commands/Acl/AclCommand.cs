@@ -134,8 +134,8 @@ public sealed class AclCommand
     /// <summary>The subcommands.</summary>
     public IReadOnlyList<AclCommand> Subcommands => subcommands;
 
-    /// <summary>True if a rule for writing is enough for the command's key, whatever its row says.</summary>
-    internal bool OnlyWrites { get; private set; }
+    /// <summary>The right that rules must give for the command's key; null if its row decides.</summary>
+    internal KeyAccess? FixedAccess { get; private set; }
 
     /// <summary>The place in <see cref="All"/>. It differs between versions, so it never leaves the process.</summary>
     internal int Index { get; }
@@ -168,7 +168,8 @@ public sealed class AclCommand
         foreach (AclCommand one in all.Values)
             if (one.Name.Split('|') is [var parent, _]) all[parent].subcommands = [.. all[parent].subcommands, one];
 
-        foreach (string name in MereWrites.Split(' ')) all[name].OnlyWrites = true;
+        foreach (string name in MereWrites.Split(' ')) all[name].FixedAccess = KeyAccess.Write;
+        all["getex"].FixedAccess = KeyAccess.ReadWrite; // Redis demands both even without options
         return all;
     }
 }

@@ -105,7 +105,7 @@ public sealed class AclRules
         foreach (int i in row.Keys.In(args))
         {
             ReadOnlySpan<byte> key = args.Span(i);
-            KeyAccess access = command is { OnlyWrites: true } ? KeyAccess.Write : row.AccessToKey(args, i);
+            KeyAccess access = command?.FixedAccess ?? row.AccessToKey(args, i);
             if (!AllowsKey(access, key) || ReservedKeys.IsReserved(key)) return AclDenial.OfKey(key);
         }
 

@@ -39,6 +39,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private const string NotSignedYet =
         "the users were made without the cluster's key: when all nodes have the key, check and sign them with gache access sign";
 
+    private const string NotSavedYet =
+        "the change is in force, but a restart may use the earlier users, because their copy in the data folder cannot be saved yet";
+
     private const string NeedsKey = "the users are signed with the cluster's key, which this node lacks: start it with --cluster-key";
 
     private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(1); // more than one read, or the pause after it
@@ -51,6 +54,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private readonly TimeProvider time;
     private readonly ILogger log;
     private readonly Lock waking = new();
+    private readonly Grant beforeUsers = Grant.OpenUntilEnded();
     private readonly CancellationTokenSource stop = new();
     private readonly TaskCompletionSource firstRules = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private Func<ForwardedRequest, CancellationToken, Task<ForwardedAnswer?>> ask = static (_, _) =>
@@ -64,6 +68,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private volatile Written? written; // a change of this node that is stored, while its caller waits for it to be in force
     private bool isClosed; // true once this node has seen users that it must not take for none
     private byte[] stored = [];
+    private volatile byte[]? unsaved; // the loop tries to save it again
     private long foreignSince; // when the stored document was first seen to have the signature of another key; 0 if it has not
     private volatile string? foreignWarning;
     private volatile bool mustSignAgain;
@@ -108,6 +113,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     /// <summary>True while the node has no key, no password and no users. It then asks no shard, and everybody may do everything.</summary>
     public bool IsDormant { get => isDormant; init => isDormant = value; }
+
+    /// <summary>The rights of clients while the node is dormant. They end when the user <c>default</c> is restricted.</summary>
+    public Grant DormantGrant => IsJoinable ? Grant.Open : beforeUsers; // only a lone node can wake
 
     /// <summary>True if a client without a login is the user <c>default</c> while that has <c>nopass</c>, as in Redis.</summary>
     public bool HasOpenDefault => !HasKey && !HasPassword;
@@ -261,7 +269,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             Written own = written = new(bytes, stored);
             await AwaitAsync(stored).ConfigureAwait(false);
             Interlocked.CompareExchange(ref written, null, own);
-            return (stored, null);
+
+            // The saved copy of such a node may still have the open user 'default'.
+            return HasOpenDefault && unsaved is not null ? (0, new Declined(ProblemTable.Timeout, NotSavedYet)) : (stored, null);
         }
 
         return (0, new Declined(ProblemTable.Overloaded, "other clients changed the rights at the same time, again and again: try again"));
@@ -302,8 +312,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         lock (waking)
         {
             if (!isDormant) return true;
-            saved?.Write(first.Write(key: null));
-            if (saved is not null && saved.Read() is null) return false;
+            if (saved?.TryWrite(first.Write(key: null)) is false) return false;
             trust = Trust.Unsigned;
             Step();
             Use(first);
@@ -322,6 +331,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             Step();
             try
             {
+                if (unsaved is { } bytes) Save(bytes);
                 mayAskAgain = await LookAsync().ConfigureAwait(false);
             }
 #pragma warning disable CA1031 // After any fault: without this loop the node would never learn that a token was revoked.
@@ -410,7 +420,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
                 trust = isUnsigned ? Trust.Unsigned : Trust.Signed;
                 Use(read);
                 stored = bytes;
-                if (!isOwn) saved?.Write(bytes);
+                if (!isOwn) Save(bytes);
                 if (!isSignedByAll && !isUnsigned) _ = StoreAsync(read, at);
             }
 
@@ -425,7 +435,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             // This node cannot follow the changes any more. Its unsigned users must neither go on, nor come back after a restart.
             trust = Trust.Signed;
             Use(null);
-            saved?.Write(bytes);
+            Save(bytes);
         }
 
         if (rules is null) TakeSaved();
@@ -472,6 +482,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         else await StoreAsync(document, 0).ConfigureAwait(false);
     }
 
+    private void Save(byte[] bytes) => unsaved = saved?.TryWrite(bytes) is false ? bytes : null;
+
     private void TakeSaved()
     {
         if (saved?.Read() is not { } bytes || Accept(bytes, key, out _, out _) is not { } read) return;
@@ -487,6 +499,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         if (used == rules?.Document) return;
         document = next;
         rules = AccessRules.After(rules, used, time.GetUtcNow(), this);
+        if (rules.FindWithoutPassword(Passwords.DefaultUser)?.For(Rights.Admin) is null) beforeUsers.End();
         firstRules.TrySetResult();
     }
 
@@ -582,6 +595,6 @@ internal interface ISavedAccess
     /// <summary>Returns the saved document; null if there is none.</summary>
     byte[]? Read();
 
-    /// <summary>Saves a document. If that fails, the node continues without a saved copy.</summary>
-    void Write(byte[] document);
+    /// <summary>Saves a document. Returns false if that fails; the earlier one may then still be there.</summary>
+    bool TryWrite(byte[] document);
 }

@@ -11,6 +11,9 @@ namespace Gache.Node.Access;
 /// <param name="time">Ends the reads that wait.</param>
 internal sealed class ConfiguredUsers(AccessDocument first, TimeProvider time) : ISavedAccess
 {
+    /// <summary>The name of an empty file in a data folder that these users guard. Without them, the node must not start open.</summary>
+    public const string MarkName = "users-in-redis-conf";
+
     private readonly Lock gate = new();
     private TaskCompletionSource changed = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private byte[] stored = first.Write(key: null);
@@ -73,10 +76,7 @@ internal sealed class ConfiguredUsers(AccessDocument first, TimeProvider time) :
     public byte[]? Read() => stored;
 
     /// <inheritdoc/>
-    public void Write(byte[] document)
-    {
-        // The keeper saves only what it has read here.
-    }
+    public bool TryWrite(byte[] document) => true; // the keeper saves only what it has read here
 
     private ForwardedAnswer AnswerOf(HttpStatusCode status) =>
         new((int)status, [new(ForwardedAnswer.RevisionHeader, revision.ToString(CultureInfo.InvariantCulture))], stored);

@@ -16,7 +16,7 @@ namespace Gache.Node.Access;
 internal sealed class Grant
 {
     /// <summary>Allows everything: for a node without logins, and for requests that another node has already checked.</summary>
-    public static readonly Grant Open = new("", "", AccessUser.Nobody, null) { IsOpen = true };
+    public static readonly Grant Open = OpenUntilEnded();
 
     /// <summary>The permit for a call of another node. The node that the client asked has already checked the rights.</summary>
     public static readonly Permit Forwarded = Open.For(Rights.None)!;
@@ -85,6 +85,9 @@ internal sealed class Grant
 
     /// <summary>The permit for all that the user may do now. It does not say whether that is enough for a request.</summary>
     public Permit Present => present;
+
+    /// <summary>Returns a grant that allows everything, and whose permit ends with <see cref="End"/>.</summary>
+    public static Grant OpenUntilEnded() => new("", "", AccessUser.Nobody, null) { IsOpen = true };
 
     /// <summary>
     /// Returns a permit if the client has the rights for a key, else null. Only gache itself has rights for its own keys.
@@ -161,14 +164,22 @@ internal sealed class Grant
     /// <param name="rights">The rights that are needed.</param>
     /// <param name="key">The key; empty for several keys, for which there is no other permit.</param>
     public static Permit? Renew(Permit ended, Rights rights, ReadOnlySpan<byte> key) =>
-        ended is OnePermit { Grant: var grant } && !key.IsEmpty && grant.For(rights, key) is OnePermit { User.Rules: null } next
+        ended is OnePermit { Grant: { HasEnded: false } grant } && !key.IsEmpty
+            && grant.For(rights, key) is OnePermit { User.Rules: null } next
             ? next
             : null; // a user with ACL rules may have lost the command
+
+    /// <summary>Returns another permit instead of one that has ended, if the user's present ACL rules allow the command.</summary>
+    public static Permit? Renew(Permit ended, CommandRow row, in RespArgs args) =>
+        ended is OnePermit { Grant: { HasEnded: false, Present: OnePermit { User.Rules: { } rules } next } }
+            && rules.Check(row, args) is null
+            ? next
+            : null;
 
     /// <summary>
     /// Returns true if a permit belongs to a login that is still valid. If that permit has ended, the user's rights have changed.
     /// </summary>
-    public static bool HasLogin(Permit permit) => permit is OnePermit { Grant.HasEnded: false };
+    public static bool HasLogin(Permit permit) => permit is OnePermit { Grant: { HasEnded: false } or { IsOpen: true } };
 
     // Code that uses the rights may look at the token later. A source without a timer or a wait handle holds nothing that must be disposed.
 #pragma warning disable CA1001
@@ -187,7 +198,7 @@ internal sealed class Grant
 
         public Grant Grant => grant;
 
-        public override CancellationToken Ended => grant.IsOpen ? CancellationToken.None : ended.Token;
+        public override CancellationToken Ended => grant == Open ? CancellationToken.None : ended.Token;
 
         public override bool IsInDoubt => grant.keeper is { IsBehind: true };
 

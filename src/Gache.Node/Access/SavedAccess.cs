@@ -12,6 +12,8 @@ internal sealed partial class SavedAccess(DataFolder folder, ILogger log) : ISav
     /// <summary>The name of the file.</summary>
     public const string Name = "access";
 
+    private bool isFailing; // retries add no lines to the log
+
     /// <inheritdoc/>
     public byte[]? Read()
     {
@@ -27,20 +29,24 @@ internal sealed partial class SavedAccess(DataFolder folder, ILogger log) : ISav
     }
 
     /// <inheritdoc/>
-    public void Write(byte[] document)
+    public bool TryWrite(byte[] document)
     {
         try
         {
             folder.Replace(Name, document);
+            isFailing = false;
         }
         catch (FileFailedException failure)
         {
-            LogFailed(log, failure.Message);
+            if (!isFailing) LogFailed(log, failure.Message);
+            isFailing = true;
         }
+
+        return !isFailing;
     }
 
     [LoggerMessage(EventId = 415, Level = LogLevel.Warning,
         Message = "could not use the saved copy of the rights ({Why}); if this node starts while the shard that keeps the rights is down, "
-            + "only the cluster's key can log in")]
+            + "it has older users or none")]
     private static partial void LogFailed(ILogger log, string why);
 }

@@ -96,7 +96,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
             if (one.Permit != last) holds = await (last = one.Permit).HoldsAsync().ConfigureAwait(false);
             bool isWritten = one.IsDone && !one.IsRead;
             if (holds || (isWritten && !(one.Result.Kind == ShardResultKind.Replied && one.Needs.HasFlag(Rights.Read)))) continue;
-            if (!hasRefused && Grant.Renew(one.Permit, one.Needs, one.Key.Span) is { } renewed)
+            if (!hasRefused && one.RenewPermit() is { } renewed)
             {
                 one.Permit = renewed;
                 continue;
@@ -106,6 +106,9 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
             one.Fail(isWritten ? new(ProblemTable.Timeout, "your rights changed before the reply was sent") : Refused.OfEnded(last!));
         }
     }
+
+    /// <summary>Returns a permit in place of the ended one, if the user may still do the same; else null.</summary>
+    protected virtual Permit? RenewPermit() => Grant.Renew(Permit, Needs, Key.Span);
 
     /// <summary>Gives each further try its own copy of the write. A replica may have the bytes in its log, even after a refusal.</summary>
     public void BeginTry() => (Write, wasTried) = (wasTried ? Write?.ToArray() : Write, true);

@@ -141,4 +141,8 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         Reopen();
         (Permit, Command, Call, Key, Deadline) = (null!, default, null, default, null);
     }
+
+    /// <inheritdoc/>
+    protected override Permit? RenewPermit() =>
+        base.RenewPermit() ?? (Command.Row is { Blocking: not null } row ? Grant.Renew(Permit, row, Command.Args) : null);
 }

@@ -77,7 +77,13 @@ internal sealed class RedisLogin(
         }
 
         grant = Grant.Open;
-        if (logins is null || logins.Keeper.IsDormant) return null;
+        if (logins is null) return null;
+        if (logins.Keeper.IsDormant)
+        {
+            grant = logins.Keeper.DormantGrant;
+            return null;
+        }
+
         if (login is not null)
         {
             grant = login;

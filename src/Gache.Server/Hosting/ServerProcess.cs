@@ -196,6 +196,13 @@ internal sealed partial class ServerProcess(
 
     private (bool HasUsers, string? Fault) FindSavedUsers(bool isJoinable)
     {
+        string mark = Path.Combine(options.RaftDir, ConfiguredUsers.MarkName);
+        if (StandIn is null && File.Exists(mark))
+        {
+            return (false, "the users of this folder are in the settings of gache redis-server: add --requirepass, and bring them along "
+                + $"with gache import --users. To start without them and without a password, remove {mark}");
+        }
+
         try
         {
             return AccessKeeper.CheckOpenStart(new DataFolder(RealFileSystem.Instance, options.RaftDir).Read(SavedAccess.Name), isJoinable);

@@ -162,7 +162,8 @@ internal sealed partial class Dispatcher
             if (settings.HasTls && ConnectionLogin.Of(context).Trust.Refusal is { } why)
                 return UntrustedRequest.Refuse(context, target.Path, isKey, why) ?? RouteRest(context, target, Grant.Nobody, null);
             if (node.Access is { IsBehind: true } behind && context.Features.Get<CaughtUp>() is null) return CatchUpAsync(context, behind);
-            if (node.Access is not null && gate.Check(context, target.Path, isKey, out grant, out permit) is { } refused) return refused;
+            if (node.Access is null) permit = (grant = node.Logins.Keeper.DormantGrant).Present;
+            else if (gate.Check(context, target.Path, isKey, out grant, out permit) is { } refused) return refused;
         }
         else if (isKey && node.Access is { } copy && LoginHeader.Read(context) is { } login)
         {

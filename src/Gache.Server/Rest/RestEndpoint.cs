@@ -130,7 +130,7 @@ internal sealed class RestEndpoint(RedisServer server)
         if (commands.MayWait) HalfClose.EndsRequest(context); // a client that has gone must not get an item
         await connection.Commands.FlushAsync().ConfigureAwait(false);
         if (!commands.IsEndless) await connection.Commands.CompleteAsync().ConfigureAwait(false);
-        _ = connection.ServeAsync(server, context.Request.Headers.Authorization.Count > 0 ? grant : null, memory);
+        _ = connection.ServeAsync(server, context.Request.Headers.Authorization.Count > 0 && !grant.IsOpen ? grant : null, memory);
         return true;
     }
 

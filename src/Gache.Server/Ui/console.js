@@ -18,7 +18,8 @@ const dangers = {
   script: /^(EVAL|EVALSHA|FCALL) /,
   others: /^(DEBUG|SHUTDOWN|CLIENT (KILL|UNBLOCK|PAUSE)|(ACL|CONFIG|FUNCTION|SCRIPT) (SET\w*|DEL\w*|RE\w+|LOAD|FLUSH|KILL)) /,
 };
-const mayHavePassword = /^(AUTH|HELLO|MIGRATE|ACL SETUSER|CONFIG SET) /;
+// A mistyped subcommand may have one, too.
+const mayHavePassword = /^(AUTH|HELLO|MIGRATE|ACL SETUSER|CONFIG SET|(ACL|CONFIG)(?! (GET|GETUSER|DELUSER|LIST|USERS|WHOAMI|CAT|LOG) )) /;
 const isReport = /^(INFO|CLIENT (LIST|INFO)|CLUSTER (INFO|NODES)) /;
 const isEndless = /^([PS]?SUBSCRIBE|MONITOR) /;
 

@@ -168,6 +168,17 @@ public sealed class RedisConfTests : IDisposable
     }
 
     [Theory]
+    [InlineData("aclfile users.acl")]
+    [InlineData("user app on")]
+    public void Users_in_the_settings_do_not_hide_those_of_the_cluster_key(string line)
+    {
+        environment["GACHE_CLUSTER_KEY"] = "cluster.key";
+        Write("users.acl", "user app on");
+        Write("a.conf", line);
+        Assert.Contains("import --users", Assert.Throws<StartException>(() => Translate("a.conf")).Message, StringComparison.Ordinal);
+    }
+
+    [Theory]
     [InlineData("GACHE_LISTEN", "0.0.0.0", "--port 1", "0.0.0.0")]
     [InlineData("GACHE_LISTEN", "0.0.0.0", "--protected-mode yes", "127.0.0.1")]
     [InlineData("GACHE_PROTECTED_MODE", "no", "--bind *", "0.0.0.0")]

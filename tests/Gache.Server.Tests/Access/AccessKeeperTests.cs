@@ -146,14 +146,36 @@ public sealed class AccessKeeperTests
         Assert.Equal((5ul, 1ul), (revision, keeper.Revision));
     }
 
+    [Fact]
+    public async Task A_lone_node_confirms_no_change_that_it_cannot_save_and_saves_it_later()
+    {
+        AccessDocument open = AccessDocument.Empty.With("default", UserRules.OpenDefault);
+        var saved = new Saved(open.Write(key: null)) { IsFull = true };
+        await using var keeper = new AccessKeeper(null, TimeProvider.System, NullLogger.Instance);
+        keeper.Start(new ConfiguredUsers(open, TimeProvider.System).AskAsync, saved);
+
+        (_, Declined? why) = await keeper.ChangeAsync(static document => (document.With("default", UserRules.New), null));
+
+        Assert.True(why is { IsUnknown: true });
+        saved.IsFull = false;
+        while (!AccessDocument.Closes(saved.Read())) await Task.Delay(10, TestContext.Current.CancellationToken);
+    }
+
     private static ForwardedAnswer Answer(int status, AccessDocument? document, int revision) =>
         new(status, [new(Headers.Revision, $"{revision}")], document?.Write(SecuredNode.Key) ?? []);
 
     private sealed class Saved(byte[] bytes) : ISavedAccess
     {
+        public bool IsFull { get; set; }
+
         public byte[]? Read() => bytes;
 
-        public void Write(byte[] document) => bytes = document;
+        public bool TryWrite(byte[] document)
+        {
+            if (IsFull) return false;
+            bytes = document;
+            return true;
+        }
     }
 
     /// <summary>Clocks that the test moves. Timers follow the real time.</summary>

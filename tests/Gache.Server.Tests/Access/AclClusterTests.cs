@@ -1,4 +1,5 @@
 using System.Net;
+using Gache.EndToEnd.Harness;
 using Gache.Server.Hosting;
 using Xunit;
 using static Gache.Server.Tests.Access.AclTests;
@@ -50,6 +51,10 @@ public sealed class AclClusterTests
         await RestartAsync();
         await PlayAsync(PortOf(nodes, 0), Holds);
         await IsRefusedAsync("--requirepass", "--raft-addr", nodes.Raft(0));
+        string mark = Path.Combine(nodes.FolderOf(0), "users-in-redis-conf");
+        await File.WriteAllTextAsync(mark, "", TestContext.Current.CancellationToken);
+        await IsRefusedAsync("gache import --users");
+        File.Delete(mark);
 
         await TypeAsync(0, "", ["key", "new", key]);
         at = [.. at, "--as", key];
@@ -57,6 +62,8 @@ public sealed class AclClusterTests
         await File.WriteAllTextAsync(file, "user default on nopass ~* &* +@all", TestContext.Current.CancellationToken);
         await TypeAsync(0, "default: left out", ["import", "--users", file, "--overwrite", .. at]);
         await PlayAsync(PortOf(nodes, 0), Holds);
+        await TypeAsync(1, "default: different", ["import", "--users", file, "--verify", .. at]);
+        await TypeAsync(1, "gache access sign", ["key", "rotate", key, "--at", nodes.Api(0)]);
         await TypeAsync(0, "", ["backup", backup, .. at]);
         await TypeAsync(1, "App  ~a", ["access", "sign", .. at]);
         await TypeAsync(0, "signed", ["access", "sign", "--yes", .. at]);
@@ -81,6 +88,36 @@ public sealed class AclClusterTests
             await Polling.UntilAsync(() => run.Ended.IsCompleted);
             Assert.Equal(ServerExitCode.Usage, await run.Ended);
             Assert.Contains(advice, run.Errors, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task Requests_from_before_the_first_user_end_when_default_is_restricted()
+    {
+        await using var nodes = new ServerGroup();
+        await nodes.StartWithoutClusterPort(0).IsReadyAsync();
+        var node = IPEndPoint.Parse(nodes.Api(0));
+        using RespClient admin = await RespClient.OpenAsync(node), blocked = await RespClient.OpenAsync(node);
+        using RawConnection watch = await BeginAsync("/watch?key=k"), subscription = await BeginAsync("/redis/subscribe/c");
+        Task<string> pop = blocked.AskLineAsync("BLPOP q 0");
+        await AwaitBlockedAsync(admin);
+        Assert.Equal(["OK", "OK"], await admin.AskLinesAsync("ACL SETUSER a on >p ~* &* +@all", "AUTH a p"));
+        Assert.False(pop.IsCompleted);
+
+        Assert.Equal("OK", await admin.AskLineAsync("ACL SETUSER default off"));
+        await admin.AskLinesAsync("RPUSH q secret", "PUBLISH c secret");
+
+        Assert.StartsWith("-", await pop, StringComparison.Ordinal);
+        Assert.Equal(":1", await admin.AskLineAsync("LLEN q"));
+        await watch.ReadToEndAsync();
+        Assert.Equal(-1, (await subscription.ReadToEndAsync()).AsSpan().IndexOf("secret"u8));
+
+        async Task<RawConnection> BeginAsync(string target)
+        {
+            RawConnection stream = await RawConnection.OpenAsync(node);
+            await stream.SendAsync($"GET {target} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer x\r\nConnection: close\r\n\r\n");
+            await stream.BeginsAsync();
+            return stream;
         }
     }
 

@@ -34,6 +34,7 @@ public sealed partial class AclTests
             LPUSH q job => :1
             LPOP q => -NOPERM
             GET rw => nil
+            GETEX r => -NOPERM
             GETSET rw 1 => -NOPERM
             INCR shop:1 => -NOPERM User Shop@corp has no permissions to run the 'incr' command
             OBJECT ENCODING shop:1 => -NOPERM
@@ -112,6 +113,18 @@ public sealed partial class AclTests
         await PlayAsync(port, "ACL SETUSER a off => OK\nAUTH a new => -WRONGPASS");
         Assert.StartsWith("-NOAUTH", await client.AskLineAsync("LLEN a"), StringComparison.Ordinal);
         Assert.True(await client.IsClosedAsync());
+    }
+
+    [Fact]
+    public async Task A_blocked_command_outlives_the_loss_of_another_right()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient admin = await RespClient.OpenAsync(node.EndPoint), worker = await RespClient.OpenAsync(node.EndPoint);
+        await worker.AskLinesAsync("ACL SETUSER worker on >p ~q* +@all", "AUTH worker p");
+        Task<string> pop = worker.AskLineAsync("BLPOP q1 q2 0");
+        await AwaitBlockedAsync(admin);
+        await admin.AskLinesAsync("ACL SETUSER worker -keys", "RPUSH q2 job");
+        Assert.Equal("""["q2" "job"]""", await pop);
     }
 
     [Fact]
@@ -213,6 +226,7 @@ public sealed partial class AclTests
             ACL SETUSER default on nopass => -ERR a cluster with a key
             ACL SETUSER ann -get => -ERR Error in ACL SETUSER modifier '-get': the user has --observe
             ACL SETUSER ann >more => OK
+            ACL DRYRUN ann GET a => -ERR User 'ann' has prefixes
             ACL SETUSER bob on ~* +get => OK
             AUTH {SecuredNode.TokenOf("ann")} => OK
             GET shop:1 => -NOPERM
@@ -269,6 +283,13 @@ public sealed partial class AclTests
             string command = line.Split(" => ")[0], played = $"{command} => {await client.AskLineAsync(command)}";
             Assert.True(played.StartsWith(line, StringComparison.Ordinal), played);
         }
+    }
+
+    /// <summary>Waits until a command of another client is blocked.</summary>
+    internal static async Task AwaitBlockedAsync(RespClient client)
+    {
+        while (!(await client.AskLineAsync("INFO clients")).Contains("blocked_clients:1", StringComparison.Ordinal))
+            await Task.Delay(1, TestContext.Current.CancellationToken);
     }
 
     private static Task<TestNode> StartWithPasswordAsync()

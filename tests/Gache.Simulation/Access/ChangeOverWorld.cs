@@ -197,13 +197,16 @@ internal sealed class ChangeOverWorld
 
         public byte[]? Read() => saved;
 
-        public void Write(byte[] document) =>
+        public bool TryWrite(byte[] document)
+        {
             (saved, HasSavedSigned) = (document, HasSavedSigned || AccessDocument.SignersOf(document) is [_]);
+            return true;
+        }
 
         public void Forget(byte[]? copy)
         {
             (saved, HasSavedSigned) = (null, false);
-            if (copy is not null) Write(copy);
+            if (copy is not null) TryWrite(copy);
         }
     }
 }
