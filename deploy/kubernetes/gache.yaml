@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: c6a3db3cfea36bad
+# Written by ./render from ../helm. Checksum: d16f249c3b73c31b
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: f667698b0ad4e834
+# Written by ./render from ../helm. Checksum: d5df7f1a54829a23
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

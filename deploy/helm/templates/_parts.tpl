@@ -138,7 +138,7 @@ with_login() {
   export GACHE_PASSWORD="$(sed '1s/^\xef\xbb\xbf//' /login/password | grep -m 1 -viE '^\s*(nopass)?\s*$')"
   {{- end }}
   {{- if and .Values.keySecret (not $user) }}
-  "$@" --as /key/cluster.key
+  "$@" # with the key in GACHE_LOGIN
   {{- else if $tls.secret }}
   {
     {{- if $user }}

@@ -59,6 +59,9 @@ spec:
                   ls -l
               env:
                 - {name: GACHE_AT, value: {{ include "gache.addresses" (list . 1 8000) | quote }}}
+                {{- if $job.Values.keySecret }}
+                - {name: GACHE_LOGIN, value: /key/cluster.key}
+                {{- end }}
               {{- include "gache.container" $job | nindent 14 }}
                 - {name: backups, mountPath: /backups}
           {{- include "gache.volumes" $job | nindent 10 }}
