@@ -111,7 +111,11 @@ internal sealed class FollowRun(IObjectStore store, ClusterTarget target, TimeSp
                     .ConfigureAwait(false);
                 Tell($"copying the cluster to {own.Address}");
                 foreach (Archive other in all.Where(other => other.Address != own.Address && archiver.Whole is null))
-                    Tell($"warning: {other.Address} is of another cluster, and stays as it is. Have the nodes lost their data?");
+                {
+                    Tell($"warning: {other.Address} is of another cluster, and stays as it is until you delete it. "
+                        + "That is expected after a restore. But if the nodes have come up empty, restore it");
+                }
+
                 return archiver;
             }
             catch (ArchiveException trouble)

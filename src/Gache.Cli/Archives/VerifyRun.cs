@@ -42,8 +42,8 @@ internal static class VerifyRun
         foreach ((int number, (Mark first, Mark last)) in found.Spans.Index())
         {
             // A moment is cut a little before its date, and the clocks of the shards differ.
-            string from = PastMoment.NameDate(Math.Min(last.Date + PastMoment.MarginMilliseconds, first.FirstMoment));
-            string to = PastMoment.NameDate(last.Date + PastMoment.MarginMilliseconds);
+            string from = PastMoment.NameDate(Math.Min(last.Date, first.FirstMoment));
+            string to = PastMoment.NameDate(last.Date);
             if (number > 0) yield return $"  a hole until {from}";
             yield return $"  moments from {from} to {to}, the last with {BackupProgress.Number(last.Keys)} keys";
         }

@@ -21,7 +21,9 @@ internal static class FormerOptions
         }
 
         if (options is []) yield break;
-        yield return "The old cluster had these options. Add them, once you have seen that the restored keys fit into the memory:";
+        yield return values.Evict is null
+            ? "The old cluster had these options:"
+            : "The old cluster had these options. Add --evict only when you have seen that the restored keys fit into the memory:";
         yield return Printable.Line($"  {string.Join(' ', options)}");
     }
 

@@ -117,7 +117,7 @@ internal static class RestoreRun
         {
             yield return "Start it:";
             yield return $"  {OwnCommand.Typed} --raft-dir {folder}{key}";
-            yield return "With --raft-addr HOST:PORT others can join it, with empty folders and --raft-join.";
+            yield return "For several nodes, add its usual options. The others need empty folders and --raft-join.";
             yield break;
         }
 

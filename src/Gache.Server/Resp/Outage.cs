@@ -14,6 +14,7 @@ internal sealed partial class Outage(ServerParts node, TimeSpan closeAfter, Time
 
     private long? beganAt;
     private long durationTicks;
+    private bool hasServed; // a new node that waits for the others is no cause for a warning
 
     /// <summary>True if the node can take commands to a leader. A leader that is busy with one command still counts.</summary>
     public bool CanServe => node.Router.Cluster is { RoutesOnly: true } cluster
@@ -32,8 +33,9 @@ internal sealed partial class Outage(ServerParts node, TimeSpan closeAfter, Time
         (long now, bool wasLong, bool wasOut) = (time.GetTimestamp(), IsLong, beganAt is not null);
         beganAt = CanServe ? null : beganAt ?? now;
         Volatile.Write(ref durationTicks, time.GetElapsedTime(beganAt ?? now, now).Ticks);
+        hasServed |= beganAt is null;
         if (closeAfter == TimeSpan.Zero || (beganAt is null && !wasOut)) return;
-        if (IsLong && !wasLong) LogClosing(node.Log, closeAfter.TotalSeconds);
+        if (IsLong && !wasLong) LogClosing(node.Log, hasServed ? LogLevel.Warning : LogLevel.Information, closeAfter.TotalSeconds);
         if (wasLong && !IsLong) LogServing(node.Log);
         foreach (RedisSession session in sessions)
         {
@@ -44,9 +46,9 @@ internal sealed partial class Outage(ServerParts node, TimeSpan closeAfter, Time
         }
     }
 
-    [LoggerMessage(EventId = 575, Level = LogLevel.Warning,
+    [LoggerMessage(EventId = 575,
         Message = "this node could not serve for {Seconds} s, so it closes Redis connections (--close-clients-after). /readyz says why")]
-    private static partial void LogClosing(ILogger log, double seconds);
+    private static partial void LogClosing(ILogger log, LogLevel level, double seconds);
 
     [LoggerMessage(EventId = 576, Level = LogLevel.Information, Message = "this node serves Redis clients again")]
     private static partial void LogServing(ILogger log);

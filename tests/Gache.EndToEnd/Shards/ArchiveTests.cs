@@ -28,7 +28,7 @@ public sealed class ArchiveTests
         Assert.True(archiver.Log.Contains("is of another cluster, and stays as it is"));
 
         string choices = await RunAsync(folder, 64, "restore", "archive", "--raft-dir", "restored");
-        string old = choices.Split('\n').First(static line => !line.Contains("has 0 keys", StringComparison.Ordinal)).Split(' ')[0];
+        string old = choices.Split('\n').Skip(1).First(static line => !line.Contains("has 0 keys", StringComparison.Ordinal)).Split(' ')[0];
         string told = await RunAsync(folder, 0, "restore", old, "--raft-dir", "restored");
         string[] options = told.Split("  --max-memory ")[1].Split('\n')[0].Split([' ', '\''], StringSplitOptions.RemoveEmptyEntries);
         await using var restored = new Node("restored", folder["restored"], null, ["--max-memory", .. options]) { HasRaft = false };
