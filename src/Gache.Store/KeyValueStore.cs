@@ -286,8 +286,7 @@ public sealed partial class KeyValueStore : IDisposable
         table.Capture?.Abandon();
         restore?.Dispose();
         restore = null;
-        filler?.Dispose();
-        filler = null;
+        EndFill();
         table.Clear();
         ResetSlots();
         RestoreSettings(default);
@@ -310,6 +309,13 @@ public sealed partial class KeyValueStore : IDisposable
         if (PhaseOf(slot) != SlotPhase.Importing || (filler ??= new(table, ledger)).Add(slot, records) is not { } revision) return false;
         Revision = Math.Max(Revision, revision);
         return true;
+    }
+
+    /// <summary>Frees the thread and the pages that <see cref="TryFill"/> keeps ready.</summary>
+    internal void EndFill()
+    {
+        filler?.Dispose();
+        filler = null;
     }
 
     /// <summary>Finds the record of a key that has not expired.</summary>

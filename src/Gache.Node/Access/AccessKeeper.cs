@@ -301,6 +301,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// <inheritdoc/>
     public async ValueTask DisposeAsync()
     {
+        if (stop.IsCancellationRequested) return;
         await stop.CancelAsync().ConfigureAwait(false);
         await running.ConfigureAwait(false);
         stop.Dispose();

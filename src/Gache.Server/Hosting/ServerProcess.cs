@@ -203,6 +203,8 @@ internal sealed partial class ServerProcess(
                 + $"with gache import --users. To start without them and without a password, remove {mark}");
         }
 
+        // A DataFolder would create the folder, before the start has checked its ports and its place.
+        if (!File.Exists(Path.Combine(options.RaftDir, SavedAccess.Name))) return (false, null);
         try
         {
             return AccessKeeper.CheckOpenStart(new DataFolder(RealFileSystem.Instance, options.RaftDir).Read(SavedAccess.Name), isJoinable);

@@ -20,6 +20,7 @@ public sealed class BackupLoader
     private readonly KeyValueStore store;
     private readonly SlotSet wanted;
     private readonly DateTimeOffset? restored;
+    private int completeSlots;
 
     /// <summary>Prepares a store that has no keys. It must own the wanted slots.</summary>
     /// <param name="store">The store.</param>
@@ -62,6 +63,7 @@ public sealed class BackupLoader
     public void Withdraw(SlotSet slots)
     {
         slots.Keep(wanted);
+        completeSlots -= slots.Count;
         if (slots.Contains(AccessSlot)) Access = null;
         if (restored is not null && slots.Count > 0) GiveAway(slots); // a check has forgotten them already
     }
@@ -99,6 +101,7 @@ public sealed class BackupLoader
         bool isEmpty = copied.Checksum == 0; // then no records come before this. There may be some of an earlier copy that broke off
         if (store.PhaseOf(slot) != SlotPhase.Importing || (isEmpty && store.RecordCountOf(slot) > 0)) Begin(slot);
         if (store.SlotChecksum(slot) != copied.Checksum || store.KeyCountOf(slot) != copied.Keys) throw Different(slot);
+        if (++completeSlots == wanted.Count) store.EndFill(); // a restore from a pipe holds the stores of all shards
         if (slot == AccessSlot && store.TryGet(slot, ReservedKeys.Access, out ValueRef access)) Access = access.Bytes.ToArray();
         SlotState state = store.SlotAt(slot);
         if (restored is not { } now)

@@ -158,6 +158,25 @@ public sealed class BackupTests
         Assert.Equal(["f", "old"], backup.Output.Lines);
     }
 
+    [Fact]
+    public async Task A_copy_of_a_restored_folder_yields_to_the_one_that_serves_although_it_is_first_in_the_list()
+    {
+        await using Shard old = await Shard.StartAsync(1, Shard.Steady);
+        TestFolder folder = old.Folder;
+        await RunAsync(folder, "backup", folder["file"], "--at", old.First.Api);
+        await RunAsync(folder, "restore", folder["file"], "--raft-dir", folder["restored"]);
+        await using var copying = new ChildProcess("cp", "cp", ["-a", "restored", "copy"], folder.Path);
+        Assert.Equal(0, await copying.ExitAsync());
+        int[] ports = [Ports.Free(), Ports.Free()];
+        string list = string.Join(',', ports.Select(ShardedCluster.Local));
+        await using var restored = new Node("restored", folder["restored"], list) { Port = ports[1] };
+        await restored.StartReadyAsync();
+
+        await using var copy = new Node("copy", folder["copy"], list) { Port = ports[0] };
+        Assert.Equal(73, await copy.Start().ExitAsync());
+        await restored.ReadyAsync();
+    }
+
     /// <summary>
     /// Runs the lines of <c>deploy/systemd/gache-backup.service</c> as systemd does, or the line of <c>deploy/three-machines.md</c> for a container.
     /// </summary>

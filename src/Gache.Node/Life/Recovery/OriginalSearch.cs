@@ -50,7 +50,7 @@ internal sealed class OriginalSearch(ShardNodeOptions options, FolderIdentity wh
                 break;
             }
 
-            // A restored folder has never run, so no other machine keeps its data. The others start only when this node is ready.
+            // A restored folder has never run anywhere, and the others start only when this node is ready.
             if (first is "") break;
             tell(
                 $"the data folder belongs to a node that was the only member of its shard, at {first}. "
@@ -59,6 +59,10 @@ internal sealed class OriginalSearch(ShardNodeOptions options, FolderIdentity wh
             await Task.Delay(AskEvery, options.Time, cancel).ConfigureAwait(false);
             reports = await ask(status.Members.Select(member => member.ApiAddress)).ConfigureAwait(false);
         }
+
+        // If a restored folder was copied, the copy that serves may have writes already. So it wins, whatever the order of the list.
+        foreach ((string address, FolderReport report) in first is "" ? reports : [])
+            if (report.IsLeaderHeard && Runs(reports, address)) throw ForeignFolderException.OfCopy(options.Folder, who, address);
 
         if (Runs(reports, first)) throw ForeignFolderException.OfCopy(options.Folder, who, first!);
         if (first != options.ApiAddress || ElsewhereOf(reports) is not { } present) return;

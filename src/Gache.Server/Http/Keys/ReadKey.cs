@@ -10,7 +10,6 @@ using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
 using Gache.Store;
 using Gache.Store.Commands;
-using Gache.Store.Items;
 using Microsoft.Extensions.Primitives;
 
 namespace Gache.Server.Http.Keys;
