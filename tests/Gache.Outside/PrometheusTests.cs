@@ -21,6 +21,9 @@ public sealed partial class PrometheusTests
         Assert.True(targets.Length > 20);
 
         using RespClient redis = await RespClient.OpenAsync(IPEndPoint.Parse(shard.First.Api));
+        foreach (string report in (string[])["done", $"archive?until={DateTimeOffset.UtcNow.ToUnixTimeMilliseconds()}"])
+            await shard.Client.SendAsync(HttpMethod.Post, $"{shard.First.Url}/backup/{report}");
+
         int written = 0;
         foreach (JsonElement target in targets)
         {

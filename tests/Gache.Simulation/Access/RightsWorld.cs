@@ -105,7 +105,10 @@ internal sealed class RightsWorld(World world, SeededRandom random, WorkloadOpti
     {
         if (world.Network.Conditions != NetworkConditions.Calm && world.Network.Conditions != NetworkConditions.Healed) return null;
         SimulatedShard? shard = world.Shards.Find(one => one.Leader?.Run?.Store?.PhaseOf(Slot) == SlotPhase.Owned);
-        return shard?.Leader is { Process.IsRunning: true } leader && leader.Speed.Slowness == TimeSpan.Zero
+
+        // A new leader answers no read before its first commit, which the loss of large messages can prevent.
+        if (shard?.Leader?.Run?.Core is not { HasCommittedInTerm: true }) return null;
+        return shard.Leader is { Process.IsRunning: true } leader && leader.Speed.Slowness == TimeSpan.Zero
             && shard.Machines.TrueForAll(member => member.Process is { IsRunning: true } && CanReach(member, leader)) ? leader : null;
     }
 
