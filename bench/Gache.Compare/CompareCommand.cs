@@ -65,8 +65,8 @@ internal static class CompareCommand
             if (name == "growth") word.Options.Add(mostCallers);
             if (name is "large" or "backup") word.Options.Add(items);
             if (name == "network") word.Options.Add(roundTrips);
-            if (name is "redis" or "deployed" or "slowdisk" or "memory" or "backup") word.Options.Add(works);
-            if (name is "redis" or "followers" or "stalls") word.Options.Add(beside);
+            if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup") word.Options.Add(works);
+            if (name is "redis" or "deployed" or "secured" or "followers" or "stalls") word.Options.Add(beside);
             word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
 
             word.SetAction(async (parse, _) =>
@@ -97,6 +97,7 @@ internal static class CompareCommand
             "redis", "Compares gache with Valkey and Redis, command by command.", 5, RedisServerMode.RunAsync, 1));
         compare.Subcommands.Add(Word("followers", "Compares clients at a follower and at the leader.", 5, FollowersMode.RunAsync, 1));
         compare.Subcommands.Add(Word("deployed", "Compares three nodes with Valkey and two replicas.", 5, DeployedMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("secured", "Like deployed, with TLS, a password and job queues.", 5, SecuredMode.RunAsync, 1));
         compare.Subcommands.Add(Word("slowdisk", "Like deployed, but each sync takes 2 ms more.", 5, DeployedMode.RunWithSlowDiskAsync, 1));
         compare.Subcommands.Add(Word("disk", "Compares the written bytes and the restart with Valkey's.", 3, DiskMode.RunAsync, 30));
         compare.Subcommands.Add(Word("commands", "Measures mixed pipelines and channels.", 5, CommandsMode.RunAsync, 1));

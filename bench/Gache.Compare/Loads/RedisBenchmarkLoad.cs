@@ -11,7 +11,7 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
     private const int ItemsOfPush = 1_000;
 
     // The tool takes a number of requests and no time. The rate of the last run gives that number.
-    private double perSecond = 10_000 * work.Pipeline;
+    private double perSecond = work.Options.Contains("-k") ? 500 : 10_000 * work.Pipeline;
     private string[] command = work.Command;
 
     /// <summary>Returns the path of the tool.</summary>
@@ -38,11 +38,17 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
     public async Task<(long Requests, double PerSecond)> RunAsync(TimeSpan duration, CancellationToken stop)
     {
         long requests = RequestsIn(duration);
+        return (requests, await SendAsync(requests, stop).ConfigureAwait(false));
+    }
+
+    /// <summary>Sends this many requests, and returns how many were answered in a second.</summary>
+    public async Task<double> SendAsync(long requests, CancellationToken stop)
+    {
         string[] server = address.Split(':');
         string[] arguments =
         [
             "-h", server[0], "-p", server[1], "-c", $"{work.Clients}", "-P", $"{work.Pipeline}", "-r", $"{work.Range}",
-            "-n", $"{requests}", "--csv", .. work.IsForCluster ? ["--cluster"] : (string[])[], .. command,
+            "-n", $"{requests}", "--csv", .. work.IsForCluster ? ["--cluster"] : (string[])[], .. work.Options, .. command,
         ];
 
         // "test","rps","avg_latency_ms",…
@@ -50,10 +56,11 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
         if (line.Split("\",\"") is not [_, string rate, ..] || !double.TryParse(rate, CultureInfo.InvariantCulture, out perSecond))
             throw new CompareException($"{tool} printed no rate for {work.Name} at {address}: {line}");
 
-        return (requests, perSecond);
+        return perSecond;
     }
 
-    private long RequestsIn(TimeSpan duration)
+    /// <summary>Returns the number of requests that take about this long.</summary>
+    public long RequestsIn(TimeSpan duration)
     {
         int atOnce = work.Clients * work.Pipeline;
         return (long)Math.Ceiling(perSecond * duration.TotalSeconds / atOnce) * atOnce;

@@ -54,6 +54,9 @@ internal sealed record RedisWork(string Name, string Title, params string[] Comm
     /// <summary>The number of connections.</summary>
     public int Clients { get; init; } = LoadProgram.Clients;
 
+    /// <summary>Further options of the tool.</summary>
+    public string[] Options { get; init; } = [];
+
     /// <summary>The number of keys that a plain work chooses from.</summary>
     public int Keys { get; init; } = KeyCount;
 

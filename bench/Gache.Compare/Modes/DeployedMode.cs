@@ -1,4 +1,3 @@
-using System.Globalization;
 using Gache.Compare.Loads;
 using Gache.Compare.Report;
 using Gache.Compare.Subjects;
@@ -33,36 +32,13 @@ internal static class DeployedMode
         options.CheckWorks([.. WorksWith(script: "").Select(static work => work.Name)]);
         string tool = RedisBenchmarkLoad.FindTool();
         string circumstances = bench.Circumstances(options);
-        RedisProgram peer = RedisProgram.FindAll().FirstOrDefault(static program => program.HasWaitAof)
-            ?? throw new CompareException("valkey-server is not installed; bench/README.md says where to get it");
-        (MeasuredServer[] servers, string primary) = await peer.StartReplicatedAsync(bench, stop).ConfigureAwait(false);
-        GacheNodes nodes = await GacheNodes.StartAsync(bench, "own", Workbench.Built("GACHE_COMPARE_NODE"), 3, stop).ConfigureAwait(false);
-        int leader = await nodes.LeaderAsync(stop).ConfigureAwait(false);
-        string[] addresses = [primary, nodes.Addresses[leader], nodes.Addresses[(leader + 1) % 3]];
+        ThreeNodes servers = await ThreeNodes.StartAsync(bench, options, secret: null, stop).ConfigureAwait(false);
         string script = "";
-        foreach (string address in addresses) script = await FillAsync(address, stop).ConfigureAwait(false);
-
-        var table = new MarkdownTable(
-            "work", $"{peer.Title}, requests a second", "gache's leader ÷ that", "a follower ÷ that", "CPU a request, us, in this order");
-        foreach (RedisWork work in WorksWith(script).Where(work => options.Works?.Contains(work.Name) ?? true))
-        {
-            RateCell[] cells = [.. addresses.Select(address => CellOf(address, work))];
-            for (int round = 0; round <= options.Rounds; round++)
-            {
-                for (int i = 0; i < cells.Length; i++)
-                    await cells[(i + round) % cells.Length].RunAsync(options.Duration, counts: round > 0, stop).ConfigureAwait(false);
-            }
-
-            table.Add(
-                work.Title, cells[0].PerSecond.ToString("N0", CultureInfo.InvariantCulture),
-                cells[1].RatioTo(cells[0]).Show("0.00"), cells[2].RatioTo(cells[0]).Show("0.00"),
-                string.Join(", ", cells.Select(static cell => cell.Microseconds.ToString("0.0", CultureInfo.InvariantCulture))));
-        }
-
+        foreach (Target target in servers.Targets) script = await FillAsync(target.Address, stop).ConfigureAwait(false);
+        IEnumerable<TargetWork> works = WorksWith(script)
+            .Select(work => new TargetWork(work.Name, work.Title, at => new RedisBenchmarkLoad(tool, at.Address, work)));
+        MarkdownTable table = await servers.MeasureAsync(works, stop).ConfigureAwait(false);
         PerformancePage.Write(bench, options, mode, $"{circumstances} {LoadProgram.Clients} clients unless stated.\n\n{table}");
-
-        RateCell CellOf(string address, RedisWork work) =>
-            new(address, address == primary ? servers : nodes.Processes, new RedisBenchmarkLoad(tool, address, work));
     }
 
     private static RedisWork[] WorksWith(string script) =>

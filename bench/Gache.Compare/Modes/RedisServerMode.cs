@@ -79,7 +79,8 @@ internal sealed class RedisServerMode(Workbench bench, CompareOptions options)
         if (options.Other is { } other) subjects.Add(await StartAsync(Other, other, 3, stop).ConfigureAwait(false));
         foreach (RedisProgram program in programs.Where(static program => program.HasWaitAof))
         {
-            (MeasuredServer[] processes, string address) = await program.StartReplicatedAsync(bench, stop).ConfigureAwait(false);
+            (string address, _, IReadOnlyList<MeasuredServer> processes) =
+                await program.StartReplicatedAsync(bench, stop).ConfigureAwait(false);
             var wire = new RespWire(Keys) { WaitsForReplica = true };
             subjects.Add(new WireSubject(program.Name, "", processes, wire, RedisWork.KeyCount, [address]));
         }

@@ -21,12 +21,18 @@ internal sealed class ClusterSecret : IDisposable
     {
         this.folder = folder;
         File.WriteAllText(KeyFile, key.ToSecretPem());
-        File.WriteAllText(Path.Combine(folder, "cluster.ca"), key.ToAuthorityPem());
+        File.WriteAllText(AuthorityFile, key.ToAuthorityPem());
         Http = new HttpClient(new Login(key).Over(new SocketsHttpHandler())) { Timeout = TimeSpan.FromSeconds(10) };
     }
 
     /// <summary>The file for <c>--cluster-key</c>.</summary>
     public string KeyFile => Path.Combine(folder, "cluster.key");
+
+    /// <summary>The certificate that clients must trust.</summary>
+    public string AuthorityFile => Path.Combine(folder, "cluster.ca");
+
+    /// <summary>The password that clients need; null for none.</summary>
+    public string? Password { get; init; }
 
     /// <summary>Sends requests as an administrator. Their URLs are <c>http://</c>, though they use TLS.</summary>
     public HttpClient Http { get; }

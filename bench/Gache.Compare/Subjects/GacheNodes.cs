@@ -27,7 +27,8 @@ internal sealed class GacheNodes
             .. Addresses.Select((address, n) => (string[])[
                 "--raft-addr", bench.FreeAddress(), "--raft-dir", Path.Combine(bench.Folder, string.Create(CultureInfo.InvariantCulture, $"{name}-{n}")),
                 "-p", address.Split(':')[1], "--log-level", "warn", .. n == 0 ? (string[])[] : ["--raft-join", Addresses[0]],
-                .. secret is null ? (string[])[] : ["--cluster-key", secret.KeyFile]]),
+                .. secret is null ? (string[])[] : ["--cluster-key", secret.KeyFile],
+                .. secret?.Password is { } password ? ["--requirepass", password] : (string[])[]]),
         ];
         processes = new MeasuredServer[count];
     }

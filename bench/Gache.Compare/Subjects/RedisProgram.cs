@@ -3,6 +3,9 @@ using Gache.Compare.Wires;
 
 namespace Gache.Compare.Subjects;
 
+/// <summary>The server that a load is sent to, and all processes that work for it.</summary>
+internal sealed record Target(string Address, string TlsAddress, IReadOnlyList<MeasuredServer> Processes);
+
 /// <summary>An installed server of Valkey or Redis.</summary>
 /// <param name="Name">Its name in <c>--only</c>.</param>
 /// <param name="File">The path of the program.</param>
@@ -44,22 +47,32 @@ internal sealed record RedisProgram(string Name, string File, Version Version)
         return (process, port);
     }
 
-    /// <summary>Starts a primary with two replicas, and waits until all three have synced a write. Returns the primary's address.</summary>
-    public async Task<(MeasuredServer[] Processes, string Address)> StartReplicatedAsync(Workbench bench, CancellationToken stop)
+    /// <summary>Starts a primary with two replicas, and waits until all three have synced a write.</summary>
+    /// <remarks>With a secret, the replicas follow over TLS, and clients need the password.</remarks>
+    public async Task<Target> StartReplicatedAsync(Workbench bench, CancellationToken stop, ClusterSecret? secret = null)
     {
-        (MeasuredServer primary, int port) = await StartAsync(bench, ["--repl-diskless-sync-delay", "0"], stop).ConfigureAwait(false);
+        int tlsPort = bench.FreePort();
+        string? certificate = secret?.WriteServerCertificate();
+        string[] secured = secret is null ? [] :
+        [
+            "--tls-cert-file", certificate!, "--tls-key-file", certificate!, "--tls-ca-cert-file", secret.AuthorityFile,
+            "--tls-auth-clients", "no", "--tls-replication", "yes", "--requirepass", secret.Password!, "--masterauth", secret.Password!,
+        ];
+        string[] leading = ["--repl-diskless-sync-delay", "0", .. secured, .. secret is null ? (string[])[] : ["--tls-port", $"{tlsPort}"]];
+        (MeasuredServer primary, int port) = await StartAsync(bench, leading, stop).ConfigureAwait(false);
         List<MeasuredServer> processes = [primary];
-        string[] following = ["--replicaof", "127.0.0.1", port.ToString(CultureInfo.InvariantCulture)];
+        string[] following = ["--replicaof", "127.0.0.1", $"{(secret is null ? port : tlsPort)}", .. secured];
         while (processes.Count <= Replicas) processes.Add((await StartAsync(bench, following, stop).ConfigureAwait(false)).Process);
 
-        using RespConnection connection = await RespConnection.OpenAsync(Workbench.Local(port), stop).ConfigureAwait(false);
+        using RespConnection connection =
+            await RespConnection.OpenAsync(Workbench.Local(port), stop, secret?.Password).ConfigureAwait(false);
         await Workbench.UntilAsync($"the replicas of {Title} sync", primary, async () =>
         {
             await connection.AskAsync(["SET", "first", "write"], stop).ConfigureAwait(false);
             string synced = await connection.AskAsync(["WAITAOF", "1", $"{Replicas}", "500"], stop).ConfigureAwait(false);
             return synced == $"*2\r\n:1\r\n:{Replicas}\r\n";
         }, stop).ConfigureAwait(false);
-        return ([.. processes], Workbench.Local(port));
+        return new Target(Workbench.Local(port), Workbench.Local(tlsPort), processes);
     }
 
     private static RedisProgram Identify(string file)

@@ -15,11 +15,27 @@ internal sealed class RespConnection(Socket socket) : IDisposable
     public static string Encode(params IReadOnlyCollection<string> args) =>
         $"*{args.Count}\r\n{string.Concat(args.Select(static arg => $"${arg.Length}\r\n{arg}\r\n"))}";
 
-    public static async Task<RespConnection> OpenAsync(string address, CancellationToken stop)
+    public static async Task<RespConnection> OpenAsync(string address, CancellationToken stop, string? password = null)
     {
         var socket = new Socket(SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
         await socket.ConnectAsync(IPEndPoint.Parse(address), stop).ConfigureAwait(false);
-        return new RespConnection(socket);
+        var connection = new RespConnection(socket);
+        if (password is not null) await connection.AskAsync(["AUTH", password], stop).ConfigureAwait(false);
+        return connection;
+    }
+
+    /// <summary>Opens several connections, and logs them in.</summary>
+    public static Task<RespConnection[]> OpenManyAsync(int count, string address, string password, CancellationToken stop) =>
+        Task.WhenAll(Enumerable.Range(0, count).Select(_ => OpenAsync(address, stop, password)));
+
+    /// <summary>Receives and drops this many bytes.</summary>
+    public async Task SkipAsync(long bytes, CancellationToken stop)
+    {
+        while (bytes > 0)
+        {
+            int length = await socket.ReceiveAsync(buffer, stop).ConfigureAwait(false);
+            bytes -= length > 0 ? length : throw new CompareException($"{socket.RemoteEndPoint} has closed a connection");
+        }
     }
 
     public ValueTask<int> SendAsync(byte[] command, CancellationToken stop) => socket.SendAsync(command, stop);

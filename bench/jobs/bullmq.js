@@ -1,8 +1,9 @@
 // Enqueues jobs from 64 callers, does them 64 at a time, and prints the jobs a second from the first enqueue to the last completion.
+// Usage: node bullmq.js PORT PASSWORD JOBS
 const { Queue, Worker } = require('bullmq')
 
-const JOBS = 20000, CALLERS = 64
-const connection = { host: '127.0.0.1', port: Number(process.argv[2]) }
+const JOBS = Number(process.argv[4]), CALLERS = 64
+const connection = { host: '127.0.0.1', port: Number(process.argv[2]), password: process.argv[3] }
 
 async function measure() {
   const queue = new Queue('speed', { connection, defaultJobOptions: { removeOnComplete: true } })

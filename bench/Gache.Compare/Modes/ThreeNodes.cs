@@ -1,0 +1,63 @@
+using System.Globalization;
+using Gache.Compare.Loads;
+using Gache.Compare.Report;
+using Gache.Compare.Subjects;
+
+namespace Gache.Compare.Modes;
+
+/// <summary>A row of the table, with its name in <c>--works</c>.</summary>
+internal sealed record TargetWork(string Name, string Title, Func<Target, ILoad> LoadOf);
+
+/// <summary>Measures works at a primary of Valkey with two replicas, and at the leader and a follower of three nodes.</summary>
+internal sealed class ThreeNodes(RedisProgram peer, List<Target> targets, CompareOptions options)
+{
+    /// <summary>The primary, the leader and a follower. With <c>--other</c>, the leader of that build follows.</summary>
+    public IReadOnlyList<Target> Targets => targets;
+
+    /// <summary>Starts all servers. With a secret they speak TLS to each other, and clients need its password.</summary>
+    public static async Task<ThreeNodes> StartAsync(Workbench bench, CompareOptions options, ClusterSecret? secret, CancellationToken stop)
+    {
+        RedisProgram peer = RedisProgram.FindAll().FirstOrDefault(static program => program.HasWaitAof)
+            ?? throw new CompareException("valkey-server is not installed; bench/README.md says where to get it");
+        List<Target> targets = [await peer.StartReplicatedAsync(bench, stop, secret).ConfigureAwait(false)];
+        await AddAsync("own", Workbench.Built("GACHE_COMPARE_NODE"), count: 2).ConfigureAwait(false);
+        if (options.Other is not null) await AddAsync("other", options.Other, count: 1).ConfigureAwait(false);
+        return new ThreeNodes(peer, targets, options);
+
+        async Task AddAsync(string name, string program, int count)
+        {
+            GacheNodes nodes = await GacheNodes.StartAsync(bench, name, program, 3, stop, secret).ConfigureAwait(false);
+            int leader = await nodes.LeaderAsync(stop).ConfigureAwait(false);
+            for (int n = leader; n < leader + count; n++) targets.Add(new(nodes.Addresses[n % 3], nodes.Addresses[n % 3], nodes.Processes));
+        }
+    }
+
+    /// <summary>Measures the chosen works, and returns their table. The figures of another build are only printed.</summary>
+    public async Task<MarkdownTable> MeasureAsync(IEnumerable<TargetWork> works, CancellationToken stop)
+    {
+        var table = new MarkdownTable(
+            "work", $"{peer.Title}, requests a second", "gache's leader ÷ that", "a follower ÷ that", "CPU a request, us, in this order");
+        var builds = new MarkdownTable("work", "the other leader ÷ the peer", "this leader ÷ the other", "the other's CPU a request, us");
+        foreach (TargetWork work in works.Where(work => options.Works?.Contains(work.Name) ?? true))
+        {
+            RateCell[] cells = [.. targets.Select(target => new RateCell(target.Address, target.Processes, work.LoadOf(target)))];
+            for (int round = 0; round <= options.Rounds; round++)
+            {
+                for (int i = 0; i < cells.Length; i++)
+                    await cells[(i + round) % cells.Length].RunAsync(options.Duration, counts: round > 0, stop).ConfigureAwait(false);
+            }
+
+            table.Add(
+                work.Title, cells[0].PerSecond.ToString("N0", CultureInfo.InvariantCulture),
+                Ratio(cells[1], cells[0]), Ratio(cells[2], cells[0]), string.Join(", ", cells.Take(3).Select(Cost)));
+            if (cells is [_, _, _, var other]) builds.Add(work.Title, Ratio(other, cells[0]), Ratio(cells[1], other), Cost(other));
+        }
+
+        if (options.Other is not null) Console.WriteLine(builds);
+        return table;
+    }
+
+    private static string Ratio(RateCell cell, RateCell by) => cell.RatioTo(by).Show("0.00");
+
+    private static string Cost(RateCell cell) => cell.Microseconds.ToString("0.0", CultureInfo.InvariantCulture);
+}
