@@ -1,8 +1,11 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
+using System.Security.Authentication;
 using Gache.Cluster.Calls.Inbound;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Primitives.Pipes;
+using Gache.Replication.Transport.Wire;
 
 namespace Gache.Cluster.Calls;
 
@@ -49,10 +52,11 @@ public sealed class CallServer : IDisposable
         }
 
         using var deadline = new CancellationTokenSource(CallTimes.Preamble, options.Time);
-        (SecurePipe? secure, string? fault) = await SecurePipe.AcceptAsync(connection, keys.Current, deadline.Token).ConfigureAwait(false);
+        var handshake = new PeerHandshake(keys.Current);
+        (TlsPipe? secure, string? fault) = await SecureAsync(connection, handshake, deadline.Token).ConfigureAwait(false);
         if (secure is null && fault is null) keys.Handshakes.CountClear(SecurePort.Cluster);
         else keys.Handshakes.Count(SecurePort.Cluster, fault is null);
-        using CancellationTokenRegistration dropping = secure is null ? default : keys.WhenDropped(secure.Pair).Register(abort);
+        using CancellationTokenRegistration dropping = secure is null ? default : keys.WhenDropped(handshake.Pair!).Register(abort);
         using (secure)
         {
             if (fault is null) await ServeAsync(secure ?? connection, mayCall: secure is not null || options.AllowClearText, remote, abort, closed).ConfigureAwait(false);
@@ -61,6 +65,26 @@ public sealed class CallServer : IDisposable
             if (fault is not null) abort();
             await connection.Input.CompleteAsync().ConfigureAwait(false);
             await connection.Output.CompleteAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Returns the connection with TLS, or why there is none. Both are null for clear text; nothing was consumed then.</summary>
+    private static async Task<(TlsPipe? Pipe, string? Fault)> SecureAsync(
+        IDuplexPipe connection, PeerHandshake handshake, CancellationToken deadline)
+    {
+        bool isTls = false;
+        try
+        {
+            ReadResult first = await connection.Input.ReadAsync(deadline).ConfigureAwait(false);
+            isTls = TlsGreeting.Is(first.Buffer.FirstSpan);
+            connection.Input.AdvanceTo(first.Buffer.Start);
+            if (!isTls) return (null, null);
+            return (await TlsPipe.AcceptAsync(connection, handshake.ForAcceptor, PipeScheduler.ThreadPool, deadline)
+                .ConfigureAwait(false), null);
+        }
+        catch (Exception e) when (e is AuthenticationException or IOException or OperationCanceledException or ObjectDisposedException)
+        {
+            return (null, isTls ? handshake.Explain(e) : "it did not identify itself in time");
         }
     }
 

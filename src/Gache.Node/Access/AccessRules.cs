@@ -74,7 +74,8 @@ internal sealed class AccessRules
     }
 
     /// <summary>Returns the rights of the owner of a token; null if there is no such token, or if it has ended.</summary>
-    public Grant? Find(ReadOnlySpan<char> token) => byHash.GetValueOrDefault(HashOf(token)) is { HasEnded: false } grant ? grant : null;
+    public Grant? Find(ReadOnlySpan<char> token) =>
+        byHash.Count > 0 && byHash.GetValueOrDefault(HashOf(token)) is { HasEnded: false } grant ? grant : null;
 
     /// <summary>Returns the rights of a user that another node names; null if the token or the user is gone.</summary>
     public Grant? Find(ForwardedLogin login) => login.Token.Length == 0 ? Anyone : Find(login.Name, login.Token);

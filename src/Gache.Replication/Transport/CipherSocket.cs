@@ -19,6 +19,7 @@ internal sealed class CipherSocket(Socket socket) : SequentialStream(FileAccess.
     /// <inheritdoc/>
     public override int Read(Span<byte> buffer)
     {
+        if (buffer.IsEmpty) return 0; // SslStream reads no bytes before each record, which would double the system calls
         while (true)
         {
             if (Deadline is { } deadline && !PeerSocket.Await(socket, SelectMode.SelectRead, deadline)) throw Failed(SocketError.TimedOut);

@@ -66,7 +66,8 @@ internal sealed class ApiHost : IAsyncDisposable
     public IReadOnlyCollection<string> Addresses =>
     [
         .. app.Services.GetRequiredService<IServer>().Features.Get<IServerAddressesFeature>()!.Addresses
-            .Where(address => Settings.Sentinel is not { } sentinel || !address.EndsWith($":{sentinel.Port}", StringComparison.Ordinal)),
+            .Where(address => Settings.Sentinel is not { } sentinel || !address.EndsWith($":{sentinel.Port}", StringComparison.Ordinal))
+            .Select(address => Settings.HasTls ? address.Replace("http://", "https://", StringComparison.Ordinal) : address),
     ];
 
     /// <summary>Binds the port and starts to answer. It refuses keys until <see cref="Serve"/>.</summary>

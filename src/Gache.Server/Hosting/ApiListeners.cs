@@ -1,5 +1,4 @@
 using System.Net;
-using Gache.Node.Access;
 using Gache.Server.Hosting.Sockets;
 using Gache.Server.Http.Requests;
 using Gache.Server.Metrics;
@@ -75,9 +74,6 @@ internal static class ApiListeners
         foreach (IPAddress address in addresses) kestrel.Listen(address, port, Set);
         if (unixSocket is not null) kestrel.ListenUnixSocket(unixSocket, Set);
 
-        Task ServeRedis(ConnectionContext connection) =>
-            redis(connection.Features.Get<ConnectionTrust>() is { IsEncrypted: true } ? LoopConnection.Spread(connection) : connection);
-
         Task ServeHttp(ConnectionContext connection, ConnectionDelegate http)
         {
             Keepalive.Set(connection, Keepalive.FewProbes);
@@ -89,7 +85,8 @@ internal static class ApiListeners
             listen.Protocols = HttpProtocols.Http1; // clients use HTTP/2 only over TLS, and its many requests on one connection would evade the limits
             listen.Use(next => async connection =>
             {
-                Keepalive.Set(connection, Keepalive.ManyProbes); // an idle Redis client outlasts a short outage of the network
+                // An idle Redis client outlasts a short outage of the network. A loop's sockets inherit this from their listener.
+                if (connection is not LoopConnection) Keepalive.Set(connection, Keepalive.ManyProbes);
                 counters.ConnectionOpened();
                 try
                 {
@@ -103,7 +100,7 @@ internal static class ApiListeners
                 }
             });
             if (security is not null) ApiTls.Use(listen, security);
-            listen.Use(http => new ProtocolChoice(ServeRedis, c => ServeHttp(c, http), kestrel.Limits.RequestHeadersTimeout)
+            listen.Use(http => new ProtocolChoice(redis, c => ServeHttp(c, http), kestrel.Limits.RequestHeadersTimeout)
             {
                 SilentSince = isSentinel ? null : clients.SilentSince,
             }.ServeAsync);

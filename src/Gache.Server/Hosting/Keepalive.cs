@@ -26,7 +26,13 @@ internal static class Keepalive
     /// <param name="probes">The connection ends after this many unanswered probes in a row.</param>
     public static void Set(ConnectionContext connection, int probes = FewProbes)
     {
-        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is not { AddressFamily: not AddressFamily.Unix } socket) return;
+        if (connection.Features.Get<IConnectionSocketFeature>()?.Socket is { AddressFamily: not AddressFamily.Unix } socket)
+            Set(socket, probes);
+    }
+
+    /// <summary>Sets the probes of a TCP socket.</summary>
+    public static void Set(Socket socket, int probes)
+    {
         try
         {
             socket.SetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive, true);

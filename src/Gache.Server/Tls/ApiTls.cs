@@ -5,12 +5,12 @@ using System.Security.Authentication;
 using Gache.Node.Access;
 using Gache.Node.Problems;
 using Gache.Primitives.Keys;
+using Gache.Primitives.Pipes;
 using Gache.Replication.Transport.Wire;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.AspNetCore.Server.Kestrel.Core;
-using Microsoft.AspNetCore.Server.Kestrel.Https;
 
 namespace Gache.Server.Tls;
 
@@ -24,30 +24,10 @@ internal static class ApiTls
         ProblemTable.ClearText, "ask with https:// and --cacert cluster.ca, or the CA of the node's own certificate");
 
     /// <summary>Adds TLS to a listener.</summary>
-    public static void Use(ListenOptions listen, ApiSecurity security)
-    {
-        // The next middleware after TLS. A connection in clear text skips TLS and goes there at once.
-        ConnectionDelegate? http = null;
-        HandshakeCounters handshakes = security.Handshakes;
-        listen.Use(tls => connection => ChooseAsync(connection, tls, http!, handshakes));
-        listen.UseHttps(new TlsHandshakeCallbackOptions { OnConnection = context => new(OptionsFor(security, context)), HandshakeTimeout = HandshakeTimeout });
-        listen.Use(next => http = async connection =>
-        {
-            bool isTls = connection.Features.Get<ITlsConnectionFeature>() is not null;
-            if (connection.Features.Get<HandshakeThreads.Handshake>() is { } handshake) await handshake.End();
-            PeerHandshake? owner = isTls ? connection.Features.Get<PeerHandshake>() : null;
-            if (isTls) handshakes.Count(SecurePort.Api, hasSucceeded: true);
-            connection.Features.Set(connection.Features.Get<ClientHandshake>()?.Trust ?? new ConnectionTrust(isTls, owner?.Pair)
-            {
-                Refusal = isTls || security.TakesClearTextAt(connection.LocalEndPoint) ? null : ClearText,
-            });
-            using CancellationTokenRegistration dropping = owner is null ? default : security.Keys!.WhenDropped(owner.Pair).Register(connection.Abort);
-            await next(connection).ConfigureAwait(false);
-        });
-    }
+    public static void Use(ListenOptions listen, ApiSecurity security) =>
+        listen.Use(next => connection => ServeAsync(connection, security, next));
 
-    private static async Task ChooseAsync(ConnectionContext connection, ConnectionDelegate tls, ConnectionDelegate http,
-        HandshakeCounters handshakes)
+    private static async Task ServeAsync(ConnectionContext connection, ApiSecurity security, ConnectionDelegate next)
     {
         bool isTls;
         CancellationToken stopping = connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.ConnectionClosedRequested ?? default;
@@ -64,38 +44,80 @@ internal static class ApiTls
             return; // the client sent nothing
         }
 
-        if (!isTls) handshakes.CountClear(SecurePort.Api);
-        else
-        {
-            HandshakeThreads.Handshake handshake = HandshakeThreads.Shared.Begin(connection.Transport);
-            connection.Features.Set(handshake);
-            connection.Transport = handshake;
-        }
-
-        await (isTls ? tls : http)(connection).ConfigureAwait(false);
-        if (connection.Features.Get<ConnectionTrust>() is null) handshakes.Count(SecurePort.Api, hasSucceeded: false); // the handshake failed, so HTTP never began
+        await (isTls ? ServeTlsAsync(connection, security, next) : ServeClearTextAsync(connection, security, next)).ConfigureAwait(false);
     }
 
-    private static SslServerAuthenticationOptions OptionsFor(ApiSecurity security, TlsHandshakeCallbackContext context)
+    private static Task ServeClearTextAsync(ConnectionContext connection, ApiSecurity security, ConnectionDelegate next)
     {
-        string? name = context.ClientHelloInfo.ServerName;
+        security.Handshakes.CountClear(SecurePort.Api);
+        Declined? refusal = security.TakesClearTextAt(connection.LocalEndPoint) ? null : ClearText;
+        connection.Features.Set(new ConnectionTrust(IsEncrypted: false, Pair: null) { Refusal = refusal });
+        return next(connection);
+    }
+
+    private static async Task ServeTlsAsync(ConnectionContext connection, ApiSecurity security, ConnectionDelegate next)
+    {
+        using TlsPipe? pipe = await AcceptAsync(connection, security).ConfigureAwait(false);
+        await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // leaves the threads for handshakes
+        security.Handshakes.Count(SecurePort.Api, hasSucceeded: pipe is not null);
+        if (pipe is null) return;
+        PeerHandshake? owner = connection.Features.Get<PeerHandshake>();
+        connection.Features.Set(connection.Features.Get<ClientHandshake>()?.Trust ?? new ConnectionTrust(IsEncrypted: true, owner?.Pair));
+        connection.Features.Set<ITlsConnectionFeature>(new TlsConnectionFeature()); // requests get the scheme https
+        using CancellationTokenRegistration dropping =
+            owner is null ? default : security.Keys!.WhenDropped(owner.Pair).Register(connection.Abort);
+        (IDuplexPipe encrypted, connection.Transport) = (connection.Transport, pipe);
+        try
+        {
+            await next(connection).ConfigureAwait(false);
+            await pipe.Output.CompleteAsync().ConfigureAwait(false);
+        }
+        finally
+        {
+            connection.Transport = encrypted;
+        }
+    }
+
+    /// <summary>Answers the handshake. Returns null if it fails.</summary>
+    private static async Task<TlsPipe?> AcceptAsync(ConnectionContext connection, ApiSecurity security)
+    {
+        using var late = new CancellationTokenSource(HandshakeTimeout);
+        try
+        {
+            return await TlsPipe.AcceptAsync(connection.Transport, Choose, HandshakeThreads.Shared, late.Token).ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is AuthenticationException or IOException or OperationCanceledException)
+        {
+            return null;
+        }
+
+        SslServerAuthenticationOptions Choose(string? name)
+        {
+            SslServerAuthenticationOptions options = OptionsFor(security, connection, name);
+            options.ApplicationProtocols ??= [SslApplicationProtocol.Http11];
+            return options;
+        }
+    }
+
+    private static SslServerAuthenticationOptions OptionsFor(ApiSecurity security, ConnectionContext connection, string? name)
+    {
         if (PeerName.IsPeer(name))
         {
             // The caller then sees a node without the key, and not one with a wrong certificate.
             if (security.Keys is null) throw new AuthenticationException("this node runs without --cluster-key");
             var handshake = new PeerHandshake(security.Keys.Current);
-            context.Connection.Features.Set(handshake);
+            connection.Features.Set(handshake);
             return handshake.ForAcceptor(name);
         }
 
         var options = new SslServerAuthenticationOptions
         {
-            ServerCertificateContext = security.Certificates.Of(name, (context.Connection.LocalEndPoint as IPEndPoint)?.Address),
+            ServerCertificateContext = security.Certificates.Of(name, (connection.LocalEndPoint as IPEndPoint)?.Address),
             EnabledSslProtocols = security.Options.Protocols,
         };
         if (security.Options.ClientCertificates == ClientCertificates.Off) return options;
         var client = new ClientHandshake(security.Options, security.Certificates.Authorities!);
-        context.Connection.Features.Set(client);
+        connection.Features.Set(client);
         client.AddTo(options);
         return options;
     }

@@ -7,7 +7,7 @@ using Microsoft.AspNetCore.Connections.Features;
 namespace Gache.Server.Hosting.Sockets;
 
 /// <summary>A client's socket, as HTTP, TLS and the Redis protocol see it.</summary>
-internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSocketFeature, IDuplexPipe
+internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSocketFeature, IDuplexPipe, ILoopSocket
 {
     /// <summary>How often a connection that ends checks, within its timeout, whether the client still reads.</summary>
     private const int ChecksOfProgress = 12;
@@ -31,15 +31,13 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
 
     /// <summary>Begins to receive and send.</summary>
     /// <param name="id">The name of the connection in logs.</param>
-    /// <param name="socket">An accepted socket. The connection closes it.</param>
+    /// <param name="socket">An accepted socket that does not block. The connection closes it.</param>
     /// <param name="loop">Reports its events.</param>
     /// <param name="spreadLoop">Reports them after <see cref="Spread"/>.</param>
     /// <param name="pipes">The memory for sending, and the bound of both directions.</param>
     public LoopConnection(string id, Socket socket, SocketLoop loop, SocketLoop spreadLoop, PipeOptions pipes)
         : base(id)
     {
-        socket.Blocking = false;
-        if (socket.AddressFamily != AddressFamily.Unix) socket.NoDelay = true;
         (Socket, this.loop, this.spreadLoop, file) = (socket, loop, spreadLoop, (int)socket.Handle);
         (LocalEndPoint, RemoteEndPoint, ConnectionClosed) = (socket.LocalEndPoint, socket.RemoteEndPoint, closed.Token);
         (input, output, Transport) = (new(socket, (int)pipes.PauseWriterThreshold), new(socket, pipes), this);
@@ -90,7 +88,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         return new ConnectionResetException(cause.Message, cause);
     }
 
-    /// <summary>Continues what has waited for these events.</summary>
+    /// <inheritdoc/>
     public void Handle(SocketEvents events)
     {
         if ((events & (SocketEvents.Readable | SocketEvents.Ended)) != 0) input.Receive(mayEnd: (events & SocketEvents.Ended) != 0);
@@ -170,10 +168,10 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     private void EndSending(Exception? fault)
     {
         if (fault?.InnerException is not SocketException { SocketErrorCode: SocketError.ConnectionReset or SocketError.Shutdown })
-            Close(fault);
+            Close(fault, mayWait: fault is not null || !input.HasEnded);
     }
 
-    private void Close(Exception? fault)
+    private void Close(Exception? fault, bool mayWait = true)
     {
         output.SendFlushed(); // it may tell the client why
         Exception reason = fault ?? new ConnectionAbortedException("this node has closed the connection");
@@ -192,7 +190,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         Socket.Dispose();
 
         // The caller may hold a lock, and reads and flushes continue on the thread that ends their wait.
-        ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.EndWaits(), this, preferLocal: false);
+        if (mayWait) ThreadPool.UnsafeQueueUserWorkItem(static connection => connection.EndWaits(), this, preferLocal: false);
     }
 
     private void EndWaits()

@@ -39,8 +39,14 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IDisposable
         try
         {
             Socket socket = UnixSocket?.Bind(endpoint) ?? SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
+            if (socket.AddressFamily != AddressFamily.Unix)
+            {
+                socket.NoDelay = true; // accepted sockets inherit these options, which saves each of them five system calls
+                Keepalive.Set(socket, Keepalive.ManyProbes);
+            }
+
             socket.Listen(Backlog);
-            return new(new Listener(socket, this));
+            return new(new LoopListener(socket, loops[0], Serve));
         }
         catch (SocketException e) when (e.SocketErrorCode == SocketError.AddressAlreadyInUse)
         {
@@ -63,39 +69,5 @@ internal sealed class LoopTransport : IConnectionListenerFactory, IDisposable
             number.ToString(CultureInfo.InvariantCulture), socket, first, loops[number % loops.Length], pipes);
         connection.Start();
         return connection;
-    }
-
-    private sealed class Listener(Socket listening, LoopTransport transport) : IConnectionListener
-    {
-        public EndPoint EndPoint { get; } = listening.LocalEndPoint!;
-
-        public async ValueTask<ConnectionContext?> AcceptAsync(CancellationToken cancellationToken = default)
-        {
-            while (true)
-            {
-                Socket? socket = null;
-                try
-                {
-                    socket = await listening.AcceptAsync(cancellationToken).ConfigureAwait(false);
-                    return transport.Serve(socket);
-                }
-                catch (Exception e) when (e is ObjectDisposedException or SocketException { SocketErrorCode: SocketError.OperationAborted })
-                {
-                    return null; // the port was closed
-                }
-                catch (SocketException)
-                {
-                    socket?.Dispose(); // the client has left already
-                }
-            }
-        }
-
-        public ValueTask UnbindAsync(CancellationToken cancellationToken = default) => DisposeAsync();
-
-        public ValueTask DisposeAsync()
-        {
-            listening.Dispose();
-            return default;
-        }
     }
 }

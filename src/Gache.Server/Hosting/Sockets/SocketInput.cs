@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using System.Threading.Tasks.Sources;
+using Gache.Primitives.Pipes;
 
 namespace Gache.Server.Hosting.Sockets;
 
@@ -34,6 +35,9 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
 
     /// <summary>Completes when no further byte will come.</summary>
     public Task Ended => ended.Task;
+
+    /// <summary>True if no further byte will come. No read waits then.</summary>
+    public bool HasEnded => Volatile.Read(ref hasEnded);
 
     private bool HasResult => bytes.Unexamined > 0 || isCancelled || hasEnded;
 

@@ -3,6 +3,13 @@ using Gache.Replication.Requests;
 
 namespace Gache.Server.Hosting.Sockets;
 
+/// <summary>A connection or a listener, as its loop sees it.</summary>
+internal interface ILoopSocket
+{
+    /// <summary>Continues the work that has waited for these events. It must not block.</summary>
+    void Handle(SocketEvents events);
+}
+
 /// <summary>A thread that serves sockets. It receives their requests, and gives the answers that the replica hands back to it.</summary>
 internal sealed class SocketLoop : CallerThread, IDisposable
 {
@@ -13,7 +20,7 @@ internal sealed class SocketLoop : CallerThread, IDisposable
     private const int PollsBeforeWork = 8;
 
     private readonly Epoll epoll = new();
-    private readonly ConcurrentDictionary<int, LoopConnection> connections = new(); // by the number of their file
+    private readonly ConcurrentDictionary<int, ILoopSocket> connections = new(); // by the number of their file
     private readonly Lock gate = new(); // nobody wakes a loop that has closed its files
     private Thread? worker; // the loop's thread, while it is in deferred work
     private bool isStopping;
@@ -25,7 +32,7 @@ internal sealed class SocketLoop : CallerThread, IDisposable
 
     /// <summary>Reports the events of a socket to its connection, until <see cref="Remove"/>.</summary>
     /// <exception cref="IOException">The system allows no more.</exception>
-    public void Add(int file, LoopConnection connection)
+    public void Add(int file, ILoopSocket connection)
     {
         connections[file] = connection; // first, because an event may come at once
         epoll.Add(file, SocketEvents.Readable | SocketEvents.Writable | SocketEvents.Ended);
@@ -36,7 +43,7 @@ internal sealed class SocketLoop : CallerThread, IDisposable
 
     /// <summary>Passes an open socket on. The other loop reports its present state first, so no event is lost.</summary>
     /// <exception cref="IOException">The system allows no more.</exception>
-    public void HandOver(int file, LoopConnection connection, SocketLoop to)
+    public void HandOver(int file, ILoopSocket connection, SocketLoop to)
     {
         to.Add(file, connection);
         epoll.Remove(file);
@@ -116,7 +123,7 @@ internal sealed class SocketLoop : CallerThread, IDisposable
         {
             // An event of a closed socket may reach the next one with its number. That costs it one try.
             (int file, SocketEvents events) = epoll[i];
-            if (connections.TryGetValue(file, out LoopConnection? connection)) connection.Handle(events);
+            if (connections.TryGetValue(file, out ILoopSocket? connection)) connection.Handle(events);
         }
 
         HeldSends.End();

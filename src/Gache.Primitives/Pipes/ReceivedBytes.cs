@@ -1,10 +1,10 @@
 using System.Buffers;
 
-namespace Gache.Server.Hosting.Sockets;
+namespace Gache.Primitives.Pipes;
 
 /// <summary>The bytes that a client has sent and its connection has not consumed. Its owner must lock it.</summary>
 /// <remarks>The arrays are never used again. So a small request takes only its own size, and no bytes change under a reader.</remarks>
-internal struct ReceivedBytes
+public struct ReceivedBytes
 {
     /// <summary>Bytes that follow others get an array of at least this size. So single bytes cannot take much memory (P10).</summary>
     private const int LeastFollowingBytes = 4 * 1024;
