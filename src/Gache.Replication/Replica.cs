@@ -706,14 +706,16 @@ public sealed class Replica : ITransportEvents
                 transfer.Continue();
                 CheckFollowerReads();
                 TakeRequests();
+                rehearser.ReleaseTries(ItemWaits);
                 NextProposal proposal = Propose();
                 DrainCore();
                 PerformOutputs();
                 ulong applied = state.AppliedIndex;
                 more = Apply() || proposal == NextProposal.AtOnce || (proposal == NextProposal.AfterApply && state.AppliedIndex != applied);
                 more |= waits.SeeChanges() && (writes.Count > 0 || reads.Count > 0);
-                ItemWaits.SeeChanges();
                 areReadsLeft = !expiry.HoldsReads && reads.ServeConfirmed(inSlices: state.AppliedIndex == applied && writes.Count == 0);
+                ItemWaits.SeeChanges(); // after the reads, because the answer to a try ends its turn
+                more |= rehearser.ReleaseTries(ItemWaits); // if a turn has ended, they go before requests of the next step
                 while (inspections.TryDequeue(out Action<bool>? look)) look(!state.IsLoading);
                 Observe();
                 isLent = !state.HasEnded && (applier.TryLend() || (proposal == NextProposal.LongRequest && rehearser.TryLend()));

@@ -70,7 +70,8 @@ internal sealed class CommandRunner
     /// <summary>Gives open operations straight to this node's replica, if its shard has all their slots. It uses no other thread.</summary>
     /// <remarks>If an operation stays open, all later ones do (P14). They need <see cref="RunAsync"/>.</remarks>
     /// <returns>A task that completes on a thread that must not block.</returns>
-    public async ValueTask TryOwnReplicaAsync(IShard own, List<CommandOperation> operations, ReadLevel level)
+    public async ValueTask TryOwnReplicaAsync(
+        IShard own, List<CommandOperation> operations, ReadLevel level, CancellationToken gone = default)
     {
         var calls = new CommandCall[operations.Count];
         for (int i = 0; i < calls.Length; i++)
@@ -83,7 +84,7 @@ internal sealed class CommandRunner
         }
 
         using var share = new BudgetShare(Replies);
-        ShardRequest request = RequestOf(calls, share, level, isLong: false, default);
+        ShardRequest request = RequestOf(calls, share, level, isLong: false, gone);
         await request.RunAsync(own, operations[0].Permit).ConfigureAwait(false);
         ShardResult[] ends = request.End();
         int handedBack = DeferHandedBack(operations, ends, out _);
@@ -93,6 +94,18 @@ internal sealed class CommandRunner
             if (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown)) return;
             operations[i].End(ends[i]);
         }
+    }
+
+    /// <summary>Does <see cref="TryOwnReplicaAsync"/> for one small call if this node leads, with the checks of its rights (P13).</summary>
+    /// <returns>A task that completes on a thread that must not block. An operation that stays open needs <see cref="RunAsync"/>.</returns>
+    public async ValueTask TryAsLeaderAsync(IShard own, CommandOperation operation, CancellationToken gone)
+    {
+        operation.MakeCall();
+        if (own.Status.Role != ReplicaRole.Leader || operation.Bytes > SharedRequests.MaxBytes) return;
+        List<CommandOperation> alone = [operation];
+        await ShardOperation.AuthorizeAsync(alone).ConfigureAwait(false);
+        if (!operation.IsDone) await TryOwnReplicaAsync(own, alone, ReadLevel.Linearizable, gone).ConfigureAwait(false);
+        await ShardOperation.AuthorizeAsync(alone).ConfigureAwait(false);
     }
 
     /// <summary>Sends a few open operations to this follower's leader, in one request with those of other connections.</summary>

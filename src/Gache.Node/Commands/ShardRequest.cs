@@ -49,6 +49,7 @@ internal sealed class ShardRequest : StoreRequest
         (IsReadOnly, IsLong, Level, Term, Abandoned) = (!isLong, isLong, level, term, abandoned);
         for (int i = 0; i < calls.Length; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
         if (calls is [{ Slot: >= 0 and var slot }, ..]) FirstSlot = slot;
+        if (calls is [var only]) Arrival = only.Options.Arrival;
     }
 
     /// <summary>The calls.</summary>
@@ -89,7 +90,6 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>Ends the request that has run, and returns a result for each call.</summary>
     public ShardResult[] End()
     {
-        if (calls[0].Options.Arrival != 0) waits?.EndTurn(calls[0].Options.Arrival);
         if (IsLong) Parts.Stops.Ended(calls[0], StoppedFor, EffectBytes, ends[0].Value.Length);
         if (trace is not null && Refusal is null) trace.Show();
         if (Refusal is not { } refusal) return ends;

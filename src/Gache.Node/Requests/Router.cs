@@ -219,6 +219,9 @@ internal sealed class Router
     /// <summary>Leaves the caller's thread, which has other requests to answer.</summary>
     public HandOver Yield() => new(handOver);
 
+    /// <summary>Continues on the socket loop that has received a request. Without one, it does <see cref="Yield"/>.</summary>
+    public HandOver ReturnTo(CallerThread? caller) => new(caller is null ? handOver : caller.HandBack);
+
     /// <summary>Lets other requests arrive. A socket loop goes on when it has read all its sockets.</summary>
     /// <param name="caller">The calling thread; null unless it is a socket loop.</param>
     public HandOver Gather(CallerThread? caller) => new(caller is null ? AfterOthers ?? handOver : caller.Defer);

@@ -232,9 +232,8 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     public async Task<CommandOperation> CallAsync(Permit permit, CommandCall call)
     {
         CommandOperation operation = new CommandOperation { Deadline = Deadline }.Begin(permit, call);
-        using CancellationTokenSource calls = Deadline.LimitCalls();
         if (host.Shard is not { } own) operation.End(ShardResult.Error(RedisErrors.Starting));
-        else if (Deadline.MayStart()) await host.Runner.RunAsync(own, [operation], Deadline.MayStart, calls.Token).ConfigureAwait(false);
+        else await RunAsync(own, operation).ConfigureAwait(false);
         if (!operation.IsDone) operation.FailAsLate();
         Written.Add(operation);
         RunMicroseconds += call.RunMicroseconds;
@@ -313,6 +312,22 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>Returns true for a read that changes nothing for the commands after it.</summary>
     private bool IsOnlyForReply(RedisCommand? command) =>
         Queue is null && Watch.Count == 0 && command is { IsOnKeys: true, IsWrite: false, Blocking: null, Script: ScriptArgument.None };
+
+    /// <summary>Executes a call while there is time. A transaction first tries the short ways that single commands take.</summary>
+    private async ValueTask RunAsync(IShard own, CommandOperation operation)
+    {
+        using CancellationTokenSource calls = Deadline.LimitCalls();
+        if (operation.Call!.IsTransaction && Deadline.IsFresh)
+        {
+            await host.Runner.TryAsLeaderAsync(own, operation, calls.Token).ConfigureAwait(false);
+            if (!operation.IsDone) await host.Runner.TryOwnLeaderAsync(own, [operation]).ConfigureAwait(false);
+            if (operation.CopiedBytes > host.FlushAt) await host.Router.Yield(); // the reply is copied twice more
+            await ShardOperation.AuthorizeAsync([operation]).ConfigureAwait(false);
+        }
+
+        if (operation.IsDone || !Deadline.MayStart()) return;
+        await host.Runner.RunAsync(own, [operation], Deadline.MayStart, calls.Token).ConfigureAwait(false);
+    }
 
     private async ValueTask FindScriptAsync(RedisCommand command)
     {

@@ -134,6 +134,7 @@ internal static class TransactionCommands
             if (Array.Exists(onKeys, static call => call.Row.ReachOf is not null)) options = options with { Rights = grant.KeyRights };
             var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
             operation = await session.CallAsync(permit, call).ConfigureAwait(false);
+            if (onKeys.Length < queue.Calls.Count) await session.Host.Router.Yield(); // the other commands must not hold the step's thread
             result = operation.Result;
             if (operation.Error is not null || operation.Result.HasWatchedChanged)
             {

@@ -4,6 +4,7 @@ using Gache.Raft.Log;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Replication.Space;
+using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
@@ -34,6 +35,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     private readonly List<RequestOperation> rehearsed = []; // by the present rehearsal
     private readonly Queue<(RequestOperation Request, ulong Index, ulong Term)> proposed = new();
     private readonly Queue<RequestOperation> waitingLong = new();
+    private readonly List<RequestOperation> heldTries = []; // of blocking commands, until those of older commands have come
     private bool awaitsApply; // the next rehearsal begins only when the whole log is applied
     private long rehearsedTick;
     private LongRun? lent;
@@ -58,7 +60,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     public bool HasLent => lent is not null;
 
     /// <summary>True if no request waits, neither for a rehearsal nor for its entry.</summary>
-    public bool IsIdle => waiting.Count + waitingLong.Count + proposed.Count == 0 && lent is null;
+    public bool IsIdle => waiting.Count + waitingLong.Count + heldTries.Count + proposed.Count == 0 && lent is null;
 
     /// <summary>True if the store has the state that the next entry will meet.</summary>
     public bool IsLogApplied => state.AppliedIndex == core.LastIndex;
@@ -93,15 +95,39 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     {
         // A shard below level 3 says so at once. Otherwise such requests would hold up its plain writes for nothing.
         if (state.IsTermApplied && levels.RefusalOf(AnyEffects, 0) is { } tooOld) answers.Refuse(request, tooOld);
+        else if (request.Request is { Arrival: not 0, IsLong: false }) heldTries.Add(request);
         else (request.Request.IsLong ? waitingLong : waiting).Enqueue(request);
+    }
+
+    /// <summary>Queues the tries of blocking commands whose turn has come. A turn that ends holds no other try any more.</summary>
+    /// <returns>True if it has queued one.</returns>
+    public bool ReleaseTries(ItemWaits waits)
+    {
+        int held = heldTries.Count;
+        if (held == 0) return false;
+        heldTries.Sort(static (a, b) => a.Request.Arrival.CompareTo(b.Request.Arrival)); // most were woken in this order
+        for (int before = 0; before != heldTries.Count;)
+        {
+            (before, int kept) = (heldTries.Count, 0);
+            for (int i = 0; i < before; i++)
+            {
+                if (waits.TryBegin(heldTries[i].Request.Arrival)) waiting.Enqueue(heldTries[i]);
+                else heldTries[kept++] = heldTries[i];
+            }
+
+            heldTries.RemoveRange(kept, before - kept);
+        }
+
+        return heldTries.Count < held;
     }
 
     /// <summary>Takes the first request that waits for a rehearsal, or returns null.</summary>
     public RequestOperation? TakeWaiting() =>
-        waiting.TryDequeue(out RequestOperation? request) || waitingLong.TryDequeue(out request) ? request : null;
+        waiting.TryDequeue(out RequestOperation? request) || waitingLong.TryDequeue(out request) ? request : TakeHeld(long.MaxValue);
 
     /// <summary>Takes a waiting request whose deadline is not after a tick, or a long one whose deadline has passed.</summary>
-    public RequestOperation? TakeExpired(long tick) => TakeExpired(waiting, tick) ?? TakeExpired(waitingLong, state.NowTick);
+    public RequestOperation? TakeExpired(long tick) =>
+        TakeExpired(waiting, tick) ?? TakeHeld(tick) ?? TakeExpired(waitingLong, state.NowTick);
 
     /// <summary>
     /// Rehearses as many waiting requests as fit, and proposes their entry. Call this only if <see cref="CanFollowLog"/>.
@@ -224,6 +250,19 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
 
     private static RequestOperation? TakeExpired(Queue<RequestOperation> queue, long tick) =>
         queue.TryPeek(out RequestOperation? first) && first.DeadlineTick <= tick ? queue.Dequeue() : null;
+
+    private RequestOperation? TakeHeld(long tick)
+    {
+        for (int i = 0; i < heldTries.Count; i++)
+        {
+            RequestOperation held = heldTries[i];
+            if (held.DeadlineTick > tick) continue;
+            heldTries.RemoveAt(i);
+            return held;
+        }
+
+        return null;
+    }
 
     private void TakeProposed()
     {

@@ -34,11 +34,15 @@ internal sealed class Answers(RequestLimits limits, ReplicaCounters counters, St
     /// <summary>Called for each request that had waited for a condition and is answered.</summary>
     public Action<WaitingRequest> Decided { get; set; } = static _ => { };
 
+    /// <summary>Called with the arrival of each blocking command whose try is answered.</summary>
+    public Action<long> Tried { get; set; } = static _ => { };
+
     /// <summary>Adds an operation that has its answer.</summary>
     public void Add(Operation operation)
     {
         answers.Add(operation);
         Load = Load.With(operation);
+        if (operation is RequestOperation { Request.Arrival: not 0 and long arrival }) Tried(arrival);
     }
 
     /// <summary>Answers an operation with a refusal.</summary>

@@ -68,6 +68,9 @@ public abstract class CallerThread
         if (!Interlocked.Exchange(ref isWoken, true)) Wake();
     }
 
+    /// <summary>Lets this thread continue a method, together with its next answers. Any thread may call it.</summary>
+    public void HandBack(Action continuation) => HandBack(new Continuation(this, continuation));
+
     /// <summary>Lets the thread do some work after it has made the requests that have arrived. Any thread may call it.</summary>
     /// <param name="work">It may block. Its owner must call <see cref="Replace"/> if that lasts.</param>
     public void Defer(Action work)
@@ -118,5 +121,10 @@ public abstract class CallerThread
         }
 
         callers?.ForEach(static caller => caller.Wake());
+    }
+
+    private sealed record Continuation(CallerThread Caller, Action Resume) : IAnswered
+    {
+        public void Complete() => Resume();
     }
 }

@@ -22,8 +22,8 @@ internal sealed class ItemLine(byte[] key, byte[] question)
     /// <summary>The number of commands that were woken, and have not tried yet.</summary>
     public int Turns { get; set; }
 
-    /// <summary>The number of turns in a row that ended without a try.</summary>
-    public int Misses { get; set; }
+    /// <summary>The arrivals of the woken commands whose tries have not begun, in the order in which they must begin.</summary>
+    public LinkedList<long> Awaited => field ??= [];
 
     public bool IsDue { get; set; }
 

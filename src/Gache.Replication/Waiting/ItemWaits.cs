@@ -5,7 +5,7 @@ using Gache.Store.Effects;
 
 namespace Gache.Replication.Waiting;
 
-/// <summary>Wakes blocking commands when their keys have items, the oldest first. Waits begin and turns end on any thread.</summary>
+/// <summary>Wakes blocking commands when their keys have items, the oldest first. Waits begin on any thread.</summary>
 /// <remarks>Only a leader has waits. They are no replicated state: whenever one ends, its node tries again and waits anew.</remarks>
 public sealed class ItemWaits
 {
@@ -18,7 +18,7 @@ public sealed class ItemWaits
     /// <summary>A woken command has this many ticks for its try. Then the next one is woken.</summary>
     private const int TurnTicks = 10;
 
-    /// <summary>This many items are given out one after the other, so that the oldest command surely gets the first.</summary>
+    /// <summary>Tries run in order while a key has at most this many items. A longer queue must not wait for one slow command.</summary>
     private const int ItemsInOrder = 8;
 
     /// <summary>A woken command with up to this many keys has its turn in all their lines. More would stop too many queues.</summary>
@@ -34,7 +34,11 @@ public sealed class ItemWaits
     private long numbers;
     private bool isObserving;
 
-    internal ItemWaits(StepState state, Answers answers) => (this.state, this.answers, applied) = (state, answers, new(state.Store));
+    internal ItemWaits(StepState state, Answers answers)
+    {
+        (this.state, this.answers, applied) = (state, answers, new(state.Store));
+        answers.Tried = EndTurn;
+    }
 
     /// <summary>True if no command waits or has a turn. Read it in the step.</summary>
     public bool IsEmpty => lines.IsEmpty;
@@ -59,9 +63,6 @@ public sealed class ItemWaits
         return isWoken;
     }
 
-    /// <summary>Tells that a woken command has tried, and that the effects of its try are applied.</summary>
-    public void EndTurn(long arrival) => state.Post(() => EndTurn(arrival, hasTried: true));
-
     /// <summary>Returns true if all items of one of a command's keys are due to commands that wait already. Call it in the step.</summary>
     /// <param name="wait">A command that has not tried yet.</param>
     /// <param name="keys">The state, within that command.</param>
@@ -77,11 +78,21 @@ public sealed class ItemWaits
         return false;
     }
 
+    /// <summary>Lets the try of a command begin, unless one that was woken earlier for the same items has yet to try.</summary>
+    /// <remarks>Commands are woken together, and their tries come back in any order. The oldest must still get the first item.</remarks>
+    internal bool TryBegin(long arrival)
+    {
+        if (!turns.TryGetValue(arrival, out LinkedListNode<Turn>? turn)) return true;
+        if (Array.Exists(turn.Value.Places, static place => place.Previous is not null)) return false;
+        turn.Value.LeavePlaces();
+        return true;
+    }
+
     /// <summary>Wakes commands whose keys have changed. Called after apply.</summary>
     internal void SeeChanges()
     {
         if (!isObserving) return;
-        while (turnsByAge.First?.Value is { } oldest && oldest.EndTick <= state.NowTick) EndTurn(oldest.Arrival, hasTried: false);
+        while (turnsByAge.First?.Value is { } oldest && oldest.EndTick <= state.NowTick) EndTurn(oldest.Arrival);
         while (lines.TakeDue() is { } line) Wake(line);
         isObserving = !lines.IsEmpty;
         if (!isObserving) state.Store.StopObserving(lines);
@@ -156,29 +167,30 @@ public sealed class ItemWaits
             return;
         }
 
-        // Each turn without a try lets one more begin. So the commands of a silent node are soon passed.
-        long most = Math.Min(available, Math.Max(1 + line.Misses, available - ItemsInOrder + 1));
-        while (line.Turns < most && line.Count > 0)
+        while (line.Turns < available && line.Count > 0)
         {
             ItemWait next = line.FindFirst().Wait;
             End(next, isWoken: true);
-            EndTurn(next.Arrival, hasTried: true); // two nodes may have chosen the same number
+            EndTurn(next.Arrival); // two nodes may have chosen the same number
 
             // The command may take from any of its keys. So no later command may pass it through the line of another key.
             ItemLine[] held = next.KeyCount <= KeysInOrder ? [.. next.Lines.OfType<ItemLine>()] : [line];
-            var turn = new Turn(next.Arrival, held, state.NowTick + TurnTicks);
+            LinkedListNode<long>[] places =
+                available > ItemsInOrder ? [] : Array.ConvertAll(held, one => one.Awaited.AddLast(next.Arrival));
+            var turn = new Turn(next.Arrival, held, places, state.NowTick + TurnTicks);
             turns.Add(next.Arrival, turnsByAge.AddLast(turn));
             foreach (ItemLine one in held) one.Turns++;
         }
     }
 
-    private void EndTurn(long arrival, bool hasTried)
+    private void EndTurn(long arrival)
     {
         if (!turns.Remove(arrival, out LinkedListNode<Turn>? turn)) return;
         turnsByAge.Remove(turn);
+        turn.Value.LeavePlaces();
         foreach (ItemLine line in turn.Value.Lines)
         {
-            (line.Turns, line.Misses) = (line.Turns - 1, hasTried ? 0 : line.Misses + 1);
+            line.Turns--;
             lines.Check(line);
         }
     }
@@ -200,5 +212,12 @@ public sealed class ItemWaits
     }
 
     /// <summary>The time in which a woken command may try before another one is woken for its item.</summary>
-    private sealed record Turn(long Arrival, ItemLine[] Lines, long EndTick);
+    private sealed record Turn(long Arrival, ItemLine[] Lines, LinkedListNode<long>[] Places, long EndTick)
+    {
+        /// <summary>Lets the tries of later commands begin.</summary>
+        public void LeavePlaces()
+        {
+            foreach (LinkedListNode<long> place in Places) place.List?.Remove(place);
+        }
+    }
 }

@@ -5,6 +5,7 @@ using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Items;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -12,10 +13,12 @@ namespace Gache.Replication.Tests.Replicas;
 /// <summary>Waits for items, and entries that change many of them (P10).</summary>
 public sealed class CollectionTests
 {
+    private const long Refused = -1;
+
     private static readonly byte[] Key = [(byte)'k'];
 
     [Fact]
-    public void Waits_are_woken_by_their_arrival_and_each_after_the_try_of_the_one_before()
+    public void Waits_are_woken_together_and_their_tries_run_in_the_order_of_arrival()
     {
         using var room = Room.OfVoters(3);
         Task<bool> third = Wait(room, arrival: 30), first = Wait(room, arrival: 10), second = Wait(room, arrival: 20);
@@ -23,17 +26,35 @@ public sealed class CollectionTests
         Assert.False(first.IsCompleted);
 
         Push(room, 2);
-        Assert.Equal([true, false, false], [first.IsCompleted, second.IsCompleted, third.IsCompleted]);
-        Pop(room, 1);
-        room.Leader.Replica.ItemWaits.EndTurn(10);
-        room.Settle();
-        Assert.Equal([true, false], [second.IsCompleted, third.IsCompleted]);
-        Pop(room, 1);
-        room.Leader.Replica.ItemWaits.EndTurn(20);
+        Assert.Equal([true, true, false], [first.IsCompleted, second.IsCompleted, third.IsCompleted]);
+        ulong lastIndex = room.Leader.Core.LastIndex;
+        Task<long> early = TryAsync(room, arrival: 20);
+        room.Tick(3);
+        Assert.False(early.IsCompleted);
+        Assert.Equal([2, 1], room.Answered([TryAsync(room, arrival: 10), early], withinTicks: 1));
+        Assert.Equal(lastIndex + 1, room.Leader.Core.LastIndex); // they have shared an entry
         room.Tick(30);
         Assert.False(third.IsCompleted);
         Push(room, 1);
         Assert.True(room.Answered(third, withinTicks: 1));
+    }
+
+    [Fact]
+    public void A_try_waits_for_a_silent_older_command_only_until_that_turn_ends()
+    {
+        using var room = Room.OfVoters(3);
+        Task<long> held = HoldTry(room);
+        Assert.Equal(2, room.Answered(held, withinTicks: 12));
+    }
+
+    [Fact]
+    public void A_held_try_is_answered_once_when_the_leadership_moves()
+    {
+        using var room = Room.OfVoters(3);
+        Task<long> held = HoldTry(room);
+        _ = room.Leader.Replica.TransferLeadershipAsync();
+        Assert.Equal(Refused, room.Answered(held));
+        Assert.All(room.Seats, static seat => Assert.Equal(2, CountAt(seat)));
     }
 
     [Fact]
@@ -54,7 +75,7 @@ public sealed class CollectionTests
         Assert.Equal(Enumerable.Range(0, 150).Select(static i => i < 100), waits.Select(static wait => wait.IsCompleted));
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Four_thousand_waits_share_a_hundred_lines()
     {
         using var room = Room.OfVoters(1);
@@ -86,8 +107,8 @@ public sealed class CollectionTests
         foreach (int arrival in arrivals.Where(static at => at % 3 != 0).Order())
         {
             Assert.Equal(arrival, tasks.Where(static one => one.Key % 3 != 0 && one.Value.IsCompleted).Max(static one => one.Key));
-            waits.EndTurn(arrival);
-            room.Settle();
+            Assert.Equal(1, room.Answered(TryAsync(room, arrival), withinTicks: 1));
+            Push(room, 1);
         }
     }
 
@@ -153,6 +174,31 @@ public sealed class CollectionTests
     private static Task<bool> Wait(Room room, long arrival, int lines = 1) =>
         room.Leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, new ListWait(arrival, lines), CancellationToken.None);
 
+    /// <summary>Wakes two commands, and returns the try of the younger one.</summary>
+    private static Task<long> HoldTry(Room room)
+    {
+        Task<bool>[] waits = [Wait(room, arrival: 1), Wait(room, arrival: 2)];
+        Push(room, 2);
+        Assert.Equal([true, true], room.Answered(waits, withinTicks: 1));
+        Task<long> held = TryAsync(room, arrival: 2);
+        room.Tick(1);
+        Assert.False(held.IsCompleted);
+        return held;
+    }
+
+    /// <summary>Takes an item for a woken command. Returns the number of items that it found.</summary>
+    private static async Task<long> TryAsync(Room room, long arrival)
+    {
+        long found = 0;
+        Change pop = new Change(list =>
+        {
+            found = list.Items;
+            list.RemoveRange(0, 1);
+        }).For(arrival);
+        await room.Leader.Replica.RunAsync(pop).ConfigureAwait(false);
+        return pop.Refusal is null ? found : Refused;
+    }
+
     private static void Push(Room room, int count) => Run(room, list =>
     {
         byte[] place = new byte[sizeof(int)];
@@ -188,6 +234,12 @@ public sealed class CollectionTests
         public override int Count => 1;
 
         public override int Bytes => 1;
+
+        public Change For(long arrival)
+        {
+            Arrival = arrival;
+            return this;
+        }
 
         public override bool Run(AppliedKeys keys, Refusal? noSpace)
         {

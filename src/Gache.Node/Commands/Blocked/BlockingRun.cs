@@ -6,6 +6,7 @@ using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
+using Gache.Replication.Requests;
 
 namespace Gache.Node.Commands.Blocked;
 
@@ -65,6 +66,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         using var late = new CancellationTokenSource(Timeout.InfiniteTimeSpan, router.Time);
         using CancellationTokenRegistration leaving = gone.Register(() => late.CancelAfter(LastTry));
         CancellationToken unblocked = default;
+        CallerThread? caller = CallerThread.Current;
         bool Stays() => !gone.IsCancellationRequested;
         TimeSpan Left() => timeout == 0 ? LongestWait
             : Milliseconds(Math.Min(timeout - router.Time.GetElapsedTime(began).TotalMilliseconds, LongestWait.TotalMilliseconds));
@@ -78,7 +80,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         {
             // The older commands get one turn. This try has not looked at the keys, so another one follows even after the timeout.
             CommandCall call = NextTry();
-            await WaitAsync(own, operation, call, Left() < Pause ? Left() : Pause, [gone]).ConfigureAwait(false);
+            await WaitAsync(own, operation, call, Left() < Pause ? Left() : Pause, caller, [gone]).ConfigureAwait(false);
             operation.Retry(call);
             if (Stays()) await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
         }
@@ -96,7 +98,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             setTrying?.Invoke(false);
             TimeSpan most = Left() < poll ? Left() : poll;
             bool isWoken = MayGoOn()
-                && await WaitAsync(own, operation, call, most, [gone, unblocked, operation.Permit.Ended]).ConfigureAwait(false);
+                && await WaitAsync(own, operation, call, most, caller, [gone, unblocked, operation.Permit.Ended]).ConfigureAwait(false);
 
             while (MayGoOn() && isAway?.Invoke() is true)
                 await Task.Delay(Pause, router.Time, CancellationToken.None).ConfigureAwait(false);
@@ -157,7 +159,8 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         try
         {
             if (!hasPlace || Array.Exists(ends, static end => end.IsCancellationRequested)) operation.Fail(NoTurn);
-            else await runner.RunAsync(own, [operation], mayGoOn, late).ConfigureAwait(false);
+            else await runner.TryAsLeaderAsync(own, operation, late).ConfigureAwait(false);
+            if (!operation.IsDone) await runner.RunAsync(own, [operation], mayGoOn, late).ConfigureAwait(false);
         }
         finally
         {
@@ -166,7 +169,8 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     }
 
     /// <summary>Waits at the leader until the command is woken. If it cannot wait there, pauses and returns false.</summary>
-    private async Task<bool> WaitAsync(IShard own, CommandOperation operation, CommandCall call, TimeSpan most, CancellationToken[] ends)
+    private async Task<bool> WaitAsync(
+        IShard own, CommandOperation operation, CommandCall call, TimeSpan most, CallerThread? caller, CancellationToken[] ends)
     {
         using var timer = new CancellationTokenSource(most, router.Time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource([timer.Token, .. ends]);
@@ -185,7 +189,9 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         TimeSpan waited = router.Time.GetElapsedTime(began);
         if (answer is false && waited < LatestRefusal) await BackOffAsync(own, call, leader, ended.Token).ConfigureAwait(false);
         else if (!isWoken) await PauseAsync(Pause - waited, ended.Token).ConfigureAwait(false);
-        if (!isWoken || leader.Peer is null) await router.Yield(); // this thread may have run the replica's step
+
+        // This thread may have run the replica's step. On their socket loop, woken commands share a batch with its other writes.
+        if (!isWoken || leader.Peer is null) await router.ReturnTo(isWoken ? caller : null);
         return isWoken;
     }
 
