@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Items;
@@ -20,6 +21,12 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
 
     /// <inheritdoc cref="Keyspace.Find"/>
     public StoredKey Find(ReadOnlyMemory<byte> key) => Stored.Find(Databases.KeyOf(Database, key));
+
+    /// <summary>Reads ahead for a command whose arguments are all keys. Call it before each of them, from the index 1 on.</summary>
+    public void ReadAhead(in RespArgs args, int index)
+    {
+        if (index % KeyValueStore.MaxExpected == 1 && args.Count - index > 1 && !IsRefused) Expect(args, index);
+    }
 
     /// <inheritdoc cref="Keyspace.MemoryOf"/>
     public long? MemoryOf(ReadOnlyMemory<byte> key) => Stored.MemoryOf(Databases.KeyOf(Database, key));
@@ -73,4 +80,12 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
 
     /// <inheritdoc cref="Keyspace.Spend"/>
     public void Spend(long bytes) => Stored.Spend(bytes);
+
+    private void Expect(in RespArgs args, int first)
+    {
+        var keys = default(InlineArray16<ReadOnlyMemory<byte>>);
+        int count = Math.Min(KeyValueStore.MaxExpected, args.Count - first);
+        for (int i = 0; i < count; i++) keys[i] = Databases.KeyOf(Database, args[first + i]);
+        Stored.Expect(keys[..count]);
+    }
 }

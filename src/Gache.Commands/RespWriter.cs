@@ -242,6 +242,11 @@ public sealed class RespWriter(IBufferWriter<byte> output)
         int digits;
         if (number is >= 0 and < 10) (digits, to[1]) = (1, (byte)('0' + number));
         else if (number is >= 0 and < 100) (digits, to[1], to[2]) = (2, (byte)('0' + (number / 10)), (byte)('0' + (number % 10)));
+        else if (number is >= 0 and < 1_000)
+        {
+            (uint tens, uint ones) = Math.DivRem((uint)number, 10);
+            (digits, to[1], to[2], to[3]) = (3, (byte)('0' + (tens / 10)), (byte)('0' + (tens % 10)), (byte)('0' + ones));
+        }
         else Utf8Formatter.TryFormat(number, to[1..], out digits);
         to[digits + 1] = (byte)'\r';
         to[digits + 2] = (byte)'\n';

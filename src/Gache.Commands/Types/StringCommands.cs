@@ -109,6 +109,7 @@ public static class StringCommands
         context.Reply.Array(args.Count - 1);
         for (int i = 1; i < args.Count; i++)
         {
+            context.Keys.ReadAhead(args, i);
             if (StoredString.TryFind(context, args[i], out StoredString key)) Reply(context, key);
             else context.Reply.Null();
         }

@@ -7,12 +7,16 @@ namespace Gache.Replication.Reads;
 internal sealed class ReadGathering(TimeProvider time)
 {
     private const int Fewest = 4; // after smaller rounds a wait saves nothing
+    private const int StrayReads = 2;
+    private const int MaxWaits = 3; // in a row, while callers are still coming back
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(1); // it may last as long again until somebody checks
 
     private volatile int last; // the number of reads in the last round
     private volatile int enough;
     private int registered;
-    private long since; // when the round began to wait; 0 while none waits
+    private int registeredBefore; // when the present wait began
+    private int waits; // of the next round
+    private long since; // when the present wait began; 0 while none waits
 
     /// <summary>The number of reads that lets the waiting round begin, or 0 if no round waits. Any thread may read it.</summary>
     public int Enough => enough;
@@ -38,13 +42,21 @@ internal sealed class ReadGathering(TimeProvider time)
     public void Begin(bool isShared)
     {
         last = isShared ? registered : 0;
-        (registered, enough, since) = (0, 0, 0);
+        (registered, enough, since, waits) = (0, 0, 0, 0);
     }
 
     private bool IsTimeUp()
     {
-        if (since == 0) Volatile.Write(ref since, Math.Max(1, time.GetTimestamp()));
-        if (time.GetElapsedTime(since) < LongestWait) return false;
+        if (since != 0 && time.GetElapsedTime(since) < LongestWait) return false;
+
+        // TLS and long replies keep callers busy for longer than one wait. A few stray reads do not prolong it.
+        if (since == 0 || (waits < MaxWaits && registered - registeredBefore > StrayReads))
+        {
+            (waits, registeredBefore) = (waits + 1, registered);
+            Volatile.Write(ref since, Math.Max(1, time.GetTimestamp()));
+            return false;
+        }
+
         last = 0; // the callers did not come back, so the next reads do not wait for them
         return true;
     }

@@ -112,6 +112,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc cref="KeyValueStore.ExpectChanges"/>
     public void Expect(ReadOnlySpan<int> slots) => store.ExpectChanges(slots);
 
+    /// <inheritdoc/>
+    public override void Expect(ReadOnlySpan<ReadOnlyMemory<byte>> keys) => store.Expect(keys);
+
     /// <summary>Begins a command. All its changes stay, or none.</summary>
     /// <param name="slot">The slot that chose this shard for the command.</param>
     /// <param name="outdated">Slots that this shard must not serve, although its log says so (P9); null for none.</param>

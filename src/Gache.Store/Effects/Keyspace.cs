@@ -51,6 +51,12 @@ public abstract class Keyspace
     /// <summary>Returns the date for a script, in microseconds since 1970 (see <see cref="ScriptClock"/>).</summary>
     public virtual ulong NextMicrosecond() => Date * 1_000;
 
+    /// <summary>Announces the keys that are found next, so that the store waits for memory once for all. This is only a hint.</summary>
+    /// <param name="keys">At most <see cref="KeyValueStore.MaxExpected"/> stored keys.</param>
+    public virtual void Expect(ReadOnlySpan<ReadOnlyMemory<byte>> keys)
+    {
+    }
+
     /// <summary>Returns the present state of a key. Its value is valid until the next change of any key.</summary>
     /// <param name="key">A stored key. Its bytes must not change before the request is answered; the same holds for all methods.</param>
     public abstract StoredKey Find(ReadOnlyMemory<byte> key);

@@ -47,6 +47,25 @@ public sealed class ReadGatheringTests
         AssertAnsweredAtOnce(room);
     }
 
+    [Theory]
+    [InlineData(1, 1)]
+    [InlineData(3, 3)]
+    public void The_wait_goes_on_while_callers_come_back_but_at_most_three_times(int readsOfMoment, int expectedMoments)
+    {
+        using Room room = AfterRoundOf(32);
+        Task<ReadAnswer> first = Read(room);
+        int moments = 0;
+        for (; !first.IsCompleted; moments++)
+        {
+            for (int i = 0; i < readsOfMoment; i++) _ = Read(room);
+            room.Time.Advance(Moment);
+            room.Leader.Replica.Look();
+            room.Settle();
+        }
+
+        Assert.Equal(expectedMoments, moments);
+    }
+
     [Fact]
     public void Without_a_millisecond_check_the_next_tick_ends_the_wait()
     {
