@@ -79,7 +79,7 @@ internal sealed class BackupRace(Workbench bench, CompareOptions options, Cancel
     private async Task RestoreAsync(MarkdownTable table)
     {
         string folder = Path.Combine(bench.Folder, "race-restored");
-        List<(double, double)> times = [];
+        List<(double, double)> times = [], copies = [];
         for (int round = 0; round < options.Rounds; round++)
         {
             double restore = await BackupMode.TimeAsync(gache, ["restore", backup, "--raft-dir", folder], stop).ConfigureAwait(false);
@@ -87,9 +87,13 @@ internal sealed class BackupRace(Workbench bench, CompareOptions options, Cancel
             Directory.Delete(folder, recursive: true);
             times.Add((restore + start, await CheckAndEndAsync(await StartValkeyAsync().ConfigureAwait(false)).ConfigureAwait(false)));
             Console.Error.WriteLine($"bench/compare: restores took {times[^1]} s, of which gache's start took {start:0.0} s");
+            string[] copy = [$"if={backup}", $"of={folder}", "bs=1M", "conv=fdatasync", "status=none"];
+            copies.Add((await BackupMode.TimeAsync("dd", copy, stop).ConfigureAwait(false) + start, times[^1].Item2));
+            File.Delete(folder);
         }
 
         AddRow(table, "restore until the first read", times);
+        AddRow(table, "the same, if the restore were only `dd` with a sync", copies);
     }
 
     /// <summary>Checks that a server has all keys, and ends it. Returns the seconds that its start took.</summary>

@@ -192,7 +192,7 @@ internal static class BackupCommand
         try
         {
             // A FIFO opens only when it has a writer, and a signal must end that wait.
-            return await Task.Run(() => UserFile.OpenRead(file, bufferBytes: 1 << 20)).WaitAsync(stop).ConfigureAwait(false);
+            return await Task.Run(() => UserFile.OpenRead(file, bufferBytes: 1 << 16)).WaitAsync(stop).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {

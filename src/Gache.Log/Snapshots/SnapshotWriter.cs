@@ -12,7 +12,7 @@ public sealed class SnapshotWriter : IDisposable
 
     // Syncing much data at once delays the log's sync, which waits for the same disk.
     private const long SyncEveryBytes = 1 << 20;
-    private const long UrgentSyncEveryBytes = 16 << 20; // another node may use the disk
+    private const long UrgentSyncEveryBytes = 64 << 20; // another node may use the disk
 
     private readonly SnapshotFolder folder;
     private readonly SnapshotFileHead head;
