@@ -66,7 +66,7 @@ internal sealed class RefusalHistory(TimeProvider time)
     }
 }
 
-/// <summary>What was refused to whom, in the terms of ACL LOG.</summary>
+/// <summary>A refusal and its user, in the terms of ACL LOG.</summary>
 internal sealed record RefusalCause(string Reason, string Context, string Name, string User);
 
 /// <summary>An entry of ACL LOG. Its times are milliseconds since 1970.</summary>

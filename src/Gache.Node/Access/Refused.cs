@@ -11,7 +11,7 @@ internal static class Refused
     public static readonly Declined Ended = new(
         ProblemTable.LoginUnknown,
         "no user has this name and this token or password: it was mistyped, revoked or replaced, or it has expired. "
-        + "An administrator makes a new one with gache access token NAME");
+        + "An administrator makes a new one with gache access token NAME. A cluster that lost all its data needs gache restore");
 
     /// <summary>Says that a login is not valid, at a node without the cluster's key.</summary>
     public static readonly Declined WrongPassword = new(

@@ -167,9 +167,8 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
         return ProblemAnswer.SendAsync(context, ProblemTable.MethodNotAllowed, detail);
     }
 
-    private void AuditOnlyFirst(HttpContext context)
+    private static void AuditOnlyFirst(HttpContext context)
     {
-        if (!settings.HasLogins) return;
         ConnectionLogin login = ConnectionLogin.Of(context);
         if (login.Archiver == login.Grant) login.IsAudited = false;
         login.Archiver = login.Grant;
