@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Primitives;
 using Gache.Store.Effects;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -82,7 +83,7 @@ public sealed class SetTests
         Assert.Equal(CommandEnd.TooMuchWork, keys.Run(RandomLines.ArgsOf(line.Split(' '))).End);
     }
 
-    [Fact]
+    [ThoroughFact]
     public void A_long_command_reads_or_changes_100_000_members()
     {
         using var keys = new TestKeys { IsLong = true };

@@ -1,4 +1,5 @@
 using Gache.Store.Effects;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -162,7 +163,7 @@ public sealed class SortedSetTests : IDisposable
         Assert.Equal([":100000", ":100000"], [keys.Ask(AddAll("1")), keys.Ask(AddAll("2"))]);
     }
 
-    [Fact]
+    [ThoroughFact]
     public void A_hundred_thousand_members_fit_a_long_command_and_single_ones_cost_little()
     {
         keys.IsLong = true;

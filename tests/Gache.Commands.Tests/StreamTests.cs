@@ -1,4 +1,5 @@
 using Gache.Store.Effects;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -190,7 +191,7 @@ public sealed class StreamTests : IDisposable
         keys.Play("XACK s g 1-0 1-1 => :2 | XDEL s 1-0 => :1 | XTRIM s MAXLEN 0 => :1");
     }
 
-    [Fact]
+    [ThoroughFact]
     public void A_long_command_reads_or_changes_a_hundred_thousand_entries_and_a_small_change_logs_little()
     {
         const int Count = 100_000;

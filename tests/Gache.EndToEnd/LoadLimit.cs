@@ -44,6 +44,8 @@ internal sealed class LoadLimitAttribute : BeforeAfterTestAttribute
     /// <summary>Returns the machine's processor time. It leaves out processes of low priority, such as the simulation in CI.</summary>
     private static TimeSpan ReadBusyTime()
     {
+        // Other systems count as always busy.
+        if (!OperatingSystem.IsLinux()) return TimeSpan.FromMilliseconds(Environment.TickCount64) * Environment.ProcessorCount;
         string[] ticks = File.ReadLines("/proc/stat").First().Split(' ', StringSplitOptions.RemoveEmptyEntries);
         long user = long.Parse(ticks[1], CultureInfo.InvariantCulture), system = long.Parse(ticks[3], CultureInfo.InvariantCulture);
         return TimeSpan.FromMilliseconds((user + system) * MillisecondsOfTick);

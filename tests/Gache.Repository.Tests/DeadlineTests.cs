@@ -12,7 +12,7 @@ public sealed class DeadlineTests
     private const string Hangs = "DEADLINE_TESTS_HANG";
 
     /// <summary>Runs itself in a second process, where it hangs without ever looking at its cancellation token.</summary>
-    [Fact]
+    [ThoroughFact]
     public async Task A_test_that_hangs_fails_at_the_deadline_with_its_name()
     {
         if (Environment.GetEnvironmentVariable(Hangs) is not null) Thread.Sleep(Timeout.Infinite);

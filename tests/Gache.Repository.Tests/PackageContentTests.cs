@@ -1,5 +1,6 @@
 using System.Runtime.Versioning;
 using System.Text.RegularExpressions;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Repository.Tests;
@@ -57,7 +58,7 @@ public sealed partial class PackageContentTests : IDisposable
     }
 
     /// <summary>NuGet writes the platform of a build into the lock file.</summary>
-    [Fact]
+    [ThoroughFact]
     public async Task A_build_for_installing_does_not_use_the_lock_files_of_the_repository()
     {
         string runtime = Path.GetDirectoryName(typeof(object).Assembly.Location)!;

@@ -39,7 +39,7 @@ public sealed class EventSinkTests
     /// <summary>
     /// The JSON text is six times as long as the value. Without pieces, each of several clients would need that much memory.
     /// </summary>
-    [Fact]
+    [ThoroughFact]
     public async Task The_text_of_the_largest_value_is_never_in_memory_as_a_whole_and_each_piece_is_reported()
     {
         byte[][] values = [Encoding.ASCII.GetBytes(new string('\u0001', StoreLimits.MaxValueBytes)), new byte[StoreLimits.MaxValueBytes]];

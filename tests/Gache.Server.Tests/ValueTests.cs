@@ -138,7 +138,7 @@ public sealed class ValueTests
         Assert.Equal(0, node.Shard.Writes);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task A_sender_that_stops_within_its_head_is_cut_off()
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -14,7 +14,7 @@ public sealed class HundredNodesTests(ITestOutputHelper output)
     private const double MostBytesPerSecond = 10_000;
 
     /// <summary>The checks share one cluster, because it takes long to form.</summary>
-    [Fact]
+    [ThoroughFact]
     public void A_hundred_nodes_send_little_and_soon_know_a_change_and_a_death()
     {
         var world = new GossipWorld();

@@ -11,6 +11,7 @@ using Gache.Simulation.Files;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
+using Gache.Tests;
 using Xunit;
 using static Gache.Node.Tests.Life.OldMember;
 
@@ -112,7 +113,7 @@ public sealed class ShardRecoveryTests
     /// The second recovery crashes at each operation in turn, and is tried again. Members of the first shard may come back later. They must
     /// still hear where their data went, or they elect a leader among themselves.
     /// </summary>
-    [Fact]
+    [ThoroughFact]
     public void A_crash_in_a_second_recovery_does_not_make_the_shard_forget_the_first()
     {
         var forgotten = new List<int>();

@@ -262,7 +262,7 @@ public sealed class ChangeHistoryTests : IDisposable
     }
 
     /// <summary>If a reader combined the top of one moment with the end of another, it would get a change twice or miss it.</summary>
-    [Fact]
+    [ThoroughFact]
     public async Task A_look_during_writes_shows_a_single_moment()
     {
         const int Changes = 300_000;

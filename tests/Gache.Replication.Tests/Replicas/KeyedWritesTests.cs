@@ -2,6 +2,7 @@ using System.Text;
 using Gache.Replication.Proposals;
 using Gache.Store.Commands;
 using Gache.Store.Transactions;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -34,7 +35,7 @@ public sealed class KeyedWritesTests
         room.Until("all hold the same", () => room.Seats.Select(seat => (seat.Store.AppliedIndex, seat.Store.Checksum)).Distinct().Count() == 1);
     }
 
-    [Fact]
+    [ThoroughFact]
     public void A_client_with_numbered_keys_writes_for_fifteen_minutes_and_each_write_counts_once()
     {
         using Room room = Room.With(3, Room.ReplicaSizes with { MaxIdempotencyRecords = Most });

@@ -3,6 +3,7 @@ using Gache.Replication.Proposals;
 using Gache.Replication.Transport;
 using Gache.Replication.Transport.Wire;
 using Gache.Store.Commands;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -106,7 +107,7 @@ public sealed class SickLeaderTests : IDisposable
         Assert.InRange(room.Leader.Core.Term, term + 1, term + 2);
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Pauses_of_such_a_load_do_not_keep_the_leadership_moving()
     {
         ulong term = room.Leader.Core.Term;

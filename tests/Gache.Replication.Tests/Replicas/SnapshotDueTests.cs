@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Replication.Proposals;
 using Gache.Store.Commands;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -115,7 +116,7 @@ public sealed class SnapshotDueTests
     }
 
     /// <summary>The refusal says that deletes continue, but there are too few of them to reach a fixed index.</summary>
-    [Fact]
+    [ThoroughFact]
     public void A_follower_with_a_nearly_full_disk_frees_space_after_many_deletions()
     {
         const int Keys = 1_000;

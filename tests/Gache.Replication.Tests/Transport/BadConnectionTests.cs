@@ -2,6 +2,7 @@ using System.Net.Sockets;
 using System.Text;
 using Gache.Replication.Transport;
 using Gache.Replication.Transport.Wire;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Transport;
@@ -31,7 +32,7 @@ public sealed class BadConnectionTests
         Assert.Equal(1, a.Transport.Counters.BadFrames);
     }
 
-    [Fact]
+    [ThoroughFact]
     public void Garbage_on_hundreds_of_connections_disturbs_no_peer_and_leaves_nothing_behind()
     {
         (Peer a, Peer b) = Peer.Pair();

@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Replication.Transport;
 using Gache.Replication.Transport.Inbound;
 using Gache.Replication.Transport.Wire;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Replication.Tests.Transport;
@@ -13,7 +14,7 @@ public sealed class HostileBytesTests
     private static readonly NodeId From = new(11);
     private static readonly NodeId To = new(22);
 
-    [Fact]
+    [ThoroughFact]
     public void Two_hundred_thousand_mangled_frames_crash_nothing_and_take_no_memory()
     {
         const uint Seed = 20261124;

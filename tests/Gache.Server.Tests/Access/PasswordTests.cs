@@ -11,6 +11,7 @@ using Gache.Replication.Node.Founding;
 using Gache.Server.Http;
 using Gache.Server.Http.Cluster;
 using Gache.Server.Resp;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Access;
@@ -189,7 +190,7 @@ public sealed class PasswordTests
         Assert.StartsWith("-WRONGPASS", await client.AskLineAsync("AUTH ann sesame"), StringComparison.Ordinal);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task A_user_has_at_most_two_passwords_and_each_has_its_own_salt()
     {
         await using TestNode node = await SecuredNode.StartAsync(("ann", AccessUser.Nobody));

@@ -3,6 +3,7 @@ using Gache.EndToEnd.Harness;
 using Gache.Server.Tests.Transfer;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Tests;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -100,7 +101,7 @@ public sealed class LongKeyTests
         Assert.Equal(Similar, scanned);
     }
 
-    [Fact]
+    [ThoroughFact]
     public async Task The_longest_key_and_the_largest_value_reach_all_listeners_and_outlive_a_move_a_restart_and_an_export()
     {
         await using var group = new ServerGroup();

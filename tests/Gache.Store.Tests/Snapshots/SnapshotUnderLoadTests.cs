@@ -15,7 +15,7 @@ public sealed class SnapshotUnderLoadTests
     private static readonly byte[] First = StoreDriver.Value(100, 1);
     private static readonly byte[] Longer = StoreDriver.Value(150, 2);
 
-    [Fact]
+    [ThoroughFact]
     public void A_snapshot_during_changes_of_all_keys_has_the_state_at_its_beginning_and_delays_no_apply()
     {
         // The machine may delay any apply beyond the limit, but not the same one each time. So each apply counts with its shortest run.
