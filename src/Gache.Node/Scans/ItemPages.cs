@@ -110,7 +110,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         if (level == ReadLevel.Linearizable && router.ReadsAsFollower(own)) level = ReadLevel.LinearizableAtAnyMember;
         if (level != ReadLevel.Linearizable)
         {
-            await runner.TryOwnReplicaAsync(own, operations, level).ConfigureAwait(false);
+            await runner.TryOwnReplicaAsync(own, operations, level, default).ConfigureAwait(false);
             await router.Yield(); // this thread has run the replica's step
         }
 

@@ -288,7 +288,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         if (!forwarding.IsCompleted) calls.Cancel(); // a silent leader would hold its call until the deadline
         await forwarding.ConfigureAwait(false);
         if (own.Status.IsLeaderless && open.FindAll(static one => !one.IsDone) is [_, ..] left)
-            await host.Runner.TryOwnReplicaAsync(own, left, ReadLevel.Stale).ConfigureAwait(false);
+            await host.Runner.TryOwnReplicaAsync(own, left, ReadLevel.Stale, default).ConfigureAwait(false);
 
         bool MayForward() => !calls.IsCancellationRequested && !own.Status.IsLeaderless && MayGoOn();
     }
