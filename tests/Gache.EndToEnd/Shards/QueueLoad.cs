@@ -47,8 +47,16 @@ internal sealed class QueueLoad : IAsyncDisposable
     public static async Task<QueueLoad> StartAsync(IReadOnlyList<Node> nodes, string token)
     {
         using var caller = new RedisCaller(nodes[0], token);
-        string[] loaded = await caller.RepeatAsync($"SCRIPT LOAD {Script.Replace(' ', '\t')}"); // a space would end the argument
-        return new QueueLoad(nodes, token, loaded[0].Trim('"'), await GrowingCollections.CreateAsync(nodes[0], Tag, token));
+        using var other = new RedisCaller(nodes[^1], token);
+
+        // Without a leader, SCRIPT LOAD succeeds at its own node alone.
+        string hash = "";
+        await Wait.UntilAsync("the shard has stored the script", async () =>
+        {
+            hash = (await caller.RepeatAsync($"SCRIPT LOAD {Script.Replace(' ', '\t')}"))[0].Trim('"'); // a space would end the argument
+            return NumberIn((await other.RepeatAsync($"SCRIPT EXISTS {hash}"))[0]) == 1;
+        });
+        return new QueueLoad(nodes, token, hash, await GrowingCollections.CreateAsync(nodes[0], Tag, token));
     }
 
     /// <summary>Waits until each client at a running node has made progress. So no worker has missed its wake-up.</summary>
