@@ -29,7 +29,8 @@ internal sealed class ReplicaWaits
     private int OfMajority => (own()?.Status.Members.Count(static member => member.Role != "learner") ?? 0) / 2;
 
     /// <summary>Returns how many followers are known to have an acknowledged write, without a question (P1).</summary>
-    public int CertainIn(ShardId shard) => router.IsOtherShard(shard) ? 0 : OfMajority;
+    /// <remarks>At most one: this node may know too many voters, such as both the old and the new ones of a replacement.</remarks>
+    public int CertainIn(ShardId shard) => router.IsOtherShard(shard) ? 0 : Math.Min(1, OfMajority);
 
     /// <summary>Waits for a number of followers, and returns how many have the writes.</summary>
     /// <param name="shard">The shard.</param>
