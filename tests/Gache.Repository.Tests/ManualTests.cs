@@ -51,7 +51,12 @@ public sealed partial class ManualTests
     [InlineData("README.zh.md")]
     public void The_readmes_rates_and_versions_are_the_measured_ones(string readme)
     {
-        foreach (string work in (string[])["`SET`", "`GET`", "`ZRANGE`[^|]*", "`GET` of 50[^|]*", "`SET` of 50[^|]*", "a sliding[^|]*"])
+        string[] works =
+        [
+            "`SET`", "`GET`", "`ZRANGE`[^|]*", "`GET` of 50[^|]*", "`SET` of 50[^|]*", "a sliding[^|]*",
+            "`GET` over TLS", "`SET` over TLS", "jobs of BullMQ", "jobs of Sidekiq",
+        ];
+        foreach (string work in works)
             AssertHas(readme, $"| {Cell(work, 0)} | {Cell(work, 1)} | {Cell(work, 2)} |");
 
         AssertHas(readme, Measured(@"\| work \| (\w+ [\d.]+)"));
