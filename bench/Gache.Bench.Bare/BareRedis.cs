@@ -48,7 +48,7 @@ internal static class BareRedis
     }
 
     /// <summary>Reads a line of a mark and a number, such as <c>*3</c>.</summary>
-    public static bool TryNumber(ref SequenceReader<byte> reader, out int number)
+    private static bool TryNumber(ref SequenceReader<byte> reader, out int number)
     {
         number = 0;
         return reader.TryReadTo(out ReadOnlySpan<byte> line, "\r\n"u8) && Utf8Parser.TryParse(line[1..], out number, out _);

@@ -10,7 +10,7 @@ internal static class Follower
     private const int BufferBytes = 1 << 20;
 
     /// <summary>Serves one leader until the leader closes the connection.</summary>
-    /// <param name="args">The file and the port.</param>
+    /// <param name="args">The file, the port, and a certificate's file (or -).</param>
     public static int Run(string[] args)
     {
         var log = new LogFile(args[0]);
@@ -18,26 +18,22 @@ internal static class Follower
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
         listener.Bind(new IPEndPoint(IPAddress.Loopback, int.Parse(args[1], CultureInfo.InvariantCulture)));
         listener.Listen();
-        using Socket leader = listener.Accept();
-        leader.NoDelay = true;
-        Frame.ReceiveAll(leader, BufferBytes, received =>
+        while (true)
         {
-            (int batchBytes, _) = Frame.ReadHead(received);
-            int length = Frame.HeadBytes + batchBytes;
-            if (received.Length < length) return 0;
-            if (batchBytes == 0)
-            {
-                leader.Send(received[..Frame.HeadBytes]);
-                return length;
-            }
+            Stream leader = PeerStream.Accept(listener, PeerStream.ReadCertificate(args[2]));
+            new Thread(() => Frame.ReceiveAll(leader, BufferBytes, received => Answer(leader, received, log, state))).Start();
+        }
+    }
 
-            ReadOnlySpan<byte> batch = received[Frame.HeadBytes..length];
-            Batch.Check(batch);
-            log.Write(received[..length]);
-            leader.Send(received[..Frame.HeadBytes]);
-            state.Apply(batch);
-            return length;
-        });
-        return 0;
+    private static int Answer(Stream leader, ReadOnlySpan<byte> received, LogFile log, SharedState state)
+    {
+        int length = Frame.HeadBytes + Frame.ReadHead(received).BatchBytes;
+        if (received.Length < length) return 0;
+        ReadOnlySpan<byte> batch = received[Frame.HeadBytes..length];
+        Batch.Check(batch);
+        if (!batch.IsEmpty) log.Write(received[..length]);
+        leader.Write(received[..Frame.HeadBytes]);
+        if (!batch.IsEmpty) state.Apply(batch);
+        return length;
     }
 }

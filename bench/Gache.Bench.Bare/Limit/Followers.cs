@@ -1,34 +1,22 @@
-using System.Net;
-using System.Net.Sockets;
-
 namespace Gache.Bench.Bare.Limit;
 
 /// <summary>The processes that hold copies. One answer is enough: the leader and one of two followers are a majority.</summary>
-internal sealed class Followers
+/// <param name="answered">Called with the number of each answer, on the thread that received it.</param>
+internal sealed class Followers(Action<long> answered)
 {
     private const int BufferBytes = 4096;
-    private static readonly TimeSpan DialInterval = TimeSpan.FromMilliseconds(20);
 
     private readonly Lock sending = new();
-    private readonly List<Socket> sockets = [];
+    private readonly List<Stream> streams = [];
 
     /// <summary>Whether this server has no followers.</summary>
-    public bool IsEmpty => sockets.Count == 0;
+    public bool IsEmpty => streams.Count == 0;
 
-    /// <summary>
-    /// Called for each answer, on the thread that received it. The arguments are whether it answers a batch, and its number.
-    /// </summary>
-    public required Action<bool, long> Answered { get; init; }
-
-    /// <summary>Connects to followers on these local ports, and waits until they listen.</summary>
-    public void Dial(IEnumerable<int> ports)
+    /// <summary>Adds a follower, and begins to receive its answers.</summary>
+    public void Add(Stream stream)
     {
-        foreach (int port in ports)
-        {
-            sockets.Add(Dial(port));
-            Socket socket = sockets[^1];
-            new Thread(() => Receive(socket)) { IsBackground = true }.Start();
-        }
+        streams.Add(stream);
+        new Thread(() => Frame.ReceiveAll(stream, BufferBytes, Take)) { IsBackground = true }.Start();
     }
 
     /// <summary>Sends a frame to all.</summary>
@@ -36,36 +24,13 @@ internal sealed class Followers
     {
         lock (sending)
         {
-            foreach (Socket socket in sockets) socket.Send(frame);
+            foreach (Stream stream in streams) stream.Write(frame);
         }
     }
 
-    private static Socket Dial(int port)
+    private int Take(ReadOnlySpan<byte> received)
     {
-        while (true)
-        {
-            var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp) { NoDelay = true };
-            try
-            {
-                socket.Connect(IPAddress.Loopback, port);
-                return socket;
-            }
-            catch (SocketException)
-            {
-                socket.Dispose();
-                Thread.Sleep(DialInterval); // retries until the follower listens
-            }
-        }
-    }
-
-    private void Receive(Socket socket)
-    {
-        Frame.ReceiveAll(socket, BufferBytes, received =>
-        {
-            (int batchBytes, long number) = Frame.ReadHead(received);
-            Answered(batchBytes > 0, number);
-            return Frame.HeadBytes;
-        });
-        Environment.Exit(1); // with a follower missing, the figures would be wrong
+        answered(Frame.ReadHead(received).Number);
+        return Frame.HeadBytes;
     }
 }

@@ -1,5 +1,4 @@
 using System.Buffers.Binary;
-using System.Net.Sockets;
 
 namespace Gache.Bench.Bare.Limit;
 
@@ -24,17 +23,17 @@ internal static class Frame
     public static (int BatchBytes, long Number) ReadHead(ReadOnlySpan<byte> from) =>
         ((int)BinaryPrimitives.ReadInt64LittleEndian(from), BinaryPrimitives.ReadInt64LittleEndian(from[sizeof(long)..]));
 
-    /// <summary>Receives frames until the other side closes the connection.</summary>
-    /// <param name="socket">A blocking socket.</param>
+    /// <summary>Receives frames. It ends the process when the other side closes, because the figures would be wrong without it.</summary>
+    /// <param name="stream">A blocking stream.</param>
     /// <param name="bufferBytes">At least the length of the longest frame.</param>
     /// <param name="take">
     /// Gets the received bytes, at least a whole head. It returns how many it has used, or 0 if the frame is not complete yet.
     /// </param>
-    public static void ReceiveAll(Socket socket, int bufferBytes, Func<ReadOnlySpan<byte>, int> take)
+    public static void ReceiveAll(Stream stream, int bufferBytes, Func<ReadOnlySpan<byte>, int> take)
     {
         byte[] buffer = new byte[bufferBytes];
         int filled = 0;
-        while (socket.Receive(buffer.AsSpan(filled)) is var received and > 0)
+        while (stream.Read(buffer.AsSpan(filled)) is var received and > 0)
         {
             filled += received;
             int at = 0;
@@ -42,5 +41,7 @@ internal static class Frame
             buffer.AsSpan(at, filled - at).CopyTo(buffer);
             filled -= at;
         }
+
+        Environment.Exit(1);
     }
 }

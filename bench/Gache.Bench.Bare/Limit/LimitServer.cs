@@ -9,7 +9,7 @@ namespace Gache.Bench.Bare.Limit;
 /// <summary>
 /// Shows the highest speed that this way to serve can reach. It has the server's HTTP with the promised headers, writes that share a sync,
 /// reads that share a round to the followers, and the server's store. It has no terms, elections, sessions, watches or recovery. Batches do
-/// not overlap, and a round waits behind a sync, so measure reads or writes, but not both at once.
+/// not overlap.
 /// </summary>
 internal static class LimitServer
 {
@@ -22,30 +22,16 @@ internal static class LimitServer
     public static int Run(string[] args)
     {
         InlineHost.Prepare();
-        SharedWrites? writes = null;
-        SharedRounds? rounds = null;
-        var followers = new Followers
-        {
-            Answered = (isBatch, number) =>
-            {
-                if (isBatch) writes!.Synced(number);
-                else rounds!.Answered(number);
-            },
-        };
-        using var state = new SharedState();
-        writes = new SharedWrites(new LogFile(args[0]), followers, state);
-        rounds = new SharedRounds(followers);
-        if (args[1] != "-") followers.Dial(args[1].Split(',').Select(port => int.Parse(port, CultureInfo.InvariantCulture)));
-        new Thread(writes.Run) { IsBackground = true }.Start();
-        if (!followers.IsEmpty) new Thread(rounds.Run) { IsBackground = true }.Start();
-        return InlineHost.Run(args[2..], context => HttpMethods.IsGet(context.Request.Method) ? GetAsync(context, state, followers.IsEmpty ? null : rounds) : PostAsync(context, writes));
+        using var shard = new LimitShard(args[0], args[1], certificate: null);
+        return InlineHost.Run(
+            args[2..], context => HttpMethods.IsGet(context.Request.Method) ? GetAsync(context, shard) : PostAsync(context, shard.Writes));
     }
 
-    private static async Task GetAsync(HttpContext context, SharedState state, SharedRounds? rounds)
+    private static async Task GetAsync(HttpContext context, LimitShard shard)
     {
         byte[] key = KeyOf(context);
-        if (rounds is not null) await rounds.ConfirmAsync();
-        if (state.Read(key, out ulong revision) is not { } value)
+        await shard.ConfirmAsync();
+        if (shard.State.Read(key, out ulong revision) is not { } value)
         {
             context.Response.StatusCode = StatusCodes.Status404NotFound;
             return;

@@ -1,3 +1,5 @@
+using System.Buffers;
+using System.IO.Pipelines;
 using Gache.Store;
 
 namespace Gache.Bench.Bare.Limit;
@@ -35,6 +37,21 @@ internal sealed class SharedState : IDisposable
             bool isFound = store.TryGet(key, out ValueRef value);
             revision = isFound ? value.Revision : 0;
             return isFound ? value.Bytes.ToArray() : null;
+        }
+    }
+
+    /// <summary>Writes the values of keys as replies of Redis.</summary>
+    public void Read(ReadOnlySpan<ReadOnlyMemory<byte>> keys, PipeWriter replies)
+    {
+        const int Ahead = KeyValueStore.MaxExpected;
+        lock (gate)
+        {
+            for (int i = 0; i < keys.Length; i++)
+            {
+                if (keys.Length > 1 && i % Ahead == 0) store.Expect(keys[i..Math.Min(keys.Length, i + Ahead)]);
+                if (store.TryGet(keys[i].Span, out ValueRef value)) LimitSession.WriteBulk(replies, value.Bytes);
+                else replies.Write("$-1\r\n"u8);
+            }
         }
     }
 

@@ -44,11 +44,20 @@ internal static class SecuredMode
             new("zrange", "`ZRANGE` of 100 with scores such as 7501.5", at =>
                 Load(at.Address, 50, ["ZRANGE", "board", "0", "99", "WITHSCORES"])),
             new("publish", "`PUBLISH` to 200 subscribers", at =>
-                new BroadcastLoad(Load(at.Address, 50, ["PUBLISH", BroadcastLoad.Channel, Value]), at.Address, Password)),
+                new BroadcastLoad(Load(at.Address, 50, ["PUBLISH", BroadcastLoad.Channel, Value]), at.Address, Password))
+            {
+                HasLimit = false,
+            },
             new("brpop", "jobs: 10 clients `LPUSH`, 30 `BRPOP`", at => new ListJobsLoad(
                 Load(at.Address, 10, ["LPUSH", "jobs", Value]), Load(at.Address, 30, ["BRPOP", "jobs", "0"]))),
-            new("stream", "jobs: 10 clients `XADD`, 30 `XREADGROUP` and `XACK`", at => new StreamJobsLoad(at.Address, Password)),
-            new("bullmq", "jobs of BullMQ", at => new LibraryJobsLoad("node", Path.Combine(jobs, "bullmq.js"), at.Address, Password)),
+            new("stream", "jobs: 10 clients `XADD`, 30 `XREADGROUP` and `XACK`", at => new StreamJobsLoad(at.Address, Password))
+            {
+                HasLimit = false,
+            },
+            new("bullmq", "jobs of BullMQ", at => new LibraryJobsLoad("node", Path.Combine(jobs, "bullmq.js"), at.Address, Password))
+            {
+                HasLimit = false,
+            },
             new("sidekiq", "jobs of Sidekiq", at => new LibraryJobsLoad("ruby", Path.Combine(jobs, "sidekiq.rb"), at.Address, Password)),
         ];
 

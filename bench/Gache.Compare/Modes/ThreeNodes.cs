@@ -6,13 +6,18 @@ using Gache.Compare.Subjects;
 namespace Gache.Compare.Modes;
 
 /// <summary>A row of the table, with its name in <c>--works</c>.</summary>
-internal sealed record TargetWork(string Name, string Title, Func<Target, ILoad> LoadOf);
+internal sealed record TargetWork(string Name, string Title, Func<Target, ILoad> LoadOf)
+{
+    /// <summary>False if the limit server lacks the commands of this work.</summary>
+    public bool HasLimit { get; init; } = true;
+}
 
 /// <summary>Measures works at a primary of Valkey with two replicas, and at the leader and a follower of three nodes.</summary>
-internal sealed class ThreeNodes(RedisProgram peer, List<Target> targets, CompareOptions options)
+internal sealed class ThreeNodes(RedisProgram peer, List<Target> targets, Target? limit, CompareOptions options)
 {
     /// <summary>The primary, the leader and a follower. With <c>--other</c>, the leader of that build follows.</summary>
-    public IReadOnlyList<Target> Targets => targets;
+    /// <remarks>With a secret, the limit server is the last.</remarks>
+    public IReadOnlyList<Target> Targets => limit is null ? targets : [.. targets, limit];
 
     /// <summary>Starts all servers. With a secret they speak TLS to each other, and clients need its password.</summary>
     public static async Task<ThreeNodes> StartAsync(Workbench bench, CompareOptions options, ClusterSecret? secret, CancellationToken stop)
@@ -22,7 +27,8 @@ internal sealed class ThreeNodes(RedisProgram peer, List<Target> targets, Compar
         List<Target> targets = [await peer.StartReplicatedAsync(bench, stop, secret).ConfigureAwait(false)];
         await AddAsync("own", Workbench.Built("GACHE_COMPARE_NODE"), count: 2).ConfigureAwait(false);
         if (options.Other is not null) await AddAsync("other", options.Other, count: 1).ConfigureAwait(false);
-        return new ThreeNodes(peer, targets, options);
+        Target? limit = secret is null ? null : await StartLimitAsync(bench, secret, stop).ConfigureAwait(false);
+        return new ThreeNodes(peer, targets, limit, options);
 
         async Task AddAsync(string name, string program, int count)
         {
@@ -35,26 +41,54 @@ internal sealed class ThreeNodes(RedisProgram peer, List<Target> targets, Compar
     /// <summary>Measures the chosen works, and returns their table. The figures of another build are only printed.</summary>
     public async Task<MarkdownTable> MeasureAsync(IEnumerable<TargetWork> works, CancellationToken stop)
     {
+        string[] limitColumn = limit is null ? [] : ["the limit server ÷ that"];
         var table = new MarkdownTable(
-            "work", $"{peer.Title}, requests a second", "gache's leader ÷ that", "a follower ÷ that", "CPU a request, us, in this order");
+        [
+            "work", $"{peer.Title}, requests a second", "gache's leader ÷ that", "a follower ÷ that", .. limitColumn,
+            "CPU a request, us, in this order",
+        ]);
         var builds = new MarkdownTable("work", "the other leader ÷ the peer", "this leader ÷ the other", "the other's CPU a request, us");
         foreach (TargetWork work in works.Where(work => options.Works?.Contains(work.Name) ?? true))
         {
-            RateCell[] cells = [.. targets.Select(target => new RateCell(target.Address, target.Processes, work.LoadOf(target)))];
+            IReadOnlyList<Target> asked = work.HasLimit ? Targets : targets;
+            RateCell[] cells = [.. asked.Select(target => new RateCell(target.Address, target.Processes, work.LoadOf(target)))];
             for (int round = 0; round <= options.Rounds; round++)
             {
                 for (int i = 0; i < cells.Length; i++)
                     await cells[(i + round) % cells.Length].RunAsync(options.Duration, counts: round > 0, stop).ConfigureAwait(false);
             }
 
+            RateCell[] ofLimit = cells[targets.Count..];
             table.Add(
+            [
                 work.Title, cells[0].PerSecond.ToString("N0", CultureInfo.InvariantCulture),
-                Ratio(cells[1], cells[0]), Ratio(cells[2], cells[0]), string.Join(", ", cells.Take(3).Select(Cost)));
-            if (cells is [_, _, _, var other]) builds.Add(work.Title, Ratio(other, cells[0]), Ratio(cells[1], other), Cost(other));
+                Ratio(cells[1], cells[0]), Ratio(cells[2], cells[0]),
+                .. limitColumn.Select(_ => work.HasLimit ? Ratio(ofLimit[0], cells[0]) : ""),
+                string.Join(", ", cells.Take(3).Concat(ofLimit).Select(Cost)),
+            ]);
+            if (options.Other is not null) builds.Add(work.Title, Ratio(cells[3], cells[0]), Ratio(cells[1], cells[3]), Cost(cells[3]));
         }
 
         if (options.Other is not null) Console.WriteLine(builds);
         return table;
+    }
+
+    private static async Task<Target> StartLimitAsync(Workbench bench, ClusterSecret secret, CancellationToken stop)
+    {
+        const string Name = Contestants.LimitRedis;
+        (string program, string certificate) = (Workbench.Built("GACHE_COMPARE_BARE"), secret.WriteServerCertificate());
+        int port = bench.FreePort();
+        int[] ports = [bench.FreePort(), bench.FreePort()];
+        string address = Workbench.Local(port);
+        MeasuredServer[] processes =
+        [
+            bench.Start(Name, program, Name, LogOf(port), string.Join(',', ports), certificate, "--urls", $"http://{address}"),
+            .. ports.Select(each => bench.Start(Name, program, "follow", LogOf(each), $"{each}", certificate)),
+        ];
+        await Contestants.ListensAsync(processes[0], port, stop).ConfigureAwait(false);
+        return new Target(address, address, processes);
+
+        string LogOf(int port) => Path.Combine(bench.Folder, $"{Name}-{port}.entries");
     }
 
     private static string Ratio(RateCell cell, RateCell by) => cell.RatioTo(by).Show("0.00");

@@ -49,7 +49,7 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
         {
             const string What = "the same connections, gache's store, and one log file with a thread of its own; each SET synced";
             string log = Path.Combine(bench.Folder, $"{LimitRedis}.log");
-            subjects.Add(await StartBareRedisAsync(LimitRedis, What, stop, "limit-redis", log).ConfigureAwait(false));
+            subjects.Add(await StartBareRedisAsync(LimitRedis, What, stop, "limit-redis", log, "-", "-").ConfigureAwait(false));
         }
 
         return subjects;
@@ -71,7 +71,7 @@ internal sealed class Contestants(Workbench bench, CompareOptions options, KeySp
         string program = Workbench.Built("GACHE_COMPARE_BARE");
         string File(int n) => Path.Combine(bench.Folder, string.Create(CultureInfo.InvariantCulture, $"{name}-{n}.log"));
         int[] ports = [.. Enumerable.Range(0, followers).Select(_ => bench.FreePort())];
-        MeasuredServer[] copies = [.. ports.Select((each, n) => bench.Start(name, program, "follow", File(n + 1), Number(each)))];
+        MeasuredServer[] copies = [.. ports.Select((each, n) => bench.Start(name, program, "follow", File(n + 1), Number(each), "-"))];
         int port = bench.FreePort();
         MeasuredServer process = bench.Start(name, program, "limit", File(0), followers == 0 ? "-" : string.Join(',', ports.Select(Number)), "--urls", $"http://{Workbench.Local(port)}");
         await ListensAsync(process, port, stop).ConfigureAwait(false);
