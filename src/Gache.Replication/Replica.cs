@@ -1060,6 +1060,7 @@ public sealed class Replica : ITransportEvents
     private bool Apply()
     {
         bool isLeft = applier.Apply();
+        if (rehearser.IsLogApplied) parts.Pacer.Applied();
         if (state.IsLoading) return false;
         state.Settings.NoteStored(store.Settings.Cluster);
         Evictor.Follow(state, space, rehearser);

@@ -59,7 +59,7 @@ internal sealed class SystemThreads : INodeThreads
         public void Start(Replica replica)
         {
             driven = replica;
-            Pacer.Start(replica, writer);
+            Pacer.Start(replica, writer, time);
             writer.Start();
             ticker = new Ticker("gache ticker", replica.TickBriefly, () => replica.QuietTicks, ReplicaOptions.Tick, time)
             {

@@ -7,11 +7,15 @@ namespace Gache.Replication.Proposals;
 internal sealed class Pacer
 {
     private const int Plenty = 256; // with so many writes a sync costs each of them little, and a longer wait would leave the disk idle
+    private const int Fewest = 4; // fewer clients would wait at random
+    private const int Unknown = int.MaxValue;
 
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(1);
 
     private readonly object gate = new(); // a monitor: nothing to dispose
     private readonly Action syncOnCaller;
+    private readonly WriteGathering gathering = new();
+    private TimeProvider? time;
     private Replica? replica;
     private LogWriterThread? log;
     private volatile int lastBatch;
@@ -19,7 +23,7 @@ internal sealed class Pacer
     private CallerThread? syncing; // while it has borrowed the log
     private int callerTicks; // since a caller was left the last batch
     private bool isLeftToCaller;
-    private bool isGathered;
+    private volatile int returnedAt; // with this many waiting writes, most of those clients are back; unknown until they are answered
     private int waiting; // writes queued and not proposed
     private int wakeAt;  // the log writer waits for this many writes; 0 while it does not wait
 
@@ -37,7 +41,7 @@ internal sealed class Pacer
         log?.RecentBatchTime < LongestWait && Math.Max(lastBatch, Volatile.Read(ref waiting)) < Plenty ? Writer.Caller : null;
 
     /// <summary>Begins to pace the writes of a replica to its log.</summary>
-    public void Start(Replica paced, LogWriterThread writer) => (replica, log) = (paced, writer);
+    public void Start(Replica paced, LogWriterThread writer, TimeProvider clock) => (replica, log, time) = (paced, writer, clock);
 
     /// <summary>Records that writes were queued. Any thread may call it.</summary>
     public void Arrived(int count)
@@ -45,11 +49,7 @@ internal sealed class Pacer
         int now = Interlocked.Add(ref waiting, count);
         int wanted = Volatile.Read(ref wakeAt);
         if (wanted == 0 || now < wanted) return;
-        lock (gate)
-        {
-            isGathered = true;
-            Monitor.Pulse(gate);
-        }
+        lock (gate) Monitor.Pulse(gate);
     }
 
     /// <summary>Leaves the queued writes to a caller's thread, which proposes and syncs them after it has polled its sockets.</summary>
@@ -69,7 +69,19 @@ internal sealed class Pacer
     public void Taken(int left, int batch)
     {
         Volatile.Write(ref waiting, left);
-        lastBatch = batch;
+        (lastBatch, returnedAt) = (batch, Unknown);
+    }
+
+    /// <summary>Records that all batches are applied, so that their clients get their answers. Called by the step.</summary>
+    public void Applied()
+    {
+        if (returnedAt != Unknown) return;
+        lock (gate)
+        {
+            returnedAt = Volatile.Read(ref waiting) + Math.Max(1, lastBatch * 7 / 8);
+            if (wakeAt == Unknown) Interlocked.Exchange(ref wakeAt, returnedAt);
+            if (wakeAt != 0 && Volatile.Read(ref waiting) >= wakeAt) Monitor.Pulse(gate);
+        }
     }
 
     /// <summary>Forgets the last batch and its caller, and frees a caller that is syncing. Called by the step.</summary>
@@ -91,8 +103,9 @@ internal sealed class Pacer
     public void Complete(Durable durable)
     {
         isCompleting = true;
+        int queued = Volatile.Read(ref waiting);
         replica!.LogCompleted(durable);
-        if (CallerThread.Current is null && SyncingCaller is null) Wait(enough: Math.Min(lastBatch * 7 / 8, Plenty));
+        if (CallerThread.Current is null && SyncingCaller is null) Gather(clients: lastBatch + queued);
         isCompleting = false;
         if (!TryLeaveToCaller()) replica.ProposeNow();
     }
@@ -109,15 +122,29 @@ internal sealed class Pacer
         Interlocked.CompareExchange(ref syncing, null, caller);
     }
 
-    private void Wait(int enough)
+    private void Gather(int clients)
     {
-        if (enough == 0 || Volatile.Read(ref waiting) >= enough) return;
+        // No wait can be timed more finely than a millisecond, so only a slower sync is worth saving.
+        TimeSpan sync = log!.RecentBatchTime;
+        if (!gathering.IsOn || sync < LongestWait || lastBatch == 0 || clients is < Fewest or >= Plenty)
+        {
+            gathering.CountRest();
+            Wait(enough: Math.Min(lastBatch * 7 / 8, Plenty), LongestWait);
+            return;
+        }
+
+        (long began, TimeSpan limit) = (time!.GetTimestamp(), WriteGathering.LimitFor(sync));
+        lock (gate) Wait(returnedAt, limit); // Applied must not set the number between its read and the wait
+        gathering.CountWait(hasPaid: Volatile.Read(ref waiting) >= returnedAt && time.GetElapsedTime(began) <= limit);
+    }
+
+    private void Wait(int enough, TimeSpan most)
+    {
+        if (Volatile.Read(ref waiting) >= enough) return;
         lock (gate)
         {
-            isGathered = false;
-            Volatile.Write(ref wakeAt, enough);
-            Interlocked.MemoryBarrier(); // a write that arrives from here on sees it; earlier ones are counted below
-            if (Volatile.Read(ref waiting) < enough && !isGathered) Monitor.Wait(gate, LongestWait);
+            Interlocked.Exchange(ref wakeAt, enough); // a write that arrives from here on sees it; earlier ones are counted below
+            if (Volatile.Read(ref waiting) < enough) Monitor.Wait(gate, (int)Math.Ceiling(most.TotalMilliseconds));
             Volatile.Write(ref wakeAt, 0);
         }
     }
