@@ -48,11 +48,11 @@ public sealed class CommandCall
             Publishes |= row is { Group: CommandGroup.Channels, IsWrite: true };
             IsOnOneSlot &= reach != Reach.Shard;
             IsReadOnly &= !row.IsWrite || (row.AccessWith(args) & KeyAccess.Write) == 0;
-            for (int i = 0; i < args.Count; i++) bytes += sizeof(uint) + args.Span(i).Length;
+            for (int i = 0; i < args.Count; i++) bytes += sizeof(uint) + args.LengthOf(i);
             foreach (int i in row.Keys.In(args))
             {
-                NeedsLeader |= args.Span(i).IsEmpty;
-                Meet(command.KeyAt(i).Span);
+                NeedsLeader |= args.LengthOf(i) == 0;
+                if (NamesOneSlot) Meet(command.KeyAt(i).Span);
             }
         }
 

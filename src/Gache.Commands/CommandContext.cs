@@ -193,9 +193,12 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     }
 
     /// <summary>Opens the value of a key as a hash or a list.</summary>
-    internal PackedValue Unpack(StoredKey key)
+    internal PackedValue Unpack(StoredKey key) => Unpack(key.Value);
+
+    /// <inheritdoc cref="Unpack(StoredKey)"/>
+    internal PackedValue Unpack(ReadOnlySpan<byte> value)
     {
-        var items = new PackedValue(key.Value);
+        var items = new PackedValue(value);
         Keys.Spend((long)items.CheckedItems * WorkOfItem);
         return items;
     }

@@ -22,6 +22,10 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
     /// <inheritdoc cref="Keyspace.Find"/>
     public StoredKey Find(ReadOnlyMemory<byte> key) => Stored.Find(Databases.KeyOf(Database, key));
 
+    /// <inheritdoc cref="Keyspace.TryFindValue"/>
+    public bool TryFindValue(ReadOnlyMemory<byte> key, out ReadOnlySpan<byte> value, out bool hasHead) =>
+        Stored.TryFindValue(Databases.KeyOf(Database, key), out value, out hasHead);
+
     /// <summary>Reads ahead for a command whose arguments are all keys. Call it before each of them, from the index 1 on.</summary>
     public void ReadAhead(in RespArgs args, int index)
     {

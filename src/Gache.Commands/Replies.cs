@@ -21,8 +21,15 @@ public static class Replies
     /// <summary>Takes the first line of a reply, and returns its number: a value, a length or a count. Returns 0 if it has none.</summary>
     public static long TakeHead(scoped ref ReadOnlySpan<byte> replies)
     {
-        int end = replies.IndexOf((byte)'\r');
-        long number = Utf8Parser.TryParse(replies[1..end], out long parsed, out _) ? parsed : 0;
+        const int MostSafeDigits = 18;
+        (long number, int end) = (0, 1);
+        for (; end <= MostSafeDigits && char.IsAsciiDigit((char)replies[end]); end++) number = (number * 10) + (replies[end] - '0');
+        if (replies[end] != '\r') // most heads have only digits, and a search costs more than reading them
+        {
+            end = replies.IndexOf((byte)'\r');
+            number = Utf8Parser.TryParse(replies[1..end], out long parsed, out _) ? parsed : 0;
+        }
+
         replies = replies[(end + 2)..];
         return number;
     }

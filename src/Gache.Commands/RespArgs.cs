@@ -35,6 +35,9 @@ public readonly struct RespArgs(ReadOnlyMemory<byte> bytes, ArgPlace[] places, i
     /// <summary>Returns the bytes of an argument.</summary>
     public ReadOnlySpan<byte> Span(int index) => bytes.Span.Slice(places[first + index].At, places[first + index].Length);
 
+    /// <summary>Returns the length of an argument in bytes.</summary>
+    public int LengthOf(int index) => places[first + index].Length;
+
     /// <summary>Returns an argument as text.</summary>
     public string Text(int index) => Encoding.UTF8.GetString(Span(index));
 

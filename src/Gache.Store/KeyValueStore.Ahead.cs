@@ -29,6 +29,7 @@ public sealed partial class KeyValueStore
             int slot = slots.IsEmpty ? Slot.Of(keys[i].Span) : slots[i];
             expected[count++] = new ExpectedKey { Number = i, Slot = slot };
             table.ReadAhead(slot, areWritten);
+            ownership.ReadAhead(slot);
         }
 
         table.Blocks.ReadAhead(keys, expected[..count], areWritten);

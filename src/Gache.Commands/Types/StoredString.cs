@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Items;
@@ -98,12 +99,14 @@ internal ref struct StoredString
     /// <summary>Writes the bytes from a start up to, but without, an end as the reply.</summary>
     public readonly void Reply(int start, int end)
     {
-        if (items is null)
-        {
-            context.Reply.Bulk(value[start..end]);
-            return;
-        }
+        if (items is null) context.Reply.Bulk(value[start..end]);
+        else ReplyItems(start, end);
+    }
 
+    /// <remarks>Each call clears the large locals of this method, so ordinary values must not come here.</remarks>
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private readonly void ReplyItems(int start, int end)
+    {
         context.Keys.Spend(end - start);
         context.Reply.BeginBulk(end - start);
         int at = start;

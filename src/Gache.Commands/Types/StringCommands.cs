@@ -110,7 +110,9 @@ public static class StringCommands
         for (int i = 1; i < args.Count; i++)
         {
             context.Keys.ReadAhead(args, i);
-            if (StoredString.TryFind(context, args[i], out StoredString key)) Reply(context, key);
+            if (!context.Keys.TryFindValue(args[i], out ReadOnlySpan<byte> value, out bool hasHead)) context.Reply.Null();
+            else if (!hasHead && context.Unpack(value).Kind == ValueKind.String) context.Reply.Bulk(value);
+            else if (hasHead && StoredString.TryFind(context, args[i], out StoredString key)) Reply(context, key);
             else context.Reply.Null();
         }
     }

@@ -173,6 +173,17 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         TryReach(key, out int slot) && TryFind(slot, key, out BlockRecord record) ? StateOf(slot, new(record, store.Ledger)) : default;
 
     /// <inheritdoc/>
+    public override bool TryFindValue(ReadOnlyMemory<byte> key, out ReadOnlySpan<byte> value, out bool hasHead)
+    {
+        value = default;
+        hasHead = false;
+        if (!TryReach(key, out int slot) || !TryFind(slot, key, out BlockRecord record)) return false;
+        value = new ValueRef(record, store.Ledger).Bytes;
+        hasHead = record.IsHead;
+        return true;
+    }
+
+    /// <inheritdoc/>
     public override long? MemoryOf(ReadOnlyMemory<byte> key) =>
         TryReach(key, out int slot) && TryFind(slot, key, out BlockRecord record) && record.IsHead
             ? KeyMemory.Of(store.Table, slot, record)

@@ -61,6 +61,19 @@ public abstract class Keyspace
     /// <param name="key">A stored key. Its bytes must not change before the request is answered; the same holds for all methods.</param>
     public abstract StoredKey Find(ReadOnlyMemory<byte> key);
 
+    /// <summary>Finds only the value of a key. Commands on many keys would spend much of their time to copy the whole state.</summary>
+    /// <param name="key">A stored key.</param>
+    /// <param name="value">The <see cref="StoredKey.Value"/>.</param>
+    /// <param name="hasHead">True if the key has a <see cref="StoredKey.Head"/>, which only <see cref="Find"/> returns.</param>
+    /// <returns>True if the key exists.</returns>
+    public virtual bool TryFindValue(ReadOnlyMemory<byte> key, out ReadOnlySpan<byte> value, out bool hasHead)
+    {
+        StoredKey found = Find(key);
+        value = found.Value;
+        hasHead = found.Head is not null;
+        return found.Exists;
+    }
+
     /// <summary>Returns the memory of a key and its items, in bytes; null if the key is missing.</summary>
     public virtual long? MemoryOf(ReadOnlyMemory<byte> key) =>
         Find(key) is { Exists: true } found ? KeyMemory.OfKey(key.Length, found.Value.Length, found.ExpiresIn is not null) : null;

@@ -153,6 +153,14 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <inheritdoc/>
+    public override bool TryFindValue(ReadOnlyMemory<byte> key, out ReadOnlySpan<byte> value, out bool hasHead)
+    {
+        bool exists = base.TryFindValue(key, out value, out hasHead);
+        if (hasPadding && changed.GetValueOrDefault(key).ValueBytes is { } length && length < value.Length) value = value[..length];
+        return exists;
+    }
+
+    /// <inheritdoc/>
     public override void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry)
     {
         if (!TryReach(key, out int slot) || !TryFind(slot, key, out _)) return;

@@ -1,6 +1,7 @@
 using System.Buffers.Binary;
 using System.IO.Hashing;
 using Gache.Primitives;
+using Gache.Store.Memory;
 
 namespace Gache.Store.Slots;
 
@@ -58,6 +59,9 @@ internal sealed class SlotOwnership
     /// <summary>Returns true if this shard serves the slot. Any thread may call this, but the answer is exact only for the thread that owns the store.</summary>
     public bool IsServed(int slot) => phases[slot].IsServed()
         || (Planted.Is(PlantedFault.HandedSlotServed) && phases[slot] == SlotPhase.Handed);
+
+    /// <summary>Asks for the memory that <see cref="IsServed"/> reads.</summary>
+    public void ReadAhead(int slot) => Prefetch.Line(ref phases[slot]);
 
     /// <summary>Returns the slot's phase. Any thread may call this, but the answer is exact only for the thread that owns the store.</summary>
     public SlotPhase PhaseOf(int slot) => phases[slot];
