@@ -2,6 +2,7 @@ using Gache.Cluster.Slots;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Problems;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;

@@ -1,4 +1,3 @@
-using System.Runtime.CompilerServices;
 using Gache.Cluster;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Gossip;
@@ -338,24 +337,5 @@ internal sealed class Router
             : slot == NoSlot ? default : Cluster.Map.OwnerOf(slot).Shard;
         if (shard == status.Shard && status is { Role: not ReplicaRole.Outside, IsLeaderHeard: true }) return status.Leader != peer;
         return Cluster?.Map.LeaderOf(shard) is { } leader && leader.Node != peer;
-    }
-}
-
-/// <summary>An awaitable that always continues through the given action, never on the caller's stack.</summary>
-/// <remarks>It moves only the method that awaits it. That method may end before its caller awaits it, and the caller then stays.</remarks>
-internal readonly struct HandOver(Action<Action> handOver) : INotifyCompletion
-{
-    /// <summary>Always false, so that the caller suspends.</summary>
-    public bool IsCompleted => handOver is null;
-
-    /// <summary>Returns the awaiter.</summary>
-    public HandOver GetAwaiter() => this;
-
-    /// <inheritdoc/>
-    public void OnCompleted(Action continuation) => handOver(continuation);
-
-    /// <summary>Ends the await.</summary>
-    public void GetResult()
-    {
     }
 }

@@ -36,7 +36,7 @@ public sealed class TlsPipe : IDuplexPipe, IDisposable
         var tls = new SslStream(records);
         try
         {
-            await new ThreadChange(threads);
+            await records.ToHandshakeThreads();
             await tls.AuthenticateAsServerAsync((_, hello, _, _) => new(optionsFor(hello.ServerName)), null, deadline)
                 .ConfigureAwait(false);
             return new TlsPipe(tls, records, connection);

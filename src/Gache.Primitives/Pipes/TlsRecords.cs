@@ -2,7 +2,6 @@ using System.Buffers;
 using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Net.Security;
-using System.Runtime.CompilerServices;
 
 namespace Gache.Primitives.Pipes;
 
@@ -33,6 +32,9 @@ internal sealed class TlsRecords(IDuplexPipe connection, PipeScheduler handshake
         if (length > MaxBytes) throw new IOException("the client has sent bytes that are no TLS record");
         return length <= bytes.Length ? length : 0;
     }
+
+    /// <summary>Continues the calling method on the threads that compute handshakes.</summary>
+    public HandOver ToHandshakeThreads() => new(resume => handshakeThreads.Schedule(static action => ((Action)action!)(), resume));
 
     /// <summary>Decrypts one record into a buffer of <see cref="MaxBytes"/>.</summary>
     /// <returns>The number of bytes, which is 0 for a record without data, such as a key update. Null if it ends the connection.</returns>
@@ -87,7 +89,7 @@ internal sealed class TlsRecords(IDuplexPipe connection, PipeScheduler handshake
             if (!input.TryRead(out ReadResult read))
             {
                 read = await input.ReadAsync(cancellationToken).ConfigureAwait(false);
-                await new ThreadChange(handshakeThreads);
+                await ToHandshakeThreads();
             }
 
             if (unreadBytes == 0) unreadBytes = LengthOfFirst(read.Buffer);
@@ -110,22 +112,4 @@ internal sealed class TlsRecords(IDuplexPipe connection, PipeScheduler handshake
 
     /// <summary>Ends a read as a socket's timeout would, which leaves <see cref="SslStream"/> intact. No bytes would end it.</summary>
     private sealed class NoRecordException : IOException;
-}
-
-/// <summary>Continues an async method on other threads.</summary>
-internal readonly struct ThreadChange(PipeScheduler threads) : INotifyCompletion
-{
-    /// <summary>Always false, so that the caller suspends.</summary>
-    public bool IsCompleted => threads is null;
-
-    /// <summary>Returns the awaiter.</summary>
-    public ThreadChange GetAwaiter() => this;
-
-    /// <inheritdoc/>
-    public void OnCompleted(Action continuation) => threads.Schedule(static resume => ((Action)resume!)(), continuation);
-
-    /// <summary>Ends the await.</summary>
-    public void GetResult()
-    {
-    }
 }
