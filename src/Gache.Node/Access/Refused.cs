@@ -32,8 +32,8 @@ internal static class Refused
 
     private static readonly Declined Required = new(
         ProblemTable.LoginRequired,
-        "this request needs a login: use curl -u NAME with the token as password, or the header Authorization: Bearer TOKEN. "
-        + "An administrator makes a user with gache access add NAME");
+        "this request needs a login: use curl -u NAME with a token or password, or the header Authorization: Bearer TOKEN. "
+        + "The password of --requirepass belongs to the user 'default'. An administrator makes a user with gache access add NAME");
 
     /// <summary>Returns the answer to a request whose permit ended while it was under way.</summary>
     public static Declined OfEnded(Permit permit) => Grant.HasLogin(permit) ? Changed : Ended;

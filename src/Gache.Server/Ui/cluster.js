@@ -30,6 +30,9 @@ const isZoneNew = ({ zone, apiAddr }) => zone && zone !== apiAddr.toLowerCase().
 
 const barOf = (ranges, label) => el('path', { class: label, d: ranges.map(([first, last]) => `M${first} 0H${last + 1}V1H${first}z`).join('') });
 
+/** Shards whose pasts begin within this many milliseconds share one date. No two shards are created at the same moment. */
+const SAME_PAST = 60_000;
+
 /** Returns the earliest moment that a live member of the shard can give; Infinity if none can. */
 const earliestOf = shard => Math.min(
   ...shard.members.filter(member => member.earliestMoment && member.reachable !== false).map(member => Date.parse(member.earliestMoment)));
@@ -48,7 +51,8 @@ function drawSlots(shards, moves, colours, oldSince) {
     unserved > 0 && t('slots.unserved', { n: unserved }),
     !oldSince && Number.isFinite(tolerated) && t('tolerated', { n: tolerated }),
     !oldSince && Number.isFinite(earliest) && t('earliest', { time: new Date(earliest).toLocaleString('sv-SE') }),
-    !oldSince && Number.isFinite(earliest) && oldest < earliest && t('earliest.some', { time: new Date(oldest).toLocaleString('sv-SE') }),
+    !oldSince && Number.isFinite(earliest) && earliest - oldest >= SAME_PAST
+      && t('earliest.some', { time: new Date(oldest).toLocaleString('sv-SE') }),
     !oldSince && archived && t('archived', { time: new Date(archived).toLocaleString('sv-SE') }),
   ].filter(Boolean).join(' ');
   show(byId('slots'),

@@ -21,6 +21,7 @@ const dangers = {
 // A mistyped subcommand may have one, too.
 const mayHavePassword = /^(AUTH|HELLO|MIGRATE|ACL SETUSER|CONFIG SET|(ACL|CONFIG)(?! (GET|GETUSER|DELUSER|LIST|USERS|WHOAMI|CAT|LOG) )) /;
 const isReport = /^(INFO|CLIENT (LIST|INFO)|CLUSTER (INFO|NODES)) /;
+const isTransaction = /^(MULTI|EXEC|DISCARD|WATCH|UNWATCH) /;
 const isEndless = /^([PS]?SUBSCRIBE|MONITOR) /;
 
 const input = byId('line');
@@ -58,7 +59,7 @@ function submit() {
   if (!line || running) return;
   const words = argumentsOf(line);
   const start = `${words?.[0]} ${words?.[1] ?? ''} `.toUpperCase();
-  fault = !words ? 'console.quotes' : isEndless.test(start) ? 'console.endless' : '';
+  fault = !words ? 'console.quotes' : isEndless.test(start) ? 'console.endless' : isTransaction.test(start) ? 'console.multi' : '';
   if (fault) return;
   const command = { line, words, start, db: database(), danger: Object.keys(dangers).find(reason => dangers[reason].test(start)) };
   if (command.danger) question = command;

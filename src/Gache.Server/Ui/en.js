@@ -209,6 +209,7 @@ export default {
   "console.quotes": "A quote is not closed, or no space follows it. Put JSON in single quotes.",
   "console.lines": "Paste one line at a time. For a line end in a value, write \\n in double quotes.",
   "console.endless": "This command never ends. Run it in redis-cli.",
+  "console.multi": "Each line here runs on its own. For a transaction, use EVAL or redis-cli.",
   "console.unknown": "No reply came. The command may have run.",
   "console.large": "The command ran, but its reply has over {size}. Ask for less.",
   "console.cut": "… The rest is not shown.",

@@ -198,6 +198,7 @@ export default {
   "console.quotes": "引号未闭合，或其后缺少空格。请把 JSON 放在单引号中。",
   "console.lines": "每次只能粘贴一行。值中的换行请在双引号内写成 \\n。",
   "console.endless": "此命令不会结束，请在 redis-cli 中执行。",
+  "console.multi": "这里的每一行单独执行。如需事务，请使用 EVAL 或 redis-cli。",
   "console.unknown": "未收到回复。命令可能已经执行。",
   "console.large": "命令已执行，但回复超过 {size}。请缩小范围。",
   "console.cut": "… 其余部分未显示。",

@@ -121,7 +121,8 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
         {
             options.Counters.ConnectionRefused();
             bool mayBeOfOurs = preamble is not null && mayCall && told.SeeksCluster; // the handler reports the caller if this lasts
-            if (!mayBeOfOurs && refusal != Stopping && complaints.IsNews(peer, refusal)) options.Logger.RefusedDialler(peer, refusal);
+            bool needsAction = !mayBeOfOurs && refusal is not (Stopping or EnvelopeReader.Left);
+            if (needsAction && complaints.IsNews(peer, refusal)) options.Logger.RefusedDialler(peer, refusal);
             if (body is null)
             {
                 if (fault == HttpStranger.Fault) await transport.Output.WriteAsync(HttpStranger.Answer("cluster port"), deadline.Token).ConfigureAwait(false);

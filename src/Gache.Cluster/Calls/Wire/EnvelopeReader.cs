@@ -8,16 +8,19 @@ namespace Gache.Cluster.Calls.Wire;
 /// <summary>Receives a preamble or its answer.</summary>
 internal static class EnvelopeReader
 {
+    /// <summary>The reason if the other end has gone, as a probe of the port does, or a node that stops while it dials.</summary>
+    public const string Left = "it closed the connection before it identified itself";
+
     /// <summary>Receives the body of an envelope. Returns null and the reason if there is no valid one.</summary>
     public static async ValueTask<(byte[]? Body, string Fault)> ReadAsync(PipeReader input, uint magic, CancellationToken deadline)
     {
         try
         {
             byte[]? header = await TakeAsync(input, PreambleEnvelope.HeaderLength, deadline).ConfigureAwait(false);
-            if (header is null) return (null, "it closed the connection before it identified itself");
+            if (header is null) return (null, Left);
             if (!PreambleEnvelope.TryReadHeader(header, magic, out int length, out uint crc)) return (null, Stranger(header));
             byte[]? body = await TakeAsync(input, length, deadline).ConfigureAwait(false);
-            if (body is null) return (null, "it closed the connection before it identified itself");
+            if (body is null) return (null, Left);
             return Crc32C.Compute(body) == crc ? (body, "") : (null, "the checksum of its preamble does not match");
         }
         catch (OperationCanceledException)
@@ -26,7 +29,7 @@ internal static class EnvelopeReader
         }
         catch (Exception broken) when (broken is IOException or ObjectDisposedException)
         {
-            return (null, "the connection broke before it identified itself");
+            return (null, Left);
         }
     }
 
