@@ -23,6 +23,8 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
     private readonly TaskCompletionSource diskGoesOn = new();
     private readonly ShardNode node;
     private Action? nextSyncOnLoop;
+    private TimeSpan syncTime;
+    private int allSyncs;
     private int syncsOnLoop;
     private int written;
 
@@ -124,6 +126,32 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
         Assert.Equal(0, syncsOnLoop);
     }
 
+    [Fact]
+    public async Task On_a_slow_disk_clients_that_write_in_a_loop_share_each_sync()
+    {
+        const int Clients = 8, Writes = 8;
+        syncTime = TimeSpan.FromMilliseconds(5);
+        using var shared = new CancellationTokenSource(TimeSpan.FromMinutes(3));
+        Task<bool>[] clients = [.. Enumerable.Range(0, Clients).Select(_ => Task.Factory.StartNew(
+            WriteUntilShared, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default))];
+        Assert.Contains(true, await Task.WhenAll(clients));
+
+        bool WriteUntilShared()
+        {
+            for (int inARow = 0; inARow < Writes;)
+            {
+                if (shared.IsCancellationRequested) return false;
+                int before = Volatile.Read(ref allSyncs);
+                Thread.Sleep(2); // longer than a quick disk waits, which would let the other clients' sync come first
+                Assert.Null(Write().Refusal);
+                inARow = Volatile.Read(ref allSyncs) == before + 1 ? inARow + 1 : 0;
+            }
+
+            shared.Cancel();
+            return true;
+        }
+    }
+
     private static Task<T> RunAsync<T>(SocketLoop on, Func<ValueTask<T>> request)
     {
         var begun = new TaskCompletionSource<Task<T>>(TaskCreationOptions.RunContinuationsAsynchronously);
@@ -138,10 +166,14 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
         return answer;
     }
 
+    private WriteAnswer Write() => node.Replica!.WriteAsync(Command.EncodePut("k"u8, "1"u8)).AsTask().Result;
+
     private void Hang() => diskGoesOn.Task.Wait();
 
     private void Sync()
     {
+        if (syncTime > TimeSpan.Zero) Thread.Sleep(syncTime);
+        Interlocked.Increment(ref allSyncs);
         if (CallerThread.Current is null) return;
         Interlocked.Increment(ref syncsOnLoop);
         Interlocked.Exchange(ref nextSyncOnLoop, null)?.Invoke();

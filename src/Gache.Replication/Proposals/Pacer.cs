@@ -103,9 +103,9 @@ internal sealed class Pacer
     public void Complete(Durable durable)
     {
         isCompleting = true;
-        int queued = Volatile.Read(ref waiting);
+        int clients = returnedAt == Unknown && lastBatch > 0 ? lastBatch + Volatile.Read(ref waiting) : 0;
         replica!.LogCompleted(durable);
-        if (CallerThread.Current is null && SyncingCaller is null) Gather(clients: lastBatch + queued);
+        if (CallerThread.Current is null && SyncingCaller is null) Gather(clients);
         isCompleting = false;
         if (!TryLeaveToCaller()) replica.ProposeNow();
     }
@@ -122,11 +122,15 @@ internal sealed class Pacer
         Interlocked.CompareExchange(ref syncing, null, caller);
     }
 
+    /// <summary>Waits for the writes of the next batch.</summary>
+    /// <param name="clients">The writes of the synced batch and those behind it; 0 if no client has waited for this sync.</param>
     private void Gather(int clients)
     {
         // No wait can be timed more finely than a millisecond, so only a slower sync is worth saving.
+        // An entry of expiry or eviction needs a sync of its own anyway.
         TimeSpan sync = log!.RecentBatchTime;
-        if (!gathering.IsOn || sync < LongestWait || lastBatch == 0 || clients is < Fewest or >= Plenty)
+        bool savesSync = sync >= LongestWait && clients is >= Fewest and < Plenty && log.OldestUnsyncedAge == TimeSpan.Zero;
+        if (!savesSync || !gathering.IsOn)
         {
             gathering.CountRest();
             Wait(enough: Math.Min(lastBatch * 7 / 8, Plenty), LongestWait);

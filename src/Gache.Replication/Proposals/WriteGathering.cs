@@ -10,7 +10,7 @@ namespace Gache.Replication.Proposals;
 internal sealed class WriteGathering
 {
     /// <summary>After waits that did not pay, this many batches begin without one.</summary>
-    public const int RestingBatches = 512;
+    private const int RestingBatches = 512;
 
     private const int MostCredit = 16;
     private const int CostOfMiss = 2; // so two waits of three must succeed
