@@ -161,6 +161,20 @@ public sealed class RequestLogTests : IDisposable
         Assert.Equal(lines, log.Of(404).Length);
     }
 
+    [Theory]
+    [InlineData("/readyz", 503, 0)]
+    [InlineData("/readyz", 200, 1)]
+    [InlineData("/key/a", 503, 1)]
+    public void A_slow_probe_of_a_node_that_is_not_ready_causes_no_warning(string target, int status, int lines)
+    {
+        var settings = new ApiSettings { AdvertisedApi = "a:1", SlowRequest = TimeSpan.FromMilliseconds(500) };
+        var requests = new RequestLog(new RequestTimer(settings, () => { }, () => now), new HttpCounters(), () => null, log, () => null);
+        var context = new DefaultHttpContext { Response = { StatusCode = status } };
+        context.Features.Get<IHttpRequestFeature>()!.RawTarget = target;
+        requests.Ended(context, now - 1_000_000);
+        Assert.Equal(lines, log.Of(404).Length);
+    }
+
     [Fact]
     public async Task Zero_turns_the_log_of_slow_requests_off()
     {

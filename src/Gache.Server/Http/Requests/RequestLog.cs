@@ -90,7 +90,11 @@ internal sealed partial class RequestLog(
         took = WithoutWaits(context, took);
 
         // A join waits for a new shard and for other joins, and no client waits for it. The joining node warns if that lasts.
-        if (!timer.IsSlow(took) || Target.Parse(RawTarget.Of(context)).Path is "/join" or "/join/folder") return;
+        ReadOnlySpan<char> path = Target.Parse(RawTarget.Of(context)).Path;
+        if (!timer.IsSlow(took) || path is "/join" or "/join/folder") return;
+
+        // The first probes of a starting node wait for its code to load.
+        if (path is "/readyz" && context.Response.StatusCode == StatusCodes.Status503ServiceUnavailable) return;
         if (!timer.CountSlow(out string others) || !log.IsEnabled(LogLevel.Warning)) return;
 
         SlowStage stage = StageOf(context, shard(), TimeSpan.FromMicroseconds(took), TimeProvider.System);
