@@ -15,6 +15,7 @@ public sealed class StringTests : IDisposable
 
     [Theory]
     [InlineData("MSETEX 2 a 1 b 2 EX 9 => :1 | TTL b => :9 | MSETEX 1 b 3 KEEPTTL XX => :1 | TTL b => :9 | GET b => 3")]
+    [InlineData("SET a 1 => +OK | RPUSH l x => :1 | SADD s x => :1 | HSET h f x => :1 | MGET l a s h b => *5 $-1 1 $-1 $-1 $-1")]
     [InlineData("SET a 0 => +OK | MSETEX 2 b 1 a 1 NX => :0 | MSETEX 2 a 1 b 1 XX => :0 | MGET a b => *2 0 $-1")]
     [InlineData("MSETEX 2 a 1 b => -ERR wrong number of key-value pairs | MSETEX 1 a 1 GET => -ERR syntax error | EXISTS a => :0")]
     [InlineData("SET a b => +OK | DELIFEQ a c => :0 | DELEX a IFNE b => :0 | DELEX a IFEQ c => :0 | DELIFEQ a b => :1 | DELEX a => :0")]

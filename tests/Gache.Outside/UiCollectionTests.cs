@@ -180,6 +180,8 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
         await Page.ShowsAsync("#hint", "INCRBY key");
         await Page.EnterAsync("#line", "SET n \"open");
         await Page.ShowsAsync("#hint", "A quote is not closed");
+        await Page.EnterAsync("#line", "multi");
+        await Page.ShowsAsync("#hint", "For a transaction, use EVAL");
         await Page.EnterAsync("#line", "BLPOP nothing 0");
         await Page.ClickAsync("#abort");
         await Page.ShowsAsync("#replies", "may have run");

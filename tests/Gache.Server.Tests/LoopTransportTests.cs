@@ -4,6 +4,7 @@ using System.Net;
 using System.Net.Sockets;
 using System.Text;
 using Gache.Replication.Requests;
+using Gache.Server.Hosting;
 using Gache.Server.Hosting.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Xunit;
@@ -37,6 +38,16 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
     {
         client.Dispose();
         transport.Dispose();
+    }
+
+    [Fact]
+    public async Task An_accepted_socket_inherits_the_probes_of_its_port_and_sends_without_delay()
+    {
+        await using ConnectionContext connection = await AcceptAsync();
+        Socket socket = ((LoopConnection)connection).Socket;
+        Assert.True(socket.NoDelay);
+        Assert.Equal(1, socket.GetSocketOption(SocketOptionLevel.Socket, SocketOptionName.KeepAlive));
+        Assert.Equal(Keepalive.ManyProbes, socket.GetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveRetryCount));
     }
 
     [Fact]

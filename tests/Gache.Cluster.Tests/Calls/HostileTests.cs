@@ -106,6 +106,19 @@ public sealed class HostileTests
     }
 
     [Fact]
+    public async Task A_dialler_that_leaves_at_once_is_counted_and_causes_no_warning()
+    {
+        var port = new Port(1);
+        await using (port)
+        {
+            new RawDialler(port.Address).Dispose();
+            Calling.Until(() => port.Server.Counters.RefusedConnections == 1, "the connection is counted");
+        }
+
+        Assert.DoesNotContain(port.Log.Lines, l => l.Event == RefusedDialler);
+    }
+
+    [Fact]
     public async Task Strangers_cannot_flood_the_log()
     {
         await using var port = new Port(1);
