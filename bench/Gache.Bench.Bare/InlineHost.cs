@@ -8,7 +8,11 @@ namespace Gache.Bench.Bare;
 internal static class InlineHost
 {
     /// <summary>Sets how this process's sockets use threads. Call it before the first socket is made.</summary>
-    public static void Prepare() => Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
+    public static void Prepare()
+    {
+        Environment.SetEnvironmentVariable("DOTNET_SYSTEM_NET_SOCKETS_INLINE_COMPLETIONS", "1");
+        AppContext.SetData("System.Threading.ThreadPool.UnfairSemaphoreSpinLimit", 0);
+    }
 
     /// <summary>Serves HTTP until the process is ended.</summary>
     /// <param name="args">The host's arguments, such as <c>--urls http://127.0.0.1:8001</c>.</param>

@@ -2,7 +2,7 @@ namespace Gache.Bench.Bare.Limit;
 
 /// <summary>
 /// Lets all waiting reads share one round to the followers. Reads that arrive during a round wait for the next one. The next round starts
-/// when most of the clients that were just answered have sent a new read, or after a millisecond or two.
+/// when most of the clients that were just answered have sent a new read, or when no further read comes for a millisecond.
 /// </summary>
 internal sealed class SharedRounds(Followers followers)
 {
@@ -41,8 +41,9 @@ internal sealed class SharedRounds(Followers followers)
     {
         for (long seen = 0; ; seen = Volatile.Read(ref begun))
         {
+            int before = Volatile.Read(ref queued);
             Thread.Sleep(LongestPace); // a read that completes the number ends the wait itself
-            if (seen == Volatile.Read(ref begun)) Begin();
+            if (seen == Volatile.Read(ref begun) && before == Volatile.Read(ref queued)) Begin();
         }
     }
 

@@ -46,6 +46,7 @@ internal static class DeployedMode
         .. RedisWork.All.Where(static work => work.Name is "set" or "get" or "get16"),
         new("hset16", "`HSET` on many keys, 16 in a pipeline", "HSET", "hash:__rand_int__", "field", "__rand_int__") { Pipeline = 16 },
         new("zrange", "`ZRANGE` of 100 with scores", "ZRANGE", "board", "0", "99", "WITHSCORES"),
+        new("fractions", "the same with scores such as 7501.5", "ZRANGE", "fractions", "0", "99", "WITHSCORES"),
         new("hgetall", "`HGETALL` of 500 fields, 16 clients", "HGETALL", "fields") { Clients = 16 },
         new("getlarge", "`GET` of 50 kB, 16 clients", "GET", "large") { Clients = 16 },
         new("setlarge", "`SET` of 50 kB, 16 clients", "SET", "large", Large) { Clients = 16 },
@@ -59,6 +60,8 @@ internal static class DeployedMode
         using RespConnection connection = await RespConnection.OpenAsync(address, stop).ConfigureAwait(false);
         string[] pairs = [.. Enumerable.Range(0, Items).SelectMany(static i => new[] { $"{i}", $"member:{i:D12}" })];
         await connection.AskAsync(["ZADD", "board", .. pairs], stop).ConfigureAwait(false);
+        IEnumerable<string> fractions = Enumerable.Range(0, Items).SelectMany(static i => new[] { $"{7_501 + i}.5", $"member:{i:D12}" });
+        await connection.AskAsync(["ZADD", "fractions", .. fractions], stop).ConfigureAwait(false);
         await connection.AskAsync(["HSET", "fields", .. pairs], stop).ConfigureAwait(false);
         await connection.AskAsync(["SET", "large", Large], stop).ConfigureAwait(false);
         return (await connection.AskAsync(["SCRIPT", "LOAD", SlidingWindow], stop).ConfigureAwait(false)).Split("\r\n")[1];

@@ -23,23 +23,23 @@ internal static class LargeMode
 
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
-        Console.WriteLine(bench.Circumstances(options));
+        string circumstances = bench.Circumstances(options);
         RedisProgram peer = RedisProgram.FindFirst();
         GacheNodes node = await GacheNodes.StartAsync(bench, Contestants.One, 1, stop).ConfigureAwait(false);
         (MeasuredServer process, int port) = await peer.StartAsync(bench, [], stop).ConfigureAwait(false);
         Server ours = new(node.Addresses[0], node.Processes[0], stop), theirs = new(Workbench.Local(port), process, stop);
         (string Title, Trial Run)[] rows =
         [
-            ($"`ZREMRANGEBYSCORE`, {Survivors} stay", static (server, items) => RemoveAsync(server, items, items - Survivors)),
+            ($"`ZREMRANGEBYSCORE`, {Survivors:N0} stay", static (server, items) => RemoveAsync(server, items, items - Survivors)),
             ("the same, half stay", static (server, items) => RemoveAsync(server, items, items / 2)),
             ("`ZUNIONSTORE` of two halves", UniteAsync),
-            ($"a script moves {options.Items / 10} jobs of 1 kB", MoveJobsAsync),
-            ($"1000 `SETBIT`s in {options.Items / 8 * BitsPerItem} bytes, {LoadProgram.Clients} clients",
+            ($"a script moves {options.Items / 10:N0} jobs of 1 kB", MoveJobsAsync),
+            ($"1,000 `SETBIT`s in {options.Items / 8 * BitsPerItem:N0} bytes, {LoadProgram.Clients} clients",
                 (server, items) => server.SetBitsAsync(items * BitsPerItem, options.Duration)),
         ];
 
         var table = new MarkdownTable(
-            $"one node, {options.Items} items", "gache, ms", $"{peer.Title}, ms", "by that", "gache, by its time for a tenth");
+            $"one node, {options.Items:N0} items", "gache, ms", $"{peer.Title}, ms", "ratio", "gache, by its time for a tenth");
         foreach ((string title, Trial run) in rows)
         {
             Console.Error.WriteLine($"bench/compare: {title}");
@@ -56,7 +56,7 @@ internal static class LargeMode
             table.Add(title, Spread.Of(large).Show("0.0"), Spread.Of(other).Show("0.0"), Ratio(large, other), Ratio(large, small));
         }
 
-        Console.WriteLine(table);
+        PerformancePage.Write(bench, options, "large", $"{circumstances}\n\n{table}");
     }
 
     private static string Ratio(List<double> times, List<double> others) =>
