@@ -56,7 +56,7 @@ internal sealed class PeerStream : NetworkStream
             catch (SocketException)
             {
                 socket.Dispose();
-                Thread.Sleep(DialInterval);
+                Thread.Sleep(DialInterval); // retries until the follower listens
             }
         }
     }

@@ -23,7 +23,7 @@ internal sealed class Pacer
     private CallerThread? syncing; // while it has borrowed the log
     private int callerTicks; // since a caller was left the last batch
     private bool isLeftToCaller;
-    private volatile int returnedAt; // with this many waiting writes, most of those clients are back; unknown until they are answered
+    private volatile int returnedAt; // at this many waiting writes, most clients of the last batch are back; set when it is applied
     private int waiting; // writes queued and not proposed
     private int wakeAt;  // the log writer waits for this many writes; 0 while it does not wait
 
