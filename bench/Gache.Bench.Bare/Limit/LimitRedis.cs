@@ -2,6 +2,7 @@ using System.IO.Pipelines;
 using System.Net.Security;
 using System.Security.Cryptography.X509Certificates;
 using Gache.Primitives.Pipes;
+using Gache.Replication.Transport.Wire;
 using Microsoft.AspNetCore.Connections;
 
 namespace Gache.Bench.Bare.Limit;
@@ -9,8 +10,6 @@ namespace Gache.Bench.Bare.Limit;
 /// <summary>The limit of <see cref="LimitServer"/> for clients of Redis, with or without TLS.</summary>
 internal static class LimitRedis
 {
-    private const byte TlsHandshake = 0x16;
-
     /// <summary>Serves until the process is ended.</summary>
     /// <param name="args">
     /// The file of the log, the followers' ports with commas (or -), a certificate's file (or -), and the host's arguments.
@@ -29,7 +28,7 @@ internal static class LimitRedis
         {
             IDuplexPipe client = connection.Transport;
             ReadResult first = await client.Input.ReadAsync();
-            bool isTls = first.Buffer.FirstSpan is [TlsHandshake, ..];
+            bool isTls = TlsGreeting.Is(first.Buffer.FirstSpan);
             client.Input.AdvanceTo(first.Buffer.Start);
             using TlsPipe? secured = isTls ? await TlsPipe.AcceptAsync(client, _ => tls, PipeScheduler.ThreadPool, default) : null;
             await new LimitSession(secured ?? client, shard, jobs, connection.ConnectionClosed).RunAsync();

@@ -11,9 +11,6 @@ namespace Gache.Replication.Transport;
 /// <param name="socket">The connected socket. Its owner closes it.</param>
 internal sealed class PeerWire(Socket socket) : IDisposable
 {
-    /// <summary>The reason if the other end goes away before its preamble.</summary>
-    public const string ClosedEarly = "it closed the connection before it identified itself";
-
     private CipherSocket? cipher;
     private SslStream? tls;
     private long encryptedBytes;
@@ -114,7 +111,8 @@ internal sealed class PeerWire(Socket socket) : IDisposable
         fault = "it did not identify itself in time";
         if (!TryReceiveAll(header, deadline))
         {
-            if (deadline.Remaining > TimeSpan.FromMilliseconds(50)) fault = ClosedEarly; // a socket's timeout may end a little early
+            // A socket's timeout may end a little early.
+            if (deadline.Remaining > TimeSpan.FromMilliseconds(50)) fault = PreambleEnvelope.ClosedEarly;
             return null;
         }
 

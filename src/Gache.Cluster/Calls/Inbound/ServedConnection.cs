@@ -121,7 +121,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
         {
             options.Counters.ConnectionRefused();
             bool mayBeOfOurs = preamble is not null && mayCall && told.SeeksCluster; // the handler reports the caller if this lasts
-            bool needsAction = !mayBeOfOurs && refusal is not (Stopping or EnvelopeReader.Left);
+            bool needsAction = !mayBeOfOurs && refusal is not (Stopping or PreambleEnvelope.ClosedEarly);
             if (needsAction && complaints.IsNews(peer, refusal)) options.Logger.RefusedDialler(peer, refusal);
             if (body is null)
             {

@@ -8,19 +8,16 @@ namespace Gache.Cluster.Calls.Wire;
 /// <summary>Receives a preamble or its answer.</summary>
 internal static class EnvelopeReader
 {
-    /// <summary>The reason if the other end has gone, as a probe of the port does, or a node that stops while it dials.</summary>
-    public const string Left = "it closed the connection before it identified itself";
-
     /// <summary>Receives the body of an envelope. Returns null and the reason if there is no valid one.</summary>
     public static async ValueTask<(byte[]? Body, string Fault)> ReadAsync(PipeReader input, uint magic, CancellationToken deadline)
     {
         try
         {
             byte[]? header = await TakeAsync(input, PreambleEnvelope.HeaderLength, deadline).ConfigureAwait(false);
-            if (header is null) return (null, Left);
+            if (header is null) return (null, PreambleEnvelope.ClosedEarly);
             if (!PreambleEnvelope.TryReadHeader(header, magic, out int length, out uint crc)) return (null, Stranger(header));
             byte[]? body = await TakeAsync(input, length, deadline).ConfigureAwait(false);
-            if (body is null) return (null, Left);
+            if (body is null) return (null, PreambleEnvelope.ClosedEarly);
             return Crc32C.Compute(body) == crc ? (body, "") : (null, "the checksum of its preamble does not match");
         }
         catch (OperationCanceledException)
@@ -29,7 +26,7 @@ internal static class EnvelopeReader
         }
         catch (Exception broken) when (broken is IOException or ObjectDisposedException)
         {
-            return (null, Left);
+            return (null, PreambleEnvelope.ClosedEarly);
         }
     }
 

@@ -242,7 +242,7 @@ internal sealed class InboundConnection(Socket socket, TransportEnvironment envi
         if (environment.Stopped.IsCancellationRequested) return; // this node has closed the socket itself
 
         // A member that stops while it dials leaves once. A node with another key leaves again and again.
-        LogLevel level = fault is PeerWire.ClosedEarly or PeerHandshake.DiallerLeft ? environment.Said.LevelOf(LeftDialler, fault)
+        LogLevel level = fault is PreambleEnvelope.ClosedEarly or PeerHandshake.DiallerLeft ? environment.Said.LevelOf(LeftDialler, fault)
             : environment.Said.IsNew("unknown dialler", fault) ? LogLevel.Warning
             : LogLevel.None;
         if (level != LogLevel.None) environment.Log.RefusedStranger(level, remote, fault);

@@ -23,6 +23,9 @@ internal static class PreambleEnvelope
     /// <summary>The byte with which a dialler confirms that the answer came in time and is accepted. Without it, the connection is not established.</summary>
     public const byte Confirmation = 0x06;
 
+    /// <summary>The reason if the other end has gone, as a probe of the port does, or a node that stops while it dials.</summary>
+    public const string ClosedEarly = "it closed the connection before it identified itself";
+
     /// <summary>Returns a body in its envelope.</summary>
     public static byte[] Seal(uint magic, Action<ByteWriter> writeBody)
     {
