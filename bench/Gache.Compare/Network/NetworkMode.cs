@@ -8,9 +8,6 @@ namespace Gache.Compare.Network;
 /// <summary>Compares gache, etcd and Redis with Sentinel on three hosts with a delay between them.</summary>
 internal static class NetworkMode
 {
-    /// <summary>So many clusters may fail over at the same time. The default run needs this many.</summary>
-    private const int MaxClustersAtOnce = 12;
-
     private static readonly TimeSpan WarmUp = TimeSpan.FromMilliseconds(300);
 
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
@@ -25,14 +22,17 @@ internal static class NetworkMode
             await WithClustersAsync(entrants, clusters => MeasureSpeedAsync(clusters, options, report, stop), stop).ConfigureAwait(false);
         }
 
-        Entrant[] all = [.. options.RoundTrips.SelectMany(roundTrip => contestants.Select(each => new Entrant(each, roundTrip)))];
         for (int round = 0; round < options.Rounds; round++)
         {
             Console.Error.WriteLine($"bench/compare: failover, round {round + 1} of {options.Rounds}");
             foreach (LeaderFault fault in Enum.GetValues<LeaderFault>())
             {
-                foreach (Entrant[] entrants in all.Chunk(MaxClustersAtOnce))
+                // Clusters that fail over at once delay each other. So no program shares the processors with another.
+                foreach (NetworkContestant contestant in contestants)
+                {
+                    Entrant[] entrants = [.. options.RoundTrips.Select(roundTrip => new Entrant(contestant, roundTrip))];
                     await WithClustersAsync(entrants, clusters => FailOverAsync(clusters, fault, report, stop), stop).ConfigureAwait(false);
+                }
             }
         }
 
