@@ -126,6 +126,24 @@ public sealed class SyncOnLoopTests : IAsyncLifetime, IDisposable
         Assert.Equal(0, syncsOnLoop);
     }
 
+    [Fact]
+    public async Task On_a_slow_disk_a_client_that_does_not_return_holds_no_write_back()
+    {
+        const int Clients = 16;
+        syncTime = TimeSpan.FromMilliseconds(5);
+        for (int i = 0; i < 20; i++) await WriteAsync(); // the log learns that its disk is slow
+
+        // Each batch has fewer clients than the last, so the log waits for some of them in vain.
+        for (int left = Clients; left > 0; left /= 2)
+        {
+            int before = Volatile.Read(ref allSyncs);
+            WriteAnswer[] answers = await Task.WhenAll(Enumerable.Range(0, left).Select(_ => WriteAsync()))
+                .WaitAsync(TimeSpan.FromMinutes(1), TestContext.Current.CancellationToken);
+            Assert.All(answers, answer => Assert.Null(answer.Refusal));
+            Assert.True(Volatile.Read(ref allSyncs) > before);
+        }
+    }
+
     [Fact(Explicit = true)] // needs a quiet machine: its clients must wake within two milliseconds
     public async Task On_a_slow_disk_clients_that_write_in_a_loop_share_each_sync()
     {
