@@ -113,7 +113,7 @@ public enum CallKind : byte
 }
 
 /// <summary>Properties of call kinds.</summary>
-internal static class CallKinds
+public static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
     public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.ImportLinks;
@@ -124,6 +124,9 @@ internal static class CallKinds
 
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;
+
+    /// <summary>Returns true if a socket loop sends such calls itself, and takes their small answers back.</summary>
+    public static bool StaysOnLoop(this CallKind kind) => kind is CallKind.Commands or CallKind.AwaitItems;
 
     /// <summary>
     /// Returns true if the receiver must stop working on a call when nobody waits for its answer any more: the call may wait long, or makes one change

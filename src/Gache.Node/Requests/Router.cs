@@ -241,7 +241,7 @@ internal sealed class Router
         ClusterPeer peer, int slot, CallKind kind, ReadOnlyMemory<byte> body, bool isRead, CancellationToken gone, TimeSpan? timeout = null)
 #pragma warning restore CA1068
     {
-        var call = new AwaitedCall(handOver, kind == CallKind.Commands ? CallerThread.Current : null);
+        var call = new AwaitedCall(handOver, kind.StaysOnLoop() ? CallerThread.Current : null);
         Action<CallResult> end = call.End;
         if (isRead) (end, gone) = (kind is CallKind.ForwardWait or CallKind.AwaitItems ? waitingReads : reads).Add(peer, slot, end, gone);
         calls!.Call(peer.ClusterAddress, peer.Node, kind, body, timeout ?? CallTimeout, end, gone);

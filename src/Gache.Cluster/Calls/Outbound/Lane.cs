@@ -53,7 +53,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
             {
                 call.Place = waiting.AddLast(call);
                 if (call.Kind.IsGossip()) runner = TakeBell();
-                else if (call.Kind == CallKind.Commands && CallerThread.Current is { } caller) RingAfterPoll(caller);
+                else if (call.Kind.StaysOnLoop() && CallerThread.Current is { } caller) RingAfterPoll(caller);
                 else Ring();
                 if (running.IsCompleted) running = Task.Run(RunAsync, CancellationToken.None);
             }
