@@ -17,6 +17,9 @@ public sealed partial class KeyValueStore
     /// <summary>Counts the native memory.</summary>
     internal Memory.NativeLedger Ledger => ledger;
 
+    /// <summary>The bytes of all values that this object has made from splices. The log has only a small part of them.</summary>
+    public long SplicedBytes { get; private set; }
+
     private ApplyResult ApplyEffects(ReadOnlySpan<byte> command)
     {
         Invariant.Holds(EffectsEntry.TryParse(command, out EffectsEntry entry), $"entry {AppliedIndex} has effects that cannot be read");
@@ -86,6 +89,11 @@ public sealed partial class KeyValueStore
             case EffectKind.Put:
                 table.Set(slot, effect.Key, ++Revision, effect.Value, effect.Due);
                 Tell(KeyChangeKind.Put, slot, effect.Key, effect.Value);
+                break;
+            case EffectKind.Splice:
+                ReadOnlySpan<byte> value = table.Splice(slot, effect.Key, ++Revision, effect.Value, effect.Due);
+                SplicedBytes += value.Length;
+                Tell(KeyChangeKind.Put, slot, effect.Key, value);
                 break;
             case EffectKind.PutHead:
                 table.Set(slot, effect.Key, ++Revision, effect.Value, effect.Due, isHead: true);

@@ -65,6 +65,9 @@ public ref struct PackedValue
     /// <summary>Returns true if a value is a hash or a list.</summary>
     public static bool Is(ReadOnlySpan<byte> value) => new PackedValue(value).Kind != ValueKind.String;
 
+    /// <summary>Returns true if a value begins like a hash or a list. It does not check the items.</summary>
+    internal static bool HasMagic(ReadOnlySpan<byte> value) => value.StartsWith(Magic);
+
     /// <summary>Returns true if a value begins like a hash or a list after a part of it is overwritten.</summary>
     internal static bool MayResultFrom(ReadOnlySpan<byte> value, int offset, ReadOnlySpan<byte> part)
     {

@@ -21,6 +21,7 @@ internal sealed class SnapshotSchedule
     private const int LengthParts = 8;
     private const int MostPlaces = 4; // at most half as long again
     private const long WorthwhileLogBytes = 8 << 20;
+    private const int SplicedBytesPerLogByte = 8;
 
     private readonly StepState state;
     private readonly SnapshotFolder snapshots;
@@ -38,6 +39,7 @@ internal sealed class SnapshotSchedule
     private bool isDue;
     private bool isFixedIndexDue; // other members may be waiting for one
     private (long Tick, long StoreBytes, long BytesSince) lastFixed; // the last fixed index
+    private long splicedBeforeSnapshot;
     private ulong givenUpIndex; // of the last snapshot that was given up
     private (long Free, long Content) begunWith; // free disk space and size of the state when the last snapshot began
     private (long Free, long Content)? givenUpForRoom;
@@ -111,7 +113,7 @@ internal sealed class SnapshotSchedule
         // On a nearly full disk a snapshot makes room, if the log is long enough or the state became smaller.
         bool makesRoom = space.IsOwnLow && (log.BytesSinceSnapshot > WorthwhileLogBytes || space.ExpectedSnapshotBytes < taker.LastSizeBytes / 8 * 7);
         makesRoom |= shrinkage.WantsSnapshot(store.ContentBytes);
-        isDue = (files.WantsSnapshot || makesRoom || log.BytesSinceSnapshot > AfterBytes()) && !HadNoRoomForLess();
+        isDue = (files.WantsSnapshot || makesRoom || BytesToReplay > AfterBytes()) && !HadNoRoomForLess();
         if (isNeededNow)
         {
             isDue = true;
@@ -152,6 +154,7 @@ internal sealed class SnapshotSchedule
         isOldToDelete = true;
         files.SnapshotTaken(index);
         kept.Restart();
+        splicedBeforeSnapshot = store.SplicedBytes;
         taker.LastSizeBytes = bytes;
     }
 
@@ -197,6 +200,9 @@ internal sealed class SnapshotSchedule
         return lastFixed.Tick - space.LowSinceTick < lowForTicks / 2 || store.Bytes < lastFixed.StoreBytes - (lastFixed.StoreBytes / LengthParts);
     }
 
+    // A splice has few bytes in the log, but a start must make its whole value again. Without this share, a busy queue would slow starts.
+    private long BytesToReplay => log.BytesSinceSnapshot + ((store.SplicedBytes - splicedBeforeSnapshot) / SplicedBytesPerLogByte);
+
     private long LeastAfterBytes => Math.Max(options.SnapshotAfterBytes, taker.LastSizeBytes / 4);
 
     // Fewer snapshots spare the disk. But a start applies the log after one, at a fifth of the speed at which it loads the snapshot.
@@ -233,6 +239,7 @@ internal sealed class SnapshotSchedule
 
     private void Taken(SnapshotMark mark, long bytes)
     {
+        splicedBeforeSnapshot = store.SplicedBytes;
         if (state.IsLoading || mark.Index <= core.SnapshotIndex) return; // the leader sent a later one, which is loading or loaded
         state.Counters.SnapshotsTaken++;
         givenUpForRoom = null;

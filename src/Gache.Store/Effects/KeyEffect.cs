@@ -41,6 +41,9 @@ internal enum EffectKind : byte
 
     /// <summary>Adds or changes a <see cref="ListRun"/>, from level 5 on. Its value is one <see cref="CompactEdit"/> or more.</summary>
     EditRun = 12,
+
+    /// <summary>Changes a part of a value, with a new revision, from level 6 on. Its value is a <see cref="ValueSplice"/>.</summary>
+    Splice = 13,
 }
 
 /// <summary>One physical change.</summary>
@@ -65,7 +68,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     public ReadOnlySpan<byte> Key { get; } = key;
 
     /// <summary>True if the effect changes a key of the store. All others name their slot.</summary>
-    public bool IsOfKey => Kind is <= EffectKind.PutHead or EffectKind.EditHead;
+    public bool IsOfKey => Kind is <= EffectKind.PutHead or EffectKind.EditHead or EffectKind.Splice;
 
     public int Slot { get; init; }
 
@@ -82,7 +85,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     private bool HasDue => IsOfKey ? Kind != EffectKind.Remove : Kind == EffectKind.SetItemDue;
 
     private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish
-        or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush;
+        or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush or EffectKind.Splice;
 
     private bool IsValid => Key.IsEmpty == (Kind == EffectKind.Flush) && Slot < Slots.Slot.Count
         && Value.Length <= StoreLimits.MaxStoredBytes && FitsItsKind;
@@ -92,6 +95,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         EffectKind.Put or EffectKind.Remove or EffectKind.SetDue => Key.Length <= StoreLimits.MaxLongKeyBytes,
         EffectKind.PutHead => Key.Length <= StoreLimits.MaxLongKeyBytes && CollectionHead.IsOne(Value),
         EffectKind.EditHead => Key.Length <= StoreLimits.MaxLongKeyBytes && CompactEdit.AreSome(Value),
+        EffectKind.Splice => Key.Length <= StoreLimits.MaxLongKeyBytes && ValueSplice.IsOne(Value),
         EffectKind.Publish => Key.Length <= StoreLimits.MaxTopicBytes,
         EffectKind.PutItem or EffectKind.SetItemDue => ItemKeys.IsOfItem(Key),
         EffectKind.EditRun => ItemKeys.IsOfItem(Key) && CompactEdit.AreSome(Value),

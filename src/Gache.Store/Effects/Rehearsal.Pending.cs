@@ -55,6 +55,7 @@ public sealed partial class Rehearsal
         if (effect.Kind == EffectKind.Remove) table.Remove(slot, effect.Key);
         else if (effect.Kind == EffectKind.SetDue) table.SetDue(slot, effect.Key, effect.Due);
         else if (effect.Kind == EffectKind.EditHead) table.Edit(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due);
+        else if (effect.Kind == EffectKind.Splice) table.Splice(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due);
         else table.Set(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due, isHead: effect.Kind == EffectKind.PutHead);
     }
 

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
+using Gache.Store.Commands;
 using Gache.Store.Items;
 using Gache.Store.Memory;
 using Gache.Store.Slots;
@@ -19,6 +20,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <summary>A larger reply would burden the log, so a failover loses it. A receipt gets only what the effects leave.</summary>
     private const int MaxReceiptBytes = (2 << 20) + (512 << 10); // one client's replies, behind those of others in its request
 
+    /// <summary>Edits and splices cost apply much work for few bytes. A batch of them must still fit into a step.</summary>
+    private const int EnoughChanges = 16_384;
+
     private const int EnoughBytes = 4 << 20;
     private const int KeptBytes = 64 * 1024;
     private const int KeptEffectsBytes = 1 << 20; // a new buffer for each batch of large values would cause full collections
@@ -31,6 +35,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private readonly UndoLog undo = new(store.Table, store.Ledger);
     private readonly ByteWriter effects = new();
     private readonly ByteWriter receipts = new();
+    private readonly ByteWriter encodedSplice = new();
     private readonly ByteWriter messages = new(); // of the present command
     private readonly Dictionary<ReadOnlyMemory<byte>, ChangedKey> changed = new(ByteKeys.Instance); // by the present command
     private SnapshotCapture? capture;
@@ -71,7 +76,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public int ReceiptCapacity => Math.Min(MaxReceiptBytes, MaxEntryBytes - EntryBytes - EffectsEntry.ReceiptHeadBytes);
 
     /// <inheritdoc/>
-    public override bool IsFull => base.IsFull || parts.Count > 0 || EntryBytes >= Math.Min(EnoughBytes, MaxEntryBytes / 2);
+    public override bool IsFull =>
+        base.IsFull || parts.Count > 0 || changes >= EnoughChanges || EntryBytes >= Math.Min(EnoughBytes, MaxEntryBytes / 2);
 
     private int MaxStoredBytes => HasRaisedLimits ? StoreLimits.MaxStoredBytes : StoreLimits.ReleasedMaxValueBytes;
 
@@ -117,7 +123,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         ulong revision = KeyVersion.Pending;
         if (Planted.Is(PlantedFault.RehearsedRevisionKept) && TryFind(slot, key, out BlockRecord old)) revision = old.Revision;
         DropItemsOf(slot, key);
-        if (TryChange(slot, key, value.Length)) table.Set(slot, key.Span, revision, value, due);
+        if (TryChange(slot, key, value.Length, splice: SpliceOf(slot, key, value))) table.Set(slot, key.Span, revision, value, due);
     }
 
     /// <inheritdoc/>
@@ -241,9 +247,19 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         _ => 0,
     };
 
+    /// <summary>Returns the splice from a key's present value to a packed one. Strings are seldom alike, so they get none.</summary>
+    /// <remarks>The old value must not have expired, because apply would delete it first.</remarks>
+    private ValueSplice? SpliceOf(int slot, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value)
+    {
+        if (Store.FeatureLevel < FeatureLevels.Sixth || !PackedValue.HasMagic(value)) return null;
+        return TryFind(slot, key, out BlockRecord old) && !old.IsHead ? ValueSplice.Between(old.Value, value) : null;
+    }
+
     /// <summary>Keeps the old record if the command changes it for the first time. Returns false if the command is refused.</summary>
     /// <remarks>The length of the new value is null if only the expiry changes. The last length of each key is kept.</remarks>
-    private bool TryChange(int slot, ReadOnlyMemory<byte> key, int? valueBytes, int? copiedBytes = null, CompactItems? edited = null)
+    private bool TryChange(
+        int slot, ReadOnlyMemory<byte> key, int? valueBytes, int? copiedBytes = null, CompactItems? edited = null,
+        ValueSplice? splice = null)
     {
         Spend(WorkOfChange + (2L * (copiedBytes ?? valueBytes ?? 0)));
         if (Verdict != CommandEnd.Done) return false;
@@ -253,8 +269,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (valueBytes is { } bytes)
         {
             writtenBytes += bytes - (change.ValueBytes ?? 0);
-            bool isOnlyEdited = change.ValueBytes is null || change.Edited == edited;
-            change = change with { ValueBytes = bytes, Edited = isOnlyEdited ? edited : null };
+            bool isFirst = change.ValueBytes is null;
+            bool isOnlyEdited = isFirst || change.Edited == edited;
+            change = change with { ValueBytes = bytes, Edited = isOnlyEdited ? edited : null, Splice = isFirst ? splice : null };
         }
 
         // The values take memory at once (P10). One more than fits into an entry may be on its way to another key.
@@ -281,6 +298,11 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                 {
                     Write(new KeyEffect(EffectKind.EditHead, key.Span) { Due = now.Due, Value = edits });
                     changes += now.Value.Length / BytesOfOneChange; // a few bytes in the log make each replica copy the whole head
+                }
+                else if (change.Splice is { } splice)
+                {
+                    Write(new KeyEffect(EffectKind.Splice, key.Span) { Due = now.Due, Value = splice.Encode(now.Value, encodedSplice) });
+                    changes += now.Value.Length / BytesOfOneChange;
                 }
                 else Write(new KeyEffect(kind, key.Span) { Due = now.Due, Value = now.Value });
             }
@@ -311,5 +333,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="OldBytes">The size of its record before the command; 0 if it had none.</param>
     /// <param name="ValueBytes">The length of its last value; null if only its expiry has changed.</param>
     /// <param name="Edited">Its compact items, if nothing else has changed its value. Their edits then lead to that value.</param>
-    private readonly record struct ChangedKey(int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null);
+    /// <param name="Splice">The way from its value before the command to the new one, if the command has stored only one.</param>
+    private readonly record struct ChangedKey(
+        int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null, ValueSplice? Splice = null);
 }

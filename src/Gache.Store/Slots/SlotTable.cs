@@ -4,6 +4,7 @@ using System.Runtime.Intrinsics.X86;
 using Gache.Primitives;
 using Gache.Store.Backups;
 using Gache.Store.Blocks;
+using Gache.Store.Effects;
 using Gache.Store.Idempotency;
 using Gache.Store.Items;
 using Gache.Store.Memory;
@@ -22,6 +23,7 @@ internal sealed class SlotTable(NativeLedger ledger, BlockForest blocks) : Value
     private readonly long[] counts = new long[Trees.Count];
     private readonly long[] slotBytes = new long[Slot.Count];
     private byte[]? editedHead;
+    private byte[]? splicedValue;
 
     public SlotTable(NativeLedger ledger) : this(ledger, new BlockForest(ledger))
     {
@@ -200,6 +202,18 @@ internal sealed class SlotTable(NativeLedger ledger, BlockForest blocks) : Value
         Span<byte> head = CompactEdit.Apply(path.Record.Value, edits, editedHead ??= new byte[CompactFormat.MaxBytes]);
         Set(ref path, key, revision, head, due, isHead: true);
         return head;
+    }
+
+    /// <summary>Applies a <see cref="ValueSplice"/> to a key. Returns the new value, which is valid until the next splice.</summary>
+    [SkipLocalsInit]
+    public ReadOnlySpan<byte> Splice(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> splice, ulong due)
+    {
+        Unsafe.SkipInit(out BlockPath path);
+        Blocks.Seek(slot, key, ref path);
+        Invariant.Holds(path.IsFound && !path.Record.IsHead, "a splice lacks its value");
+        Span<byte> value = ValueSplice.Apply(path.Record.Value, splice, splicedValue ??= new byte[ValueSplice.MaxValueBytes]);
+        Set(ref path, key, revision, value, due);
+        return value;
     }
 
     /// <summary>Applies edits to the run at a place, or to a new one. Returns the length of its value.</summary>

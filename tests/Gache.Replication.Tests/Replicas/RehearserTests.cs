@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
@@ -353,6 +354,24 @@ public sealed class RehearserTests
         Assert.All(room.Seats, static seat => Assert.Equal(1, LengthAt(seat)));
     }
 
+    [Fact]
+    public void Splices_lead_to_a_snapshot_although_their_log_is_short()
+    {
+        const int SnapshotAfterBytes = 256 << 10;
+        using Room room = Room.With(1, Room.ReplicaSizes with { SnapshotAfterBytes = SnapshotAfterBytes });
+        Seat leader = room.Leader;
+        var list = new ByteWriter();
+        PackedValue.WriteHead(list, ValueKind.List);
+        list.WriteBlob(new byte[3_000]);
+        Assert.Null(room.Answered(leader.Replica.WriteAsync(Command.EncodeSet(Key, list.Written)).AsTask()).Refusal);
+        ulong before = leader.Core.LastIndex;
+        for (int batch = 0; batch < 20; batch++)
+            Assert.All(room.Answered([.. Enumerable.Range(0, 50).Select(_ => new Grow().RunAtAsync(leader))]), Assert.Null);
+
+        Assert.True(leader.Store.SplicedBytes > 1_000 * 3_000);
+        room.Until("a snapshot is taken", () => leader.Core.SnapshotIndex > before);
+    }
+
     private static int? LengthAt(Seat seat) => seat.Store.TryGet(Key, out ValueRef value) ? value.Bytes.Length : null;
 
     private sealed class LongRead : StoreRequest
@@ -408,7 +427,7 @@ public sealed class RehearserTests
         {
             keys.BeginCommand(0, null);
             Seen = keys.Find(Key).Value.Length;
-            if (Changes) keys.Put(Key, new byte[Seen + 1], Expiry);
+            if (Changes) keys.Put(Key, [.. keys.Find(Key).Value, 0], Expiry);
             if (Publishes) keys.Publish("c"u8, "hello"u8);
             if (keys.EndCommand(out _) == CommandEnd.EntryFull) return false;
             if (receipt is { } id) ((Rehearsal)keys).AddReceipt(id, [(byte)Seen]);
