@@ -83,6 +83,7 @@ internal static class RestoreRun
         if (countsDowntime) output.WriteLine("Keys that have expired since the backup are in that count, but no client will get them.");
         foreach (string line in Next(folder, shards, users.KeyOption).Concat(FormerOptions.Describe(former)).Concat(users.Notes))
             output.WriteLine(line);
+        output.WriteLine("If the old nodes were started with a password or with certificates, add those options again.");
         return ServerExitCode.Stopped;
     }
 

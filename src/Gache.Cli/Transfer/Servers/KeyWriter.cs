@@ -186,7 +186,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     /// <summary>Counts a key. A renamed one counts as such also if an earlier run has written it.</summary>
     private void Count(SourceKey key, KeyOutcome outcome)
     {
-        if (WritesRenamed) report.Name(KeyOutcome.Renamed, key, "copied under this name, because the key exists with other content");
+        if (WritesRenamed) report.Name(KeyOutcome.Renamed, key, "copied under this name, because its own name has other content");
         else report.Count(outcome);
     }
 
