@@ -61,7 +61,8 @@ internal static class MoveSubcommand
             .. before,
             .. transfers.Select(transfer =>
                 $"moves {transfer.Slots.Count} slots from shard {Name(view, transfer.From)} to shard {Name(view, transfer.To)}: {SlotRanges.Text(transfer.Slots, 8)}"),
-            "keys, revisions, expiry times and idempotency records move too; while a slot changes its owner, its HTTP requests get a 503 for a moment, and clients must send them again",
+            "keys, revisions, expiry times and idempotency records move too; while a slot changes its owner, "
+                + "its HTTP requests get a 503 for a moment, and clients must send them again",
             "the moves continue without this command, also after crashes and failovers; gache cluster move SLOTS --abort stops those whose slots have not changed their owner yet",
             .. FewerDisks(view, transfers),
             .. HiddenMoves(view, transfers),
