@@ -56,7 +56,7 @@ public sealed class Replica : ITransportEvents
     private readonly TaskCompletionSource closed = new();
     private int ticks;
     private volatile bool holdsWrites; // a sync is running, or writes gather: its end takes the queued ones, so a new write need not signal
-    private bool isSignalDeferred; // a socket loop starts a step for the queued reads when it has polled its sockets
+    private bool isSignalDeferred; // a socket loop starts a step for the queued reads and waits when it has polled its sockets
     private volatile bool holdsReads; // a read round runs, or waits for more reads: its end or a tick takes the queued reads, so a new read need not signal
 
     // The parts of the step, each with its own state.
@@ -126,7 +126,7 @@ public sealed class Replica : ITransportEvents
         answers = new Answers(limits, Counters, Stages);
         writes = new WriteQueue(Stages, limits.OfWrites);
         waits = new ConditionWaits(state, limits, answers, writes, ServeAgain);
-        ItemWaits = new ItemWaits(state, answers);
+        ItemWaits = new ItemWaits(state, answers, PostAfterPoll);
 
         taker = new SnapshotTaker(parts.Snapshots, parts.Background, Post)
         {
@@ -630,8 +630,21 @@ public sealed class Replica : ITransportEvents
     private void SignalRead(ReadLevel level)
     {
         if (holdsReads && level != ReadLevel.Stale && !reads.AreGathered(default)) return;
-        if (level == ReadLevel.Stale || !reads.Gathering.IsTimed || CallerThread.Current is not { } caller) guard.Signal();
-        else if (!Interlocked.Exchange(ref isSignalDeferred, true)) caller.Defer(SignalDeferred); // its other reads share the round
+        if (level == ReadLevel.Stale || !reads.Gathering.IsTimed) guard.Signal();
+        else SignalAfterPoll(); // the caller's other reads share the round
+    }
+
+    /// <summary>Runs an action in the step. A socket loop starts one step for all such actions of a poll.</summary>
+    private void PostAfterPoll(Action action)
+    {
+        events.Enqueue(action);
+        SignalAfterPoll();
+    }
+
+    private void SignalAfterPoll()
+    {
+        if (CallerThread.Current is not { } caller) guard.Signal();
+        else if (!Interlocked.Exchange(ref isSignalDeferred, true)) caller.Defer(SignalDeferred);
     }
 
     private void SignalDeferred()

@@ -6,16 +6,15 @@ namespace Gache.Replication.Proposals;
 /// <summary>Decides when the next batch of writes is proposed, and which thread syncs it. See DESIGN.md, "Writes".</summary>
 internal sealed class Pacer
 {
-    private const int Plenty = 256; // with so many writes a sync costs each of them little, and a longer wait would leave the disk idle
-    private const int Fewest = 4; // fewer clients would wait at random
+    private const int Plenty = WriteGathering.Plenty;
     private const int Unknown = int.MaxValue;
 
-    private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan QuickSync = TimeSpan.FromMilliseconds(1);
+    private static readonly TimeSpan ShortWait = TimeSpan.FromMilliseconds(1);
 
     private readonly object gate = new(); // a monitor: nothing to dispose
     private readonly Action syncOnCaller;
-    private readonly WriteGathering gathering = new();
-    private TimeProvider? time;
+    private WriteGathering? gathering;
     private Replica? replica;
     private LogWriterThread? log;
     private volatile int lastBatch;
@@ -36,12 +35,18 @@ internal sealed class Pacer
     /// <summary>Counts all requests. A caller needs a lead of more writes than one batch has.</summary>
     public MainWriter Writer { get; } = new(Plenty);
 
+    /// <summary>True if other voters got the last batch. Set by the step.</summary>
+    public bool HasFollowers { get; set; }
+
     /// <summary>The caller that should sync the next batch; null for the log's own thread. Large batches need both threads.</summary>
     private CallerThread? SyncingCaller =>
-        log?.RecentBatchTime < LongestWait && Math.Max(lastBatch, Volatile.Read(ref waiting)) < Plenty ? Writer.Caller : null;
+        log?.RecentBatchTime < QuickSync && Math.Max(lastBatch, Volatile.Read(ref waiting)) < Plenty ? Writer.Caller : null;
+
+    private bool HaveClientsReturned => Volatile.Read(ref waiting) >= returnedAt;
 
     /// <summary>Begins to pace the writes of a replica to its log.</summary>
-    public void Start(Replica paced, LogWriterThread writer, TimeProvider clock) => (replica, log, time) = (paced, writer, clock);
+    public void Start(Replica paced, LogWriterThread writer, TimeProvider clock) =>
+        (replica, log, gathering) = (paced, writer, new WriteGathering(clock));
 
     /// <summary>Records that writes were queued. Any thread may call it.</summary>
     public void Arrived(int count)
@@ -78,7 +83,7 @@ internal sealed class Pacer
         if (returnedAt != Unknown) return;
         lock (gate)
         {
-            returnedAt = Volatile.Read(ref waiting) + Math.Max(1, lastBatch * 7 / 8);
+            returnedAt = Volatile.Read(ref waiting) + WriteGathering.ReturningOf(lastBatch);
             if (wakeAt == Unknown) Interlocked.Exchange(ref wakeAt, returnedAt);
             if (wakeAt != 0 && Volatile.Read(ref waiting) >= wakeAt) Monitor.Pulse(gate);
         }
@@ -105,7 +110,10 @@ internal sealed class Pacer
         isCompleting = true;
         int clients = returnedAt == Unknown && lastBatch > 0 ? lastBatch + Volatile.Read(ref waiting) : 0;
         replica!.LogCompleted(durable);
-        if (CallerThread.Current is null && SyncingCaller is null) Gather(clients);
+
+        // An entry of expiry or eviction needs a sync of its own anyway.
+        TimeSpan limit = gathering!.Begin(log!.OldestUnsyncedAge == TimeSpan.Zero ? clients : 0, log.RecentBatchTime, HasFollowers);
+        if (CallerThread.Current is null && SyncingCaller is null) Gather(limit);
         isCompleting = false;
         if (!TryLeaveToCaller()) replica.ProposeNow();
     }
@@ -113,6 +121,12 @@ internal sealed class Pacer
     private void SyncOnCaller()
     {
         CallerThread? caller = CallerThread.Current;
+        if (caller is not null && !gathering!.TryEnd(HaveClientsReturned))
+        {
+            caller.Postpone(syncOnCaller); // the clients come through this thread's sockets, so it must not wait here
+            return;
+        }
+
         bool hasLog = caller is not null && caller == SyncingCaller && log!.TryBorrow();
         if (hasLog) Volatile.Write(ref syncing, caller);
         Interlocked.Exchange(ref isLeftToCaller, false);
@@ -122,24 +136,18 @@ internal sealed class Pacer
         Interlocked.CompareExchange(ref syncing, null, caller);
     }
 
-    /// <summary>Waits for the writes of the next batch.</summary>
-    /// <param name="clients">The writes of the synced batch and those behind it; 0 if no client has waited for this sync.</param>
-    private void Gather(int clients)
+    /// <summary>Waits on the log's thread for the writes of the next batch.</summary>
+    /// <param name="limit">How long the clients of the last batch may take; zero for a short wait that any writes end.</param>
+    private void Gather(TimeSpan limit)
     {
-        // No wait can be timed more finely than a millisecond, so only a slower sync is worth saving.
-        // An entry of expiry or eviction needs a sync of its own anyway.
-        TimeSpan sync = log!.RecentBatchTime;
-        bool savesSync = sync >= LongestWait && clients is >= Fewest and < Plenty && log.OldestUnsyncedAge == TimeSpan.Zero;
-        if (!savesSync || !gathering.IsOn)
+        if (limit == TimeSpan.Zero)
         {
-            gathering.CountRest();
-            Wait(enough: Math.Min(lastBatch * 7 / 8, Plenty), LongestWait);
+            Wait(enough: Math.Min(lastBatch * 7 / 8, Plenty), ShortWait);
             return;
         }
 
-        (long began, TimeSpan limit) = (time!.GetTimestamp(), WriteGathering.LimitFor(sync));
         lock (gate) Wait(returnedAt, limit); // Applied must not set the number between its read and the wait
-        gathering.CountWait(hasPaid: Volatile.Read(ref waiting) >= returnedAt && time.GetElapsedTime(began) <= limit);
+        gathering!.TryEnd(HaveClientsReturned);
     }
 
     private void Wait(int enough, TimeSpan most)

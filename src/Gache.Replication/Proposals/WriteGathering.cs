@@ -1,16 +1,32 @@
 namespace Gache.Replication.Proposals;
 
-/// <summary>Decides whether the next batch waits for the clients of the last one.</summary>
+/// <summary>Decides whether the next batch waits for the clients of the last one, and for how long. Any thread may use it.</summary>
 /// <remarks>
 /// Clients that write in a loop fall into two groups: one group's writes arrive during the other group's sync. Each write then takes two
-/// syncs. A wait joins the groups, but it only pays if it is shorter than the sync that it saves. It is longer with distant followers,
-/// with very many clients, or if writes arrive independently of each other. A replica cannot tell these cases apart, so it tries and
-/// counts the outcomes. Owned by the log's thread.
+/// syncs, and each member syncs and answers twice as often. A wait joins the groups, but it only pays if the clients return soon. They do
+/// not with distant followers, or if writes arrive independently of each other. A replica cannot tell these cases apart, so it tries and
+/// counts the outcomes.
 /// </remarks>
-internal sealed class WriteGathering
+/// <param name="time">Measures the waits.</param>
+internal sealed class WriteGathering(TimeProvider time)
 {
-    /// <summary>After waits that did not pay, this many batches begin without one.</summary>
-    private const int RestingBatches = 512;
+    /// <summary>With this many writes a sync costs each of them little, and a wait would leave the disk idle.</summary>
+    public const int Plenty = 256;
+
+    private const int Fewest = 4; // fewer clients would wait at random
+
+    /// <summary>A batch of up to this many writes costs its followers more than the writes themselves.</summary>
+    private const int Few = 64;
+
+    /// <summary>A wait that saves such a batch may last for this many syncs. Any other wait must be shorter than one.</summary>
+    /// <remarks>From seven on, a steady stream of independent writes would pass for returning clients.</remarks>
+    private const int SyncsOfLongWait = 6;
+
+    /// <summary>After waits that did not pay, this many batches begin without one. A busy moment must not end the waits for long.</summary>
+    private const int ShortestRest = 16;
+
+    /// <summary>The rest doubles up to this many batches, until waits pay again.</summary>
+    private const int LongestRest = 1_024;
 
     private const int MostCredit = 16;
     private const int CostOfMiss = 2; // so two waits of three must succeed
@@ -18,23 +34,48 @@ internal sealed class WriteGathering
     /// <summary>The log writes nothing during a wait, and one stall of the disk must not cause long ones.</summary>
     private static readonly TimeSpan LongestWait = TimeSpan.FromMilliseconds(4);
 
+    private readonly Lock gate = new();
     private int credit = CostOfMiss;
     private int resting;
+    private int nextRest = ShortestRest;
+    private long began;
+    private TimeSpan limit; // of the present wait; zero if there is none
 
-    /// <summary>True if the next batch should wait.</summary>
-    public bool IsOn => resting == 0;
+    /// <summary>Returns how many writes must arrive after a batch is applied, until its clients count as returned.</summary>
+    public static int ReturningOf(int batch) => Math.Max(1, batch - (batch / 8));
 
-    /// <summary>Returns the longest wait that pays, given the time of a sync.</summary>
-    public static TimeSpan LimitFor(TimeSpan sync) => sync < LongestWait ? sync : LongestWait;
-
-    /// <summary>Records a wait.</summary>
-    /// <param name="hasPaid">True if the clients returned within the limit.</param>
-    public void CountWait(bool hasPaid)
+    /// <summary>Begins a wait at the end of a sync, if it may pay. An earlier wait ends.</summary>
+    /// <param name="clients">The writes of the synced batch and those behind it; 0 if no client has waited for this sync.</param>
+    /// <param name="sync">The time of recent syncs.</param>
+    /// <param name="hasFollowers">True if other members sync each batch, too.</param>
+    /// <returns>The longest time to wait; zero for no wait.</returns>
+    public TimeSpan Begin(int clients, TimeSpan sync, bool hasFollowers)
     {
-        credit = hasPaid ? Math.Min(credit + 1, MostCredit) : credit - CostOfMiss;
-        if (credit < 0) (credit, resting) = (CostOfMiss, RestingBatches);
+        int syncs = clients is < Fewest or >= Plenty ? 0
+            : hasFollowers && clients <= Few ? SyncsOfLongWait
+            : 1;
+        lock (gate)
+        {
+            limit = resting == 0 ? TimeSpan.FromTicks(Math.Min(syncs * sync.Ticks, LongestWait.Ticks)) : TimeSpan.Zero;
+            resting = Math.Max(0, resting - 1);
+            if (limit > TimeSpan.Zero) began = time.GetTimestamp();
+            return limit;
+        }
     }
 
-    /// <summary>Records a batch that begins without a wait.</summary>
-    public void CountRest() => resting = Math.Max(0, resting - 1);
+    /// <summary>Ends the wait if the clients have returned, or if its time is over. Returns false if it goes on.</summary>
+    public bool TryEnd(bool haveReturned)
+    {
+        lock (gate)
+        {
+            if (limit == TimeSpan.Zero) return true;
+            bool isLate = time.GetElapsedTime(began) >= limit;
+            if (!haveReturned && !isLate) return false;
+            limit = TimeSpan.Zero;
+            credit = isLate ? credit - CostOfMiss : Math.Min(credit + 1, MostCredit);
+            if (credit == MostCredit) nextRest = ShortestRest;
+            if (credit < 0) (credit, resting, nextRest) = (CostOfMiss, nextRest, Math.Min(2 * nextRest, LongestRest));
+            return true;
+        }
+    }
 }

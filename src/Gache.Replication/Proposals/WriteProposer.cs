@@ -68,6 +68,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     public void EndBatch(int count, long bytes, long arrivedAt)
     {
         writes.NoteBatch(core.LastIndex, arrivedAt, count, bytes);
+        pacer.HasFollowers = core.Configuration.Voters.Length > 1;
         pacer.Taken(writes.Count, count);
     }
 

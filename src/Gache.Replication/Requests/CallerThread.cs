@@ -30,6 +30,7 @@ public abstract class CallerThread
 
     private readonly ConcurrentQueue<IAnswered> answered = new();
     private readonly ConcurrentQueue<Action> deferred = new();
+    private readonly ConcurrentQueue<Action> postponed = new();
     private bool isWoken; // by HandBack, since the thread last looked for answers
 
     /// <summary>The object that stands for this thread; null on other threads. The thread sets it when it starts.</summary>
@@ -44,6 +45,9 @@ public abstract class CallerThread
 
     /// <summary>True if deferred work is queued.</summary>
     protected bool HasDeferred => !deferred.IsEmpty;
+
+    /// <summary>True if work waits for the thread's next poll. That poll must end after a millisecond.</summary>
+    protected bool HasPostponed => !postponed.IsEmpty;
 
     /// <summary>Gives a batch of answers, or hands them back to their callers. Do not touch the requests afterwards.</summary>
     public static void Give(IReadOnlyList<IAnswered> batch)
@@ -79,6 +83,9 @@ public abstract class CallerThread
         if (current != this) Wake();
     }
 
+    /// <summary>Defers work again when requests or answers have arrived, or after a millisecond. Call it in deferred work.</summary>
+    public void Postpone(Action work) => postponed.Enqueue(work);
+
     /// <summary>Lets a new thread take this one's place, if this one is in deferred work. Any thread may call it.</summary>
     public abstract void Replace();
 
@@ -93,6 +100,12 @@ public abstract class CallerThread
 
     /// <summary>Takes the oldest deferred work, or returns null.</summary>
     protected Action? TakeDeferred() => deferred.TryDequeue(out Action? work) ? work : null;
+
+    /// <summary>Defers the work that was postponed. Call it after a poll.</summary>
+    protected void ResumePostponed()
+    {
+        while (postponed.TryDequeue(out Action? work)) deferred.Enqueue(work);
+    }
 
     /// <summary>Gives queued answers, the oldest first.</summary>
     protected void GiveAnswers(int most)

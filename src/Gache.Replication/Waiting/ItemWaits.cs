@@ -26,6 +26,7 @@ public sealed class ItemWaits
 
     private readonly StepState state;
     private readonly Answers answers;
+    private readonly Action<Action> postAfterPoll;
     private readonly AppliedKeys applied;
     private readonly ItemLines lines = new();
     private readonly Dictionary<long, LinkedListNode<Turn>> turns = []; // by the arrival of their commands
@@ -34,9 +35,9 @@ public sealed class ItemWaits
     private long numbers;
     private bool isObserving;
 
-    internal ItemWaits(StepState state, Answers answers)
+    internal ItemWaits(StepState state, Answers answers, Action<Action> postAfterPoll)
     {
-        (this.state, this.answers, applied) = (state, answers, new(state.Store));
+        (this.state, this.answers, this.postAfterPoll, applied) = (state, answers, postAfterPoll, new(state.Store));
         answers.Tried = EndTurn;
     }
 
@@ -56,7 +57,7 @@ public sealed class ItemWaits
         ArgumentNullException.ThrowIfNull(permit);
         ArgumentNullException.ThrowIfNull(wait);
         if (state.HasEnded) return false;
-        state.Post(() => Add(wait));
+        postAfterPoll(() => Add(wait));
         CancellationTokenRegistration ending = gone.UnsafeRegister(_ => GiveUp(wait), null);
         bool isWoken = await wait.Woken.Task.ConfigureAwait(false);
         ending.Unregister(); // not disposed: that would wait for a running callback, whose thread may run the step

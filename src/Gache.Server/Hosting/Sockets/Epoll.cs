@@ -58,10 +58,10 @@ internal sealed partial class Epoll : IDisposable
     public void Remove(int file) => _ = Control(poller, RemoveOperation, file, []);
 
     /// <summary>Takes the next events, and returns their number. Only one thread may call it.</summary>
-    /// <param name="mayBlock">True to wait for the first event.</param>
-    public int Wait(bool mayBlock)
+    /// <param name="milliseconds">How long to wait for the first event; -1 for ever.</param>
+    public int Wait(int milliseconds)
     {
-        int count = Wait(poller, events, MaxEvents, mayBlock ? Timeout.Infinite : 0);
+        int count = Wait(poller, events, MaxEvents, milliseconds);
         return count < 0 && Marshal.GetLastPInvokeError() == Interrupted ? 0 : Check(count);
     }
 

@@ -97,8 +97,9 @@ internal sealed class SocketLoop : CallerThread, IDisposable
         Current = this;
         while (!Volatile.Read(ref isStopping))
         {
-            bool hasEvents = Poll(mayBlock: !HasAnswers && !HasDeferred);
-            for (int polls = 1; hasEvents && HasDeferred && polls < PollsBeforeWork; polls++) hasEvents = Poll(mayBlock: false);
+            bool hasEvents = Poll(waitMilliseconds: HasAnswers || HasDeferred ? 0 : HasPostponed ? 1 : Timeout.Infinite);
+            ResumePostponed();
+            for (int polls = 1; hasEvents && HasDeferred && polls < PollsBeforeWork; polls++) hasEvents = Poll(waitMilliseconds: 0);
             GiveAnswers(AnswersInARow);
             if (TakeDeferred() is not { } work) continue;
             Volatile.Write(ref worker, Thread.CurrentThread);
@@ -115,9 +116,9 @@ internal sealed class SocketLoop : CallerThread, IDisposable
     }
 
     /// <summary>Handles the events of the sockets. Returns false if there were none.</summary>
-    private bool Poll(bool mayBlock)
+    private bool Poll(int waitMilliseconds)
     {
-        int count = epoll.Wait(mayBlock);
+        int count = epoll.Wait(waitMilliseconds);
         HeldSends.Begin();
         for (int i = 0; i < count; i++)
         {
@@ -136,6 +137,7 @@ internal sealed class SocketLoop : CallerThread, IDisposable
     private void DoTheRest()
     {
         GiveAnswers(int.MaxValue);
+        ResumePostponed();
         while (TakeDeferred() is { } work) work();
     }
 }
