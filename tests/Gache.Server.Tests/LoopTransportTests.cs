@@ -183,6 +183,25 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
+    public async Task Postponed_work_runs_again_without_an_event_and_the_loop_sleeps_meanwhile()
+    {
+        const int Times = 50;
+        using var loop = new SocketLoop();
+        var done = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        int runs = 0;
+        long began = TimeProvider.System.GetTimestamp();
+        loop.Defer(Work);
+        await done.Task.WaitAsync(TimeSpan.FromMinutes(1), Cancel);
+        Assert.True(TimeProvider.System.GetElapsedTime(began).TotalMilliseconds > Times / 2);
+
+        void Work()
+        {
+            if (++runs < Times) loop.Postpone(Work);
+            else done.SetResult();
+        }
+    }
+
+    [Fact]
     public async Task A_loop_that_is_stuck_in_deferred_work_goes_on_with_another_thread()
     {
         await using ConnectionContext connection = await AcceptAsync();

@@ -121,13 +121,14 @@ internal sealed class Pacer
     private void SyncOnCaller()
     {
         CallerThread? caller = CallerThread.Current;
-        if (caller is not null && !gathering!.TryEnd(HaveClientsReturned))
+        bool isChosen = caller is not null && caller == SyncingCaller;
+        if (isChosen && !gathering!.TryEnd(HaveClientsReturned))
         {
-            caller.Postpone(syncOnCaller); // the clients come through this thread's sockets, so it must not wait here
+            caller!.Postpone(syncOnCaller); // the clients come through this thread's sockets, so it must not wait here
             return;
         }
 
-        bool hasLog = caller is not null && caller == SyncingCaller && log!.TryBorrow();
+        bool hasLog = isChosen && log!.TryBorrow();
         if (hasLog) Volatile.Write(ref syncing, caller);
         Interlocked.Exchange(ref isLeftToCaller, false);
         replica!.ProposeNow();

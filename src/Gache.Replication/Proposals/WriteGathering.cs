@@ -19,7 +19,6 @@ internal sealed class WriteGathering(TimeProvider time)
     private const int Few = 64;
 
     /// <summary>A wait that saves such a batch may last for this many syncs. Any other wait must be shorter than one.</summary>
-    /// <remarks>From seven on, a steady stream of independent writes would pass for returning clients.</remarks>
     private const int SyncsOfLongWait = 6;
 
     /// <summary>After waits that did not pay, this many batches begin without one. A busy moment must not end the waits for long.</summary>
@@ -38,6 +37,8 @@ internal sealed class WriteGathering(TimeProvider time)
     private int credit = CostOfMiss;
     private int resting;
     private int nextRest = ShortestRest;
+    private int lastClients;
+    private bool haveClientsGrown; // independent writes make each batch larger than the last, so their waits earn no credit
     private long began;
     private TimeSpan limit; // of the present wait; zero if there is none
 
@@ -58,6 +59,7 @@ internal sealed class WriteGathering(TimeProvider time)
         {
             limit = resting == 0 ? TimeSpan.FromTicks(Math.Min(syncs * sync.Ticks, LongestWait.Ticks)) : TimeSpan.Zero;
             resting = Math.Max(0, resting - 1);
+            (haveClientsGrown, lastClients) = (clients > lastClients + (lastClients / 16), clients);
             if (limit > TimeSpan.Zero) began = time.GetTimestamp();
             return limit;
         }
@@ -69,10 +71,13 @@ internal sealed class WriteGathering(TimeProvider time)
         lock (gate)
         {
             if (limit == TimeSpan.Zero) return true;
-            bool isLate = time.GetElapsedTime(began) >= limit;
-            if (!haveReturned && !isLate) return false;
+
+            // A thread cannot sleep for less than a millisecond. So a miss on a very quick disk takes many times its limit, and costs more.
+            int misses = (int)Math.Min(time.GetElapsedTime(began).Ticks / limit.Ticks, MostCredit);
+            if (!haveReturned && misses == 0) return false;
             limit = TimeSpan.Zero;
-            credit = isLate ? credit - CostOfMiss : Math.Min(credit + 1, MostCredit);
+            if (misses > 0) credit -= misses * CostOfMiss;
+            else if (!haveClientsGrown) credit = Math.Min(credit + 1, MostCredit);
             if (credit == MostCredit) nextRest = ShortestRest;
             if (credit < 0) (credit, resting, nextRest) = (CostOfMiss, nextRest, Math.Min(2 * nextRest, LongestRest));
             return true;
