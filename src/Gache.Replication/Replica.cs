@@ -1003,7 +1003,7 @@ public sealed class Replica : ITransportEvents
 
     private void StartAtLeader(Operation operation)
     {
-        if (operation is RequestOperation { IsWrite: true } commands) rehearser.Add(commands);
+        if (operation is RequestOperation { IsWrite: true } commands) rehearser.Add(commands, ItemWaits);
         else if (operation is RoundOperation read) reads.Start(read);
         else if (operation.Waiting is WaitingWrite { IsLast: false } request) waits.Start(request);
         else writes.Add((WriteOperation)operation);

@@ -91,11 +91,12 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     }
 
     /// <summary>Queues a request. Called at the leader.</summary>
-    public void Add(RequestOperation request)
+    /// <remarks>A try whose turn has come keeps its place. Behind later pushes it would meet a longer list, which costs more.</remarks>
+    public void Add(RequestOperation request, ItemWaits waits)
     {
         // A shard below level 3 says so at once. Otherwise such requests would hold up its plain writes for nothing.
         if (state.IsTermApplied && levels.RefusalOf(AnyEffects, 0) is { } tooOld) answers.Refuse(request, tooOld);
-        else if (request.Request is { Arrival: not 0, IsLong: false }) heldTries.Add(request);
+        else if (request.Request is { Arrival: not 0, IsLong: false } tried && !waits.TryBeginTurn(tried.Arrival)) heldTries.Add(request);
         else (request.Request.IsLong ? waitingLong : waiting).Enqueue(request);
     }
 

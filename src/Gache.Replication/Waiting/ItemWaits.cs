@@ -44,8 +44,8 @@ public sealed class ItemWaits
     /// <summary>True if no command waits or has a turn. Read it in the step.</summary>
     public bool IsEmpty => lines.IsEmpty;
 
-    /// <summary>True if a woken command has yet to try.</summary>
-    internal bool HasTurns => turns.Count > 0;
+    /// <summary>True if a woken command has yet to try. Other threads may get an outdated answer.</summary>
+    public bool HasTurns => turns.Count > 0;
 
     /// <summary>Waits until a key of a command has items for it.</summary>
     /// <param name="permit">The permit for the command.</param>
@@ -79,6 +79,18 @@ public sealed class ItemWaits
         return false;
     }
 
+    /// <summary>Returns true if a key of a new command has no free item, so that it need not try. Any thread may call it.</summary>
+    /// <remarks>The answer may be outdated. That is harmless, because a wait is woken at once if its key has free items.</remarks>
+    /// <param name="wait">A command that has not tried yet.</param>
+    public bool AreItemsDue(ItemWait wait)
+    {
+        ArgumentNullException.ThrowIfNull(wait);
+        for (int i = 0; i < Math.Min(wait.KeyCount, KeysInOrder); i++)
+            if (lines.IsServing(wait.KeyAt(i))) return true;
+
+        return false;
+    }
+
     /// <summary>Lets the try of a command begin, unless one that was woken earlier for the same items has yet to try.</summary>
     /// <remarks>Commands are woken together, and their tries come back in any order. The oldest must still get the first item.</remarks>
     internal bool TryBegin(long arrival)
@@ -88,6 +100,9 @@ public sealed class ItemWaits
         turn.Value.LeavePlaces();
         return true;
     }
+
+    /// <summary>Does <see cref="TryBegin"/> only for a woken command. Any other try must go behind the older ones of its step.</summary>
+    internal bool TryBeginTurn(long arrival) => turns.ContainsKey(arrival) && TryBegin(arrival);
 
     /// <summary>Wakes commands whose keys have changed. Called after apply.</summary>
     internal void SeeChanges()

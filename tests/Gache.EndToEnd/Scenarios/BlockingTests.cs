@@ -73,6 +73,39 @@ public sealed class BlockingTests
         Assert.Equal("[\"token\" \"t\"]", await first.ReadAsync());
     }
 
+    [Fact]
+    public async Task A_busy_queue_gives_each_job_once_and_still_answers_wrong_commands()
+    {
+        const int Workers = 12, Producers = 4, JobsOfWorker = 50, JobsOfProducer = Workers * JobsOfWorker / Producers;
+        await using Shard shard = await Shard.StartAsync(3, Shard.Steady);
+        Node leader = await shard.LeaderAsync();
+        Task<string[][]> working = Task.WhenAll(Enumerable.Range(0, Workers).Select(_ => AskAsync(JobsOfWorker, _ => "BRPOP jobs 0")));
+        using RespClient observer = await ConnectAsync(leader);
+        await BlockedAsync(observer, Workers);
+        await observer.AskLineAsync("SET text value");
+        Task producing = Task.WhenAll(Enumerable.Range(0, Producers)
+            .Select(producer => AskAsync(JobsOfProducer, i => $"LPUSH jobs {(producer * JobsOfProducer) + i}")));
+        do
+        {
+            Assert.StartsWith("-WRONGTYPE", await observer.AskLineAsync("BRPOP text jobs 0"), StringComparison.Ordinal);
+            Assert.StartsWith("-ERR syntax", await observer.AskLineAsync("BLMOVE jobs taken UP DOWN 0"), StringComparison.Ordinal);
+        }
+        while (!producing.IsCompleted);
+
+        await producing;
+        Assert.Equal(
+            Enumerable.Range(0, Workers * JobsOfWorker).Select(static job => $"[\"jobs\" \"{job}\"]").Order(),
+            (await working).SelectMany(static taken => taken).Order());
+
+        async Task<string[]> AskAsync(int count, Func<int, string> lineOf)
+        {
+            using RespClient client = await ConnectAsync(leader);
+            string[] replies = new string[count];
+            for (int i = 0; i < count; i++) replies[i] = await client.AskLineAsync(lineOf(i));
+            return replies;
+        }
+    }
+
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -40,6 +40,57 @@ public sealed class CollectionTests
     }
 
     [Fact]
+    public void A_try_runs_before_a_push_that_arrives_later_in_the_same_step()
+    {
+        using var room = Room.OfVoters(3);
+        Task<bool> woken = Wait(room, arrival: 1);
+        Push(room, 1);
+        Assert.True(woken.IsCompleted);
+        Task<long> pop;
+        Task push;
+        using (room.Leader.Replica.Gather())
+        {
+            pop = TryAsync(room, arrival: 1);
+            push = room.Leader.Replica.RunAsync(new Change(static list => list.Put([byte.MaxValue], default))).AsTask();
+        }
+
+        room.Until("the push is applied", () => push.IsCompleted);
+        Assert.Equal(1, room.Answered(pop));
+    }
+
+    [Fact]
+    public void A_try_without_a_turn_runs_behind_an_older_one_of_the_same_step()
+    {
+        using var room = Room.OfVoters(3);
+        Task<bool> woken = Wait(room, arrival: 1);
+        Push(room, 2);
+        Assert.True(woken.IsCompleted);
+        Task<long>[] tries;
+        using (room.Leader.Replica.Gather()) tries = [TryAsync(room, arrival: 2), TryAsync(room, arrival: 1)];
+        Assert.Equal([1, 2], room.Answered(tries));
+    }
+
+    [Fact]
+    public void Items_are_due_only_while_a_woken_command_has_its_turn_and_another_one_waits()
+    {
+        using var room = Room.OfVoters(1);
+        ItemWaits waits = room.Leader.Replica.ItemWaits;
+        var newcomer = new ListWait(arrival: 3);
+        Task<bool>[] older = [Wait(room, arrival: 1), Wait(room, arrival: 2)];
+        Assert.False(waits.AreItemsDue(newcomer));
+
+        Push(room, 1);
+        Assert.True(waits.AreItemsDue(newcomer));
+        Assert.False(waits.AreItemsDue(new ListWait(arrival: 3) { Questions = [1] }));
+        Assert.Equal(1, room.Answered(TryAsync(room, arrival: 1)));
+        Assert.False(waits.AreItemsDue(newcomer));
+
+        Push(room, 2); // one of them is free
+        Assert.Equal([true, true], room.Answered(older));
+        Assert.False(waits.AreItemsDue(newcomer));
+    }
+
+    [Fact]
     public void A_try_waits_for_a_silent_older_command_only_until_that_turn_ends()
     {
         using var room = Room.OfVoters(3);

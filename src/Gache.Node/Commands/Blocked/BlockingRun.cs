@@ -75,12 +75,20 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         Invocation command = operation.Command;
         RespArgs? pinning = command.Row.Blocking!.PinnedBy?.Invoke(command.Args);
         if (!Stays()) return;
-        await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
+        if (AreItemsDue(own, operation)) operation.End(new ShardResult(ShardResultKind.MustQueue));
+        else await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
         if (operation is { IsDone: true, Error: null, Result.Kind: ShardResultKind.MustQueue })
         {
             // The older commands get one turn. This try has not looked at the keys, so another one follows even after the timeout.
             CommandCall call = NextTry();
-            await WaitAsync(own, operation, call, Left() < Pause ? Left() : Pause, caller, [gone]).ConfigureAwait(false);
+            unblocked = beginWaiting();
+            await WaitAsync(own, operation, call, Left() < Pause ? Left() : Pause, caller, [gone, unblocked]).ConfigureAwait(false);
+            if (unblocked.IsCancellationRequested)
+            {
+                operation.End(Nothing());
+                return;
+            }
+
             operation.Retry(call);
             if (Stays()) await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
         }
@@ -89,7 +97,6 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
 
         // The end of the time stops only a wait, never a try. A try that commits after the client got a null would lose its item.
         unblocked = beginWaiting();
-        var nothing = new ShardResult(ShardResultKind.Replied, Value: Replies.NullArray(operation.Options.IsVersion3));
         TimeSpan poll = command.Row.Blocking!.PollIntervalOf?.Invoke(command.Args) is { } interval ? Milliseconds(interval) : LongestWait;
         for (bool wasEmpty = false; !operation.IsDone || HasFoundNothing(operation);)
         {
@@ -106,7 +113,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             if (!MayGoOn())
             {
                 // Without a try that has found the keys empty, a null would be a wrong answer.
-                if (wasEmpty || !operation.IsDone) operation.End(nothing);
+                if (wasEmpty || !operation.IsDone) operation.End(Nothing());
                 return;
             }
 
@@ -115,8 +122,10 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             await PinAndTryAsync(MayGoOn, Left(), [gone, unblocked]).ConfigureAwait(false);
 
             // As in Redis, a value of another type that comes during the wait does not end it.
-            if (wasEmpty && !isWoken && operation is { IsDone: true, Error.Code: "WRONGTYPE" }) operation.End(nothing);
+            if (wasEmpty && !isWoken && operation is { IsDone: true, Error.Code: "WRONGTYPE" }) operation.End(Nothing());
         }
+
+        ShardResult Nothing() => new(ShardResultKind.Replied, Value: Replies.NullArray(operation.Options.IsVersion3));
 
         CommandCall NextTry() =>
             new([command], [.. operation.Call?.Watched ?? []]) { Options = operation.Options with { Arrival = arrival } };
@@ -143,6 +152,14 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <summary>Returns true if a try has replied with a null, or surely had no effect and may succeed later.</summary>
     private static bool HasFoundNothing(CommandOperation operation) =>
         operation.IsRefusedForNow || (operation.Error is null && Replies.IsNull(operation.Result.Value.Span));
+
+    /// <summary>Returns true if this node leads, and is giving the items of a command's key to older commands.</summary>
+    private bool AreItemsDue(IShard own, CommandOperation operation)
+    {
+        if (own.ItemWaits is not { HasTurns: true } waits || !operation.Command.Row.Blocking!.IsPop) return false;
+        operation.MakeCall();
+        return !RequestWire.IsLarge(operation.Call!) && CommandWait.Of(operation.Call!, parts) is { } wait && waits.AreItemsDue(wait);
+    }
 
     /// <summary>Runs a try when the node has a place for it. If none is free in time, the try ends with a temporary error.</summary>
     /// <param name="own">This node's shard.</param>
