@@ -112,7 +112,8 @@ internal sealed class Pacer
         replica!.LogCompleted(durable);
 
         // An entry of expiry or eviction needs a sync of its own anyway.
-        TimeSpan limit = gathering!.Begin(log!.OldestUnsyncedAge == TimeSpan.Zero ? clients : 0, log.RecentBatchTime, HasFollowers);
+        if (clients > 0 && log!.OldestUnsyncedAge > TimeSpan.Zero) clients = 0;
+        TimeSpan limit = gathering!.Begin(clients, log!.RecentBatchTime, HasFollowers);
         if (CallerThread.Current is null && SyncingCaller is null) Gather(limit);
         isCompleting = false;
         if (!TryLeaveToCaller()) replica.ProposeNow();
@@ -143,7 +144,7 @@ internal sealed class Pacer
     {
         if (limit == TimeSpan.Zero)
         {
-            Wait(enough: Math.Min(lastBatch * 7 / 8, Plenty), ShortWait);
+            Wait(enough: Math.Min(lastBatch * 7 / 8, Plenty), ShortWait); // rounded down, so that a lone client never waits
             return;
         }
 
