@@ -31,9 +31,6 @@ public sealed record Blocking(Func<RespArgs, long?> TimeoutOf, Func<RespArgs, Ke
     /// <summary>For a command that mere time can give items, returns the most milliseconds between two tries; else null.</summary>
     public Func<RespArgs, long?>? PollIntervalOf { get; init; }
 
-    /// <summary>True if a try can only succeed by taking an item that other commands wait for. Readers of a stream may take none.</summary>
-    public bool IsPop { get; private init; }
-
     /// <summary>Returns the blocking of a command that takes elements from a key of one type, and has its timeout in seconds.</summary>
     /// <param name="kind">The type.</param>
     /// <param name="timeoutAt">The index of the timeout; -1 for the last argument.</param>
@@ -41,7 +38,7 @@ public sealed record Blocking(Func<RespArgs, long?> TimeoutOf, Func<RespArgs, Ke
     public static Blocking Popping(Store.ValueKind kind, int timeoutAt, bool isForFirstKey = false)
     {
         byte[] question = [(byte)kind];
-        return new(TimeoutOf, ItemsOf) { IsPop = true };
+        return new(TimeoutOf, ItemsOf);
 
         long? TimeoutOf(RespArgs args) =>
             ReadSeconds(args.Span(timeoutAt < 0 ? args.Count - 1 : timeoutAt), out long milliseconds) is null ? milliseconds : null;

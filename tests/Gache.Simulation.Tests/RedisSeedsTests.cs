@@ -22,7 +22,8 @@ public class RedisSeedsTests
 
         reports.HaveEach(
             2, RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,
-            RedisCounts.Scripts, RedisCounts.Flushes, RedisCounts.Jobs, RedisCounts.Wakings, RedisCounts.Unknown);
+            RedisCounts.Scripts, RedisCounts.Flushes, RedisCounts.Jobs, RedisCounts.Wakings, RedisCounts.Unknown,
+            RedisCounts.SkippedTries);
     }
 
     [Fact]

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using Gache.Commands;
 using Gache.Node.Batches;
 using Gache.Node.Commands;
@@ -35,8 +36,11 @@ internal sealed class BlockedClient : IDisposable
         {
             Action<bool>? setTrying = session.IsTracking ? session.Tracking!.HoldKeys : null;
             setTrying?.Invoke(true);
-            Task blocked = session.Host.Runner.Blocking.RunAsync(own, operation, timeout, BeginWaiting, gone, connection.IsAway, setTrying);
+            ulong command = HashOf(operation.Command);
+            Task<bool> blocked = session.Host.Runner.Blocking.RunAsync(
+                own, operation, timeout, BeginWaiting, gone, connection.IsAway, setTrying, skipsFirstTry: command == session.QueuedCommand);
             await connection.ReceiveUntilAsync(blocked).ConfigureAwait(false);
+            session.QueuedCommand = await blocked.ConfigureAwait(false) ? command : null;
             setTrying?.Invoke(false);
         }
 
@@ -102,6 +106,13 @@ internal sealed class BlockedClient : IDisposable
     {
         End();
         if (!unblocked.IsCancellationRequested) unblocked.Dispose(); // otherwise its callbacks may still be running
+    }
+
+    private static ulong HashOf(in Invocation command)
+    {
+        ulong hash = (ulong)command.Database;
+        for (int i = 0; i < command.Args.Count; i++) hash = XxHash3.HashToUInt64(command.Args.Span(i), (long)hash);
+        return hash;
     }
 
     /// <summary>Returns true if the client was unblocked with an error.</summary>

@@ -12,7 +12,6 @@ internal sealed class ItemLines : IChangeObserver
     private const int BytesOfLine = 512;
 
     private readonly Dictionary<byte[], Dictionary<byte[], ItemLine>> byKey = new(ByteKeys.Instance);
-    private readonly Lock gate = new(); // for IsServing. The step takes it only to add or remove a line
     private readonly Queue<ItemLine> due = new();
 
     // A step may change a key or slots very often. Their lines are visited once.
@@ -34,12 +33,8 @@ internal sealed class ItemLines : IChangeObserver
     {
         if (Find(awaited) is { } known) return known;
         var line = new ItemLine(awaited.Key.ToArray(), awaited.Question.ToArray());
-        lock (gate)
-        {
-            ref Dictionary<byte[], ItemLine>? lines = ref CollectionsMarshal.GetValueRefOrAddDefault(byKey, line.Key, out _);
-            (lines ??= new(ByteKeys.Instance)).Add(line.Question, line);
-        }
-
+        ref Dictionary<byte[], ItemLine>? lines = ref CollectionsMarshal.GetValueRefOrAddDefault(byKey, line.Key, out _);
+        (lines ??= new(ByteKeys.Instance)).Add(line.Question, line);
         Bytes += BytesOf(awaited);
         return line;
     }
@@ -48,12 +43,6 @@ internal sealed class ItemLines : IChangeObserver
     public ItemLine? Find(AwaitedKey awaited) =>
         byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(awaited.Key.Span, out Dictionary<byte[], ItemLine>? lines)
         && lines.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(awaited.Question.Span, out ItemLine? line) ? line : null;
-
-    /// <summary>Returns true if commands of a line were woken for its items, and others still wait. Any thread may call it.</summary>
-    public bool IsServing(AwaitedKey awaited)
-    {
-        lock (gate) return Find(awaited) is { Turns: > 0, Count: > 0 };
-    }
 
     /// <summary>Notes that a line must be checked.</summary>
     public void Check(ItemLine line)
@@ -72,11 +61,8 @@ internal sealed class ItemLines : IChangeObserver
             if (line.Count > 0) return line;
             if (line.Turns > 0) continue;
             Bytes -= BytesOf(new AwaitedKey(line.Key, line.Question));
-            lock (gate)
-            {
-                byKey[line.Key].Remove(line.Question);
-                if (byKey[line.Key].Count == 0) byKey.Remove(line.Key);
-            }
+            byKey[line.Key].Remove(line.Question);
+            if (byKey[line.Key].Count == 0) byKey.Remove(line.Key);
         }
 
         return null;

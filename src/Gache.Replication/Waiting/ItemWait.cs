@@ -22,7 +22,13 @@ public abstract class ItemWait(long arrival, int keyCount, long bytes)
     /// <summary>The line of each key; null for a key that an earlier one repeats.</summary>
     internal ItemLine?[] Lines { get; set; } = [];
 
-    internal TaskCompletionSource<bool> Woken { get; } = new();
+    internal TaskCompletionSource<ItemWaitEnd> Ended { get; } = new();
+
+    /// <summary>Lets the caller's token end the wait.</summary>
+    internal CancellationTokenRegistration GivingUp { get; set; }
+
+    /// <summary>True if the token has ended the wait. That may happen before the step has added it.</summary>
+    internal bool IsGivenUp { get; set; }
 
     /// <summary>Returns one of the keys. The wait keeps no copy of it.</summary>
     /// <param name="index">Less than <see cref="KeyCount"/>.</param>
@@ -32,6 +38,19 @@ public abstract class ItemWait(long arrival, int keyCount, long bytes)
     /// <param name="applied">The applied state.</param>
     /// <param name="index">Less than <see cref="KeyCount"/>.</param>
     public abstract long Available(AppliedKeys applied, int index);
+}
+
+/// <summary>How the wait of a blocking command has ended. The numbers are sent between nodes.</summary>
+public enum ItemWaitEnd
+{
+    /// <summary>The command cannot wait at this replica, or its caller has given up.</summary>
+    NotWoken = 0,
+
+    /// <summary>A key has items for the command.</summary>
+    Woken = 1,
+
+    /// <summary>A key has items for the command, but too few for the commands behind it.</summary>
+    WokenAheadOfOthers = 2,
 }
 
 /// <summary>A key that a command waits for.</summary>

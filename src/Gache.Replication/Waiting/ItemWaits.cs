@@ -27,6 +27,7 @@ public sealed class ItemWaits
     private readonly StepState state;
     private readonly Answers answers;
     private readonly Action<Action> postAfterPoll;
+    private readonly Action<object?> giveUp;
     private readonly AppliedKeys applied;
     private readonly ItemLines lines = new();
     private readonly Dictionary<long, LinkedListNode<Turn>> turns = []; // by the arrival of their commands
@@ -38,30 +39,28 @@ public sealed class ItemWaits
     internal ItemWaits(StepState state, Answers answers, Action<Action> postAfterPoll)
     {
         (this.state, this.answers, this.postAfterPoll, applied) = (state, answers, postAfterPoll, new(state.Store));
-        answers.Tried = EndTurn;
+        (answers.Tried, giveUp) = (EndTurn, wait => GiveUp((ItemWait)wait!));
     }
 
     /// <summary>True if no command waits or has a turn. Read it in the step.</summary>
     public bool IsEmpty => lines.IsEmpty;
 
-    /// <summary>True if a woken command has yet to try. Other threads may get an outdated answer.</summary>
-    public bool HasTurns => turns.Count > 0;
+    /// <summary>True if a woken command has yet to try. Read it in the step.</summary>
+    internal bool HasTurns => turns.Count > 0;
 
     /// <summary>Waits until a key of a command has items for it.</summary>
     /// <param name="permit">The permit for the command.</param>
     /// <param name="wait">The command.</param>
     /// <param name="gone">Ends the wait.</param>
-    /// <returns>True if it was woken; false if it cannot wait here. The task may complete on the thread that ran the step.</returns>
-    public async Task<bool> WaitAsync(Permit permit, ItemWait wait, CancellationToken gone)
+    /// <returns>A task that may complete on the thread that ran the step.</returns>
+    public Task<ItemWaitEnd> WaitAsync(Permit permit, ItemWait wait, CancellationToken gone)
     {
         ArgumentNullException.ThrowIfNull(permit);
         ArgumentNullException.ThrowIfNull(wait);
-        if (state.HasEnded) return false;
+        if (state.HasEnded) return Task.FromResult(ItemWaitEnd.NotWoken);
+        wait.GivingUp = gone.UnsafeRegister(giveUp, wait);
         postAfterPoll(() => Add(wait));
-        CancellationTokenRegistration ending = gone.UnsafeRegister(_ => GiveUp(wait), null);
-        bool isWoken = await wait.Woken.Task.ConfigureAwait(false);
-        ending.Unregister(); // not disposed: that would wait for a running callback, whose thread may run the step
-        return isWoken;
+        return wait.Ended.Task;
     }
 
     /// <summary>Returns true if all items of one of a command's keys are due to commands that wait already. Call it in the step.</summary>
@@ -75,18 +74,6 @@ public sealed class ItemWaits
             if (wait.Available(keys, i) is not (> 0 and var items)) continue;
             if (lines.Find(wait.KeyAt(i)) is { } line && items <= line.Count + line.Turns) return true;
         }
-
-        return false;
-    }
-
-    /// <summary>Returns true if a key of a new command has no free item, so that it need not try. Any thread may call it.</summary>
-    /// <remarks>The answer may be outdated. That is harmless, because a wait is woken at once if its key has free items.</remarks>
-    /// <param name="wait">A command that has not tried yet.</param>
-    public bool AreItemsDue(ItemWait wait)
-    {
-        ArgumentNullException.ThrowIfNull(wait);
-        for (int i = 0; i < Math.Min(wait.KeyCount, KeysInOrder); i++)
-            if (lines.IsServing(wait.KeyAt(i))) return true;
 
         return false;
     }
@@ -119,7 +106,7 @@ public sealed class ItemWaits
     {
         foreach (ItemLine line in lines.All)
         {
-            foreach (ItemWait wait in line.ToArray()) End(wait, isWoken: false);
+            foreach (ItemWait wait in line.ToArray()) End(wait, ItemWaitEnd.NotWoken);
         }
     }
 
@@ -127,18 +114,19 @@ public sealed class ItemWaits
 
     private void GiveUp(ItemWait wait)
     {
+        wait.IsGivenUp = true;
         state.Post(() =>
         {
             if (wait.Ticket?.Wait is not null) Remove(wait);
         });
-        wait.Woken.TrySetResult(false);
+        wait.Ended.TrySetResult(ItemWaitEnd.NotWoken);
     }
 
     private void Add(ItemWait wait)
     {
-        if (!state.IsLeader || state.IsStopping || !Fits(wait))
+        if (wait.IsGivenUp || !state.IsLeader || state.IsStopping || !Fits(wait))
         {
-            answers.AfterStep(() => wait.Woken.TrySetResult(false));
+            Report(wait, ItemWaitEnd.NotWoken);
             return;
         }
 
@@ -179,18 +167,19 @@ public sealed class ItemWaits
         // If the slot has left, the tries find its new owner.
         if (applied.EndCommand(out _) != CommandEnd.Done || available == long.MaxValue)
         {
-            while (line.Count > 0) End(line.FindFirst().Wait, isWoken: true);
+            while (line.Count > 0) End(line.FindFirst().Wait, ItemWaitEnd.Woken);
             return;
         }
 
+        ItemWaitEnd end = line.Turns + line.Count > available ? ItemWaitEnd.WokenAheadOfOthers : ItemWaitEnd.Woken;
         while (line.Turns < available && line.Count > 0)
         {
             ItemWait next = line.FindFirst().Wait;
-            End(next, isWoken: true);
+            End(next, end);
             EndTurn(next.Arrival); // two nodes may have chosen the same number
 
             // The command may take from any of its keys. So no later command may pass it through the line of another key.
-            ItemLine[] held = next.KeyCount <= KeysInOrder ? [.. next.Lines.OfType<ItemLine>()] : [line];
+            ItemLine[] held = next.KeyCount is > 1 and <= KeysInOrder ? [.. next.Lines.OfType<ItemLine>()] : [line];
             LinkedListNode<long>[] places =
                 available > ItemsInOrder ? [] : Array.ConvertAll(held, one => one.Awaited.AddLast(next.Arrival));
             var turn = new Turn(next.Arrival, held, places, state.NowTick + TurnTicks);
@@ -211,11 +200,17 @@ public sealed class ItemWaits
         }
     }
 
-    private void End(ItemWait wait, bool isWoken)
+    private void End(ItemWait wait, ItemWaitEnd end)
     {
         Remove(wait);
-        answers.AfterStep(() => wait.Woken.TrySetResult(isWoken));
+        Report(wait, end);
     }
+
+    private void Report(ItemWait wait, ItemWaitEnd end) => answers.AfterStep(() =>
+    {
+        wait.GivingUp.Unregister(); // not disposed: that would wait for a running callback, whose thread may run the step
+        wait.Ended.TrySetResult(end);
+    });
 
     private void Remove(ItemWait wait)
     {

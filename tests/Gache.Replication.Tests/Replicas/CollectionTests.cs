@@ -7,6 +7,7 @@ using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Tests;
 using Xunit;
+using static Gache.Replication.Waiting.ItemWaitEnd;
 
 namespace Gache.Replication.Tests.Replicas;
 
@@ -21,7 +22,7 @@ public sealed class CollectionTests
     public void Waits_are_woken_together_and_their_tries_run_in_the_order_of_arrival()
     {
         using var room = Room.OfVoters(3);
-        Task<bool> third = Wait(room, arrival: 30), first = Wait(room, arrival: 10), second = Wait(room, arrival: 20);
+        Task<ItemWaitEnd> third = Wait(room, arrival: 30), first = Wait(room, arrival: 10), second = Wait(room, arrival: 20);
         room.Tick(30);
         Assert.False(first.IsCompleted);
 
@@ -36,14 +37,14 @@ public sealed class CollectionTests
         room.Tick(30);
         Assert.False(third.IsCompleted);
         Push(room, 1);
-        Assert.True(room.Answered(third, withinTicks: 1));
+        Assert.Equal(Woken, room.Answered(third, withinTicks: 1));
     }
 
     [Fact]
     public void A_try_runs_before_a_push_that_arrives_later_in_the_same_step()
     {
         using var room = Room.OfVoters(3);
-        Task<bool> woken = Wait(room, arrival: 1);
+        Task<ItemWaitEnd> woken = Wait(room, arrival: 1);
         Push(room, 1);
         Assert.True(woken.IsCompleted);
         Task<long> pop;
@@ -62,7 +63,7 @@ public sealed class CollectionTests
     public void A_try_without_a_turn_runs_behind_an_older_one_of_the_same_step()
     {
         using var room = Room.OfVoters(3);
-        Task<bool> woken = Wait(room, arrival: 1);
+        Task<ItemWaitEnd> woken = Wait(room, arrival: 1);
         Push(room, 2);
         Assert.True(woken.IsCompleted);
         Task<long>[] tries;
@@ -71,23 +72,26 @@ public sealed class CollectionTests
     }
 
     [Fact]
-    public void Items_are_due_only_while_a_woken_command_has_its_turn_and_another_one_waits()
+    public void A_woken_wait_learns_whether_others_stay_behind()
     {
         using var room = Room.OfVoters(1);
-        ItemWaits waits = room.Leader.Replica.ItemWaits;
-        var newcomer = new ListWait(arrival: 3);
-        Task<bool>[] older = [Wait(room, arrival: 1), Wait(room, arrival: 2)];
-        Assert.False(waits.AreItemsDue(newcomer));
-
+        Task<ItemWaitEnd>[] waits = [Wait(room, arrival: 1), Wait(room, arrival: 2), Wait(room, arrival: 3)];
         Push(room, 1);
-        Assert.True(waits.AreItemsDue(newcomer));
-        Assert.False(waits.AreItemsDue(new ListWait(arrival: 3) { Questions = [1] }));
-        Assert.Equal(1, room.Answered(TryAsync(room, arrival: 1)));
-        Assert.False(waits.AreItemsDue(newcomer));
+        Assert.Equal(WokenAheadOfOthers, room.Answered(waits[0]));
+        Push(room, 1); // the first item is still there, but it is due
+        Assert.Equal(WokenAheadOfOthers, room.Answered(waits[1]));
+        Push(room, 1);
+        Assert.Equal(Woken, room.Answered(waits[2]));
+    }
 
-        Push(room, 2); // one of them is free
-        Assert.Equal([true, true], room.Answered(older));
-        Assert.False(waits.AreItemsDue(newcomer));
+    [Fact]
+    public void A_wait_whose_caller_has_given_up_before_it_began_takes_no_turn()
+    {
+        using var room = Room.OfVoters(1);
+        Task<ItemWaitEnd> left = room.Leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, new ListWait(1), new(canceled: true));
+        Task<ItemWaitEnd> next = Wait(room, arrival: 2);
+        Push(room, 1);
+        Assert.Equal([NotWoken, Woken], room.Answered([left, next], withinTicks: 1));
     }
 
     [Fact]
@@ -112,7 +116,7 @@ public sealed class CollectionTests
     public void A_woken_wait_has_its_turn_in_each_of_its_lines()
     {
         using var room = Room.OfVoters(1);
-        Task<bool> first = Wait(room, arrival: 1, lines: 2), second = Wait(room, arrival: 2, lines: 2);
+        Task<ItemWaitEnd> first = Wait(room, arrival: 1, lines: 2), second = Wait(room, arrival: 2, lines: 2);
         Push(room, 1);
         Assert.Equal([true, false], [first.IsCompleted, second.IsCompleted]);
     }
@@ -121,7 +125,7 @@ public sealed class CollectionTests
     public void Waits_for_many_keys_are_woken_side_by_side_for_the_items_of_different_lines()
     {
         using var room = Room.OfVoters(1);
-        Task<bool>[] waits = [.. Enumerable.Range(1, 150).Select(arrival => Wait(room, arrival, lines: 100))];
+        Task<ItemWaitEnd>[] waits = [.. Enumerable.Range(1, 150).Select(arrival => Wait(room, arrival, lines: 100))];
         Push(room, 1); // each line has one item
         Assert.Equal(Enumerable.Range(0, 150).Select(static i => i < 100), waits.Select(static wait => wait.IsCompleted));
     }
@@ -130,7 +134,7 @@ public sealed class CollectionTests
     public void Four_thousand_waits_share_a_hundred_lines()
     {
         using var room = Room.OfVoters(1);
-        Task<bool>[] waits = [.. Enumerable.Range(1, 4_000).Select(arrival => Wait(room, arrival, lines: 100))];
+        Task<ItemWaitEnd>[] waits = [.. Enumerable.Range(1, 4_000).Select(arrival => Wait(room, arrival, lines: 100))];
         room.Settle();
         Assert.DoesNotContain(waits, static wait => wait.IsCompleted);
     }
@@ -140,7 +144,7 @@ public sealed class CollectionTests
     {
         using var room = Room.OfVoters(1);
         var wait = new ListWait(1, lines: 5_000) { Questions = new byte[100_000] };
-        Assert.False(room.Answered(room.Leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, wait, CancellationToken.None)));
+        Assert.Equal(NotWoken, room.Answered(room.Leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, wait, CancellationToken.None)));
     }
 
     [Fact]
@@ -151,7 +155,7 @@ public sealed class CollectionTests
         ItemWaits waits = room.Leader.Replica.ItemWaits;
         int[] arrivals = [.. Enumerable.Range(1, 90)];
         new Random(1).Shuffle(arrivals);
-        Dictionary<int, Task<bool>> tasks = arrivals.ToDictionary(
+        Dictionary<int, Task<ItemWaitEnd>> tasks = arrivals.ToDictionary(
             static at => at, at => waits.WaitAsync(TestPermit.Instance, new ListWait(at, lines: 3), at % 3 == 0 ? gone.Token : default));
         gone.Cancel();
         Push(room, 1);
@@ -167,7 +171,7 @@ public sealed class CollectionTests
     public void Many_items_wake_many_waits_at_once()
     {
         using var room = Room.OfVoters(1);
-        Task<bool>[] waits = [.. Enumerable.Range(1, 50).Select(arrival => Wait(room, arrival))];
+        Task<ItemWaitEnd>[] waits = [.. Enumerable.Range(1, 50).Select(arrival => Wait(room, arrival))];
         Push(room, 100);
         Assert.All(waits, static wait => Assert.True(wait.IsCompleted));
     }
@@ -177,10 +181,10 @@ public sealed class CollectionTests
     {
         using var room = Room.OfVoters(1);
         Push(room, 1);
-        Task<bool> silent = Wait(room, arrival: 1), next = Wait(room, arrival: 2);
+        Task<ItemWaitEnd> silent = Wait(room, arrival: 1), next = Wait(room, arrival: 2);
         room.Tick(5);
         Assert.Equal([true, false], [silent.IsCompleted, next.IsCompleted]);
-        Assert.True(room.Answered(next, withinTicks: 10));
+        Assert.Equal(Woken, room.Answered(next, withinTicks: 10));
     }
 
     [Fact]
@@ -188,17 +192,18 @@ public sealed class CollectionTests
     {
         using var room = Room.OfVoters(3);
         using var gone = new CancellationTokenSource();
-        Task<bool> left = room.Leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, new ListWait(1), gone.Token);
-        Task<bool> second = Wait(room, arrival: 2), third = Wait(room, arrival: 3);
+        Task<ItemWaitEnd> left = room.Leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, new ListWait(1), gone.Token);
+        Task<ItemWaitEnd> second = Wait(room, arrival: 2), third = Wait(room, arrival: 3);
         gone.Cancel();
         Push(room, 1);
-        Assert.Equal([false, true], room.Answered([left, second], withinTicks: 1));
+        Assert.Equal([NotWoken, WokenAheadOfOthers], room.Answered([left, second], withinTicks: 1));
 
         Pop(room, 1);
         Seat old = room.Leader;
         _ = old.Replica.TransferLeadershipAsync();
-        Assert.False(room.Answered(third));
-        Assert.False(room.Answered(old.Replica.ItemWaits.WaitAsync(TestPermit.Instance, new ListWait(4), CancellationToken.None)));
+        Assert.Equal(NotWoken, room.Answered(third));
+        Task<ItemWaitEnd> late = old.Replica.ItemWaits.WaitAsync(TestPermit.Instance, new ListWait(4), CancellationToken.None);
+        Assert.Equal(NotWoken, room.Answered(late));
     }
 
     [Fact]
@@ -222,15 +227,15 @@ public sealed class CollectionTests
 
     private static long CountAt(Seat seat) => seat.Store.TryGet(Key, out ValueRef value) ? value.Head!.Value.Count : 0;
 
-    private static Task<bool> Wait(Room room, long arrival, int lines = 1) =>
+    private static Task<ItemWaitEnd> Wait(Room room, long arrival, int lines = 1) =>
         room.Leader.Replica.ItemWaits.WaitAsync(TestPermit.Instance, new ListWait(arrival, lines), CancellationToken.None);
 
     /// <summary>Wakes two commands, and returns the try of the younger one.</summary>
     private static Task<long> HoldTry(Room room)
     {
-        Task<bool>[] waits = [Wait(room, arrival: 1), Wait(room, arrival: 2)];
+        Task<ItemWaitEnd>[] waits = [Wait(room, arrival: 1), Wait(room, arrival: 2)];
         Push(room, 2);
-        Assert.Equal([true, true], room.Answered(waits, withinTicks: 1));
+        Assert.Equal([Woken, Woken], room.Answered(waits, withinTicks: 1));
         Task<long> held = TryAsync(room, arrival: 2);
         room.Tick(1);
         Assert.False(held.IsCompleted);

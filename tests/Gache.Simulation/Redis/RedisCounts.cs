@@ -26,6 +26,7 @@ internal static class RedisCounts
     public const string Jobs = "jobs";
     public const string Groups = "large transactions";
     public const string Wakings = "jobs after a long wait";
+    public const string SkippedTries = "skipped first tries";
     public const string LostLeaders = "lost leaders";
     public const string ThroughFailover = "requests through a failover";
 }

@@ -7,6 +7,7 @@ using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Requests;
+using Gache.Replication.Waiting;
 
 namespace Gache.Node.Commands.Blocked;
 
@@ -58,9 +59,11 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <param name="gone">Cancelled when the client has gone. No try begins then.</param>
     /// <param name="isAway">Returns true while the client's machine does not answer. No try follows a wait meanwhile.</param>
     /// <param name="setTrying">Called with false before each long wait, and with true before the next try.</param>
-    public async Task RunAsync(
+    /// <param name="skipsFirstTry">True to queue at once. That is always correct, because a wait for free items ends at once.</param>
+    /// <returns>True if the command was woken soon, and others still waited. The same command would probably have to queue again.</returns>
+    public async Task<bool> RunAsync(
         IShard own, CommandOperation operation, long timeout, Func<CancellationToken> beginWaiting, CancellationToken gone,
-        Func<bool>? isAway = null, Action<bool>? setTrying = null)
+        Func<bool>? isAway = null, Action<bool>? setTrying = null, bool skipsFirstTry = false)
     {
         long began = router.Time.GetTimestamp(), arrival = NextArrival();
         using var late = new CancellationTokenSource(Timeout.InfiniteTimeSpan, router.Time);
@@ -70,30 +73,32 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         bool Stays() => !gone.IsCancellationRequested;
         TimeSpan Left() => timeout == 0 ? LongestWait
             : Milliseconds(Math.Min(timeout - router.Time.GetElapsedTime(began).TotalMilliseconds, LongestWait.TotalMilliseconds));
+        TimeSpan LeftUpTo(TimeSpan most) => Left() is var left && left < most ? left : most;
         bool MayGoOn() => Stays() && !unblocked.IsCancellationRequested && Left() > TimeSpan.Zero;
 
         Invocation command = operation.Command;
         RespArgs? pinning = command.Row.Blocking!.PinnedBy?.Invoke(command.Args);
-        if (!Stays()) return;
-        if (AreItemsDue(own, operation)) operation.End(new ShardResult(ShardResultKind.MustQueue));
+        ItemWaitEnd lastWait = ItemWaitEnd.NotWoken;
+        if (!Stays()) return false;
+        if (skipsFirstTry && pinning is null) operation.End(new ShardResult(ShardResultKind.MustQueue));
         else await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
         if (operation is { IsDone: true, Error: null, Result.Kind: ShardResultKind.MustQueue })
         {
             // The older commands get one turn. This try has not looked at the keys, so another one follows even after the timeout.
             CommandCall call = NextTry();
             unblocked = beginWaiting();
-            await WaitAsync(own, operation, call, Left() < Pause ? Left() : Pause, caller, [gone, unblocked]).ConfigureAwait(false);
+            lastWait = await WaitAsync(own, operation, call, LeftUpTo(Pause), caller, [gone, unblocked]).ConfigureAwait(false);
             if (unblocked.IsCancellationRequested)
             {
                 operation.End(Nothing());
-                return;
+                return false;
             }
 
             operation.Retry(call);
             if (Stays()) await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
         }
 
-        if (operation.IsDone && !HasFoundNothing(operation)) return;
+        if (operation.IsDone && !HasFoundNothing(operation)) return IsQueueBusy();
 
         // The end of the time stops only a wait, never a try. A try that commits after the client got a null would lose its item.
         unblocked = beginWaiting();
@@ -103,9 +108,9 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             wasEmpty |= operation is { IsDone: true, Error: null };
             CommandCall call = NextTry();
             setTrying?.Invoke(false);
-            TimeSpan most = Left() < poll ? Left() : poll;
-            bool isWoken = MayGoOn()
-                && await WaitAsync(own, operation, call, most, caller, [gone, unblocked, operation.Permit.Ended]).ConfigureAwait(false);
+            lastWait = !MayGoOn() ? ItemWaitEnd.NotWoken
+                : await WaitAsync(own, operation, call, LeftUpTo(poll), caller, [gone, unblocked, operation.Permit.Ended])
+                    .ConfigureAwait(false);
 
             while (MayGoOn() && isAway?.Invoke() is true)
                 await Task.Delay(Pause, router.Time, CancellationToken.None).ConfigureAwait(false);
@@ -114,7 +119,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             {
                 // Without a try that has found the keys empty, a null would be a wrong answer.
                 if (wasEmpty || !operation.IsDone) operation.End(Nothing());
-                return;
+                return false;
             }
 
             operation.Retry(call);
@@ -122,27 +127,33 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
             await PinAndTryAsync(MayGoOn, Left(), [gone, unblocked]).ConfigureAwait(false);
 
             // As in Redis, a value of another type that comes during the wait does not end it.
+            bool isWoken = lastWait != ItemWaitEnd.NotWoken;
             if (wasEmpty && !isWoken && operation is { IsDone: true, Error.Code: "WRONGTYPE" }) operation.End(Nothing());
         }
 
+        return IsQueueBusy();
+
+        bool IsQueueBusy() => lastWait == ItemWaitEnd.WokenAheadOfOthers && router.Time.GetElapsedTime(began) < Pause;
+
         ShardResult Nothing() => new(ShardResultKind.Replied, Value: Replies.NullArray(operation.Options.IsVersion3));
 
-        CommandCall NextTry() =>
-            new([command], [.. operation.Call?.Watched ?? []]) { Options = operation.Options with { Arrival = arrival } };
+        CommandCall NextTry() => new([command], operation.Call is { Watched: [_, ..] watched } ? [.. watched] : null)
+        {
+            Options = operation.Options with { Arrival = arrival },
+        };
+
+        Task PinAndTryAsync(Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends) =>
+            pinning is { } args ? PinFirstAsync(args, mayGoOn, most, ends) : TryAsync(own, operation, mayGoOn, most, ends, late.Token);
 
         // Arguments that mean "from now on" are replaced by their present values once. So no entry is missed between two tries.
-        async Task PinAndTryAsync(Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends)
+        async Task PinFirstAsync(RespArgs args, Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends)
         {
-            if (pinning is { } args)
-            {
-                Invocation reading = command with { Row = CommandTable.Find(args.Span(0))!, Args = args };
-                operation.Retry(new([reading]) { Options = operation.Options });
-                await TryAsync(own, operation, mayGoOn, most, ends, gone).ConfigureAwait(false);
-                if (!operation.IsDone || operation.Error is not null) return;
-                (command, pinning) = (command with { Args = Replies.ToArgs(operation.Result.Value) }, null);
-                operation.Retry(new([command]) { Options = operation.Options });
-            }
-
+            Invocation reading = command with { Row = CommandTable.Find(args.Span(0))!, Args = args };
+            operation.Retry(new([reading]) { Options = operation.Options });
+            await TryAsync(own, operation, mayGoOn, most, ends, gone).ConfigureAwait(false);
+            if (!operation.IsDone || operation.Error is not null) return;
+            (command, pinning) = (command with { Args = Replies.ToArgs(operation.Result.Value) }, null);
+            operation.Retry(new([command]) { Options = operation.Options });
             await TryAsync(own, operation, mayGoOn, most, ends, late.Token).ConfigureAwait(false);
         }
     }
@@ -152,14 +163,6 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <summary>Returns true if a try has replied with a null, or surely had no effect and may succeed later.</summary>
     private static bool HasFoundNothing(CommandOperation operation) =>
         operation.IsRefusedForNow || (operation.Error is null && Replies.IsNull(operation.Result.Value.Span));
-
-    /// <summary>Returns true if this node leads, and is giving the items of a command's key to older commands.</summary>
-    private bool AreItemsDue(IShard own, CommandOperation operation)
-    {
-        if (own.ItemWaits is not { HasTurns: true } waits || !operation.Command.Row.Blocking!.IsPop) return false;
-        operation.MakeCall();
-        return !RequestWire.IsLarge(operation.Call!) && CommandWait.Of(operation.Call!, parts) is { } wait && waits.AreItemsDue(wait);
-    }
 
     /// <summary>Runs a try when the node has a place for it. If none is free in time, the try ends with a temporary error.</summary>
     /// <param name="own">This node's shard.</param>
@@ -185,15 +188,15 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         }
     }
 
-    /// <summary>Waits at the leader until the command is woken. If it cannot wait there, pauses and returns false.</summary>
-    private async Task<bool> WaitAsync(
+    /// <summary>Waits at the leader until the command is woken. If it cannot wait there, it only pauses.</summary>
+    private async Task<ItemWaitEnd> WaitAsync(
         IShard own, CommandOperation operation, CommandCall call, TimeSpan most, CallerThread? caller, CancellationToken[] ends)
     {
         using var timer = new CancellationTokenSource(most, router.Time);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource([timer.Token, .. ends]);
         long began = router.Time.GetTimestamp();
         SlotLeader leader = router.Find(own, call.Slot);
-        bool? answer = null; // of the leader: whether the command was woken
+        ItemWaitEnd? answer = null; // of the leader
         if (operation is { IsDone: true, Error: null } && leader.Nowhere is null)
         {
             answer = leader.Peer is { } peer ? await WaitAtAsync(peer, call, ended.Token).ConfigureAwait(false)
@@ -202,24 +205,25 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
                     : null;
         }
 
-        bool isWoken = answer is true;
+        bool isWoken = answer is ItemWaitEnd.Woken or ItemWaitEnd.WokenAheadOfOthers;
         TimeSpan waited = router.Time.GetElapsedTime(began);
-        if (answer is false && waited < LatestRefusal) await BackOffAsync(own, call, leader, ended.Token).ConfigureAwait(false);
+        bool isRefused = answer is ItemWaitEnd.NotWoken && waited < LatestRefusal;
+        if (isRefused) await BackOffAsync(own, call, leader, ended.Token).ConfigureAwait(false);
         else if (!isWoken) await PauseAsync(Pause - waited, ended.Token).ConfigureAwait(false);
 
         // This thread may have run the replica's step. On their socket loop, woken commands share a batch with its other writes.
         if (!isWoken || leader.Peer is null) await router.ReturnTo(isWoken ? caller : null);
-        return isWoken;
+        return answer ?? ItemWaitEnd.NotWoken;
     }
 
-    /// <summary>Returns true if the command was woken, false if it cannot wait there, and null if the leader has not answered.</summary>
-    private async Task<bool?> WaitAtAsync(ClusterPeer peer, CommandCall call, CancellationToken ended)
+    /// <summary>Waits at a leader on another node. Returns null if that has not answered.</summary>
+    private async Task<ItemWaitEnd?> WaitAtAsync(ClusterPeer peer, CommandCall call, CancellationToken ended)
     {
-        if (RequestWire.IsLarge(call)) return false;
+        if (RequestWire.IsLarge(call)) return ItemWaitEnd.NotWoken;
         ReadOnlyMemory<byte> body = RequestWire.Encode(new ForwardedCalls([call], Term: 0, Receipt: null));
         CallResult result = await router
             .CallAsync(peer, call.Slot, CallKind.AwaitItems, body, isRead: true, ended, LongestWait + Pause).ConfigureAwait(false);
-        return result.Outcome == CallOutcome.Answered ? !result.Body.IsEmpty : null;
+        return result.Outcome == CallOutcome.Answered ? WaitHandler.ReadAnswer(result.Body.Span) : null;
     }
 
     /// <summary>Pauses after a refused wait. If that node still leads, it lacks memory, and many tries would overload it.</summary>

@@ -2,17 +2,30 @@ using Gache.Cluster.Calls;
 using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Replication.Node;
+using Gache.Replication.Waiting;
 
 namespace Gache.Node.Commands.Blocked;
 
 /// <summary>Lets the blocking commands of other nodes wait at this node's replica (<see cref="CallKind.AwaitItems"/>).</summary>
-/// <remarks>The body is a request with one call (<see cref="RequestWire"/>). The answer is empty unless the command was woken.</remarks>
+/// <remarks>
+/// The body is a request with one call (<see cref="RequestWire"/>). The answer is empty unless the command was woken. Otherwise it is one
+/// byte, an <see cref="ItemWaitEnd"/>. Released nodes send 1, and take any byte for it.
+/// </remarks>
 /// <param name="shard">Returns the shard, or null while the node starts.</param>
 /// <param name="router">Leaves the step's thread.</param>
 /// <param name="parts">Logs faults.</param>
 internal sealed class WaitHandler(Func<IShard?> shard, Router router, CommandParts parts) : ICallHandler
 {
-    private static readonly byte[] Woken = [1];
+    private static readonly byte[] Woken = [(byte)ItemWaitEnd.Woken];
+    private static readonly byte[] WokenAheadOfOthers = [(byte)ItemWaitEnd.WokenAheadOfOthers];
+
+    /// <summary>Reads the answer of a leader.</summary>
+    public static ItemWaitEnd ReadAnswer(ReadOnlySpan<byte> body) => body switch
+    {
+        [] => ItemWaitEnd.NotWoken,
+        [(byte)ItemWaitEnd.WokenAheadOfOthers] => ItemWaitEnd.WokenAheadOfOthers,
+        _ => ItemWaitEnd.Woken,
+    };
 
     /// <inheritdoc/>
     public void Handle(
@@ -21,11 +34,12 @@ internal sealed class WaitHandler(Func<IShard?> shard, Router router, CommandPar
 
     private async Task AnswerAsync(ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
-        bool isWoken = RequestWire.ReadRequest(body, parts.Scripts) is { Calls: [var call] }
+        ItemWaitEnd end = RequestWire.ReadRequest(body, parts.Scripts) is { Calls: [var call] }
             && CommandWait.Of(call, parts) is { } wait
             && shard()?.ItemWaits is { } waits
-            && await waits.WaitAsync(Grant.Forwarded, wait, abandoned).ConfigureAwait(false);
-        if (!isWoken) await router.Yield(); // a former leader ends all its waits at once
-        answer(isWoken ? Woken : default);
+                ? await waits.WaitAsync(Grant.Forwarded, wait, abandoned).ConfigureAwait(false)
+                : ItemWaitEnd.NotWoken;
+        if (end == ItemWaitEnd.NotWoken) await router.Yield(); // a former leader ends all its waits at once
+        answer(end == ItemWaitEnd.NotWoken ? default : end == ItemWaitEnd.Woken ? Woken : WokenAheadOfOthers);
     }
 }
