@@ -38,7 +38,8 @@ internal sealed class BlockedClient : IDisposable
             setTrying?.Invoke(true);
             ulong command = HashOf(operation.Command);
             Task<bool> blocked = session.Host.Runner.Blocking.RunAsync(
-                own, operation, timeout, BeginWaiting, gone, connection.IsAway, setTrying, skipsFirstTry: command == session.QueuedCommand);
+                own, operation, timeout, BeginWaiting, client.unblocked.Token, gone, connection.IsAway, setTrying,
+                queuesFirst: command == session.QueuedCommand);
             await connection.ReceiveUntilAsync(blocked).ConfigureAwait(false);
             session.QueuedCommand = await blocked.ConfigureAwait(false) ? command : null;
             setTrying?.Invoke(false);
@@ -53,7 +54,7 @@ internal sealed class BlockedClient : IDisposable
         session.IsEnding |= gone.IsCancellationRequested && (isEmpty || operation.Error is not null);
         session.IsEnding |= isEmpty && connection.Stopping.IsCancellationRequested;
 
-        CancellationToken BeginWaiting() => (session.Blocked = client).unblocked.Token;
+        void BeginWaiting() => session.Blocked = client;
     }
 
     /// <summary>Blocks a client for a wait that changes nothing. Returns null if it was unblocked with an error.</summary>

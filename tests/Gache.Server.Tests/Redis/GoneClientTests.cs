@@ -92,7 +92,8 @@ public sealed class GoneClientTests
         CommandOperation step = new CommandOperation().Begin(TestNode.Free, pop, new CallOptions(false, 1_000, 1_000), null);
         int checks = 0, away = 1;
         bool IsAway() => Interlocked.Increment(ref checks) > 0 && Volatile.Read(ref away) == 1;
-        Task blocked = piped.Server.Runner.Blocking.RunAsync(node.Shard, step, 0, static () => default, CancellationToken.None, IsAway);
+        Task blocked = piped.Server.Runner.Blocking.RunAsync(
+            node.Shard, step, 0, static () => { }, CancellationToken.None, CancellationToken.None, IsAway);
         await UntilAsync(() => Volatile.Read(ref checks) > 0);
         Assert.Equal(":1", await producer.AskLineAsync("RPUSH jobs a"));
         int before = Volatile.Read(ref checks);

@@ -16,29 +16,38 @@ public sealed class SkippedTryTests
     [InlineData("DEL jobs", "BLPOP jobs 0.001", "*-1\r\n")]
     [InlineData("SET jobs text", "BLPOP jobs 0", "-WRONGTYPE ")]
     [InlineData("DEL jobs", "XREADGROUP GROUP g w BLOCK 0 STREAMS jobs >", "-NOGROUP ")]
-    public async Task It_waits_first_and_gets_the_usual_reply(string before, string line, string reply)
+    public async Task It_waits_first_without_counting_as_blocked_and_gets_the_usual_reply(string before, string line, string reply)
     {
         await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskLineAsync(before);
-        bool hasWaited = false;
-        string got = await RunAsync(node, line, () =>
-        {
-            hasWaited = true;
-            return default;
-        });
-        Assert.True(hasWaited);
-        Assert.StartsWith(reply, got, StringComparison.Ordinal);
+        List<string> events = [];
+        Assert.StartsWith(reply, await RunAsync(node, line, events, CancellationToken.None), StringComparison.Ordinal);
+        Assert.Equal(["wait", "try"], events.Take(2));
     }
 
     [Fact]
-    public async Task It_takes_no_item_after_its_client_was_unblocked()
+    public async Task It_takes_no_item_while_its_node_stops()
     {
         await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.AskLineAsync("RPUSH jobs a");
-        Assert.Equal("*-1\r\n", await RunAsync(node, "BLPOP jobs 0", static () => new CancellationToken(canceled: true)));
+        Assert.Equal("*-1\r\n", await RunAsync(node, "BLPOP jobs 0", [], stopping: new CancellationToken(canceled: true)));
         Assert.Equal(":1", await client.AskLineAsync("LLEN jobs"));
+    }
+
+    /// <summary>A try with an arrival would pass the line. The leader gives the job of an older worker to no other first try.</summary>
+    [Fact]
+    public async Task It_makes_an_ordinary_first_try_if_it_is_not_woken()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskLineAsync("SET jobs text");
+        using var piped = new PipedServer(node);
+        CommandOperation pop = OperationOf("BLPOP jobs 0");
+        await piped.Server.Runner.Blocking.RunAsync(
+            node.Served, pop, 0, static () => { }, CancellationToken.None, CancellationToken.None, queuesFirst: true);
+        Assert.Equal(("WRONGTYPE", 0), (pop.Error!.Code.ToString(), pop.Call!.Options.Arrival));
     }
 
     [Theory]
@@ -49,15 +58,21 @@ public sealed class SkippedTryTests
     public void A_follower_reads_the_answer_of_any_leader(byte[] answer, ItemWaitEnd end) =>
         Assert.Equal(end, WaitHandler.ReadAnswer(answer));
 
-    private static async Task<string> RunAsync(TestNode node, string line, Func<CancellationToken> beginWaiting)
+    private static CommandOperation OperationOf(string line)
     {
-        using var piped = new PipedServer(node);
         RespArgs args = Replies.ToArgs(RespClient.Encode(line.Split(' ')));
         var command = new Invocation(CommandTable.Find(args.Span(0))!, args);
-        CommandOperation operation = new CommandOperation().Begin(TestNode.Free, command, new CallOptions(false, 1_000, 1_000));
-        long timeout = command.Row.Blocking!.TimeoutOf(args)!.Value;
+        return new CommandOperation().Begin(TestNode.Free, command, new CallOptions(false, 1_000, 1_000));
+    }
+
+    private static async Task<string> RunAsync(TestNode node, string line, List<string> events, CancellationToken stopping)
+    {
+        using var piped = new PipedServer(node);
+        CommandOperation operation = OperationOf(line);
+        long timeout = operation.Command.Row.Blocking!.TimeoutOf(operation.Command.Args)!.Value;
         await piped.Server.Runner.Blocking.RunAsync(
-            node.Served, operation, timeout, beginWaiting, CancellationToken.None, skipsFirstTry: true);
+            node.Served, operation, timeout, () => events.Add("blocked"), stopping, CancellationToken.None,
+            setTrying: isTrying => events.Add(isTrying ? "try" : "wait"), queuesFirst: true);
         return System.Text.Encoding.UTF8.GetString(operation.Result.Value.Span);
     }
 }

@@ -21,7 +21,7 @@ internal sealed class SimulatedSession : IClientConnection
     /// <summary>How the commands of the running pipeline have ended.</summary>
     public List<CommandOutcomeKind> Outcomes { get; } = [];
 
-    /// <summary>True if the last blocking command was served from a busy queue.</summary>
+    /// <summary>True if the last blocking command was woken in a busy queue.</summary>
     public bool HasQueued => session.QueuedCommand is not null;
 
     string IClientConnection.Address => "simulated";

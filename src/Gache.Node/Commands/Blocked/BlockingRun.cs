@@ -55,20 +55,20 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
     /// <param name="own">This node's shard.</param>
     /// <param name="operation">The open operation of a single command whose row has <see cref="CommandRow.Blocking"/>.</param>
     /// <param name="timeout">How long it may wait, in milliseconds; 0 for ever.</param>
-    /// <param name="beginWaiting">Called before a wait. Its token ends the waiting as the timeout does.</param>
+    /// <param name="beginWaiting">Called when the client begins to count as blocked.</param>
+    /// <param name="unblocked">Ends the waiting as the timeout does.</param>
     /// <param name="gone">Cancelled when the client has gone. No try begins then.</param>
-    /// <param name="isAway">Returns true while the client's machine does not answer. No try follows a wait meanwhile.</param>
-    /// <param name="setTrying">Called with false before each long wait, and with true before the next try.</param>
-    /// <param name="skipsFirstTry">True to queue at once. That is always correct, because a wait for free items ends at once.</param>
+    /// <param name="isAway">Returns true while the client's machine does not answer. No try follows a long wait meanwhile.</param>
+    /// <param name="setTrying">Called with false before a wait that may find the keys empty, and with true before the next try.</param>
+    /// <param name="queuesFirst">True to begin with a short wait. If it is not woken there, it only begins later.</param>
     /// <returns>True if the command was woken soon, and others still waited. The same command would probably have to queue again.</returns>
     public async Task<bool> RunAsync(
-        IShard own, CommandOperation operation, long timeout, Func<CancellationToken> beginWaiting, CancellationToken gone,
-        Func<bool>? isAway = null, Action<bool>? setTrying = null, bool skipsFirstTry = false)
+        IShard own, CommandOperation operation, long timeout, Action beginWaiting, CancellationToken unblocked, CancellationToken gone,
+        Func<bool>? isAway = null, Action<bool>? setTrying = null, bool queuesFirst = false)
     {
         long began = router.Time.GetTimestamp(), arrival = NextArrival();
         using var late = new CancellationTokenSource(Timeout.InfiniteTimeSpan, router.Time);
         using CancellationTokenRegistration leaving = gone.Register(() => late.CancelAfter(LastTry));
-        CancellationToken unblocked = default;
         CallerThread? caller = CallerThread.Current;
         bool Stays() => !gone.IsCancellationRequested;
         TimeSpan Left() => timeout == 0 ? LongestWait
@@ -80,13 +80,30 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         RespArgs? pinning = command.Row.Blocking!.PinnedBy?.Invoke(command.Args);
         ItemWaitEnd lastWait = ItemWaitEnd.NotWoken;
         if (!Stays()) return false;
-        if (skipsFirstTry && pinning is null) operation.End(new ShardResult(ShardResultKind.MustQueue));
-        else await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
+        if (queuesFirst)
+        {
+            // Nothing has looked at the keys, so the client does not count as blocked. Only a woken try may pass the line.
+            CommandCall call = NextTry();
+            operation.End(new ShardResult(ShardResultKind.MustQueue));
+            setTrying?.Invoke(false);
+            lastWait = await WaitAsync(own, operation, call, LeftUpTo(Pause), caller, [gone, unblocked]).ConfigureAwait(false);
+            if (!Stays() || unblocked.IsCancellationRequested)
+            {
+                operation.End(Nothing());
+                return false;
+            }
+
+            if (lastWait == ItemWaitEnd.NotWoken) operation.Reopen();
+            else operation.Retry(call);
+            setTrying?.Invoke(true);
+        }
+
+        await PinAndTryAsync(Stays, router.LeaderTimeout, [gone]).ConfigureAwait(false);
         if (operation is { IsDone: true, Error: null, Result.Kind: ShardResultKind.MustQueue })
         {
             // The older commands get one turn. This try has not looked at the keys, so another one follows even after the timeout.
             CommandCall call = NextTry();
-            unblocked = beginWaiting();
+            beginWaiting();
             lastWait = await WaitAsync(own, operation, call, LeftUpTo(Pause), caller, [gone, unblocked]).ConfigureAwait(false);
             if (unblocked.IsCancellationRequested)
             {
@@ -101,7 +118,7 @@ internal sealed class BlockingRun(CommandRunner runner, Router router, CommandPa
         if (operation.IsDone && !HasFoundNothing(operation)) return IsQueueBusy();
 
         // The end of the time stops only a wait, never a try. A try that commits after the client got a null would lose its item.
-        unblocked = beginWaiting();
+        beginWaiting();
         TimeSpan poll = command.Row.Blocking!.PollIntervalOf?.Invoke(command.Args) is { } interval ? Milliseconds(interval) : LongestWait;
         for (bool wasEmpty = false; !operation.IsDone || HasFoundNothing(operation);)
         {
