@@ -50,6 +50,11 @@ internal static class SecuredMode
             },
             new("brpop", "jobs: 10 clients `LPUSH`, 30 `BRPOP`", at => new ListJobsLoad(
                 Load(at.Address, 10, ["LPUSH", "jobs", Value]), Load(at.Address, 30, ["BRPOP", "jobs", "0"]))),
+            new("rpop", "no waits: 10 clients `LPUSH`, 10 `RPOP`", at => new ListJobsLoad(
+                Load(at.Address, 10, ["LPUSH", "polled", Value]), Load(at.Address, 10, ["RPOP", "polled"])))
+            {
+                HasLimit = false,
+            },
             new("pairs", "no queue: two `SET`s for a job, 10 clients each", at => new ListJobsLoad(
                 Load(at.Address, 10, ["SET", Key, Value]), Load(at.Address, 10, ["SET", Key, Value]))),
             new("stream", "jobs: 10 clients `XADD`, 30 `XREADGROUP` and `XACK`", at => new StreamJobsLoad(at.Address, Password))
