@@ -153,7 +153,7 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [sleep, "10"]}
-          image: gache:0.4.0
+          image: gache:0.5.0
           resources:
             limits:
               memory: 2Gi

@@ -30,8 +30,11 @@ public static class FeatureLevels
     /// <summary>Adds the formats and the rules of membership of version 0.4.</summary>
     public const uint Sixth = 6;
 
+    /// <summary>Adds the leader lease, and the formats of version 0.5.</summary>
+    public const uint Seventh = 7;
+
     /// <summary>The latest level that this version can apply.</summary>
-    public const uint Latest = Sixth;
+    public const uint Latest = Seventh;
 
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
