@@ -17,7 +17,7 @@ public sealed class ClusterOptionsTests
 {
     private static readonly SettingValues Given = new()
     {
-        IsStandalone = true, Redirects = true, AllowsFlush = true, Events = KeyEvents.Misses - 1,
+        IsStandalone = true, Redirects = true, AllowsFlush = true, Events = KeyEvents.Misses - 1, LeasesReads = true, CountsDowntime = true,
         Evict = CacheKeys.Parse(["volatile-lru", "db2", "é:", "db3/a/b"], out _),
     };
 
@@ -55,6 +55,28 @@ public sealed class ClusterOptionsTests
     [InlineData("--max-value\n\n--max-value=2\rready")]
     public void Options_that_are_missing_unknown_or_unreadable_do_not_differ(string peer) =>
         Assert.Empty(OptionTexts.Differences(SharedOptions.Of(("--max-value", "1MiB")), new SharedOptions(peer)));
+
+    [Fact]
+    public void Leases_and_downtime_differ_from_a_node_without_them_but_not_from_one_of_version_0_4()
+    {
+        SharedOptions own = OptionTexts.Of(new SettingValues { LeasesReads = true, CountsDowntime = true });
+        var released = new SharedOptions("--redis-mode=cluster\n--routing=auto\n--evict=not set\n--redis-flush=off\n--redis-notify=off");
+
+        Assert.Equal(
+            "--redis-reads is quorum there and lease here; --count-downtime is off there and on here",
+            OptionTexts.Differences(own, OptionTexts.Of(new SettingValues())));
+        Assert.Empty(OptionTexts.Differences(own, released));
+        Assert.False(OptionTexts.AgreeOn(ClusterOption.Reads, own, released));
+    }
+
+    /// <summary>The names of the taken options are one value, and a long value is cut.</summary>
+    [Fact]
+    public void A_node_can_tell_that_it_takes_all_options()
+    {
+        SharedOptions told = OptionTexts.WithTaken(OptionTexts.Of(new SettingValues()), ClusterOption.All);
+
+        Assert.All(ClusterOption.All, option => Assert.True(OptionTexts.IsTaken(option, told)));
+    }
 
     [Fact]
     public void Long_lists_differ_also_if_only_their_ends_do() =>

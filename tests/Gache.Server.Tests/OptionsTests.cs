@@ -28,8 +28,30 @@ public sealed class OptionsTests
         ServerOptions options = Read("--raft-addr", "127.0.0.1:7000", "--evict", "None", "--redis-notify", "none");
 
         Assert.Null(options.Defaults.Evict);
-        Assert.Equal(["--redis-mode", "--routing", "--redis-flush"], options.Taken.Select(option => option.Name));
+        Assert.Equal(
+            ["--redis-mode", "--routing", "--redis-flush", "--redis-reads", "--count-downtime"],
+            options.Taken.Select(option => option.Name));
     }
+
+    [Theory]
+    [InlineData("--count-downtime=false")]
+    [InlineData("--COUNT_DOWNTIME", "=", "No\r")]
+    [InlineData("--count-downtime=0", "--ACCESS-LOG")]
+    public void A_switch_that_is_turned_off_on_the_command_line_wins_over_its_variable_and_the_cluster(params string[] line)
+    {
+        ServerOptions options = Read(new Hashtable { ["GACHE_COUNT_DOWNTIME"] = "true" }, ["--raft-addr", "127.0.0.1:7000", .. line]);
+
+        Assert.False(options.Defaults.CountsDowntime);
+        Assert.DoesNotContain("--count-downtime", options.Taken.Select(option => option.Name));
+    }
+
+    [Theory]
+    [InlineData("--redis-reads=fast", "--redis-reads 'fast' is not valid: use quorum or lease")]
+    [InlineData("--count-downtime=maybe", "--count-downtime 'maybe' is not valid: use true or false")]
+    [InlineData("--count-downtime false", "a switch is turned off as in --redis-flush=false")]
+    [InlineData("--count-downtime=false --prot 1", "--prot is not an option of gache, but --port is")]
+    public void A_wrong_value_of_a_choice_or_a_switch_is_refused_with_the_right_form(string line, string reason) =>
+        Assert.Contains(reason, CommandLine.Read(line.Split(' '), new Hashtable(), "1.2.3").Text, StringComparison.Ordinal);
 
     [Fact]
     public void Without_options_one_durable_node_serves_loopback()
@@ -125,7 +147,10 @@ public sealed class OptionsTests
     public void Every_option_is_also_a_variable_and_the_flag_wins()
     {
         string[] switches =
-            ["insecure-cluster", "insecure-api", "access-log", "redis-flush", "sentinel-open", "spare", "client-certificate-user"];
+        [
+            "insecure-cluster", "insecure-api", "access-log", "redis-flush", "sentinel-open", "spare", "client-certificate-user",
+            "count-downtime",
+        ];
         var good = new Dictionary<string, string>
         {
             ["port"] = "8007", ["listen"] = "0.0.0.0", ["advertise"] = "node7.test", ["raft-addr"] = "0.0.0.0:7007", ["raft-dir"] = "/data",
@@ -142,7 +167,7 @@ public sealed class OptionsTests
             ["close-clients-after"] = "3s", ["spare"] = "true", ["zone"] = "EU-1a", ["replace-after"] = "45s",
             ["api-certificate-key"] = "tls.key", ["api-ca"] = "ca.crt", ["client-certificates"] = "Optional",
             ["client-certificate-user"] = "true",
-            ["voters"] = "5", ["priority"] = "0",
+            ["voters"] = "5", ["priority"] = "0", ["redis-reads"] = "Lease", ["count-downtime"] = "on",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
         string[] names = [.. good.Keys, "requirepass-file", "shards", "add-to", "temporary"]; // they do not go with the others
@@ -160,6 +185,7 @@ public sealed class OptionsTests
             Assert.Equal("db0/cache:*,db2/*", options.Defaults.Evict?.ToString());
             Assert.Equal(TimeSpan.FromSeconds(3), options.CloseClientsAfter);
             Assert.True(options.HasStaleReplicaReads);
+            Assert.Equal((true, true), (options.Defaults.LeasesReads, options.Defaults.CountsDowntime));
             Assert.Equal((TimeSpan.FromDays(7), 20L << 30), (options.KeepLog, options.KeepLogBytes));
             Assert.Equal((true, "eu-1a", TimeSpan.FromSeconds(45)), (options.IsSpare, options.Zone, options.ReplaceAfter));
             Assert.Equal((RedisMode.Standalone, true), (options.RedisMode, options.AllowsRedisFlush));

@@ -17,7 +17,8 @@ internal static class FormerOptions
         foreach (ClusterOption option in ClusterOption.All.Where(option => option.Write(values) != option.Default))
         {
             string value = OptionTexts.PairsOf(option, values).First().Value;
-            options.Add(option == ClusterOption.Flush ? option.Name : $"{option.Name} {Quote(value)}");
+            bool isSwitch = option == ClusterOption.Flush || option == ClusterOption.Downtime;
+            options.Add(isSwitch ? option.Name : $"{option.Name} {Quote(value)}");
         }
 
         if (options is []) yield break;

@@ -19,7 +19,11 @@ internal sealed class RedisConf
     private const string NoEviction =
         "maxmemory-policy evicts nothing without maxmemory, as in Redis. A full store refuses writes: set maxmemory for a cache";
 
-    private readonly OptionsDraft draft = new() { Port = DefaultPort, AllowsRedisFlush = true, LogFormat = LogFormat.Plain };
+    private readonly OptionsDraft draft = new()
+    {
+        Port = DefaultPort, AllowsRedisFlush = true, LogFormat = LogFormat.Plain, Defaults = new() { CountsDowntime = true },
+    };
+
     private readonly HashSet<string> translated = [OutputBuffers, "include", "user"];
     private readonly IReadOnlyList<Directive> directives;
     private readonly string dir;

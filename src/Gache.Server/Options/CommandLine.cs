@@ -37,7 +37,13 @@ internal static class CommandLine
         // "@x" would otherwise read arguments from the file x.
         var asTyped = new ParserConfiguration { ResponseFileTokenReplacer = null };
         ParseResult parse = command.Parse(args, asTyped);
-        if (parse.Errors.Count > 0 && command.Parse(Corrected(args, command), asTyped) is { Errors.Count: 0 } understood) parse = understood;
+        Dictionary<OptionRow, string> switchValues = [];
+        if (parse.Errors.Count > 0)
+        {
+            ParseResult understood = command.Parse(TakeSwitchValues(Corrected(args, command), switchValues), asTyped);
+            if (understood.Errors.Count == 0 || switchValues.Count > 0) parse = understood;
+        }
+
         if (IsSaid(parse, help)) return new CommandLineResult(null, "", ServerExitCode.Stopped) { WantsHelp = true };
         if (IsSaid(parse, versionOption)) return new CommandLineResult(null, $"gache {version}\n", ServerExitCode.Stopped);
         if (parse.Errors.Count > 0) return Refuse($"{Wrong(parse, args)}; see gache --help");
@@ -48,8 +54,9 @@ internal static class CommandLine
             ? Refuse(wrong)
             : new CommandLineResult(complete, "", ServerExitCode.Stopped);
 
-        string? Said(OptionRow row) =>
-            !IsSaid(parse, options[row]) ? null : row.Placeholder is null ? "true" : parse.GetValue(options[row]);
+        string? Said(OptionRow row) => !IsSaid(parse, options[row]) ? null
+            : row.Placeholder is null ? switchValues.GetValueOrDefault(row, "true")
+            : parse.GetValue(options[row]);
     }
 
     /// <summary>Stores each option in a draft: as it was typed, or else as its variable has it. Returns the error, or null.</summary>
@@ -77,6 +84,16 @@ internal static class CommandLine
     private static string[] Corrected(string[] args, Command command) => OptionSpelling.Correct(
         args, [.. command.Options.SelectMany(option => option.Aliases.Prepend(option.Name).Select(name => new KnownOption(name, option.Arity.MaximumNumberOfValues > 0 && option is Option<string?>)))]);
 
+    /// <summary>Returns the arguments without the values of switches, as in <c>--redis-flush=false</c>, and collects them.</summary>
+    /// <remarks>The parser cannot do that: a switch with an optional value would take a misspelt option after it for its value.</remarks>
+    private static string[] TakeSwitchValues(string[] args, Dictionary<OptionRow, string> values) => Array.ConvertAll(args, arg =>
+    {
+        if (arg.Split('=', 2) is not [var flag, var value]) return arg;
+        if (OptionTable.Rows.FirstOrDefault(row => row.Flag == flag) is not { Placeholder: null } row) return arg;
+        values[row] = value;
+        return flag;
+    });
+
     private static string Wrong(ParseResult parse, string[] args)
     {
         if (parse.UnmatchedTokens is not [var unknown, ..]) return parse.Errors[0].Message.TrimEnd('.');
@@ -84,7 +101,8 @@ internal static class CommandLine
             return "an argument belongs to no option. It is not shown, because it may be a part of the password: put that in quotes";
         return unknown.StartsWith('-')
             ? $"{unknown.Split('=', ' ', ':')[0]} is not an option of gache{Meant(unknown, row => row.Flag)}"
-            : $"there is no option before '{unknown}' that takes it: a switch takes no value, and a list needs commas between its parts";
+            : $"there is no option before '{unknown}' that takes it: a list needs commas between its parts, "
+                + "and a switch is turned off as in --redis-flush=false";
     }
 
     private static bool IsSecretOption(string arg) =>

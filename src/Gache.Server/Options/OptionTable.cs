@@ -111,6 +111,12 @@ internal static class OptionTable
             OptionValues.RedisMode),
         new("redis-flush", null, "off", "lets FLUSHDB and FLUSHALL empty database 0, which also holds the keys of HTTP clients",
             OptionValues.RedisFlush),
+        new("redis-reads", "MODE", "quorum",
+            "how the leader confirms the reads of Redis clients: quorum (asks a majority each time), or lease (trusts a majority's "
+            + "answer for 10 ms: faster, but it relies on the leader's clock)",
+            OptionValues.RedisReads),
+        new("count-downtime", null, "off", "TTLs also run while the shard has no leader or all its nodes are stopped, as in Redis",
+            OptionValues.CountDowntime),
         new("sentinel-port", "PORT", "none",
             "port at which this node answers as a Redis Sentinel, usually 26379; it turns on --redis-mode standalone",
             OptionValues.SentinelPort),

@@ -248,6 +248,16 @@ internal static class OptionValues
 
     public static string? RedisFlush(OptionsDraft draft, string value) => Switch(value, isOn => draft.AllowsRedisFlush = isOn);
 
+    public static string? RedisReads(OptionsDraft draft, string value) => value.ToLowerInvariant() switch
+    {
+        "quorum" => draft.Use(draft.Defaults with { LeasesReads = false }),
+        "lease" => draft.Use(draft.Defaults with { LeasesReads = true }),
+        _ => "use quorum or lease",
+    };
+
+    public static string? CountDowntime(OptionsDraft draft, string value) =>
+        Switch(value, isOn => draft.Use(draft.Defaults with { CountsDowntime = isOn }));
+
     public static string? Password(OptionsDraft draft, string value)
     {
         if (!Passwords.TryParse(value, out Passwords? passwords, out string? fault)) return fault;

@@ -44,8 +44,20 @@ public sealed record ClusterOption(
             Events = ushort.TryParse(text, CultureInfo.InvariantCulture, out ushort events) ? (KeyEvents)events : KeyEvents.None,
         });
 
+    /// <summary>The option <c>--redis-reads</c>.</summary>
+    public static ClusterOption Reads { get; } = new(
+        SettingId.ReadsOption, "--redis-reads",
+        static values => values.LeasesReads ? "lease" : "quorum",
+        static (values, text) => values with { LeasesReads = text == "lease" });
+
+    /// <summary>The option <c>--count-downtime</c>.</summary>
+    public static ClusterOption Downtime { get; } = new(
+        SettingId.DowntimeOption, "--count-downtime",
+        static values => values.CountsDowntime ? "on" : "off",
+        static (values, text) => values with { CountsDowntime = text == "on" });
+
     /// <summary>All such options.</summary>
-    public static IReadOnlyList<ClusterOption> All { get; } = [Mode, Routing, Evict, Flush, Notify];
+    public static IReadOnlyList<ClusterOption> All { get; } = [Mode, Routing, Evict, Flush, Notify, Reads, Downtime];
 
     /// <summary>The text of the option's default.</summary>
     public string Default => Write(new SettingValues());

@@ -50,6 +50,12 @@ public enum SettingId
     /// <summary><see cref="SettingValues.Evict"/>, in the form of <see cref="EvictOption"/>, which it overrides.</summary>
     Evict = 14,
 
+    /// <summary><see cref="ClusterOption.Reads"/>.</summary>
+    ReadsOption = 15,
+
+    /// <summary><see cref="ClusterOption.Downtime"/>.</summary>
+    DowntimeOption = 16,
+
     /// <summary>The members that would create a cluster if they lost their disk: a line for each, with its id and raft address.</summary>
     Founders = 32,
 
@@ -89,6 +95,12 @@ public sealed record SettingValues
 
     /// <summary>True if Redis clients may empty database 0.</summary>
     public bool AllowsFlush { get; init; }
+
+    /// <summary>True if the leader may serve the reads of Redis clients under its lease, without a round trip to a majority.</summary>
+    public bool LeasesReads { get; init; }
+
+    /// <summary>True if TTLs also run while the shard has no leader.</summary>
+    public bool CountsDowntime { get; init; }
 
     /// <summary>When the last complete backup ended, in seconds since 1970; 0 if there was none.</summary>
     public long LastBackupSeconds { get; init; }

@@ -31,6 +31,16 @@ public sealed class RedisConfTests : IDisposable
         Assert.Equal((isTemporary, 6379, true), (options.IsTemporary, options.Port, options.Defaults.AllowsFlush));
     }
 
+    [Fact]
+    public void TTLs_run_while_the_server_is_stopped_unless_a_variable_turns_that_off()
+    {
+        Assert.True(Translate("--timeout", "5").Options.Defaults.CountsDowntime);
+
+        environment["GACHE_COUNT_DOWNTIME"] = "no";
+
+        Assert.False(Translate().Options.Defaults.CountsDowntime);
+    }
+
     [Theory]
     [InlineData("utf-8", "\n")]
     [InlineData("utf-8", "\r\n")]
