@@ -41,6 +41,8 @@ sentinel:
   enabled: false
   name: mymaster
 
+# "redis": the defaults that Redis clients expect. It allows FLUSHALL, and their reads use the leader lease.
+profile: ""
 closeClientsAfter: 2s
 # More options of all nodes, as in [--max-memory, 1GiB].
 extraArgs: []

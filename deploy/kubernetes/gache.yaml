@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: d16f249c3b73c31b
+# Written by ./render from ../helm. Checksum: 6af165f99dcff0e7
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

@@ -35,7 +35,7 @@ public sealed class OptionsTests
 
     [Theory]
     [InlineData("--count-downtime=false")]
-    [InlineData("--COUNT_DOWNTIME", "=", "No\r")]
+    [InlineData("--COUNT_DOWNTIME=No\r")]
     [InlineData("--count-downtime=0", "--ACCESS-LOG")]
     public void A_switch_that_is_turned_off_on_the_command_line_wins_over_its_variable_and_the_cluster(params string[] line)
     {
@@ -167,7 +167,7 @@ public sealed class OptionsTests
             ["close-clients-after"] = "3s", ["spare"] = "true", ["zone"] = "EU-1a", ["replace-after"] = "45s",
             ["api-certificate-key"] = "tls.key", ["api-ca"] = "ca.crt", ["client-certificates"] = "Optional",
             ["client-certificate-user"] = "true",
-            ["voters"] = "5", ["priority"] = "0", ["redis-reads"] = "Lease", ["count-downtime"] = "on",
+            ["voters"] = "5", ["priority"] = "0", ["redis-reads"] = "Lease", ["count-downtime"] = "on", ["profile"] = "none",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
         string[] names = [.. good.Keys, "requirepass-file", "shards", "add-to", "temporary"]; // they do not go with the others

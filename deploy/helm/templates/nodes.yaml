@@ -83,6 +83,10 @@ spec:
             - standalone
             - --close-clients-after
             - {{ quote .Values.closeClientsAfter }}
+            {{- with .Values.profile }}
+            - --profile
+            - {{ quote . }}
+            {{- end }}
             {{- if .Values.sentinel.enabled }}
             - --sentinel-port
             - "26379"

@@ -105,6 +105,10 @@ internal static class OptionTable
 
     private static OptionRow[] RedisRows() =>
     [
+        new("profile", "NAME", "none",
+            "redis stands for --redis-mode standalone, --redis-reads lease, --redis-flush, --count-downtime, and --close-clients-after "
+            + "ten election timeouts. An option that you give wins, as in --redis-flush=false",
+            OptionValues.Profile),
         new("redis-mode", "MODE", "auto",
             "how Redis clients see this node: standalone (as one server with all keys, so one address is enough), cluster (as a part "
             + "of a Redis Cluster), or auto (cluster with --raft-addr or a cluster port, otherwise standalone)",
@@ -129,7 +133,7 @@ internal static class OptionTable
         new("sentinel-open", null, "off",
             "the Sentinel port names the master without a login; keys still need one",
             OptionValues.SentinelOpen),
-        new("close-clients-after", "TIME", "ten election timeouts with --sentinel-port, else never",
+        new("close-clients-after", "TIME", "ten election timeouts with --profile redis or --sentinel-port, else never",
             "a node that cannot serve for this long closes its Redis connections, and fails PING; 0 for never, or 500ms to 5m",
             OptionValues.CloseClientsAfter),
         new("replica-reads", "LEVEL", "linearizable",

@@ -235,6 +235,12 @@ internal static class OptionValues
     public static string? Routing(OptionsDraft draft, string value) =>
         Choice<RoutingMode>(value, mode => draft.Routing = mode, "use auto, redirect or proxy");
 
+    public static string? Profile(OptionsDraft draft, string value)
+    {
+        draft.HasRedisProfile = value.Equals("redis", StringComparison.OrdinalIgnoreCase);
+        return draft.HasRedisProfile || value.Equals("none", StringComparison.OrdinalIgnoreCase) ? null : "use redis or none";
+    }
+
     public static string? RedisMode(OptionsDraft draft, string value) =>
         Choice<RedisMode>(value, mode => draft.RedisMode = mode, "use auto, standalone or cluster");
 

@@ -17,6 +17,7 @@ internal static class OptionsCheck
     public static string? Complete(OptionsDraft draft, out ServerOptions options)
     {
         options = null!;
+        if (draft.HasRedisProfile) RedisProfile.Apply(draft);
         if ((CompleteTemporary(draft) ?? CheckUnixSocket(draft)) is { } conflict) return conflict;
         if (draft.Tls.FindFault(draft.ApiCertificateFile is not null, draft.ClusterKeyFile is not null) is { } missing) return missing;
         if (draft.Passwords is not null && draft.PasswordFile is not null)
@@ -67,7 +68,7 @@ internal static class OptionsCheck
             ClusterListen = clusterListen,
             AdvertisedCluster = clusterListen is { } cluster ? cluster with { Host = host } : null,
             Sentinel = sentinel,
-            CloseClientsAfter = draft.CloseClientsAfter ?? (sentinel is null ? TimeSpan.Zero : 10 * draft.ElectionTimeout),
+            CloseClientsAfter = draft.CloseClientsAfter ?? (sentinel is null ? TimeSpan.Zero : draft.TenElectionTimeouts),
             Routing = draft.Routing != RoutingMode.Auto ? draft.Routing
                 : hasLogins && (hasCluster || draft.RaftAddress is not null) ? RoutingMode.Proxy
                 : isLocal || (!hasCluster && plan is null) ? RoutingMode.Redirect : RoutingMode.Proxy,

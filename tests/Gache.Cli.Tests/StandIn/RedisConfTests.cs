@@ -37,8 +37,10 @@ public sealed class RedisConfTests : IDisposable
         Assert.True(Translate("--timeout", "5").Options.Defaults.CountsDowntime);
 
         environment["GACHE_COUNT_DOWNTIME"] = "no";
-
         Assert.False(Translate().Options.Defaults.CountsDowntime);
+
+        environment["GACHE_PROFILE"] = "redis";
+        Assert.Equal((false, true), (Translate().Options.Defaults.CountsDowntime, Translate().Options.Defaults.LeasesReads));
     }
 
     [Theory]

@@ -73,6 +73,15 @@ public sealed class ComposeTests
         Assert.NotEqual(0, await nodes.RunAsync(1, OfNode(check, "0.0.0.0")));
     }
 
+    [Fact]
+    public void The_file_for_Redis_clients_gives_each_service_the_profile()
+    {
+        IReadOnlyDictionary<string, Yaml> changed = Assert.Single(Yaml.Read("deploy/compose/redis.yaml"))["services"].Fields;
+
+        Assert.Equal(Services.Keys, changed.Keys);
+        Assert.All(changed.Values, static service => Assert.Equal(["GACHE_PROFILE=redis"], service["environment"].Pairs));
+    }
+
     /// <summary>Compose puts the second file over the first: variables by their names.</summary>
     [Fact]
     public async Task With_the_second_file_they_become_one_shard_that_only_the_keys_owner_may_use()

@@ -116,8 +116,8 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
 
     private IEnumerable<string> FindOptions(bool hasLogin)
     {
-        if (source.Mode != ServerMode.Unknown)
-            yield return source.Mode == ServerMode.Cluster ? "--redis-mode cluster" : "--redis-mode standalone";
+        if (source.Mode == ServerMode.Cluster) yield return "--redis-mode cluster, also if they have --profile redis";
+        else if (source.Mode != ServerMode.Unknown) yield return "--profile redis, or at least --redis-mode standalone";
         if (hasLogin) yield return "--requirepass, or users: the source asks for a password";
         if (calls.ContainsKey("flushall") || calls.ContainsKey("flushdb")) yield return "--redis-flush, if clients flush database 0";
         var status = new ShardStatus(source, slot: 0); // managed services forbid CONFIG, but not INFO
