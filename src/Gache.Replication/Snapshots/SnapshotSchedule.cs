@@ -131,7 +131,8 @@ internal sealed class SnapshotSchedule
     public void LeadToFixedIndex()
     {
         ulong beyond = core.LastIndex % options.ChecksumEvery;
-        if (!core.TakesProposals || (beyond == 0 && !(shrinkage.NeedsSecond && core.LastIndex == core.SnapshotIndex))) return;
+        bool needsLaterIndex = (shrinkage.NeedsSecond || files.WantsSnapshot) && core.LastIndex == core.SnapshotIndex;
+        if (!core.TakesProposals || (beyond == 0 && !needsLaterIndex)) return;
         if (core.LastIndex / options.ChecksumEvery != state.AppliedIndex / options.ChecksumEvery) return; // one is on its way already
         ulong count = Math.Min(options.ChecksumEvery - beyond, (ulong)options.MaxBatchEntries);
         for (ulong i = 0; i < count && core.TakesProposals; i++) core.Propose(Command.EncodeTime(state.Clock.Now()));
