@@ -147,6 +147,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
                 continue;
             }
 
+            long dependent = rehearsal.DependentCommands;
             if (!TryRun(next, noSpace))
             {
                 awaitsApply = true; // it may need the outcome of a plain write
@@ -154,6 +155,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
             }
 
             if (!next.HasChanged && Planted.Is(PlantedFault.UnchangedAnsweredEarly)) answers.Add(waiting.Dequeue());
+            else if (rehearsal.DependentCommands == dependent) reads.Start(waiting.Dequeue()); // it has read only the applied state
             else rehearsed.Add(waiting.Dequeue());
         }
 

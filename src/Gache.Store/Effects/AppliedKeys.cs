@@ -214,7 +214,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public override ScanPage? Scan(ScanQuery query)
     {
-        if (IsUnsettled(query.From.Slot, query.LastSlot)) Refuse(CommandEnd.EntryFull);
+        Reach(query.From.Slot, query.LastSlot);
         if (IsRefused) return null;
         ScanPage page = store.Scan(query with { Without = without });
         int slots = page.Next.Slot - query.From.Slot;
@@ -251,6 +251,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public IEnumerable<int> SlotsWithImportMark()
     {
         Spend(Slot.Count * WorkOfSlotFlag);
+        Reach(0, Slot.Count - 1);
         return Enumerable.Range(0, Slot.Count).Where(slot => store.Table.Reserved.KeysOf(ReservedCounts.ImportMarks, slot) > 0)
             .Where(IsServed);
     }
@@ -312,8 +313,10 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private protected virtual bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record) =>
         store.TryFind(slot, key.Span, out record);
 
-    /// <summary>Returns true if the state of these slots may not be known yet.</summary>
-    private protected virtual bool IsUnsettled(int firstSlot, int lastSlot) => false;
+    /// <summary>Notes that the present command uses these slots. Refuses it if their state may not be known yet.</summary>
+    private protected virtual void Reach(int firstSlot, int lastSlot)
+    {
+    }
 
     /// <summary>Checks that the present command may use a key. This is the only way from a command to a key.</summary>
     /// <returns>False if the command is refused.</returns>
@@ -321,7 +324,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     {
         slot = Slot.Of(key.Span);
         Spend(WorkOfKey);
-        if (IsUnsettled(slot, slot)) Refuse(CommandEnd.EntryFull);
+        Reach(slot, slot);
         if (slot == FirstSlot) return Verdict == CommandEnd.Done;
         SpansSlots = true;
         if (!IsServed(slot)) RefuseFor(slot);

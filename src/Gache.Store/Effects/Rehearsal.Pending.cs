@@ -1,3 +1,4 @@
+using System.Collections;
 using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
@@ -13,7 +14,12 @@ public sealed partial class Rehearsal
     private const int BytesOfOneChange = 256;
 
     private readonly HashSet<int> unsettled = []; // slots with a pending write whose outcome only apply knows
-    private bool restsOnPending;
+    private readonly BitArray changedSlots = new(Slot.Count); // by pending entries, or by earlier commands of this rehearsal
+    private readonly List<int> reachedSlots = []; // by the present command
+    private bool isAnySlotChanged;
+    private bool areAllSlotsChanged;
+    private bool hasReachedRange; // the present command
+    private bool restsOnChanges; // the present command has reached a changed slot
 
     /// <summary>Returns the work of <see cref="Follow"/> in changed records; null if no rehearsal can follow the command.</summary>
     /// <param name="command">A pending command.</param>
@@ -37,17 +43,38 @@ public sealed partial class Rehearsal
         followsTimeEntry |= (CommandKind)command[0] == CommandKind.Time;
         if (!EffectsEntry.TryOpen(command, out EffectsEntry entry)) return;
         followsTimeEntry |= !entry.HasEffects;
-        (Now, restsOnPending) = (Now with { Date = Math.Max(Now.Date, entry.Date) }, restsOnPending || entry.HasEffects);
+        Now = Now with { Date = Math.Max(Now.Date, entry.Date) };
         while (entry.TryReadEffect(out KeyEffect effect))
         {
-            if (effect.IsOfKey) RedoOnKey(Slot.Of(effect.Key), effect);
-            else RedoOnItems(Trees.ItemsOf(effect.Slot), effect);
+            int slot = effect.IsOfKey ? Slot.Of(effect.Key) : effect.Slot;
+            changedSlots[slot] = isAnySlotChanged = true;
+            if (effect.IsOfKey) RedoOnKey(slot, effect);
+            else RedoOnItems(Trees.ItemsOf(slot), effect);
         }
     }
 
     /// <inheritdoc/>
-    private protected override bool IsUnsettled(int firstSlot, int lastSlot) =>
-        unsettled.Count > 0 && (firstSlot != lastSlot || unsettled.Contains(firstSlot));
+    private protected override void Reach(int firstSlot, int lastSlot)
+    {
+        bool isRange = firstSlot != lastSlot;
+        if (unsettled.Count > 0 && (isRange || unsettled.Contains(firstSlot))) Refuse(CommandEnd.EntryFull);
+        restsOnChanges |= isAnySlotChanged && (isRange || areAllSlotsChanged || changedSlots[firstSlot]);
+        hasReachedRange |= isRange || reachedSlots.Count == KeptKeys;
+        if (!hasReachedRange && (reachedSlots.Count == 0 || reachedSlots[^1] != firstSlot)) reachedSlots.Add(firstSlot);
+    }
+
+    /// <summary>Counts all slots that the present command has reached as changed. It cannot have changed another one.</summary>
+    private void NoteReachedAsChanged()
+    {
+        foreach (int slot in reachedSlots) changedSlots[slot] = true;
+        (isAnySlotChanged, areAllSlotsChanged) = (true, areAllSlotsChanged || hasReachedRange);
+    }
+
+    private void ForgetChangedSlots()
+    {
+        if (isAnySlotChanged) changedSlots.SetAll(false);
+        (isAnySlotChanged, areAllSlotsChanged) = (false, false);
+    }
 
     private void RedoOnKey(int slot, in KeyEffect effect)
     {

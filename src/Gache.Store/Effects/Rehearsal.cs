@@ -48,8 +48,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private int reservedBytes;
     private long writtenBytes; // of the values that the present command has stored, and not replaced
     private bool hasPadding; // a value of the present command may end with spare zeros
-    private bool hasMetExpired;
-    private bool hasReplies;
+    private bool hasMetExpired; // the present command
+    private bool needsEntry; // even without effects
 
     /// <summary>False if memory or disk space is short. Then commands that make the state larger are refused.</summary>
     public bool HasSpace { get; set; } = true;
@@ -65,6 +65,12 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
 
     /// <summary>The number of commands that have changed keys or published, since the object was created.</summary>
     public long ChangingCommands { get; private set; }
+
+    /// <summary>
+    /// The number of commands whose reply is true only if the rehearsal's entry is committed, since the object was created. Any other
+    /// command has seen only the applied state.
+    /// </summary>
+    public long DependentCommands { get; private set; }
 
     /// <summary>The number of commands that have reached keys of several slots, since the object was created.</summary>
     public long CommandsAcrossSlots { get; private set; }
@@ -91,8 +97,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (backups, table.Backups) = (table.Backups, []);
         unsettled.Clear();
         Events = Store.Events;
-        (restsOnPending, followsTimeEntry, hasReplies) = (false, false, false);
-        (table.IsRehearsing, hasMetExpired, reservedBytes, changes, HasMessages) = (true, false, 0, 0, false);
+        ForgetChangedSlots();
+        (followsTimeEntry, needsEntry) = (false, false);
+        (table.IsRehearsing, reservedBytes, changes, HasMessages) = (true, 0, 0, false);
     }
 
     /// <summary>Keeps space in the entry for a receipt of this many bytes, until the next call.</summary>
@@ -108,6 +115,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     {
         base.BeginCommand(slot, outdated);
         usedCompactBuffers = 0;
+        reachedSlots.Clear();
+        (hasReachedRange, restsOnChanges, hasMetExpired) = (false, false, false);
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
     }
@@ -198,8 +207,20 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (isLarge) changed.TrimExcess();
         existedAtLastEvent = null;
         hasChanged = effects.Length > before.Effects || (mayFillGroup && parts.Count > 0);
-        hasReplies |= Verdict != CommandEnd.EntryFull;
-        if (hasChanged) ChangingCommands++;
+        if (hasChanged)
+        {
+            ChangingCommands++;
+            NoteReachedAsChanged();
+        }
+
+        // Reads use the time of the last applied entry. Without an entry they would show a key again that a command took for expired.
+        // A reply that rests on earlier changes is true only if those are committed, which an entry after them proves.
+        if (hasChanged || hasMetExpired || (restsOnChanges && Verdict != CommandEnd.EntryFull))
+        {
+            DependentCommands++;
+            needsEntry = true;
+        }
+
         if (SpansSlots && Verdict == CommandEnd.Done) CommandsAcrossSlots++;
         return base.EndCommand(out _);
     }
@@ -212,11 +233,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (table.Capture, capture, table.Backups, backups) = (capture, null, backups, []);
         table.IsRehearsing = false;
         Invariant.Holds(table.RehearsedChecksum == 0, "a rehearsal has not taken all of its changes back");
-
-        // Reads use the time of the last applied entry. Without an entry they would show a key again that a command took for expired.
-        // Replies that rest on pending effects are true only if those are committed, which an entry after them proves.
-        bool needsEntry = effects.Length > 0 || parts.Count > 0 || hasMetExpired || (restsOnPending && hasReplies);
-        byte[][] entries = needsEntry ? EncodeEntries() : [];
+        byte[][] entries = needsEntry || effects.Length > 0 || parts.Count > 0 ? EncodeEntries() : [];
         effects.ClearAndTrim(KeptEffectsBytes);
         receipts.ClearAndTrim(KeptBytes);
         return entries;

@@ -49,6 +49,37 @@ public sealed class RehearserTests
         Assert.Equal(Enumerable.Range(0, 100), requests.Select(one => one.Request.Seen));
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_request_that_only_reads_other_slots_needs_a_round_and_no_entry(bool sharesRehearsal)
+    {
+        using var room = Room.OfVoters(3);
+        Seat leader = room.Leader;
+        foreach (Seat follower in room.Seats.Skip(1)) follower.HoldsLog = true;
+        ulong before = leader.Core.LastIndex;
+        Task<Refusal?> write, ofOtherSlot;
+        using (leader.Replica.Gather())
+        {
+            write = new Grow().RunAtAsync(leader);
+            ofOtherSlot = sharesRehearsal ? new Grow { Changes = false, Target = [(byte)'o'] }.RunAtAsync(leader) : write;
+        }
+
+        if (!sharesRehearsal)
+        {
+            room.Settle();
+            ofOtherSlot = new Grow { Changes = false, Target = [(byte)'o'] }.RunAtAsync(leader);
+        }
+
+        Assert.False(ofOtherSlot.IsCompleted);
+        Assert.Null(room.Answered(ofOtherSlot, withinTicks: 2));
+        Assert.Equal(before + 1, leader.Core.LastIndex);
+
+        Task<Refusal?> ofSameSlot = new Grow { Changes = false }.RunAtAsync(leader);
+        room.Tick(5);
+        Assert.Equal((false, false, before + 2), (write.IsCompleted, ofSameSlot.IsCompleted, leader.Core.LastIndex));
+    }
+
     [Fact]
     public void Plain_writes_to_its_slot_that_never_pause_do_not_starve_a_request()
     {
@@ -417,6 +448,8 @@ public sealed class RehearserTests
 
         public Expiry Expiry { get; init; }
 
+        public byte[] Target { get; init; } = Key;
+
         public int Seen { get; private set; }
 
         public override int Count => 1;
@@ -426,8 +459,8 @@ public sealed class RehearserTests
         public override bool Run(AppliedKeys keys, Refusal? noSpace)
         {
             keys.BeginCommand(0, null);
-            Seen = keys.Find(Key).Value.Length;
-            if (Changes) keys.Put(Key, [.. keys.Find(Key).Value, 0], Expiry);
+            Seen = keys.Find(Target).Value.Length;
+            if (Changes) keys.Put(Target, [.. keys.Find(Target).Value, 0], Expiry);
             if (Publishes) keys.Publish("c"u8, "hello"u8);
             if (keys.EndCommand(out _) == CommandEnd.EntryFull) return false;
             if (receipt is { } id) ((Rehearsal)keys).AddReceipt(id, [(byte)Seen]);
