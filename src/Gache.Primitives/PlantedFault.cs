@@ -192,6 +192,15 @@ public enum PlantedFault
 
     /// <summary>A replay from an archive takes a gap in the log for a time without writes.</summary>
     ArchiveGapCountsAsQuiet,
+
+    /// <summary>A new leader commits at once, while its predecessor may still hold a lease (breaks P6).</summary>
+    LeaseNotAwaited,
+
+    /// <summary>A lease begins when the answers to a round arrive, and not when the round was sent (breaks P6).</summary>
+    LeaseCountedFromReply,
+
+    /// <summary>A lease is measured in ticks, which a paused process drops (breaks P6).</summary>
+    LeaseCountedInTicks,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

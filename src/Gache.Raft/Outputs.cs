@@ -44,7 +44,7 @@ public sealed class Outputs
     }
 }
 
-/// <summary>A confirmed read round.</summary>
+/// <summary>A confirmed read round. It stands for all earlier ones.</summary>
 /// <param name="Round">The number that <see cref="RaftCore.RequestRead"/> returned.</param>
 /// <param name="Index">The index that must be applied before its reads are served.</param>
 public readonly record struct ConfirmedReads(ulong Round, ulong Index);

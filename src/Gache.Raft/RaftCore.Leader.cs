@@ -20,12 +20,17 @@ public readonly record struct FollowerStatus(
 
 public sealed partial class RaftCore
 {
+    /// <summary>The most read rounds of a leader, or questions of a follower, that are under way at once.</summary>
+    public const int MaxReadRounds = 8;
+
     private readonly Dictionary<NodeId, Progress> followers = [];
     private ReadRounds reads = new();
     private int heartbeatTicks;
     private NodeId transferTarget;
     private int transferTicks;
     private ulong firstOfTerm; // our no-op; nothing of this term is committed before it
+    private ulong replicatedIndex;
+    private ulong commitsInTerm; // the last term in which the owner has allowed commits
     private long uncommittedBytes;
     private ulong announcedIndex;
     private readonly Queue<(ulong Index, int Weight)> uncommitted = new();
@@ -44,6 +49,26 @@ public sealed partial class RaftCore
 
     /// <summary>True if this node leads and has committed an entry of its own term. Its commit index is then the shard's.</summary>
     public bool HasCommittedInTerm => role == Role.Leader && commitIndex >= firstOfTerm;
+
+    /// <summary>The term of the last entry that this node had when it last won an election.</summary>
+    public ulong InheritedTerm { get; private set; }
+
+    /// <summary>The highest index that a majority has on disk, perhaps without this leader. At least the commit index.</summary>
+    public ulong ReplicatedIndex => role == Role.Leader ? Math.Max(commitIndex, replicatedIndex) : commitIndex;
+
+    /// <summary>If true, a new leader commits nothing until <see cref="AllowCommits"/>. Its entries are sent and synced as usual.</summary>
+    public bool HoldsFirstCommit { get; set; }
+
+    /// <summary>True while this leader waits for <see cref="AllowCommits"/>.</summary>
+    public bool IsCommitHeld => role == Role.Leader && HoldsFirstCommit && commitsInTerm != term;
+
+    /// <summary>Lets this leader commit for the rest of its term. The owner knows that no lease of an earlier leader is left.</summary>
+    public void AllowCommits()
+    {
+        Invariant.Holds(role == Role.Leader, $"{id} would commit in term {term}, which it does not lead");
+        commitsInTerm = term;
+        AdvanceCommit();
+    }
 
     /// <summary>Returns what this leader knows about a follower. Null on other nodes, or if the follower is unknown.</summary>
     public FollowerStatus? FindFollower(NodeId node) => followers.TryGetValue(node, out Progress? progress) ? Describe(progress) : null;
@@ -97,8 +122,8 @@ public sealed partial class RaftCore
     /// <summary>The number of the read round that this leader started last, or of this follower's last question.</summary>
     public ulong ReadRound => (role == Role.Leader ? reads : questions)?.Current ?? 0;
 
-    /// <summary>True while a read round or a question is not confirmed. Reads registered now wait for the next one.</summary>
-    public bool IsReadRoundUnderWay => (role == Role.Leader ? reads : questions) is { IsUnderWay: true };
+    /// <summary>The number of read rounds, or of questions, that are not confirmed. Reads registered now wait for a later one.</summary>
+    public int ReadRoundsUnderWay => (role == Role.Leader ? reads : questions)?.UnderWay ?? 0;
 
     /// <summary>Hands leadership to a voter: the given one, or the one with the highest match index among those heard recently (thesis §3.10).</summary>
     /// <returns>False if this node does not lead, is already handing over, or has no suitable voter.</returns>
@@ -186,8 +211,9 @@ public sealed partial class RaftCore
         followers.Clear();
         uncommitted.Clear();
         uncommittedBytes = 0;
+        replicatedIndex = 0;
         FollowConfiguration();
-        firstOfTerm = log.LastIndex + 1;
+        (firstOfTerm, InheritedTerm) = (log.LastIndex + 1, log.LastTerm);
         AppendOwn(EntryKind.NoOp, default); // allows earlier entries to be committed (thesis §3.6.2)
         SendHeartbeats();
     }
@@ -347,9 +373,13 @@ public sealed partial class RaftCore
 
     private void AdvanceCommit()
     {
-        ulong candidate = Majority.Reached(configurations.Latest, node =>
+        replicatedIndex = Majority.Reached(configurations.Latest, node =>
             node == id ? durableIndex : followers.TryGetValue(node, out Progress? f) ? f.Match : 0);
-        if (candidate <= commitIndex) return;
+
+        // The followers may be a majority by themselves. But this node applies only what it has synced (P2), and a read must wait until
+        // the commit index is applied. Committing ahead of the own disk would gain a write nothing, and make reads wait for that disk.
+        ulong candidate = Math.Min(replicatedIndex, durableIndex);
+        if (candidate <= commitIndex || IsCommitHeld) return;
 
         // An entry of an earlier term is committed only through an entry of this term (thesis §3.6.2, figure 3.7).
         if (log.TermAt(candidate) != term && !Planted.Is(PlantedFault.OldTermCommittedByCounting)) return;
@@ -388,13 +418,13 @@ public sealed partial class RaftCore
 
     private void ConfirmReads()
     {
-        if (!reads.IsUnderWay) return;
-        VoteResult verdict = Majority.Count(configurations.Latest, node =>
-            node == id || (followers.TryGetValue(node, out Progress? f) && f.ConfirmedRound >= reads.Current) ? true : null);
-        if (verdict != VoteResult.Won) return;
-        reads.End();
-        confirmedReads.Add(new ConfirmedReads(reads.Current, reads.Index));
-        AnswerQuestions();
+        if (reads.UnderWay == 0) return;
+        ulong round = Majority.Reached(configurations.Latest, node =>
+            node == id ? reads.Current : followers.TryGetValue(node, out Progress? f) ? Math.Min(f.ConfirmedRound, reads.Current) : 0);
+        if (round <= reads.Confirmed) return;
+        var confirmed = new ConfirmedReads(round, reads.Confirm(round));
+        confirmedReads.Add(confirmed);
+        AnswerQuestions(confirmed);
     }
 
     private void SendHeartbeats()

@@ -10,7 +10,7 @@ namespace Gache.Raft;
 public sealed partial class RaftCore
 {
     private ReadRounds? questions; // they outlast terms: any leader may answer a question, because it left after its reads arrived
-    private int questionTicks;
+    private int questionTicks; // since the last answer, or since a question began while none was under way
     private ulong toldCommit; // by the leader of this term; the entries may still be on their way
 
     /// <summary>The last answered question. Its reads, and all earlier ones, may be served when its index is applied.</summary>
@@ -18,7 +18,7 @@ public sealed partial class RaftCore
 
     /// <summary>True while the answer to a question takes much longer than it should.</summary>
     public bool IsReadIndexOverdue =>
-        questions is { IsUnderWay: true } && questionTicks > (2 * options.HeartbeatTicks) + (3 * RoundTripTicks);
+        questions is { UnderWay: > 0 } && questionTicks > (2 * options.HeartbeatTicks) + (3 * RoundTripTicks);
 
     /// <summary>Registers a read on a follower or learner.</summary>
     /// <param name="nonce">A random number of this process. An answer that was meant for an earlier process must not count.</param>
@@ -26,20 +26,20 @@ public sealed partial class RaftCore
     public ulong RequestReadIndex(ulong nonce)
     {
         questions ??= new ReadRounds(after: nonce >> 1);
-        return Planted.Is(PlantedFault.ReadJoinsSentQuestion) && questions.IsUnderWay ? questions.Current : questions.Register();
+        return Planted.Is(PlantedFault.ReadJoinsSentQuestion) && questions.UnderWay > 0 ? questions.Current : questions.Register();
     }
 
     private void BeginQuestion()
     {
         if (GathersReads || questions?.TryBegin(commitIndex) is not true) return;
-        questionTicks = 0;
+        if (questions.UnderWay == 1) questionTicks = 0;
         SendQuestion();
     }
 
-    /// <summary>Repeats a question without an answer. A message may be lost, or another node may lead by now.</summary>
+    /// <summary>Repeats the last question while answers are missing. A message may be lost, or another node may lead by now.</summary>
     private void TickQuestion()
     {
-        if (questions is { IsUnderWay: true } && ++questionTicks % options.HeartbeatTicks == 0) SendQuestion();
+        if (questions is { UnderWay: > 0 } && ++questionTicks % options.HeartbeatTicks == 0) SendQuestion();
     }
 
     private void SendQuestion()
@@ -60,17 +60,26 @@ public sealed partial class RaftCore
         bool areQuorum = Majority.Count(configurations.Latest, node => node == id || node == question.From) == VoteResult.Won
             || (Planted.Is(PlantedFault.LearnerConfirmsRead) && configurations.Latest.IsLearner(question.From));
         if (areQuorum && HasCommittedInTerm) SendReadIndex(follower.Node, question.Round, commitIndex);
-        else if (follower.Question?.Number != question.Round) follower.Question = (question.Round, reads.Register());
+        else Keep(follower.Questions, question.Round);
     }
 
-    /// <summary>Answers the questions that waited for the round that was just confirmed.</summary>
-    private void AnswerQuestions()
+    /// <summary>Lets a question wait for the next round. A repeated one keeps its round.</summary>
+    private void Keep(Queue<(ulong Number, ulong Round)> waiting, ulong number)
+    {
+        foreach ((ulong known, _) in waiting)
+            if (known == number) return;
+
+        if (waiting.Count == MaxReadRounds) waiting.Dequeue(); // the answer to a later question stands for it (P10)
+        waiting.Enqueue((number, reads.Register()));
+    }
+
+    /// <summary>Answers the questions that waited for a confirmed round. Later rounds may still be under way.</summary>
+    private void AnswerQuestions(ConfirmedReads confirmed)
     {
         foreach (Progress follower in followers.Values)
         {
-            if (follower.Question is not { } question || question.Round > reads.Current) continue;
-            SendReadIndex(follower.Node, question.Number, reads.Index);
-            follower.Question = null;
+            while (follower.Questions.TryPeek(out (ulong Number, ulong Round) first) && first.Round <= confirmed.Round)
+                SendReadIndex(follower.Node, follower.Questions.Dequeue().Number, confirmed.Index);
         }
     }
 
@@ -79,10 +88,11 @@ public sealed partial class RaftCore
 
     private void TakeReadIndex(Message answer)
     {
-        if (questions is not { IsUnderWay: true } || answer.Round != questions.Current) return;
-        questions.End();
+        if (questions is null || answer.Round <= questions.Confirmed || answer.Round > questions.Current) return;
+        questions.Confirm(answer.Round);
+        questionTicks = 0;
         ReadIndex = new ConfirmedReads(answer.Round, answer.Commit);
-        toldCommit = answer.Commit;
+        toldCommit = Math.Max(toldCommit, answer.Commit);
         if (Planted.Is(PlantedFault.ReadIndexCommitsUnmatched)) Commit(Math.Min(toldCommit, log.LastIndex));
         CommitMatched(toldCommit);
     }

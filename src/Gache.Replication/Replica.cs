@@ -8,6 +8,7 @@ using Gache.Raft.Membership;
 using Gache.Raft.Messages;
 using Gache.Replication.Apply;
 using Gache.Replication.Checksums;
+using Gache.Replication.Clocks;
 using Gache.Replication.Health;
 using Gache.Replication.History;
 using Gache.Replication.Membership;
@@ -75,6 +76,7 @@ public sealed class Replica : ITransportEvents
     private readonly TimeEntries expiry;
     private readonly ProposalTurns turns;
     private readonly ReadQueue reads;
+    private readonly LeaderLease lease;
     private readonly FollowerReads followerReads;
     private readonly ConditionWaits waits;
     private readonly Applier applier;
@@ -97,6 +99,8 @@ public sealed class Replica : ITransportEvents
     private readonly SettingsEntries settings;
     private readonly LinkEntries links;
     private readonly CalendarEntries calendar;
+    private readonly Downtime downtime = new();
+    private readonly ClockNotes clockNotes;
     private readonly QuietTime quiet;
     private readonly StatusSource status;
 
@@ -137,12 +141,15 @@ public sealed class Replica : ITransportEvents
         loan = new StoreLoan(parts.HandOver, () => guard.Signal());
         var freshness = new Freshness();
         followerReads = new FollowerReads(state, members, freshness, loan);
-        reads = new ReadQueue(state, limits, answers, waits, followerReads, freshness, parts.Time);
+        lease = new LeaderLease(state, parts.Time);
+        core.HoldsFirstCommit = true;
+        reads = new ReadQueue(state, limits, answers, waits, followerReads, freshness, lease, parts.Time);
         expiry = new TimeEntries(state, reads.Overdue);
         levels = new LevelSwitch(state, members);
         settings = new SettingsEntries(state, levels);
         links = new LinkEntries(state);
         calendar = new CalendarEntries(state);
+        clockNotes = new ClockNotes(state, parts.RememberClock);
         transfer = new LeadershipTransfer(state, members, writes, answers, waits);
         stall = new Stall(state, reads.Freshness);
         slow = new SlowLeader(state, members.Peers, stall, transfer, parts.Time);
@@ -179,6 +186,7 @@ public sealed class Replica : ITransportEvents
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);
+        if (parts.Clock is { } note) state.Clock.Restore(note, core.LastTerm);
         comparison.Note();
         if (parts.MuteSinceTerm != 0 || (parts.SilentBecause is not null && !Planted.Is(PlantedFault.DamagedMemberVotes))) members.Own.BecomeMute(parts.MuteSinceTerm, parts.SilentBecause);
         if (core.Conflict is { } conflict) members.Own.StandApart(conflict.Leader, conflict.Index);
@@ -213,6 +221,9 @@ public sealed class Replica : ITransportEvents
     /// <summary>A counter that rises whenever a slot's state changes here. Any thread may read it.</summary>
     public long SlotsVersion => store.SlotsVersion;
 
+    /// <summary>The store time to save for the next start; null if there is no news. Read it only after <see cref="Close"/>.</summary>
+    public ClockNote? LastClockNote => state.Clock.Note;
+
     /// <summary>The last applied index, for observers of every step.</summary>
     internal ulong AppliedIndex => state.AppliedIndex;
 
@@ -226,8 +237,11 @@ public sealed class Replica : ITransportEvents
     /// <summary>The number of ticks until a resting leader's next heartbeat; 1 elsewhere. Any thread may read it.</summary>
     internal int TicksToHeartbeat => quiet.TicksToHeartbeat;
 
-    /// <summary>True if a read round may be waiting for more reads, so that times shorter than a tick matter. Any thread may read it.</summary>
-    internal bool IsHurried => reads.Gathering.IsTimed && !state.HasEnded;
+    /// <summary>True if a read round or a new leader waits, so that times shorter than a tick matter. Any thread may read it.</summary>
+    internal bool IsHurried => (reads.Gathering.IsTimed || lease.DelaysCommit) && !state.HasEnded;
+
+    /// <summary>True if this replica would answer a read from its lease now, for observers of every step.</summary>
+    internal bool HoldsLease => lease.IsHeld;
 
     /// <summary>Takes the ticks that have passed and were not reported yet. Null if every tick is reported when it passes.</summary>
     internal Func<int>? TakePassedTicks { get; set; }
@@ -529,10 +543,10 @@ public sealed class Replica : ITransportEvents
         guard.Signal(giveAnswersElsewhere);
     }
 
-    /// <summary>Starts a waiting read round if its wait is over. Called between two ticks. Other threads give the answers.</summary>
+    /// <summary>Ends the waits that are shorter than a tick. Called between two ticks. Other threads give the answers.</summary>
     internal void Look()
     {
-        if (reads.Gathering.IsOver && !state.HasEnded) guard.Signal(giveAnswersElsewhere);
+        if ((reads.Gathering.IsOver || lease.DelaysCommit) && !state.HasEnded) guard.Signal(giveAnswersElsewhere);
     }
 
     /// <summary>Records that a write to the log is durable. Called by <see cref="Pacer"/>.</summary>
@@ -569,6 +583,7 @@ public sealed class Replica : ITransportEvents
     {
         status.Disconnected(peer);
         core.PeerDisconnected(peer);
+        reads.ForgetRoundTimes();
     });
 
     /// <inheritdoc/>
@@ -629,7 +644,7 @@ public sealed class Replica : ITransportEvents
     /// <summary>Starts a step for a read that was queued, unless it must wait for the next round anyway.</summary>
     private void SignalRead(ReadLevel level)
     {
-        if (holdsReads && level != ReadLevel.Stale && !reads.AreGathered(default)) return;
+        if (holdsReads && level is not (ReadLevel.Stale or ReadLevel.Leased) && !reads.AreGathered(default)) return;
         if (level == ReadLevel.Stale || !reads.Gathering.IsTimed) guard.Signal();
         else SignalAfterPoll(); // the caller's other reads share the round
     }
@@ -713,8 +728,9 @@ public sealed class Replica : ITransportEvents
                 TakeTicks();
                 TakeMessages(isLent: false);
                 TakeDurableWrites();
+                LeadClock();
+                clockNotes.SaveIfDue();
                 while (events.TryDequeue(out Action? next)) next();
-                if (state.IsLeader) state.Clock.Lead(core.Term);
                 requests.TakeAll();
                 transfer.Continue();
                 CheckFollowerReads();
@@ -778,14 +794,23 @@ public sealed class Replica : ITransportEvents
         if (rehearser.HasLent) rehearser.EndLoan(mayPropose: !transfer.HoldsProposals);
     }
 
+    /// <summary>Starts the store's clock if this node has just won. That is before it stamps, reads or tells any time.</summary>
+    private void LeadClock()
+    {
+        if (!state.IsLeader || state.Clock.Leads(core.Term)) return;
+        bool countsDowntime = state.Settings.Values.CountsDowntime;
+        state.Clock.Lead(core.Term, countsDowntime ? downtime.Estimate(core.Term, state.Clock.Report, core.InheritedTerm) : 0);
+    }
+
     /// <summary>Records whether a large command stops this replica. See DESIGN.md, "Long requests".</summary>
     private void NoteStop(bool isStopped)
     {
         state.IsBusyWithLargeCommand = isStopped;
         if (state.IsLeader)
         {
-            state.Clock.Lead(core.Term);
-            state.Clock.NoteStop(isStopped || !state.IsTermApplied); // a new leader may first have to send or apply a whole group
+            LeadClock();
+            bool standsStill = isStopped || !state.IsTermApplied; // a new leader may first have to send or apply a whole group
+            state.Clock.NoteStop(standsStill && !state.Settings.Values.CountsDowntime);
         }
         else if (isStopped || (core.TryGetCached(core.LastIndex, out Entry last) && EntryGroups.LastIndexOf(last) != last.Index))
         {
@@ -900,6 +925,9 @@ public sealed class Replica : ITransportEvents
             if (message.Term >= core.Term) members.Vote.Hear(arrived.CanReleaseVoter);
         }
 
+        bool isVote = message is { Kind: MessageKind.VoteAnswer, IsRejected: false };
+        if (isVote && message.Term == core.Term) downtime.Hear(message.Term, from, arrived.Clock);
+
         bool isAnswer = message.Kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
         if (isAnswer && state.IsLeader && message.Term == core.Term)
         {
@@ -910,7 +938,7 @@ public sealed class Replica : ITransportEvents
 
         ulong answered = core.ReadIndex.Round;
         core.Step(message);
-        if (core.ReadIndex.Round != answered) followerReads.Confirm(arrived);
+        if (core.ReadIndex.Round != answered) reads.ConfirmAtFollower(arrived);
         if (core.Conflict is { } conflict && members.Own.StandApart(conflict.Leader, conflict.Index)) state.WriteInBackground(() => parts.RememberConflict(conflict.Leader, conflict.Index));
         if (arrived.ShardCommitIndex != 0 && core.Leader == from && message.Term == core.Term) reads.Freshness.Hear(arrived.ShardCommitIndex);
     }
@@ -1042,11 +1070,8 @@ public sealed class Replica : ITransportEvents
 
     private void DrainCore()
     {
-        core.GathersReads = !core.IsReadRoundUnderWay && reads.Gathering.Holds();
-        if (core.GathersReads) Hurry();
-        ulong round = core.ReadRound;
-        core.Drain(outputs);
-        if (core.ReadRound != round) reads.Gathering.Begin(isShared: core.IsReadRoundUnderWay);
+        lease.EndDelayIfDue();
+        if (reads.Drain(outputs) || lease.DelaysCommit) Hurry();
     }
 
     private void PerformOutputs()
@@ -1063,7 +1088,6 @@ public sealed class Replica : ITransportEvents
         (outgoing.CanReleaseVoter, outgoing.MemberCondition) = (members.CanReleaseVoter, OwnCondition);
         if (members.Own.IsMute) outputs.Messages.Clear();
         foreach (Message message in outputs.Messages) outgoing.Add(message, core.DurableWrite);
-        foreach (ConfirmedReads confirmed in outputs.Reads) reads.Confirm(confirmed);
         foreach (Fetch fetch in outputs.Fetches) supply.Read(fetch);
         foreach (NodeId follower in outputs.SnapshotsWanted) supply.SendSnapshot(follower);
     }
@@ -1127,6 +1151,7 @@ public sealed class Replica : ITransportEvents
         if (now.Leader != observed.Leader)
         {
             Counters.LeaderChanges++;
+            reads.ForgetRoundTimes();
             if (!now.Leader.IsNone && !state.IsLeader) parts.Logger.FollowsLeader(now.Leader, now.Term);
         }
 
@@ -1152,7 +1177,7 @@ public sealed class Replica : ITransportEvents
     {
         parts.Logger.LostLeadership(observed.Term, core.Term);
         proposer.LoseLeadership();
-        reads.Gathering.Begin(isShared: false);
+        reads.Gathering.Begin(mayNextWait: false);
 
         // These writes were never proposed, and reads have no effect. Both may wait for the next leader.
         waits.StopLeading(Park);

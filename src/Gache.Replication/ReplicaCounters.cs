@@ -21,6 +21,9 @@ public sealed class ReplicaCounters
     /// <summary>Rounds that confirmed reads.</summary>
     public long ReadRounds { get; internal set; }
 
+    /// <summary>The number of reads that the leader lease has confirmed, without a round.</summary>
+    public long LeasedReads { get; internal set; }
+
     /// <summary>Requests refused, of all kinds.</summary>
     public long Refusals { get; internal set; }
 

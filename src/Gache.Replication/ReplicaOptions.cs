@@ -30,6 +30,9 @@ public sealed record ReplicaOptions
     /// <summary>How long a request waits for a leader.</summary>
     public TimeSpan LeaderWait { get; init; } = TimeSpan.FromSeconds(1);
 
+    /// <summary>Read rounds overlap if the quickest one took several times as long. It is about twice the CPU time of a round.</summary>
+    public TimeSpan ReadRoundSpacing { get; init; } = TimeSpan.FromMicroseconds(200);
+
     /// <summary>The number of requests of all kinds that may be queued at once.</summary>
     public int MaxQueuedRequests { get; init; } = 8_192;
 

@@ -3,6 +3,7 @@ using Gache.Log.Files;
 using Gache.Log.Snapshots;
 using Gache.Primitives;
 using Gache.Raft;
+using Gache.Replication.Clocks;
 using Gache.Replication.Membership;
 using Gache.Replication.Proposals;
 using Gache.Replication.Transport;
@@ -80,6 +81,12 @@ public sealed record ReplicaParts
 
     /// <summary>Records durably who belongs to the shard, for a start that cannot read the log. Called on the background thread.</summary>
     internal Action<KnownMembers> RememberMembers { get; init; } = static _ => { };
+
+    /// <summary>The store time that an earlier process of this member has saved; null if there is none.</summary>
+    public ClockNote? Clock { get; init; }
+
+    /// <summary>Saves the store time durably, for <see cref="Clock"/>. Called on the background thread.</summary>
+    public Action<ClockNote> RememberClock { get; init; } = static _ => { };
 
     /// <summary>Records durably that the shard took over slots of a lost shard. Called on the background thread, and perhaps again after a restart.</summary>
     public Action<ShardId> RememberAdopted { get; init; } = static _ => { };

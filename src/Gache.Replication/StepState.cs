@@ -1,6 +1,7 @@
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Raft;
+using Gache.Replication.Clocks;
 using Gache.Replication.Transport;
 using Gache.Store;
 using Gache.Store.Time;

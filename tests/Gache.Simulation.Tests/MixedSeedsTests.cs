@@ -12,7 +12,7 @@ public class MixedSeedsTests
 {
     /// <summary>A shard that grows while it has nearly all kinds of clients.</summary>
     internal const Features Most = Growth | Password | Users | Settings | Past | FollowerReads | Watchers | ManyKeys | LargeCommands
-        | RedisSeedsTests.AllCommands | Features.SplitWrites | Notifications | Tracking;
+        | RedisSeedsTests.AllCommands | Features.SplitWrites | Notifications | Tracking | Leases | Downtime;
 
     private const int ThoroughSeeds = 12;
 
@@ -25,7 +25,7 @@ public class MixedSeedsTests
         (Watchers, 1, "histories in files"), (ManyKeys, 20, "transfers"), (ManyKeys, 5, "transfers across slots"), (ManyKeys, 2, "scans"),
         (LargeCommands, 2, RedisCounts.Groups), (Features.SplitWrites, 2, RedisCounts.SplitWrites), (Eviction, 2, RedisCounts.Evictions),
         (Subscribers, 50, RedisCounts.Messages), (Notifications, 2, RedisCounts.Notifications), (Tracking, 2, RedisCounts.Invalidations),
-        (Workers, 2, RedisCounts.Jobs), (Features.Tallies, 2, RedisCounts.Tallies),
+        (Workers, 2, RedisCounts.Jobs), (Features.Tallies, 2, RedisCounts.Tallies), (Leases, 20, RedisCounts.FreshReads),
     ];
 
     [Fact]

@@ -87,6 +87,7 @@ public class PlantedFaultsTests
             MixedWorld.Of(Features.FollowerReads, seconds: 60) with { Workload = WorkloadOptions.ReadersAtAnyMember with { Clients = 24 } },
         ReadConfirmedByEarlierRound => new() { Workload = WorkloadOptions.ReadersAtAnyMember with { Clients = 12, AsksLeader = 0.7 } },
         >= IncompleteGroupApplied and <= SnapshotInsideGroup => MixedWorld.Of(Features.LargeCommands),
+        >= LeaseNotAwaited and <= LeaseCountedInTicks => LeaseSeedsTests.Options,
         ChangeDuringReadMissed => MixedWorld.Of(Features.Tracking),
         RehearsalTakesWholeBatch => FairnessSeedsTests.Options,
         EventOvertakesDerived => MixedWorld.Of(Features.Notifications | Features.Upgrades | Features.Shards),

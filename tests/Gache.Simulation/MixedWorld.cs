@@ -20,7 +20,8 @@ public static class MixedWorld
         var random = new SeededRandom(~seed);
         Features drawn = Enum.GetValues<Features>().Where(_ => random.Chance(0.4)).Aggregate(Features.Tallies, (all, one) => all | one);
         drawn &= ~(Layouts | Features.DefaultTimes | Features.Contenders);
-        drawn |= random.Pick([Features.None, Features.None, Features.Growth, Features.Growth, Features.Shards, Features.PlannedShards]);
+        Features[] layouts = [Features.None, Features.Growth, Features.Shards, Features.None, Features.Growth, Features.PlannedShards];
+        drawn |= layouts[seed / 2 % (ulong)layouts.Length]; // so any twelve seeds have each layout with both kinds of times
         if (seed % 2 == 0) drawn |= Features.DefaultTimes;
         KeepApart(Features.Eviction, MuchData);
         KeepApart(Features.TakenOptions, Features.Notifications | Features.Eviction); // they need their option from the first moment
@@ -40,6 +41,7 @@ public static class MixedWorld
         bool hasDeaths = features.HasFlag(Features.Deaths);
         if (features.HasFlag(Features.DefaultTimes)) replica = replica with { CheckFilesEvery = defaults.CheckFilesEvery };
         else if (hasDeaths) replica = replica with { ReplaceAfter = TimeSpan.FromSeconds(3) };
+        if (features.HasFlag(Features.DefaultTimes)) replica = replica with { ReadRoundSpacing = defaults.ReadRoundSpacing };
         if (features.HasFlag(Features.Past))
             replica = replica with { Past = new PastRetention(TimeSpan.FromSeconds(30), 512 << 10), KeptSampleEvery = 16 };
 
@@ -139,4 +141,10 @@ public enum Features
 
     /// <summary>Blocked workers wait for jobs.</summary>
     Workers = 1 << 23,
+
+    /// <summary>Nodes have <c>--redis-reads lease</c>, and Redis clients read in quick succession.</summary>
+    Leases = 1 << 24,
+
+    /// <summary>Nodes have <c>--count-downtime</c>, and their wall clocks differ by months, unless they keep their past.</summary>
+    Downtime = 1 << 25,
 }

@@ -190,6 +190,9 @@ public sealed class World
     internal Machine AddMachine(SimulatedShard shard)
     {
         var machine = new Machine(this, shard, clocks.Count + 1, random.Fork(), isOfTheBeginning: Scheduler.Now == TimeSpan.Zero);
+        bool isSkewed = Has(Features.Downtime) && !Has(Features.Past); // points in time need leaders that agree on the date
+        if (isSkewed) machine.Clock.SetWallClock(random.Between(TimeSpan.FromDays(-400), TimeSpan.FromDays(400)));
+        if (options.Plot == RedisPlot.Coups) machine.Clock.SetDrift(random.Pick([-1, 1]) * MachineClock.MaxDriftPartsPerMillion);
         clocks.Add(machine.Clock);
         Machines.Add(machine);
         shard.Machines.Add(machine);

@@ -63,7 +63,11 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
 
             bool tellsSplit = calls.Exists(static call => call is { IsOnOneSlot: false, Commands: [{ Row.Merge: ReplyMerge.Ok }] })
                 && LevelOf(router, own.Status, peer) >= FeatureLevels.Fifth;
-            var request = new ForwardedCalls(calls, ticket?.Term ?? 0, ticket?.Id) { IsLong = isLong, TellsSplit = tellsSplit };
+            bool tellsLease = isRead && calls[0].Options.MayUseLease && LevelOf(router, own.Status, peer) >= FeatureLevels.Seventh;
+            var request = new ForwardedCalls(calls, ticket?.Term ?? 0, ticket?.Id)
+            {
+                IsLong = isLong, TellsSplit = tellsSplit, TellsLease = tellsLease,
+            };
             ReadOnlyMemory<byte> body = RequestWire.Encode(request, texts, isLong ? calls[0].Client : null);
             CallResult result = await CallAsAsync(isLong ? CallKind.LongCommands : CallKind.Commands, body).ConfigureAwait(false);
             if (isLong && result.IsOfUnknownKind)

@@ -25,6 +25,9 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
     /// <summary>True if the leader may be told <see cref="CallOptions.SplitsMset"/>. Released versions refuse that flag.</summary>
     public bool TellsSplit { get; init; }
 
+    /// <summary>True if the leader may be told <see cref="CallOptions.MayUseLease"/>.</summary>
+    public bool TellsLease { get; init; }
+
     /// <summary>True if the leader does not know a script. The calls cannot run then.</summary>
     public bool LacksScripts { get; init; }
 }
@@ -56,6 +59,7 @@ internal static class RequestWire
     private const byte ReportFlag = 16; // of a call: it wants a KeyReport. Of a reply: one follows. Only from feature level 4 on
     private const byte SplitFlag = 32; // of a call: the leader hands an MSET on several shards back. Only from feature level 5 on
     private const byte RulesFlag = 64; // of a call: a blob has the caller's ACL rules, in place of prefixes. Released leaders refuse it
+    private const byte LeaseFlag = 128; // of a call: the leader lease may confirm it. Only from feature level 7 on
     private const byte TellsKindsFlag = 32; // of a reply: an error without a kind is an ordinary one. Released leaders never set it
     private const byte KindsFlag = 64; // of a reply: its ReplyKinds follow
     private const int BytesOfEnd = 2 + sizeof(uint);
@@ -101,6 +105,7 @@ internal static class RequestWire
                 | (call.Options.Arrival == 0 ? 0 : ArrivalFlag);
             if (call.Options.ReportsKeys) parts |= ReportFlag;
             if (request.TellsSplit && call.Options.SplitsMset) parts |= SplitFlag;
+            if (request.TellsLease && call.Options.MayUseLease) parts |= LeaseFlag;
             writer.WriteByte((byte)(Flags(call.Options.IsVersion3, call.IsTransaction) | parts));
             writer.WriteUInt32((uint)call.Options.MaxValueBytes);
             writer.WriteUInt32((uint)call.Options.MaxReplyBytes);
@@ -317,6 +322,7 @@ internal static class RequestWire
         var options = new CallOptions((flags & FirstFlag) != 0, maxValueBytes, (int)Math.Min(reader.ReadUInt32(), maxReplyBytes));
         if ((flags & ReportFlag) != 0) options = options with { ReportsKeys = true };
         if ((flags & SplitFlag) != 0) options = options with { SplitsMset = true };
+        if ((flags & LeaseFlag) != 0) options = options with { MayUseLease = true };
         if ((flags & ArrivalFlag) != 0) options = options with { Arrival = (long)reader.ReadUInt64() };
         if ((flags & RightsFlag) != 0) options = options with { Rights = new KeyRights(ReadList(ref reader), ReadList(ref reader)) };
         if ((flags & RulesFlag) != 0) options = options with { Rights = AclRules.Read(Encoding.UTF8.GetString(reader.ReadBlob())).Rights };
@@ -341,7 +347,7 @@ internal static class RequestWire
         }
 
         var call = new CommandCall(commands, watched) { Options = options, IsTransaction = (flags & SecondFlag) != 0 };
-        bool isValid = flags < 2 * RulesFlag && call.Slot >= 0 && (call.IsTransaction || commands.Length == 1);
+        bool isValid = call.Slot >= 0 && (call.IsTransaction || commands.Length == 1);
         return reader.IsValid && isValid ? call : null;
     }
 

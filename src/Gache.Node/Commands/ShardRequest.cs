@@ -48,6 +48,7 @@ internal sealed class ShardRequest : StoreRequest
         (this.calls, this.share, ends) = (calls, share, new ShardResult[calls.Length]);
         (IsReadOnly, IsLong, Level, Term, Abandoned) = (!isLong, isLong, level, term, abandoned);
         for (int i = 0; i < calls.Length; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
+        if (level == ReadLevel.Linearizable && Array.TrueForAll(calls, static call => call.Options.MayUseLease)) Level = ReadLevel.Leased;
         if (calls is [{ Slot: >= 0 and var slot }, ..]) FirstSlot = slot;
         if (calls is [var only]) Arrival = only.Options.Arrival;
     }

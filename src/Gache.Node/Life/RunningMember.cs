@@ -14,13 +14,14 @@ internal sealed class RunningMember : IDisposable
     private readonly ShardNodeOptions options;
     private readonly ReplicaStart start;
     private readonly RecoveryFiles recoveries;
+    private readonly DataFolder folder;
 
     /// <summary>Loads the member's data. The replica does nothing before <see cref="Start"/>.</summary>
     public RunningMember(
         ShardNodeOptions options, DataFolder folder, ShardLineage lineage, PeerIdentity identity, ITransport transport,
         Action<ShardId> rememberAdopted, Action<RunningMember, NodeEnd> end, ILogger logger)
     {
-        (this.options, Lineage, recoveries) = (options, lineage, new RecoveryFiles(folder));
+        (this.options, this.folder, Lineage, recoveries) = (options, folder, lineage, new RecoveryFiles(folder));
         NodeId node = Who.Node;
         folder.KeepIdentity(Who);
         if (options.Replica.Past is not null) folder.DeleteFormerPasts(node);
@@ -56,6 +57,8 @@ internal sealed class RunningMember : IDisposable
             RememberMute = term => folder.WriteMute(node, term),
             MuteSinceTerm = folder.ReadMute(node),
             RememberMembers = known => MembersFile.Write(folder, node, known),
+            Clock = ClockFile.Read(folder, node),
+            RememberClock = note => ClockFile.Write(folder, node, note),
             RememberAdopted = rememberAdopted,
             FindMissingFile = () => options.Files.Exists(folder.IdentityPath) ? start.Log.FindMissing() : folder.IdentityPath,
             CreateHistoryFile = () => folder.CreateHistory(node),
@@ -101,8 +104,9 @@ internal sealed class RunningMember : IDisposable
     public void Dispose()
     {
         bool isClosed = Replica.Close(Threads.CloseTimeout);
-        NoteCommitted();
-        Threads.Dispose();
+        TryNote(() => recoveries.WriteCommitted(Replica.Status));
+        Threads.Dispose(); // its background thread may be writing an earlier note of the clock
+        if (isClosed && Replica.LastClockNote is { } clock) TryNote(() => ClockFile.Write(folder, Who.Node, clock));
         Replica.History.Dispose();
         if (isClosed) start.Store.Dispose(); // otherwise a step may still read the store; the process is about to end
     }
@@ -122,15 +126,15 @@ internal sealed class RunningMember : IDisposable
             + "Start it with its old --raft-addr");
     }
 
-    private void NoteCommitted()
+    private static void TryNote(Action write)
     {
         try
         {
-            recoveries.WriteCommitted(Replica.Status);
+            write();
         }
         catch (FileFailedException)
         {
-            // The note of a minute ago is still there.
+            // An earlier note is still there.
         }
     }
 }

@@ -94,7 +94,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     {
         ReleaseCopies(); // of a shortcut that was not taken
         List<RespArgs> arrived = session.Arrived;
-        CallOptions options = session.Options;
+        CallOptions options = session.ReadOptions;
         RedisCommand? command = null;
         for (int at = first; at < arrived.Count && blockingTimeout is null; at++)
         {
@@ -132,6 +132,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             long? timeout = command!.Blocking?.TimeoutOf(args);
             if (timeout is not null && at > first) return;
             blockingTimeout = timeout;
+            if (timeout is not null) options = session.Options;
             Add(invocation, permit!, command.ReachOf is null ? options : options with { Rights = grant.KeyRights });
         }
     }
@@ -161,7 +162,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             return;
         }
 
-        for (int i = first; i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), plain.Permit, session.Options);
+        for (int i = first; i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), plain.Permit, session.ReadOptions);
         ReadLevel? again = plain.LevelForItems;
         plain.End(operations);
         if (again is { } level) await ArmIfWaiting(host.Runner.TryOwnReplicaAsync(plain.Own, operations, level)).ConfigureAwait(false);

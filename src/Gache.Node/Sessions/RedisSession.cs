@@ -119,6 +119,16 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         SplitsMset = IsStandalone || host.Settings.RedisMode == RedisMode.Standalone,
     };
 
+    /// <summary>The options of the client's own commands, unless they block. Those that only read may use the leader lease.</summary>
+    /// <remarks>
+    /// No write may depend on the lease. After WATCH, a forwarded read could reach a deposed leader and return a value from before the
+    /// watched version, which EXEC would not notice. This node's own replica is never behind a version that it has told.
+    /// </remarks>
+    public CallOptions ReadOptions => Options with { MayUseLease = UsesLease && Watch.Count == 0 };
+
+    /// <summary>True if the commands have come over HTTP, whose reads never depend on a clock.</summary>
+    public bool IsOverHttp { get; set; }
+
     /// <summary>True if a follower without a leader may answer reads from what it has applied.</summary>
     public bool AcceptsStaleReads => ReadsAtReplicas && !IsTracking;
 
@@ -128,6 +138,8 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>True if the client wants a follower to answer its reads.</summary>
     /// <remarks>EXEC compares the leader's versions of watched keys. An older value than those would lose an update.</remarks>
     private bool ReadsAtReplicas => IsReadOnly && Watch.Count == 0;
+
+    private bool UsesLease => host.Settings.LeasesRedisReads && !IsOverHttp;
 
     /// <summary>Executes the next commands that can run together, or else the next one alone. Call it until all have ended.</summary>
     public ValueTask RunNextAsync() => tracking is null ? RunUntrackedAsync() : tracking.RunNextAsync();
@@ -157,7 +169,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <param name="own">This node's shard.</param>
     /// <param name="onlyReads">True if all planned commands only read. None of them waits for items.</param>
     public ReadLevel? LevelOf(IShard own, bool onlyReads) =>
-        own.Status.Role == ReplicaRole.Leader ? ReadLevel.Linearizable
+        own.Status.Role == ReplicaRole.Leader ? (onlyReads && UsesLease ? ReadLevel.Leased : ReadLevel.Linearizable)
         : onlyReads && AcceptsStaleReads && (host.Settings.HasStaleReplicaReads || own.Status.IsLeaderless) ? ReadLevel.Stale
         : onlyReads && host.Router.ReadsAsFollower(own) ? ReadLevel.LinearizableAtAnyMember
         : null;

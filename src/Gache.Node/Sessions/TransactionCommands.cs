@@ -95,7 +95,7 @@ internal static class TransactionCommands
         if (RedisLogin.Authorize(grant, watch, session.Host.Settings.Levels, out RespError? error) is { } permit)
         {
             // A key that is watched already goes along. So the shard refuses keys that no transaction could compare together.
-            var call = new CommandCall([watch], [.. session.Watch.All.Take(1)]) { Options = session.Options };
+            var call = new CommandCall([watch], [.. session.Watch.All.Take(1)]) { Options = session.ReadOptions };
             CommandOperation operation = await session.CallAsync(permit, call).ConfigureAwait(false);
             error = operation.Error ?? session.Watch.Add(watch, WatchCommand.VersionsOf(operation.Result.Value.Span));
         }
@@ -130,7 +130,7 @@ internal static class TransactionCommands
         if (session.Watch.Count == 0) ShowToMonitors(session, queue); // before the commands of their scripts
         if (onKeys.Length + session.Watch.Count > 0)
         {
-            CallOptions options = session.Options;
+            CallOptions options = session.ReadOptions;
             if (Array.Exists(onKeys, static call => call.Row.ReachOf is not null)) options = options with { Rights = grant.KeyRights };
             var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
             operation = await session.CallAsync(permit, call).ConfigureAwait(false);

@@ -56,8 +56,8 @@ internal sealed class Progress(NodeId node, ulong next, InflightWindow inflight,
     /// <summary>The latest read round that the follower confirmed.</summary>
     public ulong ConfirmedRound { get; set; }
 
-    /// <summary>The follower's question for a read index, and the read round that it waits for. Null if none waits.</summary>
-    public (ulong Number, ulong Round)? Question { get; set; }
+    /// <summary>The follower's questions for a read index, each with the read round that it waits for.</summary>
+    public Queue<(ulong Number, ulong Round)> Questions { get; } = new();
 
     /// <summary>True if the next answer to a heartbeat leads to a check for lost messages. Read rounds do not set this.</summary>
     public bool IsCheckDue { get; set; }

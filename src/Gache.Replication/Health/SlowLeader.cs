@@ -26,7 +26,7 @@ internal sealed class SlowLeader(StepState state, KnownPeers peers, Stall stall,
     private (ulong Number, TimeSpan Time, ulong AppliedIndex, long Tick) test; // the last one, with what this leader measured for it
     private TimeSpan bestTime = TimeSpan.MaxValue; // of one second of this term
     private long nextSecondTick;
-    private long uncommittedTick; // when this leader last had entries that were not committed
+    private long unreplicatedTick; // when this leader last had entries that no majority had synced
     private HandOver? underWay;
     private HandOver? last;
 
@@ -54,7 +54,7 @@ internal sealed class SlowLeader(StepState state, KnownPeers peers, Stall stall,
         if (!state.IsLeader) return;
         if (IsExcused) commits.Restart();
         else commits.Observe(core.LastIndex, core.ApplyLimit, core.UncommittedBytes);
-        if (core.CommitIndex < core.LastIndex) uncommittedTick = state.NowTick;
+        if (core.ReplicatedIndex < core.LastIndex) unreplicatedTick = state.NowTick;
     }
 
     /// <summary>Does the work that is due by now.</summary>
@@ -141,8 +141,8 @@ internal sealed class SlowLeader(StepState state, KnownPeers peers, Stall stall,
     {
         // No test is needed if the followers have synced everything, in a fraction of the time that the sync here has run.
         TimeSpan sync = tester.PendingWrite;
-        TimeSpan ofFollowers = sync - (state.Since(uncommittedTick) * ReplicaOptions.Tick);
-        bool isAloneBehind = core.CommitIndex == core.LastIndex && core.DurableIndex < core.LastIndex;
+        TimeSpan ofFollowers = sync - (state.Since(unreplicatedTick) * ReplicaOptions.Tick);
+        bool isAloneBehind = core.ReplicatedIndex == core.LastIndex && core.DurableIndex < core.LastIndex;
         if (sync >= HangingSync && isAloneBehind && IsMuchFaster(ofFollowers, than: sync) && transfer.TryNow())
             return Begin(sync, $"a sync of its disk has run for {InMilliseconds(sync)}. Check the disk");
 

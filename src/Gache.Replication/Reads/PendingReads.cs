@@ -6,14 +6,14 @@ namespace Gache.Replication.Reads;
 internal sealed class PendingReads
 {
     private readonly Queue<RoundOperation> registered = new(); // rounds rise in order of arrival
-    private readonly Queue<(ulong Index, RoundOperation Read)> confirmed = new(); // rounds begin in order, so their indexes never fall
+    private readonly Queue<(ulong Index, RoundOperation Read)> confirmed = new(); // a lower index behind a higher one only waits longer
 
     public int Count => registered.Count + confirmed.Count;
 
     public void Register(RoundOperation read) => registered.Enqueue(read);
 
-    /// <summary>Adds a stale read. It needs no round and no index, only its turn.</summary>
-    public void AddStale(RoundOperation read) => confirmed.Enqueue((0, read));
+    /// <summary>Adds a read that needs no round, only its turn and this applied index.</summary>
+    public void AddConfirmed(RoundOperation read, ulong index) => confirmed.Enqueue((index, read));
 
     public void Confirm(ConfirmedReads reads)
     {

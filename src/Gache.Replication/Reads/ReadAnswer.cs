@@ -14,6 +14,9 @@ public enum ReadLevel
 
     /// <summary>The promise of <see cref="Linearizable"/>. A follower answers too, or names the leader if that is quicker.</summary>
     LinearizableAtAnyMember,
+
+    /// <summary>As <see cref="Linearizable"/>, if monotonic clocks keep running. A leader that holds its lease needs no round.</summary>
+    Leased,
 }
 
 /// <summary>The answer to a read. Dispose it when the value has been sent.</summary>

@@ -38,10 +38,10 @@ internal sealed class ReadGathering(TimeProvider time)
     }
 
     /// <summary>Records that a round began with all registered reads.</summary>
-    /// <param name="isShared">True if other members must confirm the round. Otherwise the next one costs nothing and need not wait.</param>
-    public void Begin(bool isShared)
+    /// <param name="mayNextWait">False if the next round need not wait: it costs nothing, or it may overlap this one.</param>
+    public void Begin(bool mayNextWait)
     {
-        last = isShared ? registered : 0;
+        last = mayNextWait ? registered : 0;
         (registered, enough, since, waits) = (0, 0, 0, 0);
     }
 

@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Replication.Requests;
+using Gache.Replication.Transport;
 using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -13,7 +14,7 @@ namespace Gache.Replication.Reads;
 /// <summary>The reads of a replica, until the state answers them. Owned by the step, except where it says otherwise.</summary>
 internal sealed class ReadQueue(
     StepState state, RequestLimits limits, Answers answers, ConditionWaits waits, FollowerReads follower, Freshness freshness,
-    TimeProvider time)
+    LeaderLease lease, TimeProvider time)
 {
     /// <summary>About 0.3 ms. Clients can read the replies of one slice while the next one runs.</summary>
     private const long WorkOfSlice = 700_000;
@@ -21,11 +22,13 @@ internal sealed class ReadQueue(
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly PendingReads pending = new();
+    private readonly RoundTimes rounds = new(time, state.Options.ReadRoundSpacing);
     private readonly Func<Moment> ownTime = () => state.Now;
     private readonly Func<Moment> leadersTime = () => state.Clock.WithRealDate(follower.LeadersTime);
     private readonly AppliedKeys keys = new(state.Store);
     private readonly ReadOnlyMemory<byte>[] expected = new ReadOnlyMemory<byte>[KeyValueStore.MaxExpected];
     private readonly bool startsEmpty = state.AppliedIndex == 0; // this process has just joined, or no snapshot was taken yet
+    private bool renewsLease; // the next round must not wait for more reads
     private bool hasBegunKeys; // in this step
     private RequestOperation? running; // stays set if it throws
 
@@ -41,8 +44,10 @@ internal sealed class ReadQueue(
     /// <summary>How far this replica is behind its shard.</summary>
     public Freshness Freshness => freshness;
 
-    /// <summary>True if a new read need not wake the step: a round is under way, or waits for more reads.</summary>
-    public bool AreHeld => (core.IsReadRoundUnderWay && Count > 0) || Gathering.Enough != 0;
+    /// <summary>True if a new read need not wake the step: no further round may begin, or the next waits for more reads.</summary>
+    public bool AreHeld => (AreRoundsFull && Count > 0) || Gathering.Enough != 0;
+
+    private bool AreRoundsFull => core.ReadRoundsUnderWay >= rounds.MaxUnderWay;
 
     /// <summary>
     /// Returns true once the store has reached the index that the shard had committed when this process first heard of it.
@@ -58,9 +63,19 @@ internal sealed class ReadQueue(
     /// <param name="answered">Operations that are answered and still counted in the limits.</param>
     public bool AreGathered(in RequestLoad answered) => Gathering.Enough is var enough and > 0 && limits.Reads - answered.Reads >= enough;
 
-    /// <summary>Starts a linearizable read: the next round confirms it. Called at the leader.</summary>
+    /// <summary>Starts a linearizable read: the lease or the next round confirms it. Called at the leader.</summary>
     public void Start(RoundOperation read)
     {
+        if (read.Level == ReadLevel.Leased && lease.Age is var age && age < LeaderLease.Duration)
+        {
+            state.Counters.LeasedReads += read.Count;
+            pending.AddConfirmed(read, core.CommitIndex);
+            if (age < LeaderLease.Duration / 2 || core.ReadRoundsUnderWay > 0) return;
+            core.RequestRead();
+            renewsLease = true;
+            return;
+        }
+
         read.Round = core.RequestRead();
         pending.Register(read);
         Gathering.Register();
@@ -74,12 +89,43 @@ internal sealed class ReadQueue(
         Gathering.Register();
     }
 
-    /// <summary>Records that a round has confirmed its reads.</summary>
-    public void Confirm(ConfirmedReads confirmed)
+    /// <summary>Drains the core, lets it begin a round if one is due, and takes the rounds that it has confirmed.</summary>
+    /// <returns>True if the next round waits for more reads, so that it must be checked before the next tick.</returns>
+    public bool Drain(Outputs outputs)
     {
-        state.Counters.ReadRounds++;
-        pending.Confirm(confirmed);
+        bool gathers = !AreRoundsFull && !renewsLease && Gathering.Holds();
+        (core.GathersReads, renewsLease) = (gathers || AreRoundsFull, false);
+        ulong lastSent = core.ReadRound;
+        core.Drain(outputs);
+        foreach (ConfirmedReads confirmed in outputs.Reads)
+        {
+            state.Counters.ReadRounds++;
+            pending.Confirm(confirmed);
+        }
+
+        // A lone voter confirms a round as it begins it, and needs no lease.
+        if (outputs.Reads is [.., var last] && state.IsLeader && last.Round <= lastSent)
+        {
+            lease.Grant(rounds.SentAt(last.Round));
+            rounds.End(last.Round);
+        }
+
+        if (core.ReadRound == lastSent) return gathers;
+        bool isSent = core.ReadRoundsUnderWay > 0;
+        if (isSent) rounds.Begin(core.ReadRound);
+        Gathering.Begin(mayNextWait: isSent && rounds.MaxUnderWay == 1);
+        return false;
     }
+
+    /// <summary>Records that the core has accepted a leader's answer to a question.</summary>
+    public void ConfirmAtFollower(CoreMessage answer)
+    {
+        rounds.End(core.ReadIndex.Round);
+        follower.Confirm(answer);
+    }
+
+    /// <summary>Measures the rounds anew, because the leader has changed or a member has gone.</summary>
+    public void ForgetRoundTimes() => rounds.Restart();
 
     /// <summary>Serves the confirmed reads whose index is applied.</summary>
     /// <param name="inSlices">True to stop after little work. Beside writes, that would leave reads too small a share.</param>
@@ -97,7 +143,7 @@ internal sealed class ReadQueue(
     {
         if (state.IsLoading) answers.Refuse(read, Refusals.Loading);
         else if (startsEmpty && !HasCaughtUp()) answers.Refuse(read, Refusals.CatchingUp); // an empty store would say of every key that it does not exist
-        else if (read is RequestOperation or ReadOperation { MaxPackedBytes: > 0 }) pending.AddStale(read);
+        else if (read is RequestOperation or ReadOperation { MaxPackedBytes: > 0 }) pending.AddConfirmed(read, index: 0);
         else Serve(read, ownTime, checksExpiry: false);
     }
 

@@ -63,7 +63,7 @@ internal sealed class FollowerSupply
     /// index, because no other follower is alive.</summary>
     public bool NeedSnapshotNow()
     {
-        if (lastCommit.Index != core.CommitIndex) lastCommit = (core.CommitIndex, state.NowTick);
+        if (lastCommit.Index != core.ReplicatedIndex) lastCommit = (core.ReplicatedIndex, state.NowTick);
         return unreadable.Count > 0 && StandsStill;
     }
 
@@ -179,5 +179,6 @@ internal sealed class FollowerSupply
     }
 
     /// <summary>True if this node leads, has entries to commit, and has committed nothing for two seconds.</summary>
-    private bool StandsStill => state.IsLeader && core.LastIndex > core.CommitIndex && state.Since(Math.Max(leadingSinceTick, lastCommit.SinceTick)) >= UnconfirmedAfterTicks;
+    private bool StandsStill => state.IsLeader && core.LastIndex > core.ReplicatedIndex
+        && state.Since(Math.Max(leadingSinceTick, lastCommit.SinceTick)) >= UnconfirmedAfterTicks;
 }

@@ -1,4 +1,5 @@
 using Gache.Raft.Messages;
+using Gache.Replication.Clocks;
 using Gache.Replication.Health;
 using Gache.Replication.Membership;
 using Gache.Replication.Space;
@@ -87,6 +88,7 @@ internal sealed class OutgoingMessages(ITransport transport, ReplicaCounters cou
             CanReleaseVoter = message.Kind == MessageKind.Heartbeat && CanReleaseVoter,
             MemberCondition = message.Kind == MessageKind.HeartbeatAnswer ? MemberCondition : default,
             Report = isAnswer ? Report : default,
+            Clock = message.Kind == MessageKind.VoteAnswer ? clock.Report : default,
         });
     }
 }

@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Raft.Messages;
+using Gache.Replication.Clocks;
 using Gache.Replication.Health;
 using Gache.Replication.Membership;
 using Gache.Replication.Space;
@@ -52,6 +53,9 @@ public sealed record CoreMessage : PeerMessage
 
     /// <summary>The report of a follower; set in its answers.</summary>
     public MemberReport Report { get; init; }
+
+    /// <summary>The store time that a voter expects; set in its answer to a request for its vote.</summary>
+    public ClockReport Clock { get; init; }
 }
 
 /// <summary>The data that a follower adds to each answer to its leader.</summary>

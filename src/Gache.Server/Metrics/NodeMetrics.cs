@@ -91,6 +91,7 @@ internal sealed class NodeMetrics
         Counter("gache.server.entries_applied", "entries applied", counters => counters.Applied);
         Counter("gache.server.reads", "reads served, of both levels", counters => counters.Reads);
         Counter("gache.server.read_rounds", "rounds to the other members that confirmed reads", counters => counters.ReadRounds);
+        Counter("gache.server.leased_reads", "reads that the leader lease confirmed, without a round", counters => counters.LeasedReads);
         Gauge("gache.server.requests_pending", "requests that wait in the replica", status => status.QueuedRequests);
         Gauge("gache.server.requests_waiting", "requests that wait for a condition or a revision; at most 4,096", status => status.WaitingRequests);
         Counter("gache.server.requests_refused", "requests that the replica refused, of all kinds", counters => counters.Refusals);

@@ -73,6 +73,7 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
         Task serving = server.ServeAsync(this, session =>
         {
             session.IsStandalone = true; // a client of HTTP cannot follow MOVED
+            session.IsOverHttp = true;
             if (login is not null) session.Login.LogInAs(login);
         });
         await serving.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -115,6 +115,11 @@ internal sealed class Node(string name, string folder, string? join = null, para
         return answer.Status == 200 && answer.Json is var shards && shards.GetArrayLength() > 0 ? shards[0] : null;
     }
 
+    /// <summary>Returns the value of a counter in <c>/metrics</c>.</summary>
+    public async Task<double> CountAsync(string counter) => (await Client.SendAsync(HttpMethod.Get, $"{Url}/metrics")).Text
+        .Split('\n').Where(line => line.StartsWith(counter, StringComparison.Ordinal))
+        .Sum(static line => double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture));
+
     public async ValueTask DisposeAsync()
     {
         foreach (ChildProcess process in processes) await process.DisposeAsync();

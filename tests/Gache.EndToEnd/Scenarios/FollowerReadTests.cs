@@ -1,4 +1,3 @@
-using System.Globalization;
 using Gache.EndToEnd.Harness;
 
 namespace Gache.EndToEnd.Scenarios;
@@ -29,7 +28,7 @@ public sealed class FollowerReadTests
             await shard.WriteAsync(leader, "k", value);
             string answer = read[0] == '/' ? (await AskAsync(follower, read)).Text : await client.AskLineAsync(read);
             Assert.Contains(value, answer, StringComparison.Ordinal);
-            return await CountAsync(follower, counter) >= 5;
+            return await follower.CountAsync(counter) >= 5;
         });
         Assert.Equal(307, (await follower.Client.SendAsync(HttpMethod.Get, follower.Key("k"))).Status);
     }
@@ -37,9 +36,4 @@ public sealed class FollowerReadTests
     private static Task<Answer> AskAsync(Node node, string target) => target == "/batch"
         ? node.Client.SendAsync(HttpMethod.Post, node.Url + target, """{"op":"get","key":"k"}"""u8.ToArray(), ("Gache-Routing", "proxy"))
         : node.Client.SendAsync(HttpMethod.Get, node.Url + target, null, ("Gache-Routing", "proxy"));
-
-    private static async Task<double> CountAsync(Node node, string counter) =>
-        (await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/metrics")).Text
-        .Split('\n').Where(line => line.StartsWith(counter, StringComparison.Ordinal))
-        .Sum(static line => double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture));
 }

@@ -159,9 +159,7 @@ public sealed class ReplicationTests
         Assert.Equal(2ul, Assert.Single(Assert.Single(leader.SentOf(MessageKind.Append)).Entries.ToArray()).Index);
     }
 
-    /// <summary>
-    /// Thesis §10.2.1: the leader may commit an entry that is not in its own stable storage yet. It applies the entry later (P2).
-    /// </summary>
+    /// <summary>Thesis §10.2.1 would let two followers commit without the leader. Reads would then wait for the leader's disk.</summary>
     [Fact]
     public void The_leader_counts_itself_only_when_the_entry_is_in_its_own_stable_storage()
     {
@@ -169,9 +167,9 @@ public sealed class ReplicationTests
         leader.IsDiskSlow = true;
         leader.Do(core => core.Propose("a"u8.ToArray()));
         leader.Step(Server.AppendAnswer(2, term: 2, 3));
-        Assert.Equal(2ul, leader.Core.CommitIndex);
+        Assert.Equal(2ul, leader.Core.ReplicatedIndex);
         leader.Step(Server.AppendAnswer(3, term: 2, 3));
-        Assert.Equal((3ul, 2ul), (leader.Core.CommitIndex, leader.Core.ApplyLimit));
+        Assert.Equal((3ul, 2ul), (leader.Core.ReplicatedIndex, leader.Core.CommitIndex));
         leader.Sync();
         Assert.Equal(3ul, leader.Core.ApplyLimit);
     }

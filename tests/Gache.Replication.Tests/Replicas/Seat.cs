@@ -153,6 +153,7 @@ internal sealed class Seat(Room room, string name) : IBackground
             HandOver = handedOver.Enqueue, Logger = NullLogger.Instance, Options = Options, End = how => End = how,
             RememberMute = term => Data.WriteMute(who.Node, term), MuteSinceTerm = Data.ReadMute(who.Node), SilentBecause = start.SilentBecause,
             RememberMembers = known => MembersFile.Write(Data, who.Node, known), FindMissingFile = start.Log.FindMissing,
+            Clock = ClockFile.Read(Data, who.Node), RememberClock = note => ClockFile.Write(Data, who.Node, note),
         });
         (ticksPassed, ticksAsleep) = (0, 1);
         Replica.TakePassedTicks = () => Interlocked.Exchange(ref ticksPassed, 0);

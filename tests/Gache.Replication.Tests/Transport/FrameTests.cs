@@ -2,6 +2,7 @@ using CsCheck;
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Messages;
+using Gache.Replication.Clocks;
 using Gache.Replication.Health;
 using Gache.Replication.Membership;
 using Gache.Replication.Transport;
@@ -183,7 +184,8 @@ public sealed class FrameTests
                 To = To,
                 StoreTimeMilliseconds = IsAnswer(kind) ? 0 : numbers[7],
                 ShardCommitIndex = numbers[8],
-                Report = (MessageKind)kind == MessageKind.Heartbeat ? default
+                Clock = (MessageKind)kind == MessageKind.VoteAnswer ? new((ClockSource)(numbers[2] % 3), numbers[3], numbers[4]) : default,
+                Report = (MessageKind)kind is MessageKind.Heartbeat or MessageKind.VoteAnswer ? default
                     : report with { MaxGroupBytes = IsAnswer(kind) ? (long)numbers[7] : 0 },
                 Space = (MessageKind)kind == MessageKind.Heartbeat ? new(report.MaxMemoryBytes, isTransfer, report.IsSpaceLow) : default,
                 Condition = (MessageKind)kind == MessageKind.Heartbeat ? (LeaderCondition)(numbers[2] % 4) : default,

@@ -3,8 +3,8 @@ using Gache.Primitives;
 namespace Gache.Simulation.Clock;
 
 /// <summary>
-/// The clocks of one machine. The monotonic clock runs a little fast or slow, and may leap forward, as in a frozen virtual machine. The
-/// wall clock can be set to anything, as by an operator or a time server.
+/// The clocks of one machine. The monotonic clock runs a little fast or slow, and may leap forward or stand still, as in a frozen
+/// virtual machine. The wall clock can be set to anything, as by an operator or a time server.
 /// </summary>
 public sealed class MachineClock(EventScheduler scheduler)
 {
@@ -20,6 +20,8 @@ public sealed class MachineClock(EventScheduler scheduler)
     private long baseTicks;
     private long rate = Million;
     private TimeSpan wallOffset;
+    private long frozenTicks;
+    private TimeSpan excusedUntil; // in the world's time
 
     /// <summary>Raised when the monotonic clock leapt or changed its rate. Timers then end at other times of the world.</summary>
     public event Action? Changed;
@@ -38,6 +40,19 @@ public sealed class MachineClock(EventScheduler scheduler)
     {
         get => field > UtcNow ? field : UtcNow;
         private set;
+    }
+
+    /// <summary>True from <see cref="Freeze"/> until a lease from before it must have ended.</summary>
+    public bool HasJustStood => scheduler.Now < excusedUntil;
+
+    /// <summary>Stops both clocks until <see cref="Thaw"/>. Nothing may run on the machine meanwhile.</summary>
+    public void Freeze() => (frozenTicks, excusedUntil) = (Ticks, TimeSpan.MaxValue);
+
+    /// <summary>Lets the clocks continue from the time at which they were frozen.</summary>
+    public void Thaw()
+    {
+        (baseTicks, baseWorldTicks, excusedUntil) = (frozenTicks, scheduler.NowTicks, scheduler.Now + TimeSpan.FromMilliseconds(12));
+        Changed?.Invoke();
     }
 
     /// <summary>Makes the monotonic clock run fast (positive) or slow (negative) from now on.</summary>

@@ -300,8 +300,16 @@ internal sealed class Nemesis
             case 0:
                 victim.Clock.SetDrift(random.Next(-MachineClock.MaxDriftPartsPerMillion, MachineClock.MaxDriftPartsPerMillion + 1));
                 break;
-            case 1: victim.Clock.SetWallClock(random.Between(TimeSpan.FromDays(-400), TimeSpan.FromDays(400))); break;
-            default: Leap(victim.Clock); break;
+
+            // If downtime counts, a wall clock that is set while all nodes are down ends keys early.
+            case 1 when !world.Has(Features.Downtime):
+                victim.Clock.SetWallClock(random.Between(TimeSpan.FromDays(-400), TimeSpan.FromDays(400)));
+                break;
+
+            // A lease assumes that the next leader's wait takes real time.
+            case 2 when victim.Run?.Core is not { IsCommitHeld: true }:
+                Leap(victim.Clock);
+                break;
         }
     }
 

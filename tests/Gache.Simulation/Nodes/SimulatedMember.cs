@@ -17,6 +17,7 @@ internal sealed class SimulatedMember : IMemberThreads
     private readonly NodeBackground background;
     private readonly LogDriver writer;
     private SimulatedTicker? ticker;
+    private bool isDisposed;
 
     /// <summary>Takes over a member's data. Nothing ticks before <see cref="Start"/>.</summary>
     public SimulatedMember(EventScheduler scheduler, SimulatedNode node, ReplicaStart loaded)
@@ -64,11 +65,15 @@ internal sealed class SimulatedMember : IMemberThreads
     /// <summary>Starts the ticks as in a real node. Ticks at which nothing is due are counted by the next step.</summary>
     public void Start(Replica replica)
     {
-        (int passed, int sleep, bool isHurried) = (0, 1, false);
+        (int passed, int sleep, bool isHurried, bool isLookDue) = (0, 1, false, false);
         Replica = replica;
         replica.TryDeclined = node.Machine.Shard.SeeDeclinedTry;
         replica.TakePassedTicks = Take;
-        replica.Hurry = () => isHurried = true;
+        replica.Hurry = () =>
+        {
+            isHurried = true;
+            LookSoon();
+        };
         writer.Start(replica);
         ticker = new SimulatedTicker(scheduler, node.Machine.Clock, node.Process, ReplicaOptions.Tick, () =>
         {
@@ -81,6 +86,17 @@ internal sealed class SimulatedMember : IMemberThreads
         });
         Started(this);
 
+        void LookSoon()
+        {
+            if (isLookDue || !replica.IsHurried) return;
+            isLookDue = true;
+            node.Process.After(TimeSpan.FromMilliseconds(1), () =>
+            {
+                isLookDue = false;
+                if (!isDisposed) replica.Look(); // it hurries again if it still waits
+            });
+        }
+
         int Take()
         {
             int taken = passed;
@@ -92,6 +108,7 @@ internal sealed class SimulatedMember : IMemberThreads
     /// <inheritdoc/>
     public void Dispose()
     {
+        isDisposed = true;
         ticker?.Dispose();
         writer.Close();
         background.Close();

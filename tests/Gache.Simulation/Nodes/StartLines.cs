@@ -20,14 +20,19 @@ internal sealed class StartLines(World world)
     public static SettingValues Given { get; } = new()
     {
         IsStandalone = true, Redirects = false, Evict = CacheKeys.Parse(["cache:"], out _), AllowsFlush = true,
-        Events = KeyEvents.Misses - 1,
+        Events = KeyEvents.Misses - 1, LeasesReads = true,
     };
 
     /// <summary>Returns the settings of a process, with the options that belong to the cluster.</summary>
     public LiveSettings SettingsOf(Machine machine)
     {
         if (world.Has(Features.TakenOptions)) return machine == first ? new(Given) : new(new SettingValues(), ClusterOption.All);
-        return new(new() { Events = world.Has(Features.Notifications) ? KeyEvents.ByEvent | KeyEvents.Strings : default });
+        return new(new()
+        {
+            Events = world.Has(Features.Notifications) ? KeyEvents.ByEvent | KeyEvents.Strings : default,
+            LeasesReads = world.Has(Features.Leases),
+            CountsDowntime = world.Has(Features.Downtime),
+        });
     }
 
     /// <summary>Returns a machine's options with its plan.</summary>

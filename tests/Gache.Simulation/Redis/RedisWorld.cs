@@ -44,6 +44,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.SplitWrites)) workloads.Add(new SplitWrites(this, random.Fork()));
         if (world.Has(Features.LargeCommands)) workloads.Add(new LargeTransactions(this, random.Fork()));
         if (world.Has(Features.FollowerReads) && world.Has(Features.Tallies)) workloads.Add(new ReplicaClients(this, random.Fork()));
+        if (world.Has(Features.Leases)) workloads.Add(new FreshReads(this, random.Fork(), CreateCoups()));
         if (!world.Has(Features.Commands)) return;
         modelled = new ModelledKeys(this, random.Fork());
         workloads.AddRange(
@@ -149,6 +150,10 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         static string Cut(string text) => text.Length > 200 ? $"{text[..200]}…" : text;
     }
 
+    private Coups? CreateCoups() => plot is RedisPlot.Coups or RedisPlot.FrozenClocks
+        ? new Coups(World, random.Fork()) { FreezesClocks = plot == RedisPlot.FrozenClocks }
+        : null;
+
     private void Burst()
     {
         (IRedisWorkload common, int focus) = (random.Pick(workloads), random.Next());
@@ -199,4 +204,10 @@ internal enum RedisPlot
 
     /// <summary>Only slots move and leaders change. Workers must be woken in time, and caches must rarely be dropped.</summary>
     Calm,
+
+    /// <summary>Beside the faults of the world, leaders are deposed while they hold a lease. All clocks are 10 % fast or slow.</summary>
+    Coups,
+
+    /// <summary>Leaders are frozen together with their clocks. Only leased reads may go wrong.</summary>
+    FrozenClocks,
 }

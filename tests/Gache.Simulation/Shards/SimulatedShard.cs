@@ -151,6 +151,7 @@ internal sealed class SimulatedShard
         SimulatedMember.Seen seen = run.Member!.LastSeen;
         var now =
             new SimulatedMember.Seen(core.Role, core.Term, core.CommitIndex, run.Replica!.AppliedIndex, core.LastIndex, core.DurableIndex);
+        if (now.Commit == seen.Commit && LeaseSafety.See(run.Machine, LastCommitted) is Violation late) world.Fail(late);
         if (now == seen) return;
         run.Member.LastSeen = now;
         cores[core.Id] = core;
@@ -178,6 +179,9 @@ internal sealed class SimulatedShard
                     "an old term's entry committed by counting",
                     $"{run.Process.Name} leads term {core.Term} and commits {core.CommitIndex} of term {core.TermAt(core.CommitIndex)}"));
             if (committed.See(core, seen.Commit + 1) is Violation different) world.Fail(different);
+            foreach (Machine machine in Machines)
+                if (LeaseSafety.See(machine, LastCommitted) is Violation outlived) world.Fail(outlived);
+
             if (core.Role == Role.Leader
                 && CommittedLog.SeeQuorum(core, core.CommitIndex, id => cores.GetValueOrDefault(id)) is Violation thin)
             {

@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Messages;
+using Gache.Replication.Clocks;
 using Gache.Replication.Health;
 using Gache.Replication.Membership;
 using Gache.Replication.Space;
@@ -28,7 +29,12 @@ internal static class CoreMessageBody
     public static void Write(ByteWriter writer, CoreMessage core)
     {
         Message message = core.Message;
-        MemberReport report = message.Kind == MessageKind.Heartbeat ? InPlaceOfReport(core.Space, core.Attendance) : core.Report;
+        MemberReport report = message.Kind switch
+        {
+            MessageKind.Heartbeat => InPlaceOfReport(core.Space, core.Attendance),
+            MessageKind.VoteAnswer => InPlaceOfReport(core.Clock),
+            _ => core.Report,
+        };
         bool isTransfer = message.Kind == MessageKind.Heartbeat ? core.CanReleaseVoter : message.IsTransfer;
         byte condition = message.Kind == MessageKind.Heartbeat ? (byte)core.Condition : (byte)core.MemberCondition;
         writer.WriteByte((byte)message.Kind);
@@ -64,6 +70,7 @@ internal static class CoreMessageBody
         bool isLeadersBeat = (MessageKind)kind == MessageKind.Heartbeat;
         ulong commit = reader.ReadUInt64();
         ulong hintIndex = reader.ReadUInt64();
+        bool isVote = (MessageKind)kind == MessageKind.VoteAnswer;
         bool hasDate = (MessageKind)kind == MessageKind.ReadIndexAnswer;
         ulong hintTerm = reader.ReadUInt64();
         bool isHeartbeat = IsHeartbeat((MessageKind)kind);
@@ -107,7 +114,8 @@ internal static class CoreMessageBody
             Attendance = isLeadersBeat ? new Attendance(report.ChecksumIndex, (ulong)report.Checksum) : default,
             CanReleaseVoter = isLeadersBeat && (bits & Bits.Transfer) != 0,
             MemberCondition = isHeartbeat && !isLeadersBeat ? (MemberCondition)(byte)logTerm : MemberCondition.Serves,
-            Report = isLeadersBeat ? default : report,
+            Report = isLeadersBeat || isVote ? default : report,
+            Clock = isVote ? new ClockReport((ClockSource)(byte)report.Checksum, report.AppliedIndex, report.ChecksumIndex) : default,
         };
         return true;
     }
@@ -115,6 +123,9 @@ internal static class CoreMessageBody
     /// <summary>A heartbeat has no report, and earlier versions ignore that place in it.</summary>
     private static MemberReport InPlaceOfReport(ShardSpace space, Attendance attendance) =>
         new(AppliedIndex: space.IsMemoryFull ? 1UL : 0, attendance.ConfigurationIndex, attendance.Heard, space.LimitBytes, space.IsDiskLow);
+
+    /// <summary>A vote has no report either. Earlier versions send zeros there.</summary>
+    private static MemberReport InPlaceOfReport(ClockReport clock) => new(clock.Term, clock.Milliseconds, (byte)clock.Source, 0, false);
 
     private static bool HasReport(MessageKind kind) => kind is MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer;
 

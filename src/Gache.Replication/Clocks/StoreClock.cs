@@ -1,14 +1,14 @@
 using Gache.Store;
 using Gache.Store.Time;
 
-namespace Gache.Replication;
+namespace Gache.Replication.Clocks;
 
-/// <summary>The time in the store, as leaders tell it. Within a term it advances with the leader's monotonic clock. It never goes back behind what
-/// was applied.</summary>
+/// <summary>The time in the store, as leaders tell it. Within a term it advances with the leader's monotonic clock. It never goes back
+/// behind what was applied.</summary>
 /// <remarks>
-/// A new leader continues from the latest time that it applied, or that the last leader told, which may have been this node. Time without a leader is
-/// not counted. The time of a leader replaces that of all earlier leaders. One of them may have been ahead of this one. If nodes passed its time on,
-/// keys written since would expire too early.
+/// A new leader continues from the latest time that it applied, or that the last leader told, which may have been this node.
+/// Time without a leader counts only with <see cref="Downtime"/>. The time of a leader replaces that of all earlier leaders. One of them
+/// may have been ahead of this one. If nodes passed its time on, keys written since would expire too early.
 /// </remarks>
 internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
 {
@@ -22,12 +22,26 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
     private ulong applied;
     private ulong told;
     private ulong toldInTerm;
+    private long? toldTimestamp; // null until this process has heard a leader, or has been one
+    private ulong restoredDate; // of the time that an earlier process had heard
     private ulong leadsInTerm;
     private ulong startMilliseconds;
     private long startTimestamp;
 
     /// <summary>The store time that this replica knows: the latest that was applied, or that the last leader reported.</summary>
     public ulong HeardMilliseconds => Math.Max(applied, told);
+
+    /// <summary>The term of the last leader that has told its time; 0 if none has.</summary>
+    public ulong HeardTerm => toldInTerm;
+
+    /// <summary>The note for the next start. Null if this process has heard no leader, so that the old note is still the best.</summary>
+    public ClockNote? Note =>
+        toldTimestamp is { } since ? new(toldInTerm, told, MachineDate - Math.Min(MachineDate, MillisecondsSince(since))) : null;
+
+    /// <summary>The store time that this member expects now, if the time without a leader counts.</summary>
+    public ClockReport Report => toldTimestamp is { } since
+        ? new(ClockSource.Monotonic, toldInTerm, told + MillisecondsSince(since))
+        : new(ClockSource.Wall, toldInTerm, restoredDate == 0 ? 0 : told + (Math.Max(MachineDate, restoredDate) - restoredDate));
 
     /// <summary>The date up to which keys have expired, in milliseconds since 1970.</summary>
     public ulong Date => At(0).Date;
@@ -52,24 +66,34 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
     /// <summary>Records the time that the leader of a term tells. Leaders of earlier terms are ignored.</summary>
     public void Hear(ulong term, ulong milliseconds)
     {
-        if (term < toldInTerm) return;
-        told = term == toldInTerm ? Math.Max(told, milliseconds) : milliseconds;
-        toldInTerm = term;
+        bool isNews = term > toldInTerm || (term == toldInTerm && milliseconds > told);
+        if (isNews) (toldInTerm, told, toldTimestamp) = (term, milliseconds, time.GetTimestamp());
     }
 
-    /// <summary>Starts the clock for a term in which this node leads. Call this before anything is stamped in that term.</summary>
-    public void Lead(ulong term)
+    /// <summary>Continues from the note of an earlier process, unless the log has entries of a later leader.</summary>
+    public void Restore(ClockNote note, ulong lastLogTerm)
     {
-        if (term == leadsInTerm) return;
+        if (note.Term >= lastLogTerm) (toldInTerm, told, restoredDate) = (note.Term, note.Milliseconds, note.Date);
+    }
+
+    /// <summary>Returns true once <see cref="Lead"/> was called for a term.</summary>
+    public bool Leads(ulong term) => term == leadsInTerm;
+
+    /// <summary>Starts the clock for a term in which this node leads. Call this before anything is stamped in that term.</summary>
+    /// <param name="term">The term.</param>
+    /// <param name="leastMilliseconds">The time begins here, unless a later one is known.</param>
+    public void Lead(ulong term, ulong leastMilliseconds)
+    {
         (leadsInTerm, standsAt) = (term, null);
+        Hear(term, Math.Max(HeardMilliseconds, leastMilliseconds));
         StartFromHeard();
     }
 
-    /// <summary>Returns the current store time. Call this only while leading. The time is never before what was applied, because a new leader may
-    /// still be applying earlier entries.</summary>
+    /// <summary>Returns the current store time. Call this only while leading. The time is never before what was applied, because a new
+    /// leader may still be applying earlier entries.</summary>
     public ulong Now()
     {
-        ulong now = startMilliseconds + (ulong)Math.Max(0, (long)time.GetElapsedTime(startTimestamp).TotalMilliseconds);
+        ulong now = startMilliseconds + MillisecondsSince(startTimestamp);
         if (standsAt < now) (now, startMilliseconds, startTimestamp) = (standsAt.Value, standsAt.Value, time.GetTimestamp());
         if (HeardMilliseconds > now)
         {
@@ -88,6 +112,8 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
         ulong now = Now();
         standsAt = isStopped ? now + CountedStopMilliseconds : null;
     }
+
+    private ulong MillisecondsSince(long timestamp) => (ulong)Math.Max(0, (long)time.GetElapsedTime(timestamp).TotalMilliseconds);
 
     private void StartFromHeard() => (startMilliseconds, startTimestamp) = (HeardMilliseconds, time.GetTimestamp());
 }

@@ -1,0 +1,20 @@
+namespace Gache.Replication.Clocks;
+
+/// <summary>The store time that a member expects now, if the time without a leader counts. It goes with each vote.</summary>
+/// <param name="Source">The clock that has measured the time since the member last heard a leader.</param>
+/// <param name="Term">The term of that leader; 0 if the member knows none.</param>
+/// <param name="Milliseconds">The last store time of that leader, plus the time since.</param>
+public readonly record struct ClockReport(ClockSource Source, ulong Term, ulong Milliseconds);
+
+/// <summary>The clock behind a <see cref="ClockReport"/>. The numbers are sent between nodes.</summary>
+public enum ClockSource : byte
+{
+    /// <summary>The member runs an earlier version, which sends no report.</summary>
+    Unknown = 0,
+
+    /// <summary>The wall clock. The member has heard no leader since its start.</summary>
+    Wall = 1,
+
+    /// <summary>The monotonic clock. The member has heard a leader since its start, or has been one.</summary>
+    Monotonic = 2,
+}

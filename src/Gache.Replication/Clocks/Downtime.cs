@@ -1,0 +1,38 @@
+using Gache.Primitives;
+
+namespace Gache.Replication.Clocks;
+
+/// <summary>Finds a new leader's store time for <c>--count-downtime</c>, from the reports of its electors. Owned by the step.</summary>
+/// <remarks>See DESIGN.md, "Time in the store".</remarks>
+internal sealed class Downtime
+{
+    private readonly Dictionary<NodeId, ClockReport> electors = [];
+    private ulong electionTerm;
+
+    /// <summary>Records the report that came with a vote for this node.</summary>
+    public void Hear(ulong term, NodeId elector, ClockReport report)
+    {
+        if (term != electionTerm) electors.Clear();
+        (electionTerm, electors[elector]) = (term, report);
+    }
+
+    /// <summary>Returns the present store time in milliseconds; 0 if no report can be trusted.</summary>
+    /// <param name="term">The term that this node has won.</param>
+    /// <param name="own">The report of this node.</param>
+    /// <param name="lastLogTerm">The term of the last entry of an earlier leader.</param>
+    public ulong Estimate(ulong term, ClockReport own, ulong lastLogTerm)
+    {
+        ClockReport[] all = term == electionTerm ? [own, .. electors.Values] : [own];
+
+        // A wall clock may be set wrongly, so it counts only if nobody has anything better. An earlier version may have.
+        bool hasNobodyHeard = Array.TrueForAll(all, static report => report.Source == ClockSource.Wall);
+        ClockSource source = hasNobodyHeard ? ClockSource.Wall : ClockSource.Monotonic;
+
+        // The time of a leader replaces that of all earlier ones, which may have been ahead of it.
+        ulong lastTerm = Math.Max(lastLogTerm, all.Max(static report => report.Term));
+
+        // The earliest time wins. A key that lives too long does less harm than a lock that ends too early.
+        return all.Where(report => report.Source == source && report.Term == lastTerm)
+            .Select(static report => report.Milliseconds).DefaultIfEmpty().Min();
+    }
+}

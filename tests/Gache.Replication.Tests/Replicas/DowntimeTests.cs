@@ -1,0 +1,134 @@
+using Gache.Raft.Messages;
+using Gache.Replication.Clocks;
+using Gache.Replication.Reads;
+using Gache.Replication.Requests;
+using Gache.Replication.Transport;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+using Gache.Store.Settings;
+using Gache.Store.Slots;
+using Xunit;
+
+namespace Gache.Replication.Tests.Replicas;
+
+/// <summary>Store time through restarts and elections, with and without <c>--count-downtime</c>.</summary>
+public sealed class DowntimeTests
+{
+    private static readonly byte[] Key = [(byte)'k'];
+    private static readonly TimeSpan Minute = TimeSpan.FromMinutes(1);
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void A_restart_gives_a_key_at_most_ten_seconds_back_and_the_log_stays_idle(int voters)
+    {
+        using Room room = WithKey(voters, countsDowntime: false);
+        ulong lastIndex = room.Leader.Core.LastIndex;
+        room.Tick(4_500);
+        Assert.Equal(lastIndex, room.Leader.Core.LastIndex);
+        RestartAll(room, Minute);
+        Assert.InRange(SecondsLeft(room) ?? 0, 74, 85);
+    }
+
+    [Theory]
+    [InlineData(1, FeatureLevels.Sixth, 60, 60)]
+    [InlineData(3, FeatureLevels.Seventh, 60, 60)]
+    [InlineData(3, FeatureLevels.Seventh, 121, null)]
+    public void The_time_in_which_all_nodes_were_down_counts(int voters, uint level, int downSeconds, int? left)
+    {
+        using Room room = WithKey(voters, countsDowntime: true, level);
+        RestartAll(room, TimeSpan.FromSeconds(downSeconds));
+        Assert.InRange(SecondsLeft(room) ?? -1, (left ?? 0) - 1, left ?? -1);
+    }
+
+    [Fact]
+    public void A_wall_clock_that_went_back_gives_no_time_back()
+    {
+        using Room room = WithKey(1, countsDowntime: true);
+        room.Tick(3_100);
+        room.Time.DateError = TimeSpan.FromDays(-1);
+        RestartAll(room, Minute);
+        Assert.InRange(SecondsLeft(room) ?? 0, 88, 99);
+    }
+
+    [Theory]
+    [InlineData(false, 120)]
+    [InlineData(true, 60)]
+    public void The_time_without_a_majority_goes_by_the_monotonic_clock_of_a_survivor(bool countsDowntime, int left)
+    {
+        using Room room = WithKey(3, countsDowntime);
+        Seat leader = room.Leader, follower = room.Seats.Find(seat => seat != leader)!;
+        leader.Kill();
+        follower.Kill();
+        room.Tick(6_000);
+        room.Time.DateError = TimeSpan.FromDays(1);
+
+        // The restarted node wins. It has only a wrong wall clock, but its elector has heard the last leader.
+        room.Loses = (from, _, message) => from != leader && message is CoreMessage { Message.Kind: MessageKind.PreVote };
+        leader.Start();
+        Assert.InRange(SecondsLeft(room) ?? 0, left - 2, left);
+    }
+
+    [Fact]
+    public void A_vote_of_an_earlier_version_rules_the_wall_clock_out()
+    {
+        var downtime = new Downtime();
+        var own = new ClockReport(ClockSource.Wall, Term: 4, Milliseconds: 9_000);
+        Assert.Equal(9_000ul, downtime.Estimate(term: 5, own, lastLogTerm: 4));
+        downtime.Hear(term: 5, elector: default, report: default);
+        Assert.Equal(0ul, downtime.Estimate(term: 5, own, lastLogTerm: 4));
+    }
+
+    [Fact]
+    public void The_time_of_a_leader_before_the_last_one_does_not_count()
+    {
+        var report = new ClockReport(ClockSource.Monotonic, Term: 3, Milliseconds: 9_000);
+        Assert.Equal(0ul, new Downtime().Estimate(term: 5, report, lastLogTerm: 4));
+    }
+
+    /// <summary>Returns a shard with a key that has two minutes to live.</summary>
+    private static Room WithKey(int voters, bool countsDowntime, uint level = FeatureLevels.Latest)
+    {
+        var room = Room.OfVoters(voters, level: level);
+        foreach (Seat seat in room.Seats)
+            seat.Options = Room.ReplicaSizes with { Settings = new(new SettingValues { CountsDowntime = countsDowntime }) };
+
+        RestartAll(room, TimeSpan.Zero);
+        room.Until("one leads", () => room.Seats.Exists(static seat => seat.Core.HasCommittedInTerm));
+        room.Tick(10);
+        Task writing = room.Leader.Replica.RunAsync(new PutForTwoMinutes()).AsTask();
+        room.Until("the key is written", () => writing.IsCompleted);
+        return room;
+    }
+
+    private static void RestartAll(Room room, TimeSpan downtime)
+    {
+        room.Seats.ForEach(static seat => seat.Kill());
+        room.Settle(); // their last messages are lost
+        room.Time.Advance(downtime);
+        room.Seats.ForEach(static seat => seat.Start());
+    }
+
+    /// <summary>Reads the key as soon as a node leads. Returns null if it is gone.</summary>
+    private static int? SecondsLeft(Room room)
+    {
+        room.Until("one leads", () => room.Seats.Exists(static seat => seat.Leads));
+        using ReadAnswer answer = room.Answered(room.Leader.Replica.ReadAsync(Key, ReadLevel.Linearizable).AsTask());
+        Assert.Null(answer.Refusal);
+        return (int?)(answer.ExpiresInMilliseconds / 1_000);
+    }
+
+    private sealed class PutForTwoMinutes : StoreRequest
+    {
+        public override int Count => 1;
+
+        public override int Bytes => 1;
+
+        public override bool Run(AppliedKeys keys, Refusal? noSpace)
+        {
+            keys.BeginCommand(Slot.Of(Key), null);
+            keys.Put(Key, "v"u8, new Expiry(ExpiryKind.After, 120_000));
+            return keys.EndCommand(out _) != CommandEnd.EntryFull;
+        }
+    }
+}
