@@ -6,6 +6,7 @@ using Gache.Compare.Modes;
 using Gache.Compare.Network;
 using Gache.Compare.Shards;
 using Gache.Compare.Subjects;
+using Gache.Compare.Web;
 
 namespace Gache.Compare;
 
@@ -35,9 +36,11 @@ internal static class CompareCommand
         {
             HelpName = "NAMES",
             Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]; "
-                + "with three nodes [set,get,get16,zrange,hgetall,getlarge,setlarge,window]; backup [writes,dump]",
+                + "with three nodes [set,get,get16,get1,zrange,hgetall,getlarge,setlarge,window]; backup [writes,dump]; "
+                + "web [disk,slowdisk]; failover [kill,pause]",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
+        var profile = new Option<bool>("--profile") { Description = "starts the nodes of this build with --profile redis" };
         Option<TimeSpan[]?> roundTrips = RoundTripsOption.Create();
         var other = new Argument<string?>("PROGRAM") { Description = "path of the other build's server, a file named gache" };
 
@@ -53,6 +56,7 @@ internal static class CompareCommand
             Only = parse.GetValue(only)?.Split(',', StringSplitOptions.TrimEntries),
             Works = parse.GetValue(works)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries),
             Other = (parse.GetValue(other) ?? parse.GetValue(beside)) is { Length: > 0 } path ? Path.GetFullPath(path) : null,
+            NodeOptions = parse.GetValue(profile) ? GacheNodes.RedisProfile : [],
             RoundTrips = parse.GetValue(roundTrips) is { Length: > 0 } chosen ? chosen : RoundTripsOption.Default,
             IsWriting = !parse.GetValue(dry),
         };
@@ -65,8 +69,9 @@ internal static class CompareCommand
             if (name == "growth") word.Options.Add(mostCallers);
             if (name is "large" or "backup") word.Options.Add(items);
             if (name == "network") word.Options.Add(roundTrips);
-            if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup") word.Options.Add(works);
-            if (name is "redis" or "deployed" or "secured" or "followers" or "stalls") word.Options.Add(beside);
+            if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup" or "web" or "failover") word.Options.Add(works);
+            if (name is "redis" or "deployed" or "secured" or "followers" or "stalls" or "web" or "failover") word.Options.Add(beside);
+            if (name is "deployed" or "secured" or "slowdisk" or "failover") word.Options.Add(profile);
             word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
 
             word.SetAction(async (parse, _) =>
@@ -95,6 +100,7 @@ internal static class CompareCommand
         compare = Word("compare", compare.Description!, 5, PeersMode.RunAsync, 1);
         compare.Subcommands.Add(Word(
             "redis", "Compares gache with Valkey and Redis, command by command.", 5, RedisServerMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("web", "Compares a web request in three zones with Valkey. Needs root.", 5, WebMode.RunAsync, 2));
         compare.Subcommands.Add(Word("followers", "Compares clients at a follower and at the leader.", 5, FollowersMode.RunAsync, 1));
         compare.Subcommands.Add(Word("deployed", "Compares three nodes with Valkey and two replicas.", 5, DeployedMode.RunAsync, 1));
         compare.Subcommands.Add(Word("secured", "Like deployed, with TLS, a password and job queues.", 5, SecuredMode.RunAsync, 1));

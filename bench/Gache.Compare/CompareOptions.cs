@@ -24,6 +24,9 @@ internal sealed record CompareOptions
     /// <summary>The path of another build of gache, or null.</summary>
     public string? Other { get; init; }
 
+    /// <summary>Further options for the nodes of this build.</summary>
+    public string[] NodeOptions { get; init; } = [];
+
     /// <summary>The names of the works in the redis mode, or null for all.</summary>
     public string[]? Works { get; init; }
 

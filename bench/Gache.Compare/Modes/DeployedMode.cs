@@ -22,8 +22,7 @@ internal static class DeployedMode
     /// <summary>Adds 2 ms to each sync of every server, as on a cloud's disk.</summary>
     public static Task RunWithSlowDiskAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
-        string library = Workbench.Built("GACHE_COMPARE_SLOW_SYNC");
-        bench.Launcher = ["env", $"LD_PRELOAD={library}", $"LD_AUDIT={library}"];
+        bench.SlowDownSyncs();
         return RunAsync(bench, options with { Works = options.Works ?? ["set", "setlarge", "window"] }, "slowdisk", stop);
     }
 
@@ -44,6 +43,7 @@ internal static class DeployedMode
     private static RedisWork[] WorksWith(string script) =>
     [
         .. RedisWork.All.Where(static work => work.Name is "set" or "get" or "get16"),
+        new("get1", "`GET`, one client", "GET", "key:__rand_int__") { Clients = 1 },
         new("hset16", "`HSET` on many keys, 16 in a pipeline", "HSET", "hash:__rand_int__", "field", "__rand_int__") { Pipeline = 16 },
         new("zrange", "`ZRANGE` of 100 with scores", "ZRANGE", "board", "0", "99", "WITHSCORES"),
         new("fractions", "the same with scores such as 7501.5", "ZRANGE", "fractions", "0", "99", "WITHSCORES"),

@@ -24,27 +24,40 @@ internal static class FailoverMode
     /// <summary>The time after which a client gives up on a leader that does not answer. It is part of the measured gap.</summary>
     private static readonly TimeSpan ClientTimeout = TimeSpan.FromMilliseconds(100);
 
+    private static readonly (string Name, string Title, string Signal)[] Faults =
+        [("kill", "the leader is killed (`kill -9`)", "KILL"), ("pause", "the leader is paused (`kill -STOP`, 2 s)", "STOP")];
+
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
+        options.CheckWorks([.. Faults.Select(static fault => fault.Name)]);
         string circumstances = bench.Circumstances(options);
-        GacheNodes nodes = await GacheNodes.StartAsync(bench, Contestants.Three, 3, stop).ConfigureAwait(false);
+        string own = Workbench.Built("GACHE_COMPARE_NODE");
+        List<GacheNodes> builds =
+            [await GacheNodes.StartAsync(bench, Contestants.Three, own, 3, stop, options: options.NodeOptions).ConfigureAwait(false)];
+        if (options.Other is not null)
+            builds.Add(await GacheNodes.StartAsync(bench, Contestants.Other, options.Other, 3, stop).ConfigureAwait(false));
+
         var table = new MarkdownTable("what", "rounds", "longest gap between acknowledged writes, ms: median [least-worst]");
-        foreach ((string what, string signal) in new[] { ("the leader is killed (`kill -9`)", "KILL"), ("the leader is paused (`kill -STOP`, 2 s)", "STOP") })
+        var beside = new MarkdownTable("what", "the other build's gap, ms", "this build's minus that");
+        foreach ((string name, string what, string signal) in Faults.Where(fault => options.Works?.Contains(fault.Name) ?? true))
         {
-            var results = new List<LoadResult>();
+            List<double>[] gaps = [.. builds.Select(static _ => new List<double>())];
             for (int round = 0; round < options.Rounds; round++)
             {
-                Console.Error.WriteLine($"bench/compare: {signal}, round {round + 1} of {options.Rounds}");
-                await nodes.VotersAsync(stop).ConfigureAwait(false);
-                LoadResult result = await RoundAsync(nodes, options, signal, stop).ConfigureAwait(false);
-                if (result.Wrong > 0) throw new CompareException($"{result.Wrong} answers were wrong: {string.Join("; ", result.WrongReasons)}");
-                results.Add(result);
+                Console.Error.WriteLine($"bench/compare: {name}, round {round + 1} of {options.Rounds}");
+                for (int i = 0; i < builds.Count; i++)
+                {
+                    int build = (i + round) % builds.Count;
+                    gaps[build].Add(await RoundAsync(builds[build], options, signal, stop).ConfigureAwait(false));
+                }
             }
 
-            var gap = Spread.Of(results.Select(result => result.LongestWriteGap.TotalMilliseconds));
-            table.Add(what, results.Count.ToString(CultureInfo.InvariantCulture), gap.Show("0"));
+            table.Add(what, options.Rounds.ToString(CultureInfo.InvariantCulture), Spread.Of(gaps[0]).Show("0"));
+            var longer = Spread.Of(gaps[0].Zip(gaps[^1], static (mine, theirs) => mine - theirs));
+            beside.Add(what, Spread.Of(gaps[^1]).Show("0"), longer.Show("+0;-0;0"));
         }
 
+        if (options.Other is not null) Console.WriteLine(beside);
         var text = new StringBuilder(circumstances)
             .Append(CultureInfo.InvariantCulture, $" {Callers} callers that write,")
             .Append(CultureInfo.InvariantCulture, $" with a timeout of {ClientTimeout.TotalMilliseconds:0} ms.\n\n")
@@ -52,14 +65,17 @@ internal static class FailoverMode
         PerformancePage.Write(bench, options, "failover", text.ToString());
     }
 
-    private static async Task<LoadResult> RoundAsync(GacheNodes nodes, CompareOptions options, string signal, CancellationToken stop)
+    /// <summary>Returns the longest gap in milliseconds.</summary>
+    private static async Task<double> RoundAsync(GacheNodes nodes, CompareOptions options, string signal, CancellationToken stop)
     {
+        await nodes.VotersAsync(stop).ConfigureAwait(false);
         int leader = await nodes.LeaderAsync(stop).ConfigureAwait(false);
         var subject = new WireSubject(Contestants.Three, "", nodes.Processes, new KeyWire(new KeySpace("gache:8000", "", 100), Verification.Content, null), KeyCount, [.. nodes.Addresses])
         {
             Timeout = ClientTimeout,
         };
-        TimeSpan length = options.Duration > Before + Pause ? options.Duration : Before + Pause;
+        TimeSpan least = Before + (signal == "KILL" ? Before : Pause);
+        TimeSpan length = options.Duration > least ? options.Duration : least;
         Task<LoadResult> load = subject.RunAsync(Part.ParallelSet, Callers, length, stop);
         await Task.Delay(Before, stop).ConfigureAwait(false);
         if (signal == "KILL")
@@ -75,6 +91,7 @@ internal static class FailoverMode
 
         LoadResult result = await load.ConfigureAwait(false);
         if (signal == "KILL") await nodes.StartAsync(leader, stop).ConfigureAwait(false);
-        return result;
+        if (result.Wrong > 0) throw new CompareException($"{result.Wrong} answers were wrong: {string.Join("; ", result.WrongReasons)}");
+        return result.LongestWriteGap.TotalMilliseconds;
     }
 }

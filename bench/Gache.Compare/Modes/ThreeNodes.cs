@@ -25,14 +25,14 @@ internal sealed class ThreeNodes(RedisProgram peer, List<Target> targets, Target
         RedisProgram peer = RedisProgram.FindAll().FirstOrDefault(static program => program.HasWaitAof)
             ?? throw new CompareException("valkey-server is not installed; bench/README.md says where to get it");
         List<Target> targets = [await peer.StartReplicatedAsync(bench, stop, secret).ConfigureAwait(false)];
-        await AddAsync("own", Workbench.Built("GACHE_COMPARE_NODE"), count: 2).ConfigureAwait(false);
-        if (options.Other is not null) await AddAsync("other", options.Other, count: 1).ConfigureAwait(false);
+        await AddAsync("own", Workbench.Built("GACHE_COMPARE_NODE"), count: 2, options.NodeOptions).ConfigureAwait(false);
+        if (options.Other is not null) await AddAsync("other", options.Other, count: 1, []).ConfigureAwait(false);
         Target? limit = secret is null ? null : await StartLimitAsync(bench, secret, stop).ConfigureAwait(false);
         return new ThreeNodes(peer, targets, limit, options);
 
-        async Task AddAsync(string name, string program, int count)
+        async Task AddAsync(string name, string program, int count, string[] more)
         {
-            GacheNodes nodes = await GacheNodes.StartAsync(bench, name, program, 3, stop, secret).ConfigureAwait(false);
+            GacheNodes nodes = await GacheNodes.StartAsync(bench, name, program, 3, stop, secret, more).ConfigureAwait(false);
             int leader = await nodes.LeaderAsync(stop).ConfigureAwait(false);
             for (int n = leader; n < leader + count; n++) targets.Add(new(nodes.Addresses[n % 3], nodes.Addresses[n % 3], nodes.Processes));
         }

@@ -15,7 +15,7 @@ internal sealed class GacheNodes
     private readonly MeasuredServer[] processes;
     private readonly HttpClient http;
 
-    private GacheNodes(Workbench bench, string name, string program, int count, ClusterSecret? secret)
+    private GacheNodes(Workbench bench, string name, string program, int count, ClusterSecret? secret, string[] options)
     {
         this.bench = bench;
         this.name = name;
@@ -28,10 +28,13 @@ internal sealed class GacheNodes
                 "--raft-addr", bench.FreeAddress(), "--raft-dir", Path.Combine(bench.Folder, string.Create(CultureInfo.InvariantCulture, $"{name}-{n}")),
                 "-p", address.Split(':')[1], "--log-level", "warn", .. n == 0 ? (string[])[] : ["--raft-join", Addresses[0]],
                 .. secret is null ? (string[])[] : ["--cluster-key", secret.KeyFile],
-                .. secret?.Password is { } password ? ["--requirepass", password] : (string[])[]]),
+                .. secret?.Password is { } password ? ["--requirepass", password] : (string[])[], .. options]),
         ];
         processes = new MeasuredServer[count];
     }
+
+    /// <summary>The options that choose the profile for applications of Redis.</summary>
+    public static string[] RedisProfile => ["--profile", "redis"];
 
     /// <summary>The API address of each node, as HOST:PORT.</summary>
     public IReadOnlyList<string> Addresses { get; }
@@ -43,10 +46,12 @@ internal sealed class GacheNodes
     public static Task<GacheNodes> StartAsync(Workbench bench, string name, int count, CancellationToken stop) =>
         StartAsync(bench, name, Workbench.Built("GACHE_COMPARE_NODE"), count, stop);
 
-    /// <summary>Starts the nodes with another program, or with the cluster's key.</summary>
-    public static async Task<GacheNodes> StartAsync(Workbench bench, string name, string program, int count, CancellationToken stop, ClusterSecret? secret = null)
+    /// <summary>Starts the nodes with another program, the cluster's key, or further options.</summary>
+    public static async Task<GacheNodes> StartAsync(
+        Workbench bench, string name, string program, int count, CancellationToken stop, ClusterSecret? secret = null,
+        string[]? options = null)
     {
-        var nodes = new GacheNodes(bench, name, program, count, secret);
+        var nodes = new GacheNodes(bench, name, program, count, secret, options ?? []);
         for (int n = 0; n < count; n++) await nodes.StartAsync(n, stop).ConfigureAwait(false);
         await nodes.VotersAsync(stop).ConfigureAwait(false);
         return nodes;

@@ -33,6 +33,13 @@ internal sealed class Workbench : IDisposable
     /// <summary>A command that starts each server, and becomes its process; empty for none.</summary>
     public string[] Launcher { get; set; } = [];
 
+    /// <summary>Adds 2 ms to each sync of the servers that start from now on, as on a cloud's disk.</summary>
+    public void SlowDownSyncs()
+    {
+        string library = Built("GACHE_COMPARE_SLOW_SYNC");
+        Launcher = ["env", $"LD_PRELOAD={library}", $"LD_AUDIT={library}"];
+    }
+
     /// <summary>Returns the path of a program that the script has built.</summary>
     public static string Built(string variable) =>
         Environment.GetEnvironmentVariable(variable) ?? throw new CompareException($"{variable} is missing: start it with bench/compare");
@@ -141,7 +148,8 @@ internal sealed class Workbench : IDisposable
             CultureInfo.InvariantCulture,
             $"{TimeProvider.System.GetUtcNow():yyyy-MM-dd}, .NET {Environment.Version}, "
             + $"{Environment.ProcessorCount} processors ({processor}), {fileSystem}, load {load}; "
-            + $"medians of {options.Rounds} interleaved rounds of {options.Duration.TotalSeconds:0} s [least-most].");
+            + $"medians of {options.Rounds} interleaved rounds of {options.Duration.TotalSeconds:0} s [least-most].")
+            + (options.NodeOptions is [] ? "" : $" gache has `{string.Join(' ', options.NodeOptions)}`.");
     }
 
     public void Dispose()

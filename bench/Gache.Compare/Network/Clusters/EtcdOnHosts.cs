@@ -21,6 +21,8 @@ internal sealed class EtcdOnHosts(Workbench bench, string program, TimeSpan roun
     private readonly ConcurrentDictionary<(NetworkHost From, int Host, int Number), Lazy<GrpcChannel>> channels = new();
     private int clientCount;
 
+    public override int Port => 2379;
+
     public override async Task StartAsync(CancellationToken stop)
     {
         int heartbeatMilliseconds = Math.Max(100, (int)Network.RoundTrip.TotalMilliseconds);
@@ -72,7 +74,7 @@ internal sealed class EtcdOnHosts(Workbench bench, string program, TimeSpan roun
             && leader.GetString() == status.GetProperty("header").GetProperty("member_id").GetString();
     }
 
-    private string ClientUrl(int host) => $"http://{AddressOf(host)}:2379";
+    private string ClientUrl(int host) => $"http://{AddressOf(host)}:{Port}";
 
     private string PeerUrl(int host) => $"http://{AddressOf(host)}:2380";
 

@@ -1,14 +1,13 @@
 using System.Text.Json;
-using Gache.Compare.Network.Hosts;
 using Gache.Compare.Subjects;
-using Gache.Compare.Wires;
 
 namespace Gache.Compare.Network.Clusters;
 
-/// <summary>Three nodes of gache with default settings. Clients use the Redis protocol.</summary>
-internal sealed class GacheOnHosts(Workbench bench, string program, TimeSpan roundTrip) : NetworkCluster(bench, "gache", roundTrip)
+/// <summary>Three nodes of gache with default settings, but for the given options. Clients use the Redis protocol.</summary>
+internal sealed class GacheOnHosts(Workbench bench, string program, TimeSpan roundTrip, params string[] options)
+    : NetworkCluster(bench, "gache", roundTrip)
 {
-    private const int Port = 8000;
+    public override int Port => 8000;
 
     public override async Task StartAsync(CancellationToken stop)
     {
@@ -16,16 +15,14 @@ internal sealed class GacheOnHosts(Workbench bench, string program, TimeSpan rou
         foreach (int host in AllHosts)
         {
             Run(
-                host, program, "--raft-addr", $"{AddressOf(host)}:7000", "--raft-dir", FolderOf(host), "--raft-join", all,
-                "--listen", "0.0.0.0", "--insecure-cluster", "--redis-mode", "standalone");
+                host, program, [
+                    "--raft-addr", $"{AddressOf(host)}:7000", "--raft-dir", FolderOf(host), "--raft-join", all,
+                    "--listen", "0.0.0.0", "--insecure-cluster", "--redis-mode", "standalone", .. options]);
         }
 
         foreach (int host in AllHosts)
             await UntilAsync("three nodes vote", attempt => SeesThreeVotersAsync(host, attempt), stop).ConfigureAwait(false);
     }
-
-    public override async Task<IKeyClient> ConnectAsync(NetworkHost from, int host, CancellationToken stop) => new RespKeyClient(
-        new RespConnection(await from.ConnectAsync(AddressOf(host), Port, stop).ConfigureAwait(false)), waitsForSync: false);
 
     protected override async Task<bool> LeadsAsync(int host, CancellationToken stop) =>
         (await ShardAsync(host, stop).ConfigureAwait(false)).GetProperty("leader").GetString() == ApiOf(host);

@@ -2,6 +2,7 @@ using System.Diagnostics;
 using System.Net.Sockets;
 using Gache.Compare.Network.Hosts;
 using Gache.Compare.Subjects;
+using Gache.Compare.Wires;
 using Grpc.Core;
 
 namespace Gache.Compare.Network.Clusters;
@@ -34,6 +35,9 @@ internal abstract class NetworkCluster : IDisposable
 
     public DelayedNetwork Network { get; }
 
+    /// <summary>The port for clients.</summary>
+    public abstract int Port { get; }
+
     /// <summary>A client for requests that are not part of the load.</summary>
     protected HttpClient Http { get; }
 
@@ -44,8 +48,9 @@ internal abstract class NetworkCluster : IDisposable
     /// <summary>Starts the servers, and waits until the cluster can lose any of them.</summary>
     public abstract Task StartAsync(CancellationToken stop);
 
-    /// <summary>Connects a client on one host to the server of a host.</summary>
-    public abstract Task<IKeyClient> ConnectAsync(NetworkHost from, int host, CancellationToken stop);
+    /// <summary>Connects a client on one host to the server of a host. By default it speaks the Redis protocol.</summary>
+    public virtual async Task<IKeyClient> ConnectAsync(NetworkHost from, int host, CancellationToken stop) => new RespKeyClient(
+        new RespConnection(await from.ConnectAsync(AddressOf(host), Port, stop).ConfigureAwait(false)), waitsForSync: false);
 
     /// <summary>Waits until one of these hosts says that it leads, and returns it.</summary>
     public async Task<int> LeaderAsync(IReadOnlyList<int> among, CancellationToken stop)

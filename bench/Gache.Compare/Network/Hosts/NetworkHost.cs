@@ -55,10 +55,10 @@ internal sealed class NetworkHost : IDisposable
     /// <summary>Throws if hosts cannot be created on this machine.</summary>
     public static void CheckMachine()
     {
-        if (!Environment.IsPrivilegedProcess) throw new CompareException("network needs root to create namespaces. Run it with sudo");
-        if (!File.Exists(TunPath)) throw new CompareException($"network needs {TunPath}, which is missing. Run modprobe tun");
+        if (!Environment.IsPrivilegedProcess) throw new CompareException("this mode needs root to create namespaces. Run it with sudo");
+        if (!File.Exists(TunPath)) throw new CompareException($"this mode needs {TunPath}, which is missing. Run modprobe tun");
         if (Workbench.Find("ip") is null || Workbench.Find("nsenter") is null)
-            throw new CompareException("network needs ip and nsenter. To install them: apt-get install iproute2 util-linux");
+            throw new CompareException("this mode needs ip and nsenter. To install them: apt-get install iproute2 util-linux");
     }
 
     /// <summary>Creates a socket on this host. Any thread may use it afterwards.</summary>
