@@ -112,6 +112,16 @@ public sealed class PeersFileTests
     }
 
     [Fact]
+    public void The_first_peer_is_saved_at_once()
+    {
+        var saved = new MemoryPeerStore();
+        var book = new PeerBook("me:9001", [], saved);
+        book.Refresh([], default, Today, TimeSpan.Zero);
+        book.Refresh([Alive(1)], default, Today, TimeSpan.FromMilliseconds(50));
+        Assert.Equal(new NodeId(1), Assert.Single(saved.Peers).Node);
+    }
+
+    [Fact]
     public void Without_new_or_moved_peers_the_file_is_written_once_an_hour()
     {
         var saved = new MemoryPeerStore();

@@ -114,7 +114,8 @@ internal sealed class PeerBook
     /// <param name="now">The time.</param>
     public void Refresh(IEnumerable<KnownNode> alive, NodeId own, DateTimeOffset utcNow, TimeSpan now)
     {
-        if (now < nextLook) return;
+        // The first peers are saved at once. A new shard that lost power without any would not find the rest of its cluster again.
+        if (now < nextLook && peers.Count > 0) return;
         nextLook = now + LookEvery;
         bool isChanged = now >= nextRefresh;
         KnownNode[] nodes = [.. alive.Where(node => node.Record is not null)];
