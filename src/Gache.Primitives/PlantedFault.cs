@@ -193,6 +193,9 @@ public enum PlantedFault
     /// <summary>A replay from an archive takes a gap in the log for a time without writes.</summary>
     ArchiveGapCountsAsQuiet,
 
+    /// <summary>A voter that was away stays a spare for good, although the shard would be better off with its vote.</summary>
+    RestartCostsVote,
+
     /// <summary>A new leader commits at once, while its predecessor may still hold a lease (breaks P6).</summary>
     LeaseNotAwaited,
 

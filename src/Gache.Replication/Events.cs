@@ -108,4 +108,8 @@ internal static partial class Events
 
     [LoggerMessage(EventId = 194, Level = LogLevel.Warning, Message = "this node cannot look after the files of --keep-log: {Why}")]
     public static partial void PastFailed(this ILogger log, string why);
+
+    [LoggerMessage(EventId = 189, Level = LogLevel.Warning, Message = "this node stops with its vote, because no waiting node ({Waiting}) "
+        + "has taken it. Keep its data directory until gache cluster show lists it as a spare, or start it again")]
+    public static partial void LeavesWithVote(this ILogger logger, string waiting);
 }

@@ -89,6 +89,7 @@ public sealed class World
         if (new RedisWorld(this, random.Fork(), this.options.Plot) is { HasClients: true } redis) Parts.Add(redis);
         if (IsCluster && this.options.HasDisasters) disasters = new Disasters(this, random.Fork(), this.options.Workload);
         if (HasDeaths && !this.options.HasRollouts) deaths = new Deaths(this, random.Fork());
+        if (HasDeaths && !this.options.HasRollouts) Parts.Add(new SettledVoters(this));
         if (ReplicaOptions.Past is not null) Past = new PastMoments(this, random.Fork());
         Network.Sent = SeeSent;
     }

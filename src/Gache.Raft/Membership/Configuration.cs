@@ -14,6 +14,22 @@ public sealed record Member(NodeId Id, string RaftAddress, string ApiAddress)
 
     /// <summary>True for a learner that gets a vote only when the shard needs it, and for an outgoing voter that stays as one.</summary>
     public bool IsSpare { get; init; }
+
+    /// <summary>Tells whether a spare has lost its vote, and may get it back. The core does not use it.</summary>
+    public VoteClaim Claim { get; init; }
+}
+
+/// <summary>The claim of a former voter to its vote. The numbers are a format, from feature level 7 on.</summary>
+public enum VoteClaim : byte
+{
+    /// <summary>The member is a voter or a newcomer, or its claim is settled.</summary>
+    None = 0,
+
+    /// <summary>The member lost its vote by absence. The claim is settled as soon as it is back.</summary>
+    Prompt = 1,
+
+    /// <summary>The member flaps, or had a full disk. The claim is settled when it has been well for a while.</summary>
+    Delayed = 2,
 }
 
 /// <summary>The members of a shard and its voters: one set of voters, or two during a change (joint consensus, thesis §4.3).</summary>
@@ -141,7 +157,7 @@ public sealed class Configuration : IEquatable<Configuration>
 
     /// <summary>Returns the joint configuration that leads from the current voters to <paramref name="voters"/> (thesis §4.3).</summary>
     public Configuration EnterJoint(IReadOnlyCollection<NodeId> voters) => With(
-        Members.Select(m => voters.Contains(m.Id) ? m with { IsSpare = false } : m),
+        Members.Select(m => voters.Contains(m.Id) ? m with { IsSpare = false, Claim = VoteClaim.None } : m),
         voters,
         Voters,
         Learners.Where(l => !voters.Contains(l)));
@@ -176,7 +192,7 @@ public sealed class Configuration : IEquatable<Configuration>
             writer.WriteText(member.ApiAddress);
             if (!hasRepairs) continue;
             writer.WriteText(member.Zone);
-            writer.WriteBoolean(member.IsSpare);
+            writer.WriteByte((byte)(member.IsSpare ? 1 + (byte)member.Claim : 0)); // a boolean, unless there is a claim
         }
 
         if (format != Format) WriteIds(writer, Removed);
@@ -203,7 +219,9 @@ public sealed class Configuration : IEquatable<Configuration>
             byte roles = reader.ReadByte();
             if (roles > 4 || id.IsNone || members.Any(m => m.Id == id)) return false; // a learner cannot be a voter
             var member = new Member(id, reader.ReadText(), reader.ReadText());
-            members.Add(hasRepairs ? member with { Zone = reader.ReadText(), IsSpare = reader.ReadBoolean() } : member);
+            (string zone, int spare) = hasRepairs ? (reader.ReadText(), reader.ReadByte()) : ("", 0);
+            if (spare > 1 + (byte)VoteClaim.Delayed) return false;
+            members.Add(member with { Zone = zone, IsSpare = spare > 0, Claim = (VoteClaim)Math.Max(0, spare - 1) });
             if ((roles & 1) != 0) voters.Add(id);
             if ((roles & 2) != 0) outgoing.Add(id);
             if ((roles & 4) != 0) learners.Add(id);

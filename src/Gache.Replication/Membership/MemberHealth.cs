@@ -53,6 +53,15 @@ internal sealed record MemberHealth(Presence Presence)
     /// <summary>True if it has answered and had disk space for some seconds. Changes that can wait need this, so none flaps.</summary>
     public bool IsSteady { get; init; }
 
+    /// <summary>True if it has been steady for a minute.</summary>
+    public bool IsSteadyForLong { get; init; }
+
+    /// <summary>True if it has regained its vote twice in the last ten minutes.</summary>
+    public bool Flaps { get; init; }
+
+    /// <summary>The limit of its store in bytes; the greatest value if that is not known.</summary>
+    public long MaxMemoryBytes { get; init; } = long.MaxValue;
+
     /// <summary>True if it should not be asked to lead.</summary>
     public bool DeclinesLead { get; init; }
 

@@ -30,7 +30,7 @@ internal sealed class MemberKeeper
         Own = new OwnStanding(core, state.Transport, identity, Peers, pace);
         Silences = new Silences(core);
         Watch = new MemberWatch(state, Peers, Lost, Silences, space);
-        Vote = new OwnVote(state, Watch, space);
+        Vote = new OwnVote(state, Watch, Peers, space);
         Joins = new Joins(core, identity, Peers, Watch, () => state.IsLoading ? new SlotSet() : state.Store.ServedSlots(), level);
         Removal = new MemberRemoval(state, Peers, Lost, Watch);
         Maintenance = new Maintenance(state);
@@ -79,6 +79,7 @@ internal sealed class MemberKeeper
         Peers.Connect();
         Silences.ConfigurationChanged();
         Watch.ConfigurationChanged();
+        Vote.ConfigurationChanged();
         if (core.Configuration.Members.Length > 0) logger.ConfigurationChanged(core.Configuration, core.ConfigurationIndex); // otherwise the configuration is not known yet
     }
 

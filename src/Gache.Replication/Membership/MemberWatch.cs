@@ -10,10 +10,12 @@ internal sealed class MemberWatch(StepState state, KnownPeers peers, LostMembers
 {
     private const long LeastSilentTicks = 200;
     private const long SteadyTicks = 500;
+    private const long LongSteadyTicks = 6_000;
     private const long LeastJoinTicks = 2_000; // a joiner on a busy machine needs a while to start, and would return as a spare
 
     private readonly RaftCore core = state.Core;
     private readonly CatchUp catchUp = new(state.Core);
+    private readonly VoteReturns returns = new(state);
     private readonly long replaceTicks = ReplicaOptions.InTicks(state.Options.ReplaceAfter);
     private readonly Dictionary<NodeId, Answered> answered = []; // only members that have answered a heartbeat of this leadership
     private long fullTick; // when the shard last had enough voters; a lone one gains nothing by a second
@@ -40,6 +42,7 @@ internal sealed class MemberWatch(StepState state, KnownPeers peers, LostMembers
     public void ConfigurationChanged()
     {
         catchUp.Restart();
+        returns.ConfigurationChanged();
         foreach (NodeId node in answered.Keys)
         {
             if (core.Configuration.Find(node) is null) answered.Remove(node);
@@ -103,6 +106,9 @@ internal sealed class MemberWatch(StepState state, KnownPeers peers, LostMembers
             IsDiskFull = (known is not null || member.Id == core.Id) && space.IsLowAt(member.Id),
             HasMetAllVoters = isLearner && known?.CaughtUpTick is { } since && HaveVotersAnswered(since),
             IsSteady = known?.Tick - known?.SteadyTick >= SteadyTicks,
+            IsSteadyForLong = known?.Tick - known?.SteadyTick >= LongSteadyTicks,
+            Flaps = returns.Flaps(member.Id),
+            MaxMemoryBytes = space.LimitAt(member.Id),
             DeclinesLead = ConditionOf(member.Id) != MemberCondition.Serves,
             HasSpareOption = peers.ProcessOf(member.Id)?.IsSpare ?? member.IsSpare,
             Priority = peers.PriorityOf(member.Id),

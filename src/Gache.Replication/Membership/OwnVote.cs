@@ -5,9 +5,13 @@ using Gache.Replication.Space;
 namespace Gache.Replication.Membership;
 
 /// <summary>Lets this node wait for its place when it is new, and for a successor when it stops (P17). Owned by the step.</summary>
-internal sealed class OwnVote(StepState state, MemberWatch watch, SpaceWatch space)
+internal sealed class OwnVote(StepState state, MemberWatch watch, KnownPeers peers, SpaceWatch space)
 {
+    /// <summary>A former voter waits so long for the decision on its vote. Then it is ready without it.</summary>
+    private const long ClaimTicks = 1_500;
+
     private readonly RaftCore core = state.Core;
+    private long? claimTick; // since when the configuration has a prompt claim of this node
     private bool hasPlace;
     private int checkedSize;
     private long awaitUntilTick;
@@ -17,15 +21,26 @@ internal sealed class OwnVote(StepState state, MemberWatch watch, SpaceWatch spa
         (hasPlace || IsPlaced) && !MissesVote ? null
         : space.IsOwnLow ? "this node has no vote, and its disk has too little free space for the data. Give it a larger disk"
         : !space.HasOwnMemoryForData ? "this node has no vote, and too little memory for the data. Give it a larger --max-memory"
+        : AwaitsClaim ? "this node waits to get its vote back. Stop no other node of its shard yet"
         : state.Identity.IsSpare ? "this spare waits until all voters answer, or until it has replaced a silent one after --replace-after"
         : "this node waits for its vote, or until all voters answer. Stop no other node of its shard yet";
 
-    private bool IsPlaced =>
-        !core.IsConfigurationChanging && (core.Configuration.IsVoter(core.Id) || core.Configuration.Find(core.Id) is { IsSpare: true });
+    private bool AwaitsClaim => state.NowTick - claimTick < ClaimTicks;
+
+    private bool IsPlaced => !core.IsConfigurationChanging && !AwaitsClaim
+        && (core.Configuration.IsVoter(core.Id) || core.Configuration.Find(core.Id) is { IsSpare: true });
 
     /// <summary>True for a waiting node that has not taken a silent voter's place. It may have become unfit since it was ready.</summary>
     private bool MissesVote =>
         core.Configuration.IsLearner(core.Id) && !state.Identity.IsSpare && core.Configuration.Voters.Any(watch.IsSilent);
+
+    /// <summary>Handles a change of the configuration in force. A node that has lost its vote must get its place anew.</summary>
+    public void ConfigurationChanged()
+    {
+        bool hasClaim = core.Configuration.Find(core.Id) is { Claim: VoteClaim.Prompt };
+        if (hasClaim && claimTick is null) hasPlace = false;
+        claimTick = hasClaim ? claimTick ?? state.NowTick : null;
+    }
 
     /// <summary>Notes this node's place in a committed configuration.</summary>
     public void Tick()
@@ -47,7 +62,26 @@ internal sealed class OwnVote(StepState state, MemberWatch watch, SpaceWatch spa
     public void AwaitRelease(TaskCompletionSource done, long untilTick)
     {
         bool isNeeded = core.Configuration.IsVoter(core.Id) || core.IsConfigurationChanging;
-        if (!isNeeded || state.NowTick >= Math.Min(untilTick, awaitUntilTick) || state.IsStopping) done.TrySetResult();
-        else state.AtNextTick(() => AwaitRelease(done, untilTick));
+        if (isNeeded && state.NowTick < Math.Min(untilTick, awaitUntilTick) && !state.IsStopping)
+        {
+            state.AtNextTick(() => AwaitRelease(done, untilTick));
+            return;
+        }
+
+        if (isNeeded) WarnIfSuccessorsWait();
+        done.TrySetResult();
+    }
+
+    /// <summary>An operator who has started successors expects them to vote, and may delete this node's disk next.</summary>
+    private void WarnIfSuccessorsWait()
+    {
+        string[] waiting =
+        [
+            .. core.Configuration.Members
+                .Where(member => core.Configuration.IsLearner(member.Id) && member.Claim == VoteClaim.None)
+                .Where(member => peers.ProcessOf(member.Id) is not { IsSpare: true })
+                .Select(static member => member.ApiAddress),
+        ];
+        if (waiting.Length > 0) state.Logger.LeavesWithVote(string.Join(", ", waiting));
     }
 }

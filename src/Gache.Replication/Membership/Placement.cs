@@ -21,6 +21,9 @@ public static class Placement
     internal static bool OutlivesAnyZone(IReadOnlyCollection<Member> voters) =>
         voters.CountBy(ZoneOf).All(zone => voters.Count - zone.Value > voters.Count / 2);
 
+    /// <summary>Returns the number of these voters that the loss of one zone may take.</summary>
+    internal static int LargestZone(IEnumerable<Member> voters) => voters.CountBy(ZoneOf).Max(static zone => zone.Value);
+
     /// <summary>Returns how many more machines may fail, whichever they are, while a majority of the voters stays alive.</summary>
     /// <remarks>If all members share one host, as on a laptop, each counts as a machine.</remarks>
     internal static int FailuresTolerated(Configuration configuration, Func<NodeId, bool> isAlive)

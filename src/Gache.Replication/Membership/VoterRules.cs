@@ -52,12 +52,18 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
     private IEnumerable<Member> Candidates =>
         Learners.Where(one => Of(one).CanVote || (one.IsSpare && Planted.Is(PlantedFault.RemovedBeforeSuccessorCaughtUp)));
 
+    /// <summary>The former voter whose claim is due. As for a joiner, all voters must have answered, because it is ready next.</summary>
+    private Member? Claimant => Candidates.FirstOrDefault(one =>
+        (one.Claim == VoteClaim.Prompt || (one.Claim == VoteClaim.Delayed && Of(one).IsSteadyForLong))
+        && Of(one) is { HasMetAllVoters: true, IsDiskFull: false }
+        && CountCaughtUp(Present.Voters) == Present.Voters.Length);
+
     /// <summary>Returns the most urgent change, or null if none is due or possible.</summary>
     public VoterChange? Next()
     {
         if (!HasSpares) return SwapAtOneAddress() ?? Promote(Candidates.FirstOrDefault());
         return StateSize() ?? SwapAtOneAddress() ?? ReleaseVoter() ?? FillVacancy() ?? PlaceJoiner()
-            ?? FitVotersAndSize() ?? DropLearner() ?? SpreadOverZones();
+            ?? SettleClaim() ?? FitVotersAndSize() ?? DropLearner() ?? SpreadOverZones();
     }
 
     /// <summary>Returns the voter that should lead in place of <see cref="Leader"/>, or null.</summary>
@@ -65,6 +71,7 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
     {
         if (Present.Find(Leader) is not { } own) return null;
         bool mustGo = HasSpares && Of(own).ShouldLoseVote && Release(own) is not null;
+        mustGo |= IsSizeStated && Claimant is { } claimant && FindWorseVoter(claimant) == own;
         return Voters
             .Where(one => Of(one) is { Presence: Presence.CaughtUp, IsSteady: true, DeclinesLead: false, ShouldLoseVote: false })
             .Where(one => mustGo || Of(one).Priority > Of(own).Priority)
@@ -109,15 +116,53 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
         if (Of(voter).Presence == Presence.Silent && Planted.Is(PlantedFault.SilentVoterKeepsItsVote)) return null;
         bool isRepair = Of(voter).Presence != Presence.Stopping;
         int others = CountCaughtUp(Present.Voters.Remove(voter.Id));
+        Member leaving = voter with { Claim = ClaimOf(voter) };
         if (others >= WantedVoters || (MayDrop(voter) && Planted.Is(PlantedFault.RemovedWithoutSuccessor)))
         {
             string result = MayDrop(voter) ? "is dropped" : "loses its vote";
-            return new(Without(voter), $"voter {Describe(voter)} and {result}, because {others} other voters are up to date", isRepair);
+            return new(Without(leaving), $"voter {Describe(voter)} and {result}, because {others} other voters are up to date", isRepair);
         }
 
         if (Choose(Candidates.Where(one => MaySucceed(one, voter)), voter) is not { } successor) return null;
         string kind = Of(successor).HasSpareOption ? "spare" : "successor";
-        return new(Without(voter, successor), $"voter {Describe(voter)}, so {kind} {Name(successor)} takes its place", isRepair);
+        return new(Without(leaving, successor), $"voter {Describe(voter)}, so {kind} {Name(successor)} takes its place", isRepair);
+    }
+
+    private VoteClaim ClaimOf(Member voter) =>
+        Level < FeatureLevels.Seventh || Of(voter).NeverVotes || Planted.Is(PlantedFault.RestartCostsVote) ? VoteClaim.None
+        : Of(voter) is { Presence: >= Presence.Stopping, Flaps: false } ? VoteClaim.Prompt
+        : VoteClaim.Delayed;
+
+    /// <summary>
+    /// Gives a former voter its vote back, or ends its claim. A newcomer has none: if it took the votes of living members, an aborted
+    /// rollout would take the majority with it.
+    /// </summary>
+    private VoterChange? SettleClaim()
+    {
+        if (Claimant is not { } claimant) return null;
+        if (!IsSizeStated && !Of(claimant).HasSpareOption) return Promote(claimant)! with { Reason = $"node {Name(claimant)} votes again" };
+        if (FindWorseVoter(claimant) is not { } worse) return MarkAsSpare(claimant with { Claim = VoteClaim.None });
+        if (worse.Id == Leader) return null;
+        return new(Without(worse, claimant), $"node {Name(claimant)} takes its vote back from {Name(worse)}, because it fits better");
+    }
+
+    /// <summary>Returns the voter whose swap with a former one improves the shard most; null if no swap does.</summary>
+    /// <remarks>Zones count first, then the smallest memory, which limits the data, and then priority.</remarks>
+    private Member? FindWorseVoter(Member claimant)
+    {
+        if (Of(claimant).HasSpareOption) return null;
+        double memory = Voters.Min(one => Of(one).MaxMemoryBytes);
+        return (
+            from voter in Voters
+            let after = Voters.Where(one => one != voter).Append(claimant).ToArray()
+            let memoryAfter = (double)after.Min(one => Of(one).MaxMemoryBytes)
+            let gain = (
+                Zones: Placement.LargestZone(Voters) - Placement.LargestZone(after),
+                Memory: memoryAfter >= 1.25 * memory ? 1 : memory >= 1.25 * memoryAfter ? -1 : 0,
+                Priority: Of(claimant).Priority - Of(voter).Priority)
+            where gain.CompareTo((0, 0, 0)) > 0
+            orderby gain descending, voter.Id == Leader
+            select voter).FirstOrDefault();
     }
 
     private bool MaySucceed(Member learner, Member voter)

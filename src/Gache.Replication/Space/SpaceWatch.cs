@@ -144,6 +144,9 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     public bool HasReportOf(NodeId follower) =>
         reports.GetValueOrDefault(follower) is { MaxMemoryBytes: > 0 } report && report.AppliedIndex >= limitIndex;
 
+    /// <summary>Returns the limit of a member's store in bytes; the greatest value if it has not reported the present one.</summary>
+    public long LimitAt(NodeId member) => member == core.Id ? OwnLimitBytes : LimitOf(reports.GetValueOrDefault(member));
+
     /// <summary>Returns true if the disk of a member is nearly full.</summary>
     public bool IsLowAt(NodeId member) => member == core.Id ? IsOwnLow : reports.GetValueOrDefault(member).IsSpaceLow;
 

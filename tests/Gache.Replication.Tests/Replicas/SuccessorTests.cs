@@ -53,7 +53,89 @@ public sealed class SuccessorTests : IDisposable
 
         dead.Start();
         room.Tick(2 * FiveSeconds);
-        Assert.Equal((true, null), (Present.IsLearner(dead.Node), dead.Replica.Status.Unplaced));
+        Assert.Equal((voters > 0, null), (Present.IsLearner(dead.Node), dead.Replica.Status.Unplaced));
+    }
+
+    [Fact]
+    public void Five_nodes_have_five_votes_after_a_removal_a_restart_and_a_join()
+    {
+        Use(Room.OfVoters(5));
+        room.Tick(100);
+        Seat dead = Follower;
+        dead.Kill();
+        Assert.True(room.Answered(room.Leader.Replica.RemoveMemberAsync(dead.Node)).IsDone);
+        Restart(Follower);
+        AddReady();
+        room.Tick(100);
+        Assert.Equal((5, 5), (Present.Voters.Length, Present.Size));
+    }
+
+    [Theory]
+    [InlineData("zone", false, true)]
+    [InlineData("memory", false, true)]
+    [InlineData("memory", true, true)]
+    [InlineData("priority", false, true)]
+    [InlineData("priority", true, true)]
+    [InlineData("a little memory", false, false)]
+    [InlineData("nothing", false, false)]
+    public void A_restarted_voter_has_its_vote_back_when_it_is_ready_if_the_waiting_node_is_worse(string lack, bool leads, bool isBack)
+    {
+        foreach (Seat seat in room.Seats)
+        {
+            (seat.Zone, seat.Options) = (seat.ApiAddress, seat.Options with { MaxStoreBytes = 100 << 20 });
+            Restart(seat);
+        }
+
+        Seat voter = Follower;
+        Seat waiting = Add(seat =>
+        {
+            (seat.Voters, seat.Zone) = (3, lack == "zone" ? room.Leader.Zone : voter.Zone);
+            seat.Options = seat.Options with { MaxStoreBytes = lack switch { "memory" => 50, "a little memory" => 90, _ => 100 } << 20 };
+            if (lack == "priority") seat.Priority = 0;
+        });
+        room.Tick(FiveSeconds);
+        voter.Kill();
+        room.Tick(FiveSeconds);
+        Assert.True(Present.IsVoter(waiting.Node));
+        if (leads) room.Answered(room.Leader.Replica.TransferLeadershipAsync(waiting.Node));
+
+        StartUntilReady(voter);
+
+        Assert.Equal((isBack, 3, false), (Present.IsVoter(voter.Node), Present.Voters.Length, Present.IsJoint));
+        Assert.All(Present.Members, static member => Assert.Equal(VoteClaim.None, member.Claim));
+    }
+
+    [Fact]
+    public void A_better_newcomer_takes_no_vote_from_a_living_member()
+    {
+        Seat better = Add(static seat => (seat.Voters, seat.Priority) = (3, 9));
+        room.Tick(20 * FiveSeconds);
+        Assert.True(Present.IsLearner(better.Node));
+    }
+
+    [Fact]
+    public void A_voter_that_flaps_is_ready_at_once_and_gets_its_vote_back_after_a_steady_minute()
+    {
+        Add(static seat => (seat.Voters, seat.Priority) = (3, 0));
+        room.Tick(100);
+        Seat flapping = Follower;
+        foreach (bool isBack in (bool[])[true, true, false])
+        {
+            Assert.InRange(Restart(flapping), 0, 100);
+            Assert.Equal(isBack, Present.IsVoter(flapping.Node));
+        }
+
+        room.Tick(13 * FiveSeconds);
+        Assert.True(Present.IsVoter(flapping.Node));
+    }
+
+    [Fact]
+    public void Below_level_seven_the_configuration_has_no_claim()
+    {
+        Use(Room.OfVoters(4, level: FeatureLevels.Sixth));
+        Follower.Kill();
+        room.Tick(FiveSeconds);
+        Assert.Equal(VoteClaim.None, Assert.Single(Present.Members, static member => member.IsSpare).Claim);
     }
 
     [Fact]
@@ -243,6 +325,22 @@ public sealed class SuccessorTests : IDisposable
         Seat added = Add(seat => seat.Voters = voters);
         room.Until("it is ready", () => added.Replica.Status.Unplaced is null);
         return added;
+    }
+
+    /// <summary>Kills a node for five seconds. Returns the number of ticks from its start until it is ready.</summary>
+    private int Restart(Seat seat)
+    {
+        seat.Kill();
+        room.Tick(FiveSeconds);
+        return StartUntilReady(seat);
+    }
+
+    private int StartUntilReady(Seat seat)
+    {
+        int ticks = 0;
+        seat.Start();
+        room.Until("it is ready", () => ++ticks > 0 && seat.Replica.Status is { HasCaughtUp: true, Unplaced: null }, 4 * FiveSeconds);
+        return ticks;
     }
 
     /// <summary>Stops nodes as SIGTERM does. Returns the number of ticks until the last one has ended.</summary>

@@ -21,6 +21,7 @@ public sealed class VoterRulesTests
         (Place.Joiner, Well with { IsFit = false }),
         (Place.Joiner, Well with { Presence = Presence.Behind }),
         (Place.Spare, Well),
+        (Place.Claimant, Well with { Priority = 9 }),
         (Place.Spare, Well with { Presence = Presence.Stopping }),
         (Place.Spare, Well with { HasSpareOption = true }),
         (Place.Spare, Well with { HasSpareOption = true, Priority = 0 }),
@@ -31,6 +32,7 @@ public sealed class VoterRulesTests
         Voter,
         Joiner,
         Spare,
+        Claimant,
     }
 
     [Theory]
@@ -118,7 +120,13 @@ public sealed class VoterRulesTests
     private static VoterRules RulesOf((Place Place, MemberHealth Health)[] followers, int size, bool isStated)
     {
         (Place Place, MemberHealth Health)[] all = [(Place.Voter, Well), .. followers];
-        Member[] members = [.. all.Select((one, i) => Members[i] with { IsSpare = one.Place == Place.Spare })];
+        Member[] members =
+        [
+            .. all.Select((one, i) => Members[i] with
+            {
+                IsSpare = one.Place >= Place.Spare, Claim = one.Place == Place.Claimant ? VoteClaim.Prompt : VoteClaim.None,
+            }),
+        ];
         NodeId[] ids = [.. members.Select(member => member.Id)], voters = [.. ids.Where((_, i) => all[i].Place == Place.Voter)];
         var present = new Configuration(members, voters, learners: ids.Except(voters));
         present = isStated ? present.WithStatedSize(size) : present.WithSize(size);

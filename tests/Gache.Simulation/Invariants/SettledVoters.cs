@@ -1,0 +1,61 @@
+using Gache.Primitives;
+using Gache.Raft.Log;
+using Gache.Raft.Membership;
+using Gache.Simulation.Nodes;
+using Gache.Simulation.Shards;
+using Gache.Store.Commands;
+
+namespace Gache.Simulation.Invariants;
+
+/// <summary>When all is calm, no swap is due, and the voters stay. Without a stated size, no absence has cost a member its vote.</summary>
+internal sealed class SettledVoters(World world) : IWorldPart
+{
+    private static readonly TimeSpan PollEvery = TimeSpan.FromMilliseconds(100);
+    private static readonly TimeSpan Rest = TimeSpan.FromSeconds(6);
+
+    private readonly HashSet<NodeId> formerVoters = []; // they have voted at level 7, and were not dropped since
+    private TimeSpan changedAt;
+
+    /// <inheritdoc/>
+    public int Judged => formerVoters.Count;
+
+    /// <inheritdoc/>
+    public bool IsIdle => world.Scheduler.Now - changedAt >= Rest && world.Shards.TrueForAll(IsSettled);
+
+    /// <inheritdoc/>
+    public void Begin() => world.Scheduler.After(PollEvery, () =>
+    {
+        foreach (Machine leader in world.Machines.Where(static one => one.IsLeader))
+        {
+            if (leader.Run is { Core: { IsConfigurationChanging: false } core, Store.FeatureLevel: >= FeatureLevels.Seventh }
+                && core.Term == leader.Shard.LastLedTerm)
+            {
+                formerVoters.UnionWith(core.Configuration.Voters);
+            }
+        }
+
+        Begin();
+    });
+
+    /// <inheritdoc/>
+    public void SeeProposal(in Entry entry)
+    {
+        if (entry.Kind != EntryKind.Configuration) return;
+        changedAt = world.Scheduler.Now;
+        formerVoters.ExceptWith(Configuration.Decode(entry.Payload.Span).Dropped);
+    }
+
+    /// <inheritdoc/>
+    public void Stop()
+    {
+        // It has no clients.
+    }
+
+    private bool IsSettled(SimulatedShard shard)
+    {
+        if (shard.Leader?.Run?.Core?.Configuration is not { } present) return false;
+        bool hasLostVote = !present.IsSizeStated && shard.Machines.Exists(
+            machine => machine is { IsSpare: false, Folder.Node: var node } && formerVoters.Contains(node) && !present.IsVoter(node));
+        return !hasLostVote && present.Members.All(static member => member.Claim == VoteClaim.None);
+    }
+}
