@@ -14,15 +14,19 @@ internal sealed class ClockNotes(StepState state, Action<ClockNote> save)
 {
     private const long EveryTicks = 1_000;
 
-    private ulong savedTerm;
+    private (ulong Term, bool HasLed) saved;
     private long savedTick;
 
     /// <summary>Saves a note for each new leader, and every ten seconds while a record has a TTL.</summary>
     public void SaveIfDue()
     {
         bool isTimeDue = state.Since(savedTick) >= EveryTicks && !state.IsLoading && state.Store.NextDueMilliseconds != ulong.MaxValue;
-        if (state.Clock.HeardTerm == savedTerm && !isTimeDue) return;
-        (savedTerm, savedTick) = (state.Clock.HeardTerm, state.NowTick);
+
+        // A new leader saves twice, because the log that it applies may move its clock on.
+        ulong term = state.Clock.HeardTerm;
+        (ulong, bool) now = (term, saved == (term, true) || (state.IsLeader && state.IsTermApplied));
+        if (now == saved && !isTimeDue) return;
+        (saved, savedTick) = (now, state.NowTick);
         if (state.Clock.Note is { } note) state.WriteInBackground(() => save(note));
     }
 }
