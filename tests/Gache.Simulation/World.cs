@@ -370,7 +370,8 @@ public sealed class World
             return;
         }
 
-        if (!Parts.TrueForAll(part => RunUntil(() => part.IsIdle, options.MostHealing, $"{part.GetType().Name} does not end"))) return;
+        TimeSpan mostEnding = options.MostHealing + (HasDeaths ? TimeSpan.FromMinutes(1) : TimeSpan.Zero); // a voter that flaps waits
+        if (!Parts.TrueForAll(part => RunUntil(() => part.IsIdle, mostEnding, $"{part.GetType().Name} does not end"))) return;
         foreach (Banker banker in bankers) banker.LookAgain();
         if (!RunUntil(() => bankers.TrueForAll(b => b.IsIdle), options.MostHealing, "a last look does not end")) return;
         var last = new FinalReads(this, random.Fork(), options.Workload);

@@ -68,7 +68,8 @@ internal sealed class OwnVote(StepState state, MemberWatch watch, KnownPeers pee
             return;
         }
 
-        if (isNeeded) WarnIfSuccessorsWait();
+        bool mayStillVote = core.Configuration.Find(core.Id) is not { IsSpare: true, Claim: VoteClaim.None };
+        if (isNeeded && mayStillVote) WarnIfSuccessorsWait();
         done.TrySetResult();
     }
 
@@ -78,7 +79,7 @@ internal sealed class OwnVote(StepState state, MemberWatch watch, KnownPeers pee
         string[] waiting =
         [
             .. core.Configuration.Members
-                .Where(member => core.Configuration.IsLearner(member.Id) && member.Claim == VoteClaim.None)
+                .Where(member => member.Id != core.Id && core.Configuration.IsLearner(member.Id) && member.Claim == VoteClaim.None)
                 .Where(member => peers.ProcessOf(member.Id) is not { IsSpare: true })
                 .Select(static member => member.ApiAddress),
         ];

@@ -74,7 +74,7 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
         mustGo |= IsSizeStated && Claimant is { } claimant && FindWorseVoter(claimant) == own;
         return Voters
             .Where(one => Of(one) is { Presence: Presence.CaughtUp, IsSteady: true, DeclinesLead: false, ShouldLoseVote: false })
-            .Where(one => mustGo || Of(one).Priority > Of(own).Priority)
+            .Where(one => mustGo || (Of(one).Priority > Of(own).Priority && !MustYield(one)))
             .MaxBy(one => Of(one).Priority);
     }
 
@@ -146,23 +146,28 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
         return new(Without(worse, claimant), $"node {Name(claimant)} takes its vote back from {Name(worse)}, because it fits better");
     }
 
+    /// <summary>Returns true if a former voter will take this one's vote. With the lead, it would only have to hand that back.</summary>
+    private bool MustYield(Member voter) =>
+        IsSizeStated && Candidates.Any(one => one.Claim != VoteClaim.None && FindWorseVoter(one) == voter);
+
     /// <summary>Returns the voter whose swap with a former one improves the shard most; null if no swap does.</summary>
     /// <remarks>Zones count first, then the smallest memory, which limits the data, and then priority.</remarks>
     private Member? FindWorseVoter(Member claimant)
     {
         if (Of(claimant).HasSpareOption) return null;
-        double memory = Voters.Min(one => Of(one).MaxMemoryBytes);
+        (long smallest, long own) = (Voters.Min(one => Of(one).MaxMemoryBytes), Of(claimant).MaxMemoryBytes);
         return (
             from voter in Voters
-            let after = Voters.Where(one => one != voter).Append(claimant).ToArray()
-            let memoryAfter = (double)after.Min(one => Of(one).MaxMemoryBytes)
+            let isSmallest = !IsLarger(Of(voter).MaxMemoryBytes, than: smallest) // there may be two, and each needs a swap
             let gain = (
-                Zones: Placement.LargestZone(Voters) - Placement.LargestZone(after),
-                Memory: memoryAfter >= 1.25 * memory ? 1 : memory >= 1.25 * memoryAfter ? -1 : 0,
+                Zones: Placement.LargestZone(Voters) - Placement.LargestZone(Voters.Where(one => one != voter).Append(claimant)),
+                Memory: IsLarger(smallest, than: own) ? -1 : isSmallest && IsLarger(own, than: Of(voter).MaxMemoryBytes) ? 1 : 0,
                 Priority: Of(claimant).Priority - Of(voter).Priority)
             where gain.CompareTo((0, 0, 0)) > 0
             orderby gain descending, voter.Id == Leader
             select voter).FirstOrDefault();
+
+        static bool IsLarger(long bytes, long than) => bytes >= 1.25 * than;
     }
 
     private bool MaySucceed(Member learner, Member voter)

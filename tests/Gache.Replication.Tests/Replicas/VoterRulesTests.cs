@@ -74,6 +74,24 @@ public sealed class VoterRulesTests
         Assert.Null((rules with { Present = next }).Next());
     }
 
+    [Fact]
+    public void Two_former_voters_take_their_votes_back_from_two_small_nodes()
+    {
+        MemberHealth small = Well with { MaxMemoryBytes = 1 << 30 }, large = Well with { MaxMemoryBytes = 8L << 30 };
+        VoterRules rules =
+            RulesOf([(Place.Voter, small), (Place.Voter, small), (Place.Claimant, large), (Place.Claimant, large)], 3, isStated: true);
+        while ((rules = WithAnswers(rules)).Next() is { } change) rules = rules with { Present = change.Next.LeaveJoint() };
+        Assert.Equal([Members[0].Id, Members[3].Id, Members[4].Id], rules.Present.Voters.AsEnumerable());
+    }
+
+    [Fact]
+    public void A_voter_that_must_yield_its_vote_does_not_get_the_lead_for_its_priority()
+    {
+        MemberHealth preferred = Well with { MaxMemoryBytes = 1 << 30, Priority = 9 };
+        VoterRules rules = RulesOf([(Place.Voter, preferred), (Place.Voter, Well), (Place.Claimant, Well)], 3, isStated: true);
+        Assert.Null(rules.FindBetterLeader());
+    }
+
     private static void Check(string? fault, VoterRules rules, int[] states)
     {
         if (fault is not null) Assert.Fail($"{fault}: from the states {string.Join(' ', states)}, at {rules.Present}");
