@@ -20,8 +20,11 @@ internal sealed class ReleasedProgram
     /// <summary>The name of the fourth released version, 0.2.0. It has large commands and settings.</summary>
     public const string Fourth = "2630461";
 
-    /// <summary>The name of the latest released version, 0.3.0. Only the long form <see cref="OlderVersions"/> builds the others.</summary>
-    public const string Latest = "b4e37f7";
+    /// <summary>The name of the fifth released version, 0.3.0. It has spares, zones and a kept past.</summary>
+    public const string Fifth = "b4e37f7";
+
+    /// <summary>The name of the latest released version, 0.4.0. Only the long form <see cref="OlderVersions"/> builds the others.</summary>
+    public const string Latest = "f12d370";
 
     private static readonly ReleasedProgram[] All =
     [
@@ -30,6 +33,7 @@ internal sealed class ReleasedProgram
         new("263a64db5c18fb6f4493aa68538a85c4cf5e6b51", FeatureLevels.Third, "src/Gache.Cli"),
         new("2630461781ca31612faffdff27cc48faa1359ac2", FeatureLevels.Fourth, "src/Gache.Cli"),
         new("b4e37f7b2eb9caf4a83e15156df9a987e7715c8e", FeatureLevels.Fifth, "src/Gache.Cli"),
+        new("f12d37043347352a5f7a67f66fe5ee608d6d250b", FeatureLevels.Sixth, "src/Gache.Cli"),
     ];
 
     private static readonly string[] Sources =

@@ -29,6 +29,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [InlineData(ReleasedProgram.Second)]
     [InlineData(ReleasedProgram.Third)]
     [InlineData(ReleasedProgram.Fourth)]
+    [InlineData(ReleasedProgram.Fifth)]
     [InlineData(ReleasedProgram.Latest)]
     public Task A_node_by_itself(string version) => OpensWholeAsync(version, "one", [Node(1)]);
 
@@ -37,6 +38,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.Second)]
     [ThoroughData(ReleasedProgram.Third)]
     [ThoroughData(ReleasedProgram.Fourth)]
+    [ThoroughData(ReleasedProgram.Fifth)]
     [ThoroughData(ReleasedProgram.Latest)]
     public async Task Three_nodes_of_one_shard(string version)
     {
@@ -51,6 +53,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.Second)]
     [ThoroughData(ReleasedProgram.Third)]
     [ThoroughData(ReleasedProgram.Fourth)]
+    [ThoroughData(ReleasedProgram.Fifth)]
     [InlineData(ReleasedProgram.Latest)]
     public Task Three_shards_of_one_node(string version)
     {
@@ -67,6 +70,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.Second)]
     [ThoroughData(ReleasedProgram.Third)]
     [ThoroughData(ReleasedProgram.Fourth)]
+    [ThoroughData(ReleasedProgram.Fifth)]
     [InlineData(ReleasedProgram.Latest)]
     public async Task A_backup_of_three_shards(string version)
     {
@@ -88,8 +92,8 @@ public sealed class ReleasedFolderTests : IDisposable
     public async Task A_shard_with_a_spare_zones_users_and_a_past()
     {
         using TcpListener turn = await Wait.ForAsync("no other run has the addresses", TakeTurn, TimeSpan.FromMinutes(9));
-        ReleasedFiles.Unpack(ReleasedProgram.Latest, "spare", folder);
-        using JsonDocument notes = Read(ReleasedProgram.Latest, "spare.json");
+        ReleasedFiles.Unpack(ReleasedProgram.Fifth, "spare", folder);
+        using JsonDocument notes = Read(ReleasedProgram.Fifth, "spare.json");
         await using Node first = Member(1, "a"), second = Member(2, "b"), third = Member(3, "c"), spare = Member(4, "c", "--spare");
         Node[] nodes = [first, second, third, spare];
         string[] asOwner = ["--at", first.Api, "--as", "cluster.key"];
@@ -129,6 +133,27 @@ public sealed class ReleasedFolderTests : IDisposable
             string found = string.Join(", ", members.Order(StringComparer.Ordinal));
             return found.Replace("leader", "voter", StringComparison.Ordinal) == expected;
         });
+    }
+
+    /// <summary>A node with the ACL user <c>Shop</c> has written the folder and its archive. One key changed near the end.</summary>
+    [Theory]
+    [InlineData("data", null, "after")]
+    [InlineData("restored", null, "after")]
+    [ThoroughData("restored", "2027-01-02T03:14:19Z", "before")]
+    public async Task An_archive_and_its_folder_with_an_ACL_user(string data, string? moment, string state)
+    {
+        ReleasedFiles.Unpack(ReleasedProgram.Latest, "archive", folder);
+        string[] asOf = moment is null ? [] : ["--as-of", moment];
+        if (data == "restored") await RunAsync(ServerBinary.Cli, ["restore", "archive", "--raft-dir", data, .. asOf]);
+        await using var node = new Node("node", folder[data], null) { HasRaft = false, From = folder.Path };
+        await node.StartReadyAsync();
+
+        await HasAllOfRedisAsync(node, ReleasedProgram.Latest, "archive");
+        using RespClient shop = await RespClient.OpenAsync(node.Port);
+        Assert.Equal("OK", await shop.RepeatAsync("AUTH", "Shop", "secret"));
+        Assert.Equal($"\"{state}\"", await shop.RepeatAsync("GET", "shop:state"));
+        Assert.StartsWith("-NOPERM", await shop.AskLineAsync("DEL shop:state"), StringComparison.Ordinal);
+        Assert.StartsWith("-NOPERM", await shop.AskLineAsync("GET early:number"), StringComparison.Ordinal);
     }
 
     public void Dispose() => folder.Dispose();

@@ -47,6 +47,7 @@ public sealed partial class UpgradeTests
 
     [Theory]
     [InlineData(ReleasedProgram.Latest)]
+    [OlderVersionsData(ReleasedProgram.Fifth)]
     [OlderVersionsData(ReleasedProgram.Fourth)]
     [OlderVersionsData(ReleasedProgram.Third)]
     [OlderVersionsData(ReleasedProgram.Second)]
@@ -59,6 +60,40 @@ public sealed partial class UpgradeTests
         await users.CreateAsync(shard.Nodes);
         await shard.VotersAsync(shard.Nodes.Count);
         await ChangeThereAndBackAsync(shard, released, users);
+    }
+
+    /// <summary>0.4.0 knows neither <c>--redis-reads</c> nor <c>--count-downtime</c>. It must keep their settings unread.</summary>
+    [ThoroughFact]
+    public async Task A_shard_takes_the_Redis_profile_node_by_node_and_a_released_node_follows_it_without_an_alarm()
+    {
+        var released = ReleasedProgram.Named(ReleasedProgram.Latest);
+        string[] known = [.. Shard.Steady, "--redis-mode", "standalone", "--redis-flush"];
+        await using Shard shard = await released.StartAsync(() => Shard.StartAsync(3, known));
+        foreach (Node node in shard.Nodes)
+        {
+            Assert.Equal(0, await node.StopAsync());
+            node.More = ["--profile", "redis"];
+            await node.StartReadyAsync();
+            await RaisesNoAlarmAsync();
+        }
+
+        Node last = shard.Nodes[^1];
+        string stored = Path.Combine(last.Folder, "options");
+        await Wait.UntilAsync("the lease is the cluster's option", async () =>
+            (await File.ReadAllLinesAsync(stored, TestContext.Current.CancellationToken)).Contains("--redis-reads"));
+        Assert.Equal(0, await last.StopAsync());
+        last.More = [];
+        await released.StartReadyAsync(last);
+        await LeadAsync(shard, last);
+        await shard.WriteAsync(last, "a", "of the released leader");
+
+        Assert.Equal("of the released leader", await shard.ReadAsync(shard.First, "a"));
+        await RaisesNoAlarmAsync();
+
+        async Task RaisesNoAlarmAsync()
+        {
+            foreach (Node node in shard.Nodes) Assert.False(await node.HasAlarmAsync("options-differ"), node.Name);
+        }
     }
 
     /// <summary>
@@ -103,6 +138,7 @@ public sealed partial class UpgradeTests
     [OlderVersionsData(ReleasedProgram.Second, true)]
     [OlderVersionsData(ReleasedProgram.Third, true)]
     [OlderVersionsData(ReleasedProgram.Fourth, true)]
+    [OlderVersionsData(ReleasedProgram.Fifth, true)]
     [ThoroughData(ReleasedProgram.Latest, true)]
     public async Task Slots_move_between_nodes_of_a_released_and_the_present_version_under_load(string version, bool hasUsers)
     {

@@ -101,11 +101,11 @@ public sealed class BadConnectionTests
         using var newer = new RawPeer(a);
         newer.Send(PreambleEnvelope.Seal(PreambleEnvelope.DiallerMagic, w =>
         {
-            w.WriteUInt16(7);
-            w.WriteUInt16(9);
-            w.WriteText("whatever version 7 says here");
+            w.WriteUInt16(Preamble.MaxVersion + 1);
+            w.WriteUInt16(99);
+            w.WriteText("whatever the next version says here");
         }));
         Peer.Until(() => a.Log.Lines.Any(l => l.Event == RefusedStranger), "it is refused");
-        Assert.Contains("versions 7 to 9", a.Log.Lines.First(l => l.Event == RefusedStranger).Line);
+        Assert.Contains($"versions {Preamble.MaxVersion + 1} to 99", a.Log.Lines.First(l => l.Event == RefusedStranger).Line);
     }
 }
