@@ -80,6 +80,22 @@ public sealed class HelpTests
         Assert.Equal((0, expected), (said.ExitCode, said.Output.ReplaceLineEndings(" ").Trim()));
     }
 
+    [Theory]
+    [InlineData("put a 1", "set")]
+    [InlineData("rm a", "del")]
+    [InlineData("KEYS *", "ls")]
+    [InlineData("status --at 127.0.0.1:1", "cluster show")]
+    [InlineData("cluster status", "show")]
+    [InlineData("help put", "set")]
+    public async Task A_command_of_another_tool_is_refused_with_the_right_name(string typed, string meant)
+    {
+        Said said = await Words.TypeAsync(typed.Split(' '));
+
+        Assert.Equal(64, said.ExitCode);
+        Assert.Contains($"is not a command here, but {meant} is", said.Errors, StringComparison.Ordinal);
+        Assert.Contains(Below(Root), command => HelpText.NameOf(command).EndsWith($" {meant}", StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task With_json_an_error_is_json_too()
     {

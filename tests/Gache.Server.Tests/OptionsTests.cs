@@ -35,7 +35,8 @@ public sealed class OptionsTests
 
     [Theory]
     [InlineData("--count-downtime=false")]
-    [InlineData("--COUNT_DOWNTIME=No\r")]
+    [InlineData("--count-downtime", "off")]
+    [InlineData("--COUNT_DOWNTIME", "=", "No\r")]
     [InlineData("--count-downtime=0", "--ACCESS-LOG")]
     public void A_switch_that_is_turned_off_on_the_command_line_wins_over_its_variable_and_the_cluster(params string[] line)
     {
@@ -48,7 +49,7 @@ public sealed class OptionsTests
     [Theory]
     [InlineData("--redis-reads=fast", "--redis-reads 'fast' is not valid: use quorum or lease")]
     [InlineData("--count-downtime=maybe", "--count-downtime 'maybe' is not valid: use true or false")]
-    [InlineData("--count-downtime false", "a switch is turned off as in --redis-flush=false")]
+    [InlineData("--count-downtime never", "a switch is turned off as in --redis-flush=false")]
     [InlineData("--count-downtime=false --prot 1", "--prot is not an option of gache, but --port is")]
     public void A_wrong_value_of_a_choice_or_a_switch_is_refused_with_the_right_form(string line, string reason) =>
         Assert.Contains(reason, CommandLine.Read(line.Split(' '), new Hashtable(), "1.2.3").Text, StringComparison.Ordinal);
@@ -102,6 +103,17 @@ public sealed class OptionsTests
         CommandLineResult result = CommandLine.Read(["--raft-addr", "127.0.0.1:7001", .. line.Split(' ')], new Hashtable(), "1.2.3");
 
         Assert.Contains(reason, $"{result}", StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--data-dir", "--join")]
+    [InlineData("--DATA_DIR", "-join")]
+    public void The_usual_names_for_the_folder_and_the_nodes_to_join_are_accepted(string folder, string join)
+    {
+        ServerOptions options = Read("--raft-addr", "127.0.0.1:7001", folder, "/data", join, "a.test:1", "--raft-join", "b.test:1");
+
+        Assert.Equal("/data", options.RaftDir);
+        Assert.Equal([new("a.test", 1), new("b.test", 1)], options.RaftJoin);
     }
 
     [Fact]
@@ -290,7 +302,7 @@ public sealed class OptionsTests
 
     [Theory]
     [InlineData("--raft-adr is not an option of gache, but --raft-addr is", "--raft-adr", "127.0.0.1:7001")]
-    [InlineData("but --raft-join is", "--join", "127.0.0.1:7001")]
+    [InlineData("but --raft-join is", "--joins", "127.0.0.1:7001")]
     [InlineData("but --cluster-slot is", "--cluster-slots=0-99")]
     [InlineData("--no-such-thing is not an option of gache; see", "--no-such-thing")]
     [InlineData("a list needs commas", "--raft-addr", "127.0.0.1:7001", "--raft-join", "127.0.0.1:8001", "127.0.0.1:8002")]

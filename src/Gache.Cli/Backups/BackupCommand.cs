@@ -79,7 +79,10 @@ internal static class BackupCommand
     {
         var file = new Argument<string>("FILE") { Description = "The backup or the archive, also as s3://BUCKET/PATH; - for stdin" };
         var past = new PastOptions(TimeProvider.System);
-        var folder = new Option<string>("--raft-dir") { Description = "The new data folder. It must be missing or empty", HelpName = "DIR", Required = true };
+        var folder = new Option<string>("--raft-dir", "--data-dir")
+        {
+            Description = "The new data folder. It must be missing or empty", HelpName = "DIR", Required = true,
+        };
         var shards = new Option<int>("--shards") { Description = "Divides the slots evenly over this many shards, and makes a folder DIR/shardN for each", HelpName = "N", DefaultValueFactory = _ => 1 };
         var key = new Option<string?>("--cluster-key")
         {

@@ -89,10 +89,21 @@ internal static class GacheCommand
     public static string Unknown(Command parent, string typed)
     {
         string[] names = [.. HelpText.CommandsOf(parent).Select(command => command.Name)];
-        return OptionSpelling.Nearest(typed, names) is { } near
+        return (MeantByGuess(parent.Name, typed) ?? OptionSpelling.Nearest(typed, names)) is { } near
             ? $"'{typed}' is not a command here, but {near} is"
             : $"'{typed}' is not a command here: give one of {string.Join(", ", names)}";
     }
+
+    /// <summary>Returns the command for a name that other tools use; null if the name is not among them.</summary>
+    private static string? MeantByGuess(string parent, string typed) => (parent, typed.ToLowerInvariant()) switch
+    {
+        ("gache", "put" or "write") => "set",
+        ("gache", "rm" or "remove" or "delete") => "del",
+        ("gache", "keys" or "list" or "scan") => "ls",
+        ("gache", "status" or "health" or "info") => "cluster show",
+        ("cluster", "status" or "health" or "info" or "list" or "ls" or "members" or "nodes") => "show",
+        _ => null,
+    };
 
     private static string Wrong(ParseResult parse)
     {

@@ -17,7 +17,7 @@ internal sealed class PastOptions(TimeProvider clock)
         Description = "take the data of an earlier moment: 14:02, 2027-01-31T14:02Z, 10m, or a place from a node's log",
     };
 
-    private readonly Option<string[]> folders = new("--raft-dir")
+    private readonly Option<string[]> folders = new("--raft-dir", "--data-dir")
     {
         HelpName = "DIR",
         Description = "with --as-of: read the folder of a stopped node; repeat it for each shard",

@@ -29,7 +29,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
 
     private Command Create()
     {
-        var dirs = new Option<string[]>("--raft-dir")
+        var dirs = new Option<string[]>("--raft-dir", "--data-dir")
         {
             Description = "The data folder of the stopped member from which the shard continues. If you give several, they are compared, and nothing is done", HelpName = "DIR", Required = true,
         };

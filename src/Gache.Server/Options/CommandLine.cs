@@ -86,13 +86,21 @@ internal static class CommandLine
 
     /// <summary>Returns the arguments without the values of switches, as in <c>--redis-flush=false</c>, and collects them.</summary>
     /// <remarks>The parser cannot do that: a switch with an optional value would take a misspelt option after it for its value.</remarks>
-    private static string[] TakeSwitchValues(string[] args, Dictionary<OptionRow, string> values) => Array.ConvertAll(args, arg =>
+    private static List<string> TakeSwitchValues(string[] args, Dictionary<OptionRow, string> values)
     {
-        if (arg.Split('=', 2) is not [var flag, var value]) return arg;
-        if (OptionTable.Rows.FirstOrDefault(row => row.Flag == flag) is not { Placeholder: null } row) return arg;
-        values[row] = value;
-        return flag;
-    });
+        List<string> rest = [];
+        for (int i = 0; i < args.Length; i++)
+        {
+            string[] parts = args[i].Split('=', 2);
+            OptionRow? row = OptionTable.Rows.FirstOrDefault(row => row.Placeholder is null && row.Flag == parts[0]);
+            rest.Add(row?.Flag ?? args[i]);
+            if (row is null) continue;
+            if (parts is [_, { Length: > 0 } value]) values[row] = value;
+            else if (i + 1 < args.Length && OptionValues.IsOff(TypedText.Clean(args[i + 1]))) values[row] = args[++i];
+        }
+
+        return rest;
+    }
 
     private static string Wrong(ParseResult parse, string[] args)
     {
@@ -118,7 +126,7 @@ internal static class CommandLine
 
     private static bool IsSaid(ParseResult parse, Option option) => parse.GetResult(option) is { Implicit: false };
 
-    private static Option<string?> OptionOf(OptionRow row) => new(row.Flag, row.Alias is { } alias ? [alias] : [])
+    private static Option<string?> OptionOf(OptionRow row) => new(row.Flag, [.. new[] { row.Alias, row.Synonym }.OfType<string>()])
     {
         Arity = row.Placeholder is null ? ArgumentArity.Zero : row.MayRepeat ? ArgumentArity.OneOrMore : ArgumentArity.ExactlyOne,
         CustomParser = row.MayRepeat ? said => string.Join(',', said.Tokens.Select(token => token.Value)) : null,

@@ -16,6 +16,9 @@ internal sealed record OptionRow(
     /// <summary>The environment variable for the option.</summary>
     public string Variable { get; } = OptionTable.VariablePrefix + Name.Replace('-', '_').ToUpperInvariant();
 
+    /// <summary>Another name on the command line, with its dashes, as other programs call the option; null for none.</summary>
+    public string? Synonym { get; init; }
+
     /// <summary>True for an option that only another program of ours gives. It works, but is not shown.</summary>
     public bool IsForPrograms { get; init; }
 

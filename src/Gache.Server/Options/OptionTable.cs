@@ -48,7 +48,8 @@ internal static class OptionTable
             OptionValues.Listen),
         new("advertise", "HOST[:PORT]", "the host of --raft-addr, else of --listen, else 127.0.0.1",
             "address at which clients and other nodes reach this node; redirects use it", OptionValues.Advertise),
-        new("raft-dir", "FOLDER", "./gache-data/PORT", "the data folder; it belongs to one node", OptionValues.RaftDir) { IsVerbatim = true },
+        new("raft-dir", "FOLDER", "./gache-data/PORT", "the data folder; it belongs to one node. Also --data-dir", OptionValues.RaftDir)
+            { IsVerbatim = true, Synonym = "--data-dir" },
         new("temporary", null, "off", "for tests: keeps the data in a new folder that goes with the process; allows FLUSHALL and SHUTDOWN",
             OptionValues.Temporary),
         new("unix-socket", "FILE", "none", "a Unix socket that serves as the API port does; with --port 0 the node opens no port",
@@ -63,8 +64,9 @@ internal static class OptionTable
         new("raft-addr", "HOST:PORT", "none: a shard of one node", "address at which other members of the shard reach this node", OptionValues.RaftAddress),
         new("raft-join", "HOST:PORT,...", "none: found a shard, or continue with the one in the data folder",
             "API addresses of nodes of the shard to join; one DNS name may stand for several. This node asks until one of them accepts it. "
-            + "If all nodes have the same list, the node that advertises the first address founds the shard, after all others have said that their folders are empty",
-            OptionValues.RaftJoin) { MayRepeat = true },
+            + "If all nodes have the same list, the node that advertises the first address founds the shard, "
+            + "after all others have said that their folders are empty. Also --join",
+            OptionValues.RaftJoin) { MayRepeat = true, Synonym = "--join" },
         new("voters", "NUMBER", "every node that joins votes",
             "the number of voters of a shard, usually 3; further nodes wait without a vote. The size that a shard has stored wins",
             OptionValues.Voters),

@@ -437,13 +437,15 @@ internal static class OptionValues
         return null;
     }
 
+    /// <summary>Returns true for a value that turns a switch off.</summary>
+    public static bool IsOff(string value) => value.ToLowerInvariant() is "false" or "0" or "no" or "off";
+
     private static string? Switch(string value, Action<bool> set)
     {
         bool? isOn = value.ToLowerInvariant() switch
         {
             "true" or "1" or "yes" or "on" => true,
-            "false" or "0" or "no" or "off" => false,
-            _ => null,
+            _ => IsOff(value) ? false : null,
         };
         if (isOn is not { } known) return "use true or false";
         set(known);

@@ -27,6 +27,7 @@ public sealed partial class MemberTests : IDisposable
         Assert.Equal((0, ""), (said.ExitCode, said.Errors));
         Assert.Equal(
             """
+            Keys in 6383 slots are not served: shard cccc0000 has no leader.
               node      role       version
             shard aaaa0000  slots 0-5000 (5001)  epoch 1  term 4
               11110000  leader     unknown
@@ -112,6 +113,7 @@ public sealed partial class MemberTests : IDisposable
 
         string[] expected =
         [
+            "All is well: 3 nodes serve all keys.",
             "  node      role    address          version  memory          free disk",
             "shard aaaa0000  slots 0-16383 (16384)  epoch 1  term 4",
             $"  01110000  leader  {full.At}  0.1.0    99% of 512 MiB  40 GiB",
@@ -146,7 +148,7 @@ public sealed partial class MemberTests : IDisposable
         if (isLeaderSilent) leader.Dispose();
         else leader.Answers("GET /cluster", 200, Page("false"));
 
-        string line = (await ShowAsync($"  {told}")).Split('\n').Single(line => line.Contains(other.At, StringComparison.Ordinal));
+        string line = (await ShowAsync($"  {told}")).Split('\n')[1..].Single(line => line.Contains(other.At, StringComparison.Ordinal));
         Assert.EndsWith($"  {told}", line, StringComparison.Ordinal);
     }
 

@@ -27,6 +27,7 @@ internal static class AlarmText
         if (report.Missing.Length > 0) yield return Printable.Line($"no answer about alarms from {Few(report.Missing)}");
     }
 
-    private static string Few(string[] nodes) => string.Join(", ", nodes.Take(MaxNodes))
+    /// <summary>Lists the first nodes, and counts the others.</summary>
+    public static string Few(string[] nodes) => string.Join(", ", nodes.Take(MaxNodes))
         + (nodes.Length > MaxNodes ? string.Create(CultureInfo.InvariantCulture, $" and {nodes.Length - MaxNodes} more") : "");
 }

@@ -30,6 +30,8 @@ internal static class ClusterText
             yield break;
         }
 
+        yield return HealthText.Sentence(view, alarms);
+
         // Leave out columns that are empty for all nodes, and zones that only repeat the hosts of the addresses.
         bool hasZones = view.Members.Any(pair => pair.Member.Zone is { } zone && zone != Placement.HostOf("", pair.Member.Api ?? ""));
         string[][] rows = [Header, .. view.Members.Select(pair => Cells(pair.Member, hasZones))];
