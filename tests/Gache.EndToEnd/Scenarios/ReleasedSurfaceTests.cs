@@ -32,15 +32,21 @@ public sealed partial class ReleasedSurfaceTests
     [Fact]
     public async Task Every_option_of_the_server_is_a_variable()
     {
-        const string Unknown = "GACHE_NO_SUCH_OPTION";
+        const string Unknown = "GACHE_NO_SUCH_OPTION", KeyFile = "GACHE_API_CERTIFICATE_KEY";
         Dictionary<string, string> variables = Texts(Released.GetProperty("options").GetProperty("")).Where(IsVariable)
             .Select(static option => $"GACHE_{option[2..].Replace('-', '_').ToUpperInvariant()}").Append(Unknown)
             .ToDictionary(static name => name, static name => name == "GACHE_REQUIREPASS" ? "open sesame" : ""); // empty means unset
-        await using var server = new ChildProcess("server", ServerBinary.Path, ["--raft-dir", "/proc/none"], Path.GetTempPath(), variables);
-        await server.ExitAsync();
 
-        string complaint = Assert.Single(server.Errors.Lines, static line => line.Contains("GACHE_", StringComparison.Ordinal));
-        Assert.Contains($"{Unknown} is not an option", complaint, StringComparison.Ordinal);
+        Assert.Contains($"{KeyFile} is not valid", await ComplaintAsync(), StringComparison.Ordinal); // a secret must not be empty
+        variables.Remove(KeyFile);
+        Assert.Contains($"{Unknown} is not an option", await ComplaintAsync(), StringComparison.Ordinal);
+
+        async Task<string> ComplaintAsync()
+        {
+            await using ChildProcess server = new("server", ServerBinary.Path, ["--raft-dir", "/proc/none"], Path.GetTempPath(), variables);
+            await server.ExitAsync();
+            return Assert.Single(server.Errors.Lines, static line => line.Contains("GACHE_", StringComparison.Ordinal));
+        }
     }
 
     [Fact]
