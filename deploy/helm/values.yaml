@@ -3,6 +3,11 @@ image: gache:0.5.0
 # Names of Secrets.
 imagePullSecrets: []
 
+# "manual": pods with empty volumes create no cluster by themselves, so lost volumes never become an empty database.
+bootstrap: auto
+# True: a Job runs gache cluster init. Set it with bootstrap=manual, for the first install only.
+init: false
+
 # You can raise it while the cluster runs. Then give the new shards their slots: see README.md.
 shards: 1
 # The pods of each shard: 3 or 5. One of three may fail, and two of five.

@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 6af165f99dcff0e7
+# Written by ./render from ../helm. Checksum: 702978efb8272232
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: fdb3cf5b96be9990
+# Written by ./render from ../helm. Checksum: 1849a46dbd4b236d
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

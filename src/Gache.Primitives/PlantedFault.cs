@@ -204,6 +204,12 @@ public enum PlantedFault
 
     /// <summary>A lease is measured in ticks, which a paused process drops (breaks P6).</summary>
     LeaseCountedInTicks,
+
+    /// <summary>An empty node with <c>--bootstrap manual</c> creates a cluster by itself.</summary>
+    ClusterCreatedWithoutInit,
+
+    /// <summary>An init that the operator has given up creates a cluster much later.</summary>
+    InitNeverExpires,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -178,7 +178,7 @@ public sealed class OptionsTests
             ["evict"] = "cache:*,DB2", ["keep-log"] = "7d", ["keep-log-size"] = "20GiB", ["replica-reads"] = "Stale",
             ["close-clients-after"] = "3s", ["spare"] = "true", ["zone"] = "EU-1a", ["replace-after"] = "45s",
             ["api-certificate-key"] = "tls.key", ["api-ca"] = "ca.crt", ["client-certificates"] = "Optional",
-            ["client-certificate-user"] = "true",
+            ["client-certificate-user"] = "true", ["bootstrap"] = "Manual",
             ["voters"] = "5", ["priority"] = "0", ["redis-reads"] = "Lease", ["count-downtime"] = "on", ["profile"] = "none",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };

@@ -91,6 +91,7 @@ public sealed class World
         if (HasDeaths && !this.options.HasRollouts) deaths = new Deaths(this, random.Fork());
         if (HasDeaths && !this.options.HasRollouts) Parts.Add(new SettledVoters(this));
         if (ReplicaOptions.Past is not null) Past = new PastMoments(this, random.Fork());
+        if (Has(Features.ManualBootstrap)) Inits = new InitOperator(this, random.Fork());
         Network.Sent = SeeSent;
     }
 
@@ -143,6 +144,9 @@ public sealed class World
 
     /// <summary>Checks the past that members keep; null if they keep none.</summary>
     internal PastMoments? Past { get; }
+
+    /// <summary>Creates the cluster; null if the nodes do that by themselves.</summary>
+    internal InitOperator? Inits { get; }
 
     /// <summary>True if all machines have always shown the same date.</summary>
     internal bool HaveClocksAgreed => clocks.TrueForAll(clock => clock.UtcNow == clocks[0].UtcNow);
@@ -297,6 +301,7 @@ public sealed class World
     private void Live()
     {
         foreach (Machine machine in Machines) machine.Start();
+        Inits?.Begin();
         foreigners?.Begin();
         if (!RunUntil(IsWhole, options.MostHealing, "the cluster does not form")) return;
         SampleLogs();
@@ -394,6 +399,7 @@ public sealed class World
         foreach (WatchingClient watcher in watchers) watcher.Judge(Changes!);
         foreach (Ledger ledger in ledgers) violation ??= ledger.Check();
         violation ??= HistoryChecker.Check(History.Operations, isOneShard: !IsCluster, History.Losses);
+        if (violation is null && Inits is not null) RunFor(Inits.ReimageAll());
     }
 
     /// <summary>

@@ -111,6 +111,9 @@ spec:
             {{- else }}
             - {name: GACHE_INSECURE_CLUSTER, value: "true"}
             {{- end }}
+            {{- if eq (toString .Values.bootstrap) "manual" }}
+            - {name: GACHE_BOOTSTRAP, value: manual}
+            {{- end }}
             {{- if .Values.passwordSecret }}
             - {name: GACHE_REQUIREPASS_FILE, value: /login/password}
             {{- end }}

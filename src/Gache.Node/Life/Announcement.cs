@@ -37,14 +37,15 @@ internal sealed class Announcement(
     private bool isReceived; // true if a node has accepted the present round's announcement
     private string strangers = "";
     private volatile Alarm? alarm;
+    private volatile Alarm? otherCluster;
 
     /// <summary>
     /// The lost shards that this node's shard has replaced. Their members are not reported as strangers, and are not asked.
     /// </summary>
     public IReadOnlyList<SucceededShard> Succeeded { get; init; } = [];
 
-    /// <summary>Why the shard may not know where this member is; null if it knows.</summary>
-    public Alarm? Alarm => alarm;
+    /// <summary>Why the shard may not know where this member is, or that a lone member's list has another cluster; else null.</summary>
+    public Alarm? Alarm => alarm ?? otherCluster;
 
     /// <summary>
     /// Tells everybody until the shard knows the member's addresses. Repeats this while the member hears no leader, because its address may
@@ -69,7 +70,7 @@ internal sealed class Announcement(
         for (ReplicaStatus? now = loaded ?? status(); now is not null; now = status())
         {
             if (!isTold || !now.IsLeaderHeard) isTold = await AnnounceAsync(now, cancel, isLost: isTold).ConfigureAwait(false);
-            else Say(null);
+            else (alarm, otherCluster) = (null, null);
             await Task.Delay(isTold ? CheckEvery : AnnounceEvery, options.Time, cancel).ConfigureAwait(false);
         }
     }
@@ -89,6 +90,7 @@ internal sealed class Announcement(
         if (isKnown && !isHinted && !isLost)
         {
             Say(null);
+            otherCluster = null;
             return true;
         }
 
@@ -119,16 +121,16 @@ internal sealed class Announcement(
         {
             throw new ForeignFolderException(
                 $"the data folder {options.Folder} belongs to shard {who.Shard}, but {string.Join(", and ", foreign)}. "
-                + "To join that shard, start with an empty data folder. "
-                + "If the node there has lost its data, empty its data folder "
-                + "and start it with --raft-join and the address of a member of its old shard");
+                + "Correct --raft-join, or start the other members of this node's shard. "
+                + "To join the other shard instead, move this data folder away and keep it: it may have the only copy of its data");
         }
 
         LogForeignNodes(foreign);
 
         // Its own shard is alive, so the list is out of date; remember that for times without a leader. The listed may all be replaced.
-        bool isSilentForLong = !IsAlone(status) && options.Time.GetElapsedTime(began) >= LongestWaitForOwnShard;
-        if ((isAnothers || isSilentForLong) && status.IsLeaderHeard) isHinted = false;
+        // A lone member always hears its leader, and keeps asking for the sake of its alarm.
+        bool isSilentForLong = options.Time.GetElapsedTime(began) >= LongestWaitForOwnShard;
+        if ((isAnothers || isSilentForLong) && status.IsLeaderHeard && !IsAlone(status)) isHinted = false;
 
         foreach (ListedEntry member in ofMembers)
         {
@@ -140,6 +142,7 @@ internal sealed class Announcement(
         bool isCatchingUp = isReceived && status.Members.All(m => m.Node != who.Node); // its log does not list it yet
         Say(isKnown || isCatchingUp || IsAlone(status) ? null // as the only member, it commits its own address
             : said.Count == 0 ? "this node knows no address of another member: give one with --raft-join" : string.Join("; ", said));
+        otherCluster = IsAlone(status) ? new LoneMemberCheck(options, who, Succeeded).FindAlarm(heard, isServing: true) : null;
         return isKnown && isLost;
     }
 
@@ -186,10 +189,10 @@ internal sealed class Announcement(
     private bool IsThisProcess(FolderReport report) =>
         report.Process != 0 ? report.Process == process : BootstrapRule.Same(report.ApiAddress, options.ApiAddress);
 
-    private bool IsAlone(ReplicaStatus status) => status.Members.Count == 1 && status.Members[0].Node == who.Node;
+    private bool IsAlone(ReplicaStatus status) => LoneMemberCheck.IsAlone(who, status);
 
     private bool IsOwnShardGone(ReplicaStatus status) =>
-        IsAlone(status) || (!status.IsLeaderHeard && options.Time.GetElapsedTime(began) >= LongestWaitForOwnShard);
+        !IsAlone(status) && !status.IsLeaderHeard && options.Time.GetElapsedTime(began) >= LongestWaitForOwnShard;
 
     private async Task<string> AnnounceToAsync(ListedAnswer answer, List<string> foreign, CancellationToken cancel)
     {

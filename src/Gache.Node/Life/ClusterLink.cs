@@ -69,6 +69,8 @@ internal sealed partial class ClusterLink : ICallHandler
             Founding = planned is not null ? planned.AwaitAsync : isByPort ? (shard, cancel) => bootstrap!.AwaitAsync(shard, cancel) : null,
             FoundingWaits = () => planned?.Waiting ?? bootstrap?.Waiting ?? "",
             FoundingVeto = () => node.Plan is null or { IsFirstShard: true } ? claim : null,
+            JoinsCluster = node.Plan is { IsFirstShard: false }
+                || (isByPort && options.Members is [var first, ..] && first != options.Address),
             CallAddress = options.Address,
             HasClusterMembers = options.Members.Any(address => address != options.Address),
             IsGossiping = () => cluster is not null,

@@ -25,6 +25,7 @@ internal sealed class NodeLife : IAsyncDisposable
     private readonly Lock gate = new(); // held while a member is opened or begun, and while its lineage changes
     private Claim? claimant; // a member of another shard that dialled before this node had a replica
     private volatile Standing standing;
+    private volatile Alarm? otherCluster;
     private Task work = Task.CompletedTask;
     private Task watching = Task.CompletedTask;
 
@@ -100,6 +101,16 @@ internal sealed class NodeLife : IAsyncDisposable
 
     /// <summary>True if this node's options create a cluster in an empty folder, without asking any other node.</summary>
     public bool WouldCreateCluster => options is { JoinAddresses: [], Plan: null, HasClusterMembers: false, RoutesOnly: false };
+
+    /// <summary>Says that a lone member does not begin because its list has another cluster; else null.</summary>
+    public Alarm? OtherCluster => otherCluster;
+
+    /// <summary>The list of a node that would create a cluster with it, or consent to that. See <see cref="FounderGuard"/>.</summary>
+    private IReadOnlyList<string>? GuardedList =>
+        WouldCreateCluster ? []
+        : options.ClusterCreator is null ? null
+        : options.BootstrapList.Take(FounderGuard.MaxAddresses).Any(IsOwnAddress) ? options.BootstrapList
+        : null;
 
     private bool IsMeantToJoin => options.JoinAddresses.Count > 0 || options.Plan is { IsUnlisted: true };
 
@@ -201,6 +212,8 @@ internal sealed class NodeLife : IAsyncDisposable
         stopping.Dispose();
     }
 
+    private bool IsOwnAddress(string apiAddress) => BootstrapRule.Same(apiAddress, options.ApiAddress);
+
     private void RouteOnly()
     {
         states.Enter(NodeState.RoutingOnly);
@@ -250,6 +263,16 @@ internal sealed class NodeLife : IAsyncDisposable
     private async Task RecoverAsync(RecoveryRun recovery)
     {
         RunningMember member = Open(await recovery.RunAsync(stopping.Token).ConfigureAwait(false));
+        try
+        {
+            await AwaitOwnListAsync(member).ConfigureAwait(false);
+        }
+        catch
+        {
+            member.Dispose();
+            throw;
+        }
+
         await BeginAndAnnounceAsync(member).ConfigureAwait(false);
     }
 
@@ -267,11 +290,11 @@ internal sealed class NodeLife : IAsyncDisposable
         }
 
         RunningMember member = Open(who);
-        bool isAlone = member.Replica.Status.Members is [var only] && only.Node == who.Node; // a joiner's log may name only the founder
+        bool isAlone = LoneMemberCheck.IsAlone(who, member.Replica.Status);
         if (isAlone && !options.IsGossiping()) optionsFile?.Publish(options.Time.GetUtcNow());
         bool knowsOtherAddresses =
             member.Replica.Status.Members.Any(one => one.ApiAddress != options.ApiAddress || one.RaftAddress != Identity.RaftAddress);
-        if (knowsOtherAddresses || options.FindSuccessor is not null)
+        if (knowsOtherAddresses || options.FindSuccessor is not null || (isAlone && options.JoinAddresses.Count > 0))
         {
             states.Enter(NodeState.Checking);
             Run(CheckAsync(member));
@@ -291,6 +314,7 @@ internal sealed class NodeLife : IAsyncDisposable
         {
             successor = await FindSuccessorAsync(member).ConfigureAwait(false);
             if (successor is null) await ListenAtNewAddressAsync(member.Replica.Status).ConfigureAwait(false);
+            if (successor is null) await AwaitOwnListAsync(member).ConfigureAwait(false);
             mayBegin = successor is null;
         }
         finally
@@ -327,6 +351,16 @@ internal sealed class NodeLife : IAsyncDisposable
         if (only.Node != Identity.Node || only.RaftAddress == options.RaftAddress) return;
         Waiting.Text = "listening whether this address belongs to another shard";
         await AwakeDelay.WaitAsync(ShardSeeker.Listen, options.Time, stopping.Token).ConfigureAwait(false);
+    }
+
+    /// <summary>Holds the only member of a shard back while its list has another cluster. Clients of that list would meet both.</summary>
+    private async Task AwaitOwnListAsync(RunningMember member)
+    {
+        if (options.JoinAddresses.Count == 0 || !LoneMemberCheck.IsAlone(member.Who, member.Replica.Status)) return;
+        Waiting.Text = "asking the nodes of --raft-join whether they belong to another cluster";
+        var check = new LoneMemberCheck(options, member.Who, Succeeded);
+        await check.AwaitAsync(alarm => otherCluster = alarm, stopping.Token).ConfigureAwait(false);
+        otherCluster = null;
     }
 
     private ShardLineage CreateLineage(FolderIdentity who) => new(options, Folder, who, Identity.Nonce, Waiting.Report);
@@ -394,7 +428,7 @@ internal sealed class NodeLife : IAsyncDisposable
     private async Task WatchReplacementsAsync(RunningMember member)
     {
         if (options.RaftAddress is null || options.Replica.Settings is not { } live) return;
-        var guard = new FounderGuard(live, options.Time, WouldCreateCluster, Transport.Claim);
+        var guard = new FounderGuard(live, options.Time, GuardedList, Transport.Claim);
         Task asking = Task.CompletedTask; // a silent member must not hold up the guard
         CancellationToken stop = stopping.Token;
         while (ReplicaOf(member)?.Status is { } status)
@@ -491,14 +525,14 @@ internal sealed class NodeLife : IAsyncDisposable
 
     private string ClaimOf(PeerIdentity dialler, NodeId replaced) =>
         $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}, which has replaced its member here and goes on. "
-        + $"To rejoin it, start this node with --raft-join {dialler.ApiAddress} and an empty data folder. "
+        + $"To rejoin it, move this node's data folder away, and start it with --raft-join {dialler.ApiAddress}. "
         + $"For another database here, type gache cluster remove {replaced} --at {dialler.ApiAddress}, and start this node again";
 
     private string ClaimOf(PeerIdentity dialler) =>
         $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}: "
         + $"its member {dialler.Node} at {dialler.RaftAddress} looks for another member here. "
         + "If that member is out of use, stop it: this node then serves. "
-        + $"To rejoin its shard instead, start this node with --raft-join {dialler.ApiAddress} and an empty data folder";
+        + $"To rejoin its shard instead, move this node's data folder away, and start it with --raft-join {dialler.ApiAddress}";
 
     private LogDamagedException Orphaned(NodeId node) => new(
         Folder.IdentityPath,

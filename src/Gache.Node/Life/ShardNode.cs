@@ -175,6 +175,20 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     }
 
     /// <inheritdoc/>
+    public InitAnswer Init()
+    {
+        ReplicaStatus status = Status;
+        ClusterId cluster = life.Identity.Cluster.IsNone ? status.Cluster : life.Identity.Cluster;
+        if (!cluster.IsNone) return new InitAnswer(cluster, "");
+        life.Seeker.Gate.NoteInit();
+        string? creator = options.Plan is null or { AddTo.Count: 0 } && options.BootstrapList is [var first, _, ..] ? first : null;
+        return new InitAnswer(default, WhyOutside(life.Phase).Text)
+        {
+            Creator = creator is null || BootstrapRule.Same(creator, options.ApiAddress) ? null : creator,
+        };
+    }
+
+    /// <inheritdoc/>
     public bool IsFullFor(long writeBytes) => Replica?.IsFullFor(writeBytes) is true;
 
     /// <inheritdoc/>
@@ -276,7 +290,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         if (Replica is { } replica) return replica.JoinAsync(request);
 
         // Leave out what this node waits for, because two nodes that ask each other would repeat each other's words.
-        Refusal notYet = NotServing(life.Phase.Alarm?.Text ?? $"the node at {options.ApiAddress} belongs to no shard yet");
+        Refusal notYet = NotServing(
+            (life.Phase.Alarm ?? life.OtherCluster)?.Text ?? $"the node at {options.ApiAddress} belongs to no shard yet");
         return Task.FromResult(new JoinAnswer(notYet, JoinRefusal.None, notYet.Detail));
     }
 
@@ -338,8 +353,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     /// <inheritdoc/>
     public void Claimed(PeerIdentity dialler, NodeId former)
     {
-        if (!life.WouldCreateCluster || life.Phase.Recovery is not null) return;
-        if (!dialler.Cluster.IsNone && dialler.Cluster != life.Identity.Cluster) life.NoteClaim(dialler, former);
+        if (life.Phase.Recovery is not null || dialler.Cluster.IsNone || dialler.Cluster == life.Identity.Cluster) return;
+        if (FounderGuard.NamesList(dialler)) life.Seeker.Gate.NoteProbe(dialler, former);
+        else if (life.WouldCreateCluster) life.NoteClaim(dialler, former);
     }
 
     /// <summary>Closes a stopped node at once. <see cref="DisposeAsync"/> also waits for cancelled work, on the thread pool.</summary>
@@ -354,7 +370,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
 
     private Alarm WhyOutside(NodeStateMachine.Phase phase)
     {
-        if (phase.Alarm is { } alarm) return alarm;
+        if ((phase.Alarm ?? life.OtherCluster) is { } alarm) return alarm;
         string waiting = options.FoundingWaits?.Invoke() is { Length: > 0 } forCluster ? forCluster : life.Waiting.Text;
         return new Alarm(AlarmCode.NoShard, $"this node belongs to no shard yet: {waiting}");
     }

@@ -58,6 +58,21 @@ public sealed record ShardNodeOptions
     /// </remarks>
     public IReadOnlyList<string> JoinAddresses { get; init; } = [];
 
+    /// <summary>True if an empty node creates a cluster only after <see cref="ShardNode.Init"/>.</summary>
+    public bool BootstrapsManually { get; init; }
+
+    /// <summary>True if a shard that this node founds becomes part of a cluster that another shard creates.</summary>
+    public bool JoinsCluster { get; init; }
+
+    /// <summary>The API address of the node that would create a cluster with this one; null if this node only joins.</summary>
+    internal string? ClusterCreator =>
+        JoinsCluster || RoutesOnly || JoinAddresses.Count == 1 ? null
+        : JoinAddresses.Count == 0 ? ApiAddress
+        : JoinAddresses[0];
+
+    /// <summary>All addresses of <c>--raft-join</c>, also those of other shards.</summary>
+    internal IReadOnlyList<string> BootstrapList => Plan?.List ?? JoinAddresses;
+
     /// <summary>True if the node joins as a spare. It then founds no shard.</summary>
     public bool IsSpare { get; init; }
 

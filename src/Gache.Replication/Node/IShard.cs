@@ -107,6 +107,9 @@ public interface IShard
     /// <returns>This node's report on its folder, with its consent. Blocks while the consent is written.</returns>
     FolderReport Agree(FoundingConsent wanted);
 
+    /// <summary>Allows an empty node with <c>--bootstrap manual</c> to create a cluster in the next seconds. Does not wait.</summary>
+    InitAnswer Init();
+
     /// <summary>Adds a member, or changes a member's address.</summary>
     Task<JoinAnswer> JoinAsync(JoinRequest request);
 

@@ -28,7 +28,9 @@ public interface ITransport : IDisposable
     Task<PeerIdentity?> ProbeAsync(string raftAddress);
 
     /// <summary>Dials the address of a replaced member once. A node there gets <see cref="ITransportEvents.Claimed"/>.</summary>
-    void Claim(PeerAddress former)
+    /// <param name="former">The member.</param>
+    /// <param name="options">The options of that member. The probe states them in place of this node's own.</param>
+    void Claim(PeerAddress former, SharedOptions options)
     {
     }
 

@@ -84,19 +84,20 @@ public sealed class TcpTransport : ITransport
     }
 
     /// <inheritdoc/>
-    public Task<PeerIdentity?> ProbeAsync(string raftAddress) => ProbeAsync(raftAddress, former: default);
+    public Task<PeerIdentity?> ProbeAsync(string raftAddress) => ProbeAsync(raftAddress, environment.Identity, former: default);
 
     /// <inheritdoc/>
-    public void Claim(PeerAddress former) => _ = ProbeAsync(former.RaftAddress, former.Node);
+    public void Claim(PeerAddress former, SharedOptions options) =>
+        _ = ProbeAsync(former.RaftAddress, environment.Identity with { Options = options }, former.Node);
 
-    private Task<PeerIdentity?> ProbeAsync(string raftAddress, NodeId former)
+    private Task<PeerIdentity?> ProbeAsync(string raftAddress, PeerIdentity sender, NodeId former)
     {
         var met = new TaskCompletionSource<PeerIdentity?>(TaskCreationOptions.RunContinuationsAsynchronously);
         environment.Threads.Start($"gache probe {raftAddress}", () =>
         {
             Dialled dialled = new Dialler(environment).Dial(
                 raftAddress,
-                new Preamble(ConnectionKind.Probe, environment.Identity, former),
+                new Preamble(ConnectionKind.Probe, sender, former),
                 TransportTimes.Probe,
                 environment.Stopped);
             dialled.Wire?.Socket.Dispose();

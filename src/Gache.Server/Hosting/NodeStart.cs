@@ -26,6 +26,7 @@ internal static class NodeStart
             Folder = options.RaftDir,
             RaftAddress = options.AdvertisedRaft?.ToString(),
             ApiAddress = options.AdvertisedApi.ToString(),
+            BootstrapsManually = options.BootstrapsManually,
             IsSpare = options.IsSpare,
             Voters = options.Voters,
             Priority = options.Priority,

@@ -48,6 +48,7 @@ internal sealed partial class Dispatcher
     private readonly KeyEndpoint keys;
     private readonly ClusterPage cluster;
     private readonly JoinEndpoint join;
+    private readonly InitEndpoint init;
     private readonly OperatorEndpoints operators;
     private readonly ManyEndpoints many;
     private readonly HelpPage help;
@@ -76,6 +77,7 @@ internal sealed partial class Dispatcher
         keys = new KeyEndpoint(settings, settings.Memory.Part(BodyLimits.MaxBytesOfAll), router, packed, items);
         cluster = new ClusterPage(settings, node.Access, node.Live);
         join = new JoinEndpoint(new JoinHop(peers));
+        init = new InitEndpoint(peers);
         backups = new BackupEndpoint(settings, new BackupRelay(peers, router), time => router.Cluster?.HoldMoves(time));
         operators = new OperatorEndpoints(new OperatorForwarding(router), router.Leaders);
         many = new ManyEndpoints(settings, router, node);
@@ -200,6 +202,7 @@ internal sealed partial class Dispatcher
             case "/join" when context.Request.Method == HttpMethods.Get && OriginRule.CheckChangingGet(context) is { } refused: return refused;
             case "/join": return join.AnswerAsync(context, node.Shard, target.Query);
             case "/join/folder": return FolderPage.AnswerAsync(context, node.Shard);
+            case InitEndpoint.Path: return init.AnswerAsync(context, node.Shard);
             case "/metrics": return metrics.AnswerAsync(context);
             case TopPage.Path: return top.AnswerAsync(context, grant, Judged(permit), target.Query);
             case "/openapi.json": return openApi.AnswerAsync(context);

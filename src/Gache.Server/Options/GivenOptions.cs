@@ -72,6 +72,9 @@ internal abstract record GivenOptions
     /// <summary>The least time for which a leader may be silent before an election begins.</summary>
     public TimeSpan ElectionTimeout { get; set; } = OptionTable.DefaultElectionTimeout;
 
+    /// <summary>True if an empty node creates a cluster only after <c>gache cluster init</c>.</summary>
+    public bool BootstrapsManually { get; set; }
+
     /// <summary>True if the node joins as a spare.</summary>
     public bool IsSpare { get; set; }
 

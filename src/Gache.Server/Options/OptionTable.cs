@@ -67,6 +67,9 @@ internal static class OptionTable
             + "If all nodes have the same list, the node that advertises the first address founds the shard, "
             + "after all others have said that their folders are empty. Also --join",
             OptionValues.RaftJoin) { MayRepeat = true, Synonym = "--join" },
+        new("bootstrap", "MODE", "auto",
+            "auto or manual. With manual, an empty node joins a cluster or waits; only gache cluster init creates a new one",
+            OptionValues.Bootstrap),
         new("voters", "NUMBER", "every node that joins votes",
             "the number of voters of a shard, usually 3; further nodes wait without a vote. The size that a shard has stored wins",
             OptionValues.Voters),

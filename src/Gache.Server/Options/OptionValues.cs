@@ -141,6 +141,12 @@ internal static class OptionValues
         return null;
     }
 
+    public static string? Bootstrap(OptionsDraft draft, string value)
+    {
+        draft.BootstrapsManually = value.Equals("manual", StringComparison.OrdinalIgnoreCase);
+        return draft.BootstrapsManually || value.Equals("auto", StringComparison.OrdinalIgnoreCase) ? null : "use auto or manual";
+    }
+
     public static string? Spare(OptionsDraft draft, string value) => Switch(value, isOn => draft.IsSpare = isOn);
 
     public static string? Voters(OptionsDraft draft, string value)

@@ -56,7 +56,7 @@ public enum SettingId
     /// <summary><see cref="ClusterOption.Downtime"/>.</summary>
     DowntimeOption = 16,
 
-    /// <summary>The members that would create a cluster if they lost their disk: a line for each, with its id and raft address.</summary>
+    /// <summary>The members that would create a cluster on empty disks: a line for each, with its id, raft address and lists.</summary>
     Founders = 32,
 
     /// <summary>How far the archive reaches: a date, a blank, and the shards that have slots in it.</summary>

@@ -64,10 +64,13 @@ internal sealed class DeployedNodes : IAsyncDisposable
     }
 
     /// <summary>Starts the next nodes at once and waits until they are ready.</summary>
-    public async Task StartMoreAsync(int count)
+    /// <param name="count">How many.</param>
+    /// <param name="init">Runs <c>gache cluster init</c> while they start, and returns its exit code; null if they need none.</param>
+    public async Task StartMoreAsync(int count, Func<Task<int>>? init = null)
     {
         int first = processes.Count;
         for (int i = first; i < first + count; i++) processes.Add(Start(i));
+        if (init is not null) Assert.Equal(0, await init());
         for (int i = first; i < processes.Count; i++) await IsReadyAsync(i);
     }
 

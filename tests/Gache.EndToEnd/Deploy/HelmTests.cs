@@ -64,6 +64,21 @@ public sealed class HelmTests
         Assert.NotEqual(0, await RunAsync(nodes, restoring["Job"])); // "latest" does not choose between two clusters
     }
 
+    [Theory(Explicit = true)]
+    [InlineData("onePerHost=false", null)]
+    [InlineData("passwordSecret=login,tls.secret=tls,tls.clientCertificates=optional", Password)]
+    [InlineData("keySecret=key,backup.userSecret=user", null)]
+    public async Task The_init_job_creates_the_cluster_and_may_run_again(string secret, string? password)
+    {
+        Manifest manifest = await RenderAsync($"{secret},bootstrap=manual,init=true");
+        Assert.All(manifest.PodsOf(), pod => Assert.Equal("manual", pod.Environment["GACHE_BOOTSTRAP"]));
+
+        await using DeployedNodes nodes = await StartAsync(manifest, password, started => RunAsync(started, manifest["Job"]));
+
+        await nodes.OneShardAsync(voters: 3);
+        Assert.Equal(0, await RunAsync(nodes, manifest["Job"]));
+    }
+
     [Fact(Explicit = true)]
     public async Task The_archive_and_its_restore_get_the_bucket_and_only_the_restore_gets_the_key()
     {
@@ -122,6 +137,7 @@ public sealed class HelmTests
 
     [Theory(Explicit = true)]
     [InlineData("shards=0", "shards")]
+    [InlineData("init=true", "bootstrap=manual")]
     [InlineData("keySecret=key,archive.address=s3://copies/shop", "backup.userSecret")]
     [InlineData("tls.clientCertificates=required", "tls.secret")]
     [InlineData("voters=4", "voters")]
@@ -146,7 +162,7 @@ public sealed class HelmTests
         return new Manifest(Yaml.Parse("the chart", $"{helm.Output}"));
     }
 
-    private static async Task<DeployedNodes> StartAsync(Manifest manifest, string? password)
+    private static async Task<DeployedNodes> StartAsync(Manifest manifest, string? password, Func<DeployedNodes, Task<int>>? init = null)
     {
         DeployedNodes nodes = manifest.Deploy(Domain, password);
         try
@@ -154,7 +170,7 @@ public sealed class HelmTests
             const string FromWindows = $"\uFEFF{Password}\r\na new one\r\n";
             await File.WriteAllTextAsync(nodes.Here(0, "/login/password"), FromWindows, TestContext.Current.CancellationToken);
             WriteCertificate(nodes, manifest.PodsOf().Count());
-            await nodes.StartAsync();
+            await nodes.StartMoreAsync(manifest.PodsOf().Count(), init is null ? null : () => init(nodes));
             return nodes;
         }
         catch

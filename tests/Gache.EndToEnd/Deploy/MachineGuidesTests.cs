@@ -12,7 +12,7 @@ public sealed class MachineGuidesTests
     {
         string[][] lines = CommandsOf("replace-machines.md");
         await using var nodes = new DeployedNodes(Enumerable.Range(1, 6).Select(number => NodeOf(number, lines[0])), 8000);
-        await nodes.StartMoreAsync(3);
+        await nodes.StartMoreAsync(3, () => InitAsync(nodes));
         await WriteAsync(nodes, 0);
         await nodes.StartMoreAsync(3);
         Assert.Equal(0, await nodes.RunAsync(3, [ServerBinary.Path, .. lines[1]]));
@@ -31,7 +31,7 @@ public sealed class MachineGuidesTests
         string[][] lines = CommandsOf("two-sites.md");
         DeployedNode[] all = [.. lines[..4].Select((line, i) => NodeOf(i + 1, line)), NodeOf(5, lines[6])];
         await using var nodes = new DeployedNodes(all, 8000);
-        await nodes.StartMoreAsync(4);
+        await nodes.StartMoreAsync(4, () => InitAsync(nodes));
         await WriteAsync(nodes, 0);
         await Wait.UntilAsync("the copy has the key", async () =>
             (await nodes.Client.SendAsync(HttpMethod.Get, $"{nodes.Url(3)}/key/order?level=stale")).Status == 200);
@@ -46,6 +46,10 @@ public sealed class MachineGuidesTests
         Assert.Equal("kept", await ReadAsync(nodes, 4));
         await WriteAsync(nodes, 4);
     }
+
+    /// <summary>Asks the second node, which must pass the request on to the first.</summary>
+    private static Task<int> InitAsync(DeployedNodes nodes) =>
+        nodes.RunAsync(0, [ServerBinary.Path, "cluster", "init", "--at", "db2:8000", "--timeout", "5m"]);
 
     private static string[][] CommandsOf(string page) =>
     [

@@ -49,7 +49,10 @@ public sealed class ThreeMachinesTests
         await using var nodes = new DeployedNodes(
             hosts.Select(host => new DeployedNode(host, arguments, variables.Select(line => Of(host, line)).ToDictionary(part => part[0], part => part[1]))), apiPort: 8000, hasKey ? KeyPath : null);
 
-        await nodes.StartAsync();
+        string[] init = Page.Split('\n').Select(line => line.Split(' ', StringSplitOptions.RemoveEmptyEntries))
+            .Single(words => words is ["gache", "cluster", "init", ..] && words.Contains("--as") == hasKey);
+
+        await nodes.StartMoreAsync(hosts.Length, () => nodes.RunAsync(0, [ServerBinary.Path, .. init[1..]]));
 
         await nodes.OneShardAsync(voters: hosts.Length);
         Assert.Equal(200, (await Wait.ForAnswerAsync(() => nodes.Client.FollowAsync(HttpMethod.Post, $"{nodes.Url(0)}/key/2", "key2-value"u8.ToArray()))).Status);

@@ -24,7 +24,7 @@ public sealed class ForeignFolderTests
     }
 
     [Fact]
-    public async Task A_folder_of_another_shard_is_refused_and_both_are_named()
+    public async Task A_folder_of_another_cluster_does_not_serve_and_both_shards_are_named()
     {
         await using Shard one = await Shard.StartAsync(size: 1);
         await using Shard two = await Shard.StartAsync(size: 1);
@@ -35,7 +35,10 @@ public sealed class ForeignFolderTests
         await using var wrong = new Node("wrong", two.First.Folder, one.First.Api) { From = one.Folder.Path };
         wrong.Start();
 
-        Assert.Equal(FolderNotUsable, await wrong.Process.ExitAsync());
-        Assert.True(wrong.Process.Errors.Contains(shardOne) && wrong.Process.Errors.Contains(shardTwo), wrong.Process.Log.ToString());
+        using var client = new Client();
+        await Wait.UntilAsync("it names both shards", async () =>
+            await client.SendAsync(HttpMethod.Get, $"http://{wrong.Api}/readyz") is { Status: 503, Text: var text }
+            && text.Contains(shardOne, StringComparison.Ordinal) && text.Contains(shardTwo, StringComparison.Ordinal));
+        Assert.False(wrong.Process.HasExited);
     }
 }

@@ -37,7 +37,9 @@ internal static class OldMember
     /// <param name="member">The number of the member, 1 to 3.</param>
     /// <param name="keys">The number of its keys.</param>
     /// <param name="configuration">The configuration that it knows. The default has all three members.</param>
-    public static SimulatedFileSystem Disk(int seed, int member = 1, int keys = Keys, Configuration? configuration = null)
+    /// <param name="command">The last command of its log; null for none.</param>
+    public static SimulatedFileSystem Disk(
+        int seed, int member = 1, int keys = Keys, Configuration? configuration = null, byte[]? command = null)
     {
         FolderIdentity who = Old with { Node = new NodeId((ulong)member) };
         var disk = new SimulatedFileSystem(new Random(seed));
@@ -51,6 +53,7 @@ internal static class OldMember
         entries.Add(new Entry(
             (ulong)keys + 2, Term, EntryKind.Command,
             new SlotsCommand(CommandKind.Leave, new ShardId(9), false, SlotSet.Of(5, 5)).Encode()));
+        if (command is not null) entries.Add(new Entry((ulong)keys + 3, Term, EntryKind.Command, command));
         Drain(
             log,
             new LogWrite { Number = recovered.LastWrite + 1, HardState = new HardState(Term, new NodeId(2)), Entries = entries.ToArray() });

@@ -23,8 +23,8 @@ public sealed class RenewalTests
     {
         var live = new LiveSettings(new());
         List<PeerAddress> claimed = [];
-        new FounderGuard(live, time, wouldCreateCluster: true, claimed.Add).Check(StatusOf(Voter(1), Voter(2)));
-        var guard = new FounderGuard(live, time, wouldCreateCluster: false, claimed.Add);
+        new FounderGuard(live, time, ownList: [], (former, _) => claimed.Add(former)).Check(StatusOf(Voter(1), Voter(2)));
+        var guard = new FounderGuard(live, time, ownList: null, (former, _) => claimed.Add(former));
         guard.Check(StatusOf(Voter(2), Voter(1)));
         guard.Check(StatusOf(Voter(3), Voter(4)) with { Dropped = [new(2)] });
         guard.Check(StatusOf(Voter(3), Voter(1) with { Node = new(5) }) with { Dropped = [new(1)] });
@@ -34,6 +34,23 @@ public sealed class RenewalTests
 
         Assert.Equal([new(new NodeId(1), "n1:7000")], claimed);
         Assert.Empty(live.Known.Cluster.ForBackup().Ids);
+    }
+
+    [Fact]
+    public void The_probe_for_a_listed_member_names_its_first_and_its_latest_list()
+    {
+        var live = new LiveSettings(new());
+        List<SharedOptions> probes = [];
+        string[][] lists = [["n1:8000", "n2:8000"], ["n1:8000", "n3:8000"], ["n1:8000", "n4:8000"]];
+        foreach (string[] list in lists.Append([])) Guard(list).Check(StatusOf(Voter(1), Voter(2)));
+
+        Guard(null).Check(StatusOf(Voter(3), Voter(4)) with { Dropped = [new(1)] });
+
+        var dialler = new PeerIdentity(new(3), new(3), new(3), 1, "n3:7000", "n3:8000") { Options = Assert.Single(probes) };
+        Assert.Equal([true, false, true], lists.Select(list => FounderGuard.IsMeantFor(dialler, list)));
+        Assert.True(FounderGuard.IsMeantFor(dialler, ["N2:8000", "n1:8000"]));
+
+        FounderGuard Guard(string[]? list) => new(live, time, list, (_, options) => probes.Add(options));
     }
 
     [Fact]
@@ -79,12 +96,12 @@ public sealed class RenewalTests
         Assert.Null(watch.AlarmOf(status));
     }
 
-    private static MemberStatus Voter(byte n) => new(new NodeId(n), $"n{n}:7000", $"n{n}:8000", "voter", 0, true)
+    internal static MemberStatus Voter(byte n) => new(new NodeId(n), $"n{n}:7000", $"n{n}:8000", "voter", 0, true)
     {
         Options = OptionTexts.WithTaken(OptionTexts.Of(new()), ClusterOption.All),
     };
 
-    private static ReplicaStatus StatusOf(params MemberStatus[] members) => ReplicaStatus.Outside(members[0].Node, "", 0) with
+    internal static ReplicaStatus StatusOf(params MemberStatus[] members) => ReplicaStatus.Outside(members[0].Node, "", 0) with
     {
         Role = ReplicaRole.Leader,
         IsLeaderHeard = true,

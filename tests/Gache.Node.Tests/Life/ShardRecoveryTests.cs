@@ -10,6 +10,7 @@ using Gache.Replication.Node.Recovery;
 using Gache.Simulation.Files;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Tests;
 using Xunit;
@@ -61,6 +62,22 @@ public sealed class ShardRecoveryTests
         Assert.Equal(revision + RecoveryRaise.At(Now, revision).Revisions, store.Revision);
         Assert.Equal(new SlotState(SlotPhase.Owned, 1 + Raise.Epochs, default), store.SlotAt(5));
         Assert.Equal(new SlotState(SlotPhase.Owned, 1 + Raise.Epochs, default), store.SlotAt(6));
+    }
+
+    [Fact]
+    public void A_new_shard_counts_the_lost_members_with_guarded_addresses_as_dropped()
+    {
+        string founders = string.Join('\n', new ulong[] { 1, 2, 7, 8 }.Select(n => $"{new NodeId(n)} n{n}:7000"));
+        ShardSettings settings = ShardSettings.None with { Cluster = ClusterSettings.None.WithText(SettingId.Founders, founders, 1) };
+        SimulatedFileSystem disk = Disk(seed: 1, configuration: Three.WithDropped(new(7)), command: settings.EncodeCommand());
+        var folder = new DataFolder(disk, "/data");
+        FolderIdentity who;
+
+        using (ShardRecovery recovery = ShardRecovery.Open(disk, folder, SmallLog, new Random(1)))
+            who = recovery.Execute(() => Now, RecoverySight.Nothing).Who;
+
+        using var started = new Started(disk, folder, who);
+        Assert.Equal([new(2), new(7)], started.Start.Core.Configuration.Dropped.AsEnumerable());
     }
 
     [Theory]

@@ -160,7 +160,7 @@ public sealed class ConnectionTests
     public void A_claim_names_the_replaced_member_to_the_node_at_its_address()
     {
         using Peer a = new(1), b = new(2);
-        a.Transport.Claim(b.Address with { Node = new(9) });
+        a.Transport.Claim(b.Address with { Node = new(9) }, SharedOptions.None);
         Peer.Until(() => b.Replica.Claims.Contains((a.Id, new(9))), "b hears the claim");
         Assert.Empty(b.Replica.Judged);
     }

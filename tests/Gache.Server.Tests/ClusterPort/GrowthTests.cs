@@ -85,6 +85,27 @@ public sealed class GrowthTests
     }
 
     [Fact]
+    public async Task An_init_at_the_second_shard_creates_all_shards()
+    {
+        await using var group = new ServerGroup();
+        string[] line = ["--raft-join", List(group, 0, 1), "--shards", "2", "--bootstrap", "Manual"];
+        ProcessTests.Run[] nodes = [Start(group, 0, line), Start(group, 1, line)];
+        foreach (ProcessTests.Run node in nodes) await UntilSaysAsync(node, $"gache cluster init --at {group.Api(0)}");
+
+        Assert.StartsWith("0 done: ", await InitAsync(), StringComparison.Ordinal);
+
+        await AllReadyAsync(nodes);
+        Assert.StartsWith("0 nothing to do: ", await InitAsync(), StringComparison.Ordinal);
+
+        async Task<string> InitAsync()
+        {
+            using var output = new StringWriter();
+            int code = await TypedCommand.RunAsync(["cluster", "init", "--timeout", "10m", "--at", group.Api(1)], output, output);
+            return $"{code} {output.ToString().Trim().Split('\n')[^1]}";
+        }
+    }
+
+    [Fact]
     public async Task Founders_found_nothing_until_all_agree_and_then_each_shard_gets_its_share_only_once()
     {
         await using var group = new ServerGroup();

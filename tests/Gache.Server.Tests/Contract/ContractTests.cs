@@ -100,6 +100,7 @@ public sealed partial class ContractTests
         { "POST", "/cluster/members", "", "{\"add\":\"127.0.0.1:7004\"}", "/cluster/members", 202, "" },
         { "POST", "/cluster/transfer", "", "{}", "/cluster/transfer", 202, "" },
         { "POST", "/cluster/upgrade", "", "{}", "/cluster/upgrade", 200, "" },
+        { "POST", "/cluster/init", "", "", "/cluster/init", 200, "" },
         { "POST", "/cluster/voters", "", """{"voters":3}""", "/cluster/voters", 200, "" },
         { "POST", "/cluster/maintenance", "", """{"for":"30m"}""", "/cluster/maintenance", 200, "" },
         { "POST", "/cluster/forget", "", "{\"node\":\"000000000000000000000000000000ff\"}", "/cluster/forget", 404, "node-unknown" },

@@ -41,7 +41,7 @@ public sealed class DocumentedRequestsTests
     /// <summary>The fields that never appear in the answers of a single node without a cluster.</summary>
     private static readonly string[] FieldsOfClusters =
     [
-        "GET /cluster 200[].members[].hidesMoves",
+        "GET /cluster 200[].members[].hidesMoves", "POST /cluster/init 202.waiting",
         "GET /keys 200.watch", "DELETE /keys 200.cursor", "DELETE /keys 200.error", "GET /cluster 200[].members[].clusterAddr", "POST /cluster/move 202.moving", "POST /cluster/adopt 200.restored", "POST /cluster/adopt 200.begun", "POST /cluster/forget 200.forgotten",
     ];
 

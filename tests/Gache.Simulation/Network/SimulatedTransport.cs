@@ -94,9 +94,9 @@ public sealed class SimulatedTransport : ITransport
     }
 
     /// <inheritdoc/>
-    public void Claim(PeerAddress former)
+    public void Claim(PeerAddress former, SharedOptions options)
     {
-        if (identity is { } own) Travel(former.RaftAddress, there => there.events?.Claimed(own, former.Node));
+        if (identity is { } own) Travel(former.RaftAddress, there => there.events?.Claimed(own with { Options = options }, former.Node));
     }
 
     /// <inheritdoc/>

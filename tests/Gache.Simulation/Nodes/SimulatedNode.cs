@@ -127,6 +127,7 @@ internal sealed class SimulatedNode : INodeThreads
     public IMemberThreads CreateForMember(FolderIdentity who, ReplicaStart start, ShardNodeOptions options)
     {
         world.LoadedIn.Add(Shard!.State);
+        world.Inits?.SeeOpened(Machine);
         Machine.SeeOpened(who, hasData: start.SilentBecause is null);
         Machine.Shard.SeeOpened(Machine, who, start.Store);
         if (world.IsCluster) start.Store.SlotChanging = (slot, before, after) => world.SeeSlot(this, slot, before, after);
@@ -236,6 +237,7 @@ internal sealed class SimulatedNode : INodeThreads
         ApiAddress = Machine.ApiAddress,
         JoinAddresses = JoinList = Machine.ChooseJoinList(),
         Slots = world.IsCluster && Machine == Machine.Shard.Machines[0] && !Machine.Shard.IsFounded ? Machine.Shard.Slots : null,
+        BootstrapsManually = world.Has(Features.ManualBootstrap),
         IsSpare = Machine.IsSpare,
         Priority = Machine.Priority,
         Voters = world.Voters,

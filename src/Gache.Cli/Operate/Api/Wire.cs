@@ -191,6 +191,9 @@ internal sealed record UpgradeRequest(string Shard);
 /// <summary>The body of <c>POST /cluster/maintenance</c>.</summary>
 internal sealed record MaintenanceRequest(string For, string Shard);
 
+/// <summary>The answer to <c>POST /cluster/init</c>: the id of the cluster, or else what the nodes wait for.</summary>
+internal sealed record InitJson(string? Cluster = null, string? Waiting = null);
+
 /// <summary>The body of <c>POST /cluster/voters</c>.</summary>
 internal sealed record VotersRequest(int Voters, string Shard);
 
@@ -271,6 +274,7 @@ internal sealed record TokenRequest(string? Ttl, string? Password = null);
 [JsonSerializable(typeof(UpgradedJson))]
 [JsonSerializable(typeof(MaintenanceRequest))]
 [JsonSerializable(typeof(VotersRequest))]
+[JsonSerializable(typeof(InitJson))]
 [JsonSerializable(typeof(AccessJson))]
 [JsonSerializable(typeof(TokenJson))]
 [JsonSerializable(typeof(UserJson))]

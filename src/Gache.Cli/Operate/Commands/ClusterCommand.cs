@@ -35,6 +35,7 @@ internal sealed class ClusterCommand
             + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid, or --yes is missing; 69 no node answers.")
         {
             ShowSubcommand.Create(common),
+            InitSubcommand.Create(terminal, clock).WithExamples("gache cluster init --at 127.0.0.1:8001"),
             MoveSubcommand.Create(common).WithExamples("gache cluster move 0-99 --to 127.0.0.1:8004", "gache cluster move 0-99 --abort"),
             RebalanceSubcommand.Create(common).WithExamples("gache cluster rebalance --dry-run"),
             RetireSubcommand.Create(common).WithExamples("gache cluster retire 127.0.0.1:8004 --dry-run"),

@@ -1,4 +1,7 @@
+using System.Globalization;
+using System.Text;
 using Gache.Primitives;
+using Gache.Raft.Membership;
 using Gache.Replication;
 using Gache.Replication.Transport;
 using Gache.Store.Commands;
@@ -6,45 +9,88 @@ using Gache.Store.Settings;
 
 namespace Gache.Node.Life.Bootstrap;
 
-/// <summary>Keeps a replaced first node from creating a second database. See DESIGN.md, "Bootstrap".</summary>
+/// <summary>Keeps the machines of replaced first nodes from creating a second database. See DESIGN.md, "Bootstrap".</summary>
 /// <param name="live">This node's settings, which hold the addresses.</param>
 /// <param name="time">The clock.</param>
-/// <param name="wouldCreateCluster">True if this node's own address needs the guard.</param>
+/// <param name="ownList">
+/// The list with which this node would take part in creating a cluster. It is empty if the node would do that alone, and null if never.
+/// </param>
 /// <param name="claim">Tells the process at an address that a member was there.</param>
-internal sealed class FounderGuard(LiveSettings live, TimeProvider time, bool wouldCreateCluster, Action<PeerAddress> claim)
+internal sealed class FounderGuard(
+    LiveSettings live, TimeProvider time, IReadOnlyList<string>? ownList, Action<PeerAddress, SharedOptions> claim)
 {
-    private const int MaxAddresses = 8;
+    /// <summary>The most addresses that a cluster guards.</summary>
+    public const int MaxAddresses = 8;
+
+    private const string ListOption = "--raft-join";
+
+    private readonly string? ownChecksum = ownList is [_, ..] ? ChecksumOf(ownList) : null;
 
     // Two nodes that enter their addresses at once overwrite each other, so each repeats it. With a full list that would never end.
-    private int writesLeft = MaxAddresses;
+    private int writesLeft = 2 * MaxAddresses;
+
+    /// <summary>Returns true if a probe is for the address of a member that had a list.</summary>
+    public static bool NamesList(PeerIdentity dialler) => dialler.Options.ValueOf(ListOption) is not null;
+
+    /// <summary>Returns true if such a probe concerns a node with this list. Another list may be that of another cluster.</summary>
+    public static bool IsMeantFor(PeerIdentity dialler, IReadOnlyList<string> list) =>
+        list.Count == 0 || (dialler.Options.ValueOf(ListOption) ?? "").Split(',').Contains(ChecksumOf(list));
+
+    /// <summary>Returns the present and the dropped members of a shard whose addresses are guarded.</summary>
+    public static IEnumerable<NodeId> GuardedMembers(ClusterSettings settings, Configuration shard) =>
+        Parse(settings).Select(static one => one.Node).Where(node => shard.Find(node) is not null || shard.Dropped.Contains(node));
 
     /// <summary>Enters this member's address if it needs the guard, and calls the addresses of replaced members.</summary>
     public void Check(ReplicaStatus status)
     {
         ClusterSettings known = live.Known.Cluster;
-        PeerAddress[] founders = [.. Parse(known.TextOf(SettingId.Founders) ?? "")];
+        Founder[] founders = [.. Parse(known)];
         if (status.Role == ReplicaRole.Leader || !status.IsLeaderHeard)
         {
-            foreach (PeerAddress former in founders.Where(one => status.Dropped.Contains(one.Node)))
-                if (status.Members.All(member => member.RaftAddress != former.RaftAddress)) claim(former);
+            foreach (Founder former in founders.Where(one => status.Dropped.Contains(one.Node)))
+            {
+                if (status.Members.Any(member => member.RaftAddress == former.RaftAddress)) continue;
+                SharedOptions lists = former.Lists.Length == 0 ? SharedOptions.None : SharedOptions.Of((ListOption, former.Lists));
+                claim(new PeerAddress(former.Node, former.RaftAddress), lists);
+            }
         }
 
         if (status is not { IsLeaderHeard: true, HasCaughtUp: true, FeatureLevel: >= FeatureLevels.Fifth, Members.Count: > 1 }) return;
         if (status.Own is not { } self || writesLeft == 0) return;
 
         // A first node that has joined again by hand may still have its old line in a service's file. So an address stays in the list.
-        var own = new PeerAddress(self.Node, self.RaftAddress);
-        if (founders.Contains(own) || !(wouldCreateCluster || founders.Any(one => one.RaftAddress == own.RaftAddress))) return;
+        Founder? earlier = Array.Find(founders, one => one.RaftAddress == self.RaftAddress);
+        var own = new Founder(self.Node, self.RaftAddress, WithOwnList(earlier?.Lists ?? ""));
+        if (own == earlier || (ownList is null && earlier is null)) return;
         writesLeft--;
         IEnumerable<string> lines = founders.Where(one => one.Node != own.Node && one.RaftAddress != own.RaftAddress)
-            .Append(own).TakeLast(MaxAddresses).Select(static one => $"{one.Node} {one.RaftAddress}");
+            .Append(own).TakeLast(MaxAddresses).Select(static one => $"{one.Node} {one.RaftAddress} {one.Lists}".TrimEnd());
         ulong date = (ulong)Math.Max(0, time.GetUtcNow().ToUnixTimeMilliseconds());
         live.Merge(known.WithText(SettingId.Founders, string.Join('\n', lines), date));
     }
 
-    private static IEnumerable<PeerAddress> Parse(string text)
+    /// <summary>The order does not count: whichever node is first, the list would make a second database at these addresses.</summary>
+    private static string ChecksumOf(IReadOnlyList<string> list)
     {
-        foreach (string line in text.Split('\n'))
-            if (line.Split(' ') is [var id, var address, ..] && NodeId.TryParse(id, out NodeId node)) yield return new(node, address);
+        string text = string.Join(',', list.Select(static entry => entry.ToUpperInvariant()).Order(StringComparer.Ordinal));
+        return Crc32C.Compute(Encoding.UTF8.GetBytes(text)).ToString("x8", CultureInfo.InvariantCulture);
     }
+
+    private static IEnumerable<Founder> Parse(ClusterSettings settings)
+    {
+        foreach (string line in (settings.TextOf(SettingId.Founders) ?? "").Split('\n'))
+        {
+            if (line.Split(' ') is [var id, var address, .. var rest] && NodeId.TryParse(id, out NodeId node))
+                yield return new Founder(node, address, rest.FirstOrDefault(""));
+        }
+    }
+
+    /// <summary>Keeps the first list of an address, which an image may still have, beside the present one.</summary>
+    private string WithOwnList(string lists) =>
+        ownChecksum is null || lists.Contains(ownChecksum, StringComparison.Ordinal) ? lists
+        : lists.Length == 0 ? ownChecksum
+        : $"{lists.Split(',')[0]},{ownChecksum}";
+
+    /// <summary>A line of the setting. It ends with the checksums of the member's lists, if it had any.</summary>
+    private sealed record Founder(NodeId Node, string RaftAddress, string Lists);
 }

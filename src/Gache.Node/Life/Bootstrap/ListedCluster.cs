@@ -36,6 +36,15 @@ internal sealed class ListedCluster
             answer.Report is { } report && members.Any(one => Differ(one, report)) ? answer with { Report = null } : answer;
     }
 
+    /// <summary>Names the listed nodes that belong to another cluster than a member's own. Returns null if there are none.</summary>
+    public static string? DescribeForeign(FolderReport own, IEnumerable<ListedEntry> listed)
+    {
+        FolderReport[] foreign = [.. MembersAmong(PlannedCluster.ReportsOf(listed)).Where(other => Differ(own, other))];
+        return foreign.Length == 0 ? null : string.Join(", and ", foreign.Select(DescribeOne));
+
+        static string DescribeOne(FolderReport member) => $"{member.ApiAddress} belongs to shard {member.Shard} of another cluster";
+    }
+
     private static FolderReport[] MembersAmong(IEnumerable<FolderReport?> reports) =>
         [.. reports.OfType<FolderReport>().Where(static one => !one.Shard.IsNone).DistinctBy(static one => one.Node)];
 

@@ -60,6 +60,7 @@ internal sealed class PlannedFounding(
             string goal = plan.AddTo.Count > 0
                 ? "looking for the cluster at --add-to"
                 : $"waiting for {plan.List[0]} to create the cluster";
+            if (options.BootstrapsManually && plan.AddTo.Count == 0) goal += $"; {BootstrapGate.InitAdvice(plan.List[0])}";
             await RestAsync($"{goal}; {text}", cancel).ConfigureAwait(false);
         }
     }

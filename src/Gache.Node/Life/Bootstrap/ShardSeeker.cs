@@ -16,6 +16,8 @@ internal sealed class ShardSeeker
     /// <summary>Members of an existing shard that know this node's address dial it within this time.</summary>
     public static readonly TimeSpan Listen = TimeSpan.FromMilliseconds(1500);
 
+    private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(250);
+
     private readonly ShardNodeOptions options;
     private readonly DataFolder folder;
     private readonly WaitingReason waiting;
@@ -35,9 +37,13 @@ internal sealed class ShardSeeker
     {
         (this.options, this.folder, this.waiting, this.logger) = (options, folder, waiting, logger);
         listed = new ListedNodes(options.JoinClient);
+        Gate = new BootstrapGate(options);
         hasHeardOfShard = !folder.IsEmpty;
         consent = hasHeardOfShard ? null : folder.ReadConsent(); // a consent means nothing to a node that is, or was, in a shard
     }
+
+    /// <summary>Gets the inits and the probes that reach this node.</summary>
+    public BootstrapGate Gate { get; }
 
     /// <summary>Keeps the options of the cluster; null for a node that no other one can call.</summary>
     public OptionsFile? OptionsFile { get; init; }
@@ -58,7 +64,7 @@ internal sealed class ShardSeeker
     public void Meet(PeerIdentity dialler) => met ??= dialler;
 
     /// <summary>Why this node agrees to no founding at the moment; null if nothing prevents it.</summary>
-    public string? Objection => SignOfShard ?? objection;
+    public string? Objection => SignOfShard ?? Gate.Objection ?? objection;
 
     /// <summary>This node's consent to a founding by another node; null if it gave none.</summary>
     public FoundingConsent? Consent => consent;
@@ -87,21 +93,26 @@ internal sealed class ShardSeeker
     /// <returns>This node's identity, or null if this address belongs to another shard.</returns>
     public async Task<FolderIdentity?> BootstrapAsync(PeerIdentity self, CancellationToken stop)
     {
-        waiting.Text = "listening for an existing shard before founding one";
-
-        // Wait for two things at once: calls from an existing shard that knows this address, and the cluster's permit.
         ShardId shard = folder.ReadFounding() ?? ShardId.New(options.Random);
-        Task<FoundingPermit> asked = PermitAsync(shard, stop);
-        if (options.RaftAddress is not null) await AwakeDelay.WaitAsync(Listen, options.Time, stop).ConfigureAwait(false);
-        if (met is not null) return null;
-        FoundingPermit permit = await asked.ConfigureAwait(false);
-        while (met is null && options.FoundingVeto() is { } why)
+        while (met is null)
         {
-            waiting.Report(why);
-            await Task.Delay(Listen, options.Time, stop).ConfigureAwait(false);
+            if ((options.FoundingVeto() ?? Gate.Veto) is { } why)
+            {
+                waiting.Report(why);
+                await Task.Delay(AskEvery, options.Time, stop).ConfigureAwait(false);
+                continue;
+            }
+
+            // Wait for two things at once: calls from an existing shard that knows this address, and the cluster's permit.
+            waiting.Text = "listening for an existing shard before founding one";
+            Task<FoundingPermit> asked = PermitAsync(shard, stop);
+            if (options.RaftAddress is not null) await AwakeDelay.WaitAsync(Listen, options.Time, stop).ConfigureAwait(false);
+            if (met is not null) break;
+            FoundingPermit permit = await asked.ConfigureAwait(false);
+            if (met is null && (options.FoundingVeto() ?? Gate.Veto) is null) return Found(self, shard, permit);
         }
 
-        return met is null ? Found(self, shard, permit) : null;
+        return null;
     }
 
     /// <summary>Writes to the folder that a join has begun, before any other node is asked (P8).</summary>
@@ -113,7 +124,7 @@ internal sealed class ShardSeeker
         if (!hasHeardOfShard && folder.FindOrphan(options.Log) is { } orphan)
         {
             leftData = $"{options.Folder} has data of node {orphan} without an identity file "
-                + "(put the file back, make a database of the data with gache cluster recover --apart NEW, or empty the folder)";
+                + "(put the file back, make a database of the data with gache cluster recover --apart NEW, or move the folder away)";
         }
 
         folder.WriteJoining(joining);
@@ -192,7 +203,7 @@ internal sealed class ShardSeeker
                 if (!was.IsNone && member.Shard != was && (member.Stopped is not null || member.Succeeds.All(old => old.Shard != was)))
                 {
                     words += $"the node there is no member of shard {was}, to which this node belonged. "
-                        + "To join it nevertheless, start with an empty data folder; ";
+                        + "To join it nevertheless, move the data folder away, and start again; ";
                     continue;
                 }
 
@@ -225,7 +236,7 @@ internal sealed class ShardSeeker
             // this may take long, so ask everybody once more
             if (decision.Action == BootstrapAction.Create && hasListened && permit is null)
                 permit = await PermitAsync(shard, stop).ConfigureAwait(false);
-            else await Task.Delay(TimeSpan.FromMilliseconds(choosesShard ? 750 : 250), options.Time, stop).ConfigureAwait(false);
+            else await Task.Delay(choosesShard ? 3 * AskEvery : AskEvery, options.Time, stop).ConfigureAwait(false);
         }
     }
 
@@ -318,7 +329,7 @@ internal sealed class ShardSeeker
             ?? (options.IsSpare && IsFirstOfList ? "it is a --spare; put a voter first in --raft-join" : null)
             ?? (consent is { } given
                 ? $"this node agreed that node {given.Founder} at {given.ApiAddress} founds shard {given.Shard}"
-                : null);
+                : Gate.Veto);
 
     /// <summary>
     /// Returns other addresses where a shard may be: those that an earlier start learned, and that of a member that dialled.

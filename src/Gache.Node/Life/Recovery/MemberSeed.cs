@@ -22,12 +22,15 @@ internal static class MemberSeed
     /// <param name="term">The term in which the log begins.</param>
     /// <param name="store">The state.</param>
     /// <param name="logOptions">The sizes of the log.</param>
+    /// <param name="dropped">Former members that the new shard counts as dropped.</param>
     /// <exception cref="FileFailedException">The disk failed or is full.</exception>
     /// <exception cref="LogFailedException">The same.</exception>
     public static void Write(
-        IFileSystem files, DataFolder folder, FolderIdentity who, Member own, ulong term, KeyValueStore store, LogOptions logOptions)
+        IFileSystem files, DataFolder folder, FolderIdentity who, Member own, ulong term, KeyValueStore store, LogOptions logOptions,
+        params IEnumerable<NodeId> dropped)
     {
-        var mark = new SnapshotMark(store.AppliedIndex, term, new Configuration([own], [own.Id]));
+        Configuration members = dropped.Aggregate(new Configuration([own], [own.Id]), static (all, node) => all.WithDropped(node));
+        var mark = new SnapshotMark(store.AppliedIndex, term, members);
         store.ForgetCalendar();
         WriteSnapshot(files, folder, who, mark, store);
         WriteLog(files, folder, who, mark, logOptions);

@@ -1,5 +1,6 @@
 using Gache.Log;
 using Gache.Log.Files;
+using Gache.Node.Life.Bootstrap;
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Log;
@@ -162,9 +163,11 @@ public sealed class ShardRecovery : IDisposable
         RecoveryRaise raise = RecoveryRaise.At(clock(), start.Store.Revision, sight.Revision);
         start.Store.Apply(start.Store.AppliedIndex + 1, RecoverCommand.Encode(raise));
 
+        // The lost machines may be rebuilt with their old options. The new shard guards their addresses, as those of dropped members.
+        IEnumerable<NodeId> lost = FounderGuard.GuardedMembers(start.Store.Settings.Cluster, View.Configuration).Except([View.Who.Node]);
         MemberSeed.Write(
             files, folder, who, View.Configuration.Find(View.Who.Node)! with { Id = who.Node }, start.Core.Term + raise.Terms,
-            start.Store, logOptions);
+            start.Store, logOptions, lost);
         var recoveries = new RecoveryFiles(folder);
         var old = new SucceededShard(
             View.Who.Shard, clock(),

@@ -437,6 +437,18 @@ internal static class Operations
             Answers = [new(200, "the shard uses these commands", new Content(Json, "the shard and its feature level", OperatorForms.LedShard, OperatorForms.LevelBefore, OperatorForms.LevelAfter)), Elsewhere],
             Problems = [.. OfOperators, ShardUnknown, MemberTooOld, SlotsBusy],
         },
+        new("POST", "/cluster/init", Rights.Operate, Cluster, "Let nodes with --bootstrap manual create their cluster")
+        {
+            Words = "The permission lasts ten seconds, so repeat the request until the answer is 200. An existing cluster stays as it is.",
+            Answers =
+            [
+                new(200, "this node belongs to a cluster", new Content(
+                    Json, "the cluster", new Field("cluster", "string", "its id") { IsRequired = true })),
+                new(202, "this node belongs to no cluster yet", new Content(
+                    Json, "the reason", new Field("waiting", "string", "what the nodes wait for") { IsRequired = true })),
+            ],
+            Problems = [NotServing],
+        },
         new("POST", "/cluster/maintenance", Rights.Operate, Cluster, "Hold the repairs of a shard for a time")
         {
             Words = "Meanwhile the shard drops no member, and no --spare gets a vote. A later request replaces the time.",

@@ -1,0 +1,51 @@
+using Gache.Primitives;
+using Gache.Replication.Transport;
+
+namespace Gache.Node.Life.Bootstrap;
+
+/// <summary>Holds the two messages from outside that decide whether an empty node may create a cluster: an init, and a probe.</summary>
+/// <remarks>Both last only while their sender repeats them, and neither is written to the folder. Any thread may use this.</remarks>
+internal sealed class BootstrapGate(ShardNodeOptions options)
+{
+    /// <summary>How long an init or a probe counts. So an init that has failed cannot create a cluster days later.</summary>
+    public static readonly TimeSpan Validity = TimeSpan.FromSeconds(10);
+
+    private volatile Message? init;
+    private volatile Message? probe;
+
+    /// <summary>Says which living shard had a member at this address; null if no probe has said so recently.</summary>
+    public string? Objection => IsValid(probe) ? probe!.Text : null;
+
+    /// <summary>Why this node must not create a cluster now; null if it may.</summary>
+    public string? Veto => Objection ?? (AwaitsInit ? InitAdvice(options.ClusterCreator!) : null);
+
+    private bool AwaitsInit =>
+        options is { BootstrapsManually: true, ClusterCreator: not null }
+        && !IsValid(init)
+        && !(init is not null && Planted.Is(PlantedFault.InitNeverExpires))
+        && !Planted.Is(PlantedFault.ClusterCreatedWithoutInit);
+
+    /// <summary>Tells the operator of a waiting node what to do.</summary>
+    public static string InitAdvice(string apiAddress) =>
+        $"with --bootstrap manual, only gache cluster init --at {apiAddress} creates a new, empty cluster "
+        + "(do not run it if a cluster exists: put one of its members into --raft-join, or restore a backup)";
+
+    /// <summary>Notes that an operator wants a new cluster.</summary>
+    public void NoteInit() => init = new Message(options.Time.GetTimestamp(), "");
+
+    /// <summary>Notes the probe of a shard that had a listed member at this address. It counts if this node has that list, or none.</summary>
+    /// <param name="dialler">The member that probes.</param>
+    /// <param name="former">The member that was here.</param>
+    public void NoteProbe(PeerIdentity dialler, NodeId former)
+    {
+        if (options.ClusterCreator is null || !FounderGuard.IsMeantFor(dialler, options.BootstrapList)) return;
+        string text = $"this address ({options.RaftAddress}) belonged to a member of shard {dialler.Shard}, which goes on without it. "
+            + $"To rejoin that shard, add {dialler.ApiAddress} to --raft-join. "
+            + $"For another database here, run gache cluster remove {former} --at {dialler.ApiAddress}";
+        probe = new Message(options.Time.GetTimestamp(), text);
+    }
+
+    private bool IsValid(Message? message) => message is not null && options.Time.GetElapsedTime(message.Timestamp) < Validity;
+
+    private sealed record Message(long Timestamp, string Text);
+}

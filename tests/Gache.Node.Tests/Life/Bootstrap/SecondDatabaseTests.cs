@@ -1,0 +1,154 @@
+using Gache.Node.Life;
+using Gache.Node.Life.Bootstrap;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Transport;
+using Xunit;
+using static Gache.Node.Tests.Life.Bootstrap.ListedWorld;
+
+namespace Gache.Node.Tests.Life.Bootstrap;
+
+/// <summary>Empty or restored nodes do not become a second database at the addresses of one list (P8).</summary>
+public sealed class SecondDatabaseTests
+{
+    private static readonly TimeSpan Long = TimeSpan.FromSeconds(30);
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task Manual_nodes_create_a_cluster_only_after_an_init(int count)
+    {
+        await using ListedWorld world = StartManually(count, started: count);
+        world.Pass(Long);
+        Assert.Empty(world.Shards);
+        Assert.All(world.All, node => Assert.Contains($"gache cluster init --at {Api(1)}", world.Words(node), StringComparison.Ordinal));
+        Assert.Equal(count == 1 ? null : Api(1), world.Node(count).Init().Creator);
+
+        Assert.True(world.Node(1).Init().Cluster.IsNone);
+
+        world.Until("all have a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+        Assert.Single(world.Shards);
+        Assert.Equal(world.Node(1).Report().Cluster, world.Node(count).Init().Cluster);
+    }
+
+    [Fact]
+    public async Task An_init_needs_all_listed_nodes_and_does_not_wait_for_them_for_ever()
+    {
+        await using ListedWorld world = StartManually(3, started: 2);
+        world.Node(1).Init();
+        world.UntilSays(1, $"{Api(3)}: nobody answers");
+        world.Pass(BootstrapGate.Validity);
+
+        world.Start(3, world.List);
+        world.Pass(Long);
+
+        Assert.Empty(world.Shards);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public async Task A_probe_at_any_listed_address_prevents_the_bootstrap_until_it_ends_and_causes_no_join(int probed)
+    {
+        await using var world = new ListedWorld(4, seed: 1);
+        string[] list = world.List[..3];
+        world.Start(4);
+        world.Until("the shard lives", () => !world.ShardOf(4).IsNone);
+        for (int node = 1; node <= 3; node++) world.Start(node, list);
+
+        Probe(world, probed, list);
+
+        Assert.Equal([world.ShardOf(4)], world.Shards);
+        Assert.True(world.ShardOf(probed).IsNone);
+        Assert.Contains($"gache cluster remove {new NodeId(1)} --at {Api(4)}", world.Words(1), StringComparison.Ordinal);
+        world.Until("the address is released", () => !world.ShardOf(1).IsNone);
+    }
+
+    [Fact]
+    public async Task A_probe_for_a_list_stops_an_empty_node_without_one_but_neither_another_list_nor_a_node_with_data()
+    {
+        await using var world = new ListedWorld(4, seed: 1);
+        string[] old = [Api(1), Api(2), Api(3)];
+        world.Start(1);
+        Probe(world, 1, old);
+        Assert.Empty(world.Shards);
+
+        world.Start(2, Api(2), Api(4));
+        world.Start(4, Api(2), Api(4));
+        Probe(world, 2, old);
+        Assert.False(world.ShardOf(2).IsNone);
+
+        Probe(world, 1, old);
+        Assert.Null(world.Write(1));
+    }
+
+    [Fact]
+    public async Task Of_three_databases_with_one_list_only_the_first_serves_and_the_others_stay_up()
+    {
+        await using ListedWorld world = await WithLoneMembersAsync(3);
+        foreach (int node in world.All)
+        {
+            world.Start(node, world.List);
+            world.Pass(Long);
+        }
+
+        Assert.Equal([null, RefusalCode.NotServing, RefusalCode.NotServing], world.All.Select(world.Write));
+        Assert.All(world.All, node => Assert.True(world.Has(node, AlarmCode.OtherCluster)));
+        Assert.All(world.All, node => Assert.False(world.Node(node).Ended.IsCompleted));
+
+        foreach (int node in (int[])[1, 3])
+        {
+            await world.CrashAsync(node);
+            world.Wipe(node);
+        }
+
+        foreach (int node in (int[])[1, 3]) world.Start(node, world.List);
+        world.Until("the emptied nodes join the last one", () => world.All.All(node => world.ShardOf(node) == world.ShardOf(2)));
+    }
+
+    [Fact]
+    public async Task A_lone_member_outwaits_a_restart_of_the_other_cluster_but_not_its_end()
+    {
+        await using ListedWorld world = await WithLoneMembersAsync(2);
+        world.Start(1);
+        world.Start(2, world.List);
+        world.Until("it finds the other cluster", () => world.Has(2, AlarmCode.OtherCluster));
+
+        await world.CrashAsync(1);
+
+        world.Pass(LoneMemberCheck.Memory / 2);
+        Assert.Equal(NodeState.Checking, world.Node(2).State);
+        world.Until("it serves", () => world.Node(2).State == NodeState.Member && !world.Has(2, AlarmCode.OtherCluster));
+    }
+
+    private static ListedWorld StartManually(int count, int started)
+    {
+        var world = new ListedWorld(count, seed: 1) { Change = static (_, options) => options with { BootstrapsManually = true } };
+        for (int node = 1; node <= started; node++) world.Start(node, count == 1 ? [] : world.List);
+        return world;
+    }
+
+    private static async Task<ListedWorld> WithLoneMembersAsync(int count)
+    {
+        var world = new ListedWorld(count, seed: 1);
+        foreach (int node in world.All) world.Start(node);
+        world.Until("each has a shard", () => world.Shards.Length == count);
+        foreach (int node in world.All) await world.CrashAsync(node);
+        return world;
+    }
+
+    /// <summary>Probes a node for a while, as the leader at n4 does for a dropped member that had this list.</summary>
+    private static void Probe(ListedWorld world, int node, string[] list)
+    {
+        var live = new LiveSettings(new());
+        var leader = new PeerIdentity(new NodeId(4), new ShardId(9), new ClusterId(9), 1, "n4:7000", Api(4));
+        var guard = new FounderGuard(
+            live, world.Time, list, (former, options) => world.Node(node).Claimed(leader with { Options = options }, former.Node));
+        guard.Check(RenewalTests.StatusOf(RenewalTests.Voter(1), RenewalTests.Voter(2)));
+        for (int second = 0; second < Long.TotalSeconds; second++)
+        {
+            guard.Check(RenewalTests.StatusOf(RenewalTests.Voter(4)) with { Dropped = [new(1)] });
+            world.Pass(TimeSpan.FromSeconds(1));
+        }
+    }
+}
