@@ -31,9 +31,9 @@ static class AddressRace
 
     /// <summary>Returns the addresses of a host, in the order that the system prefers.</summary>
     /// <exception cref="SocketException">The name is unknown.</exception>
-    public static async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancel) => IPAddress.TryParse(host, out IPAddress? ip)
-        ? [ip]
-        : await Dns.GetHostAddressesAsync(host, cancel).WaitAsync(cancel).ConfigureAwait(false);
+    public static async Task<IPAddress[]> ResolveAsync(string host, CancellationToken cancel) =>
+        (await NameResolver.Shared.ResolveAsync(host, NameFallback.WhileNameExists, NameResolver.LongestWait, cancel).ConfigureAwait(false))
+        .Addresses;
 
     /// <summary>Tries the addresses in order, while earlier tries go on. Returns the first connection, and its address.</summary>
     /// <exception cref="SocketException">All addresses have failed.</exception>

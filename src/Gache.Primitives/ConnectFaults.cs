@@ -25,6 +25,10 @@ sealed class ConnectFaults(HttpMessageHandler inner) : DelegatingHandler(inner)
     /// <summary>The beginning of the message for a node that refuses clear text, from a caller that has only a password.</summary>
     public const string NeedsTls = "it answers only over TLS, so the password was not sent";
 
+    /// <summary>True to wait for the first look-up of a name before the limit for a connection begins.</summary>
+    /// <remarks>That limit is too short if a name server is down. A caller that retries gets the late answer anyway.</remarks>
+    public bool AwaitsNames { get; init; }
+
     /// <summary>Returns true for the message about a living node with which this end will not talk. Another try does not help.</summary>
     public static bool IsRefusal(string? message) => message is not null
         && (message.StartsWith(RefusedCertificate, StringComparison.Ordinal) || message.StartsWith(NeedsTls, StringComparison.Ordinal));
@@ -50,6 +54,13 @@ sealed class ConnectFaults(HttpMessageHandler inner) : DelegatingHandler(inner)
     /// <inheritdoc/>
     protected override async Task<HttpResponseMessage> SendAsync(HttpRequestMessage request, CancellationToken cancellationToken)
     {
+        ArgumentNullException.ThrowIfNull(request);
+        if (AwaitsNames && request.RequestUri is { HostNameType: UriHostNameType.Dns } uri && !NameResolver.Shared.Knows(uri.IdnHost))
+        {
+            Task lookUp = AddressRace.ResolveAsync(uri.IdnHost, cancellationToken);
+            await lookUp.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing); // the connection reports a failure
+        }
+
         try
         {
             return await base.SendAsync(request, cancellationToken).ConfigureAwait(false);

@@ -24,28 +24,6 @@ public readonly record struct HostPort(string Host, int Port)
         return true;
     }
 
-    /// <summary>
-    /// Looks up the host's current addresses, IPv4 first. The result is empty if there are none or if the look-up takes longer than <paramref name="limit"/>.
-    /// </summary>
-    /// <param name="limit">The maximum time to wait for the look-up.</param>
-    /// <param name="cancel">Ends the wait at once.</param>
-    public IPAddress[] Resolve(TimeSpan limit, CancellationToken cancel)
-    {
-        if (IPAddress.TryParse(Host, out IPAddress? literal)) return [literal];
-        Task<IPAddress[]> lookup = Dns.GetHostAddressesAsync(Host, cancel);
-        try
-        {
-            // The look-up itself cannot be stopped. If it hangs, it continues in the background.
-            if (!lookup.Wait((int)limit.TotalMilliseconds, cancel)) return [];
-        }
-        catch (Exception e) when (e is AggregateException or OperationCanceledException)
-        {
-            return [];
-        }
-
-        return [.. lookup.Result.OrderBy(a => a.AddressFamily)];
-    }
-
     /// <summary>Returns <c>host:port</c>, with an IPv6 address in brackets.</summary>
     public override string ToString() => Host.Contains(':') ? $"[{Host}]:{Port}" : $"{Host}:{Port}";
 }

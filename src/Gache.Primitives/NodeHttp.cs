@@ -27,7 +27,8 @@ public static class NodeHttp
             ConnectCallback = AddressRace.ConnectAsync,
         };
         adjust?.Invoke(handler);
-        var client = new HttpClient(new ConnectFaults(login?.Over(handler) ?? handler)) { Timeout = Timeout.InfiniteTimeSpan };
+        var sender = new ConnectFaults(login?.Over(handler) ?? handler) { AwaitsNames = true };
+        var client = new HttpClient(sender) { Timeout = Timeout.InfiniteTimeSpan };
         client.DefaultRequestHeaders.Add(RoutingHeader, Proxy);
         return client;
     }

@@ -210,6 +210,9 @@ public enum PlantedFault
 
     /// <summary>An init that the operator has given up creates a cluster much later.</summary>
     InitNeverExpires,
+
+    /// <summary>An answer of DNS is lost if it takes longer than a dial waits.</summary>
+    LateNameAnswerDropped,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -370,11 +370,13 @@ public sealed class ClusterTests
         var client = new JoinClient(http);
         CancellationToken cancel = TestContext.Current.CancellationToken;
 
-        Assert.Equal(["127.0.0.1:8001"], await client.ResolveAsync("127.0.0.1:8001", cancel));
-        Assert.Equal(["[::1]:8001"], await client.ResolveAsync("[::1]:8001", cancel));
-        Assert.All(await client.ResolveAsync("localhost:8001", cancel), address => Assert.Contains(address, (string[])["127.0.0.1:8001", "[::1]:8001", "localhost:8001"]));
-        Assert.Empty(await client.ResolveAsync("nobody.invalid:8001", cancel));
-        Assert.Empty(await client.ResolveAsync("nonsense", cancel));
+        Assert.Equal(["127.0.0.1:8001"], await ResolveAsync("127.0.0.1:8001"));
+        Assert.Equal(["[::1]:8001"], await ResolveAsync("[::1]:8001"));
+        Assert.All(await ResolveAsync("localhost:8001"), address => Assert.Contains(address, (string[])["127.0.0.1:8001", "[::1]:8001", "localhost:8001"]));
+        Assert.Empty(await ResolveAsync("nobody.invalid:8001"));
+        Assert.Empty(await ResolveAsync("nonsense"));
+
+        Task<IReadOnlyList<string>> ResolveAsync(string address) => client.ResolveAsync(address, NameFallback.None, cancel);
     }
 
     /// <summary>Returns the answer, which must not be missing.</summary>

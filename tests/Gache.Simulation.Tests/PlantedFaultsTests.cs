@@ -77,6 +77,7 @@ public class PlantedFaultsTests
         KeptWithoutNewEpoch or FirstCallerJoined => ShardSeedsTests.Options,
         RecoveredSlotsTaken or HandedToLostStays => DisasterSeedsTests.Options with { Faults = [], HasForeigners = false },
         ClusterCreatedWithoutInit or InitNeverExpires => BootstrapSeedsTests.Options(Features.None),
+        LateNameAnswerDropped => NameSeedsTests.Options,
         RevokedTokenWorks => MixedWorld.Of(Features.Users),
         RightsFromBeforePause => MixedWorld.Of(Features.Users | Features.Shards) with { Faults = [FaultKind.Pause], MovesSlots = false },
         >= UnansweredEntriesRepeated and <= EquallySlowHeirTaken => SickLeaderSeedsTests.Options,

@@ -92,6 +92,7 @@ public sealed class World
         if (HasDeaths && !this.options.HasRollouts) Parts.Add(new SettledVoters(this));
         if (ReplicaOptions.Past is not null) Past = new PastMoments(this, random.Fork());
         if (Has(Features.ManualBootstrap)) Inits = new InitOperator(this, random.Fork());
+        if (this.options.HasNames) Names = new NameServer(this, random.Fork());
         Network.Sent = SeeSent;
     }
 
@@ -144,6 +145,9 @@ public sealed class World
 
     /// <summary>Checks the past that members keep; null if they keep none.</summary>
     internal PastMoments? Past { get; }
+
+    /// <summary>The DNS; null if all nodes know the addresses of all names.</summary>
+    internal NameServer? Names { get; }
 
     /// <summary>Creates the cluster; null if the nodes do that by themselves.</summary>
     internal InitOperator? Inits { get; }
@@ -332,6 +336,7 @@ public sealed class World
         foreach (IWorldPart part in Parts) part.Begin();
         new UpgradeOperator(this, random.Fork()).Begin();
         nemesis.Begin();
+        Names?.Begin();
         disasters?.Begin();
         deaths?.Begin();
         if (options.HasRollouts) new Rollouts(this, random.Fork()).Begin();

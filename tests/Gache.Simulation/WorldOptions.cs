@@ -32,6 +32,9 @@ public sealed record WorldOptions
     /// <summary>False if the slots of a cluster stay where they are, and no shard joins later.</summary>
     public bool MovesSlots { get; init; } = true;
 
+    /// <summary>True if Raft and joins look names up, in a DNS that is slow, fails and changes.</summary>
+    public bool HasNames { get; init; }
+
     /// <summary>True if another cluster calls the nodes of a cluster, and a node that only routes comes and goes.</summary>
     public bool HasForeigners { get; init; } = true;
 

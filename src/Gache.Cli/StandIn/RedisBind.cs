@@ -13,8 +13,6 @@ internal static class RedisBind
 
     private const string OnlyLoopback = $"this node listens only on loopback: {Protected}";
 
-    private static readonly TimeSpan LookupTimeout = TimeSpan.FromSeconds(5);
-
     /// <summary>Sets the addresses of a draft that has its port and its password.</summary>
     public static void Apply(OptionsDraft draft, Directive? bind, Directive? protection, bool needsLogin)
     {
@@ -51,9 +49,21 @@ internal static class RedisBind
     private static IEnumerable<IPAddress> AddressesOf(Directive bind, string item)
     {
         string host = item.TrimStart('-') switch { "*" => "0.0.0.0", "::*" => "::", var other => other };
-        IPAddress[] found = Uri.CheckHostName(host) == UriHostNameType.Unknown ? [] : new HostPort(host, 0).Resolve(LookupTimeout, default);
+        IPAddress[] found = Uri.CheckHostName(host) == UriHostNameType.Unknown ? [] : LookUp(host);
         if (found.Length == 0) throw bind.Refuse($"'{item}' is not an address: separate addresses by blanks, as in 127.0.0.1 -::1");
         return found.Take(1).Where(address => item[0] != '-' || Exists(address)); // a dash marks an address that may be missing
+    }
+
+    private static IPAddress[] LookUp(string host)
+    {
+        try
+        {
+            return [.. AddressRace.ResolveAsync(host, CancellationToken.None).GetAwaiter().GetResult().OrderBy(ip => ip.AddressFamily)];
+        }
+        catch (SocketException)
+        {
+            return [];
+        }
     }
 
     private static IPAddress LoopbackOfWildcard(IPAddress address) =>

@@ -19,7 +19,7 @@ internal sealed class NodeConnections : IDisposable
     private readonly NodeDialler dialler = new(AddressRace.ResolveAsync);
     private readonly ConcurrentDictionary<string, bool> unavailable = new(); // names whose last answer was a 503
 
-    public NodeConnections(ClientLogin login, Func<SocketsHttpHandler, HttpMessageHandler>? wrap)
+    public NodeConnections(ClientLogin login, Func<SocketsHttpHandler, HttpMessageHandler>? wrap, bool failsFast)
     {
         var handler = new SocketsHttpHandler
         {
@@ -36,7 +36,9 @@ internal sealed class NodeConnections : IDisposable
             },
             SslOptions = login.CreateTlsOptions(),
         };
-        http = new HttpMessageInvoker(new ConnectFaults(wrap?.Invoke(handler) ?? handler));
+        HttpMessageHandler sender = wrap?.Invoke(handler) ?? handler, last = sender;
+        while (last is DelegatingHandler { InnerHandler: { } inner }) last = inner; // another handler may need no DNS
+        http = new HttpMessageInvoker(new ConnectFaults(sender) { AwaitsNames = failsFast && last == handler });
         authorization = login.Authorization;
     }
 

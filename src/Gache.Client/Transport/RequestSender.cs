@@ -40,7 +40,7 @@ internal sealed class RequestSender : IDisposable
         Clock = options.TimeProvider ?? LeaseClock.Instance;
         var login = new ClientLogin(options);
         Uri[] addresses = AddressList.Parse(options.Addresses, login.PrefersTls);
-        connections = new NodeConnections(login, options.WrapHandler);
+        connections = new NodeConnections(login, options.WrapHandler, failsFast);
         var pages = new NodePages(connections, Clock);
         nodes = new RouteTable(addresses, Clock, pages);
         discovery = usesOnlyGivenAddresses ? null : new NodeDiscovery(nodes, pages, Clock);

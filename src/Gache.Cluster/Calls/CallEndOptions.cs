@@ -1,4 +1,3 @@
-using System.Net;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Microsoft.Extensions.Logging;
@@ -35,8 +34,8 @@ public abstract record CallEndOptions
 /// <summary>The options of a <see cref="CallClient"/>.</summary>
 public sealed record CallClientOptions : CallEndOptions
 {
-    /// <summary>Finds the addresses of a name. Called for each dial.</summary>
-    public Func<string, CancellationToken, Task<IPAddress[]>> Resolve { get; init; } = Dns.GetHostAddressesAsync;
+    /// <summary>Finds the addresses of a name. It is asked at each dial.</summary>
+    public NameResolver Names { get; init; } = NameResolver.Shared;
 }
 
 /// <summary>The options of a <see cref="CallServer"/>.</summary>

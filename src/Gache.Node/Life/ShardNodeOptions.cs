@@ -31,12 +31,15 @@ public interface IJoinClient
     /// </returns>
     Task<FolderReport?> AskConsentAsync(string apiAddress, FoundingConsent wanted, CancellationToken cancel);
 
-    /// <summary>Resolves a name to its present addresses.</summary>
+    /// <summary>Resolves a name to its addresses.</summary>
+    /// <param name="apiAddress">The name with its port.</param>
+    /// <param name="fallback">Which earlier answer will do while DNS is slow or fails.</param>
+    /// <param name="cancel">Ends the wait.</param>
     /// <returns>
     /// <paramref name="apiAddress"/> itself if it is an address or a name with a single address; otherwise each address as
     /// <c>host:port</c>. Empty if the name is not known.
     /// </returns>
-    Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, CancellationToken cancel);
+    Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, NameFallback fallback, CancellationToken cancel);
 }
 
 /// <summary>The start options of a node, and everything through which it reaches the outside.</summary>

@@ -1,4 +1,5 @@
 using System.Net.Sockets;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
@@ -28,6 +29,9 @@ public sealed record TcpTransportOptions
 
     /// <summary>Takes over a connection whose first bytes say that the dialler makes calls, as at a cluster port. Null if nobody handles these.</summary>
     public Action<Socket>? TakeCaller { get; init; }
+
+    /// <summary>Finds the addresses of names.</summary>
+    public NameResolver Names { get; init; } = NameResolver.Shared;
 
     /// <summary>The clock for timeouts and redials.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;

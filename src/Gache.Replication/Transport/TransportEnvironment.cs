@@ -20,6 +20,8 @@ internal sealed class TransportEnvironment(TcpTransportOptions options) : IDispo
 
     public TimeProvider Time { get; } = options.Time;
 
+    public NameResolver Names { get; } = options.Names;
+
     public ILogger Log { get; } = options.Logger;
 
     /// <summary>The cluster's key; null for clear text.</summary>

@@ -3,13 +3,13 @@ namespace Gache.Replication.Transport;
 /// <summary>The reason why a transport cannot listen.</summary>
 public enum ListenFailure
 {
-    /// <summary>The address cannot be parsed or resolved.</summary>
+    /// <summary>The address cannot be parsed.</summary>
     BadAddress,
 
     /// <summary>Another process is listening there.</summary>
     AddressInUse,
 
-    /// <summary>The address does not belong to this machine, or may not be used.</summary>
+    /// <summary>The address does not belong to this machine, may not be used, or is a name without an address at present.</summary>
     AddressUnavailable,
 
     /// <summary>Other machines could reach the address, and that was not allowed.</summary>

@@ -16,7 +16,7 @@ internal static class TransportTimes
     /// <summary>The limit for the preamble and its answer.</summary>
     public static readonly TimeSpan Preamble = TimeSpan.FromSeconds(1);
 
-    /// <summary>The limit for one name look-up.</summary>
+    /// <summary>How long a dial waits for a name without a known address. The next dial gets a later answer.</summary>
     public static readonly TimeSpan Resolve = TimeSpan.FromSeconds(1);
 
     /// <summary>After this silence, a control connection says "still here".</summary>

@@ -37,7 +37,7 @@ internal sealed partial class ClusterListener : IAsyncDisposable
     /// <exception cref="TransportListenException">The address is in use, does not belong to this machine, or lets other machines in without permission.</exception>
     public static async Task<ClusterListener> StartAsync(HostPort address, bool allowNonLoopback, ClusterConnections connections, ILoggerFactory loggers)
     {
-        IPAddress ip = await ResolveAsync(address).ConfigureAwait(false);
+        IPAddress ip = await ListenAddress.ResolveAsync(address, "cluster", NameResolver.Shared).ConfigureAwait(false);
         if (!allowNonLoopback && !IPAddress.IsLoopback(ip))
         {
             throw new TransportListenException(ListenFailure.NotLoopback,
@@ -82,19 +82,6 @@ internal sealed partial class ClusterListener : IAsyncDisposable
     {
         await StopAsync(TimeSpan.Zero).ConfigureAwait(false);
         kestrel.Dispose();
-    }
-
-    private static async Task<IPAddress> ResolveAsync(HostPort address)
-    {
-        if (IPAddress.TryParse(address.Host, out IPAddress? literal)) return literal;
-        try
-        {
-            return (await Dns.GetHostAddressesAsync(address.Host).ConfigureAwait(false)).OrderBy(ip => ip.AddressFamily).First();
-        }
-        catch (Exception e) when (e is SocketException or ArgumentException or InvalidOperationException)
-        {
-            throw new TransportListenException(ListenFailure.BadAddress, $"the host of the cluster address {address} has no IP address", e);
-        }
     }
 
     private static TransportListenException Unavailable(HostPort address, Exception failure) => failure.GetBaseException() switch

@@ -72,5 +72,8 @@ public sealed class SharedNameTests
     private static CallClient Client(params IPAddress[] addresses) => Client(PatientTime.Instance, addresses);
 
     private static CallClient Client(TimeProvider time, params IPAddress[] addresses) =>
-        new(new CallClientOptions { Identity = () => Calling.Me, Time = time, Resolve = (_, _) => Task.FromResult(addresses) });
+        new(new CallClientOptions
+        {
+            Identity = () => Calling.Me, Time = time, Names = new NameResolver(_ => Task.FromResult(addresses), TimeProvider.System),
+        });
 }

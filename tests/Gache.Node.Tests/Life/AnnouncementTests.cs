@@ -287,7 +287,7 @@ public sealed class AnnouncementTests
         public Task<FolderReport?> AskConsentAsync(string apiAddress, FoundingConsent wanted, CancellationToken cancel) =>
             ReportAsync(apiAddress, cancel);
 
-        public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, CancellationToken cancel) =>
+        public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, NameFallback fallback, CancellationToken cancel) =>
             Task.FromResult<IReadOnlyList<string>>([apiAddress]);
     }
 }

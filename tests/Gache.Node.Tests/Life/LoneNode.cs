@@ -56,7 +56,7 @@ internal sealed class LoneNode : ITransport, IJoinClient, IAsyncDisposable
     public Task<FolderReport?> AskConsentAsync(string apiAddress, FoundingConsent wanted, CancellationToken cancel) =>
         ReportAsync(apiAddress, cancel);
 
-    public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, CancellationToken cancel) =>
+    public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, NameFallback fallback, CancellationToken cancel) =>
         Task.FromResult<IReadOnlyList<string>>([apiAddress]);
 
     public void Send(PeerMessage message)

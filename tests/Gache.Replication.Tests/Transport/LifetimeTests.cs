@@ -81,7 +81,7 @@ public sealed class LifetimeTests
     [InlineData("127.0.0.1", ListenFailure.BadAddress)]
     [InlineData("::1:7001", ListenFailure.BadAddress)]
     [InlineData("127.0.0.1:70000", ListenFailure.BadAddress)]
-    [InlineData("no-such-host.invalid:7001", ListenFailure.BadAddress)]
+    [InlineData("no-such-host.invalid:7001", ListenFailure.AddressUnavailable)]
     public void An_address_that_is_not_allowed_or_not_available_is_refused(string listen, ListenFailure failure) =>
         Assert.Equal(failure, Assert.Throws<TransportListenException>(() => new Peer(1, listen: listen)).Failure);
 

@@ -22,11 +22,15 @@ internal sealed class Peer : IDisposable
 
     /// <summary>Starts a node. The default address has a port that stays free for the test when the node has ended.</summary>
     public Peer(uint id, ulong nonce = 1, ShardId? shard = null, ClusterId? cluster = null, string? listen = null, bool keepsMessages = true,
-        ClusterKey? key = null, bool allowsClearText = false, ClusterKeys? keys = null)
+        ClusterKey? key = null, bool allowsClearText = false, ClusterKeys? keys = null, NameResolver? names = null)
     {
         Replica = new RecordingReplica { KeepsMessages = keepsMessages };
         Identity = new PeerIdentity(new NodeId(id), shard ?? Shard, cluster ?? Cluster, nonce, "unknown:1", $"127.0.0.1:{8000 + id}");
-        Transport = new TcpTransport(new TcpTransportOptions { ListenAddress = listen ?? $"127.0.0.1:{Ports.Free()}", Identity = Identity, Logger = Log, Keys = keys ?? (key is null ? null : new ClusterKeys(key)), AllowClearText = allowsClearText });
+        Transport = new TcpTransport(new TcpTransportOptions
+        {
+            ListenAddress = listen ?? $"127.0.0.1:{Ports.Free()}", Identity = Identity, Logger = Log, Names = names ?? NameResolver.Shared,
+            Keys = keys ?? (key is null ? null : new ClusterKeys(key)), AllowClearText = allowsClearText,
+        });
         Identity = Identity with { RaftAddress = Transport.ListenEndPoint.ToString() };
         Transport.SetIdentity(Identity);
         Transport.Start(Replica);

@@ -1,4 +1,5 @@
 using Gache.Node.Life;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
@@ -27,8 +28,8 @@ internal sealed class SimulatedJoins(World world, SimulatedNode own) : IJoinClie
         SendAsync<FolderReport>(own, apiAddress, ReportTimeout, (there, answer) => answer(there.Shard!.Agree(wanted)), cancel);
 
     /// <inheritdoc/>
-    public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, CancellationToken cancel) =>
-        Task.FromResult<IReadOnlyList<string>>([apiAddress]);
+    public async Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, NameFallback fallback, CancellationToken cancel) =>
+        await own.ResolveAsync(apiAddress, fallback, NameResolver.LongestWait).ConfigureAwait(false) is null ? [] : [apiAddress];
 
     private static void Then<T>(SimulatedNode node, Task<T> task, Action<T> next) => _ = task.ContinueWith(
         done => node.Run(() => next(done.Result)), CancellationToken.None, TaskContinuationOptions.None, node.Scheduler);
@@ -56,15 +57,21 @@ internal sealed class SimulatedJoins(World world, SimulatedNode own) : IJoinClie
         if (cancel.IsCancellationRequested) return Task.FromCanceled<T?>(cancel);
         var result = new TaskCompletionSource<T?>();
         SimulatedEvent deadline = from.Process.After(timeout, () => result.TrySetResult(null));
-        if (world.Machines.Find(machine => machine.ApiAddress == address) is not { } to) return result.Task; // it is dead for good
-        Carry(from.Machine, to, () =>
-        {
-            if (to is { IsUp: true, Run: { Shard: not null } there }) there.Run(() => handle(there, Answer));
-            else Answer(null); // the connection is refused
-        });
+        _ = ConnectAsync();
         return result.Task;
 
-        void Answer(T? answer) => Carry(to, from.Machine, () => from.Run(() =>
+        async Task ConnectAsync()
+        {
+            string? reached = await from.ResolveAsync(address, NameFallback.WhileNameExists, timeout).ConfigureAwait(false);
+            if (world.Machines.Find(machine => machine.ApiAddress == reached) is not { } to) return; // it is dead for good, or unknown
+            Carry(from.Machine, to, () =>
+            {
+                if (to is { IsUp: true, Run: { Shard: not null } there }) there.Run(() => handle(there, answer => Answer(to, answer)));
+                else Answer(to, null); // the connection is refused
+            });
+        }
+
+        void Answer(Machine to, T? answer) => Carry(to, from.Machine, () => from.Run(() =>
         {
             EventScheduler.Cancel(deadline);
             result.TrySetResult(answer);

@@ -29,6 +29,9 @@ public sealed class SimulatedTransport : ITransport
 
     internal SimulatedProcess Process { get; }
 
+    /// <summary>Returns the address that a connection to a name reaches, or null. It is null itself in a world without DNS.</summary>
+    internal Func<string, NameFallback, Task<string?>>? Resolve { get; set; }
+
     internal bool IsOpen => !isDisposed && Process.IsAlive;
 
     /// <summary>Starts to accept connections and to report events. Until then, every dialler is refused.</summary>
@@ -86,7 +89,7 @@ public sealed class SimulatedTransport : ITransport
         // The continuation must run inside the event, on the world's only thread. So do not complete this asynchronously.
         var answer = new TaskCompletionSource<PeerIdentity?>();
         Process.After(SimulatedNetwork.ConnectTimeout, () => answer.TrySetResult(null));
-        Travel(raftAddress, there =>
+        Connect(raftAddress, NameFallback.WhileNameExists, there =>
         {
             if (there.identity is PeerIdentity found) there.TravelBack(this, () => answer.TrySetResult(found));
         });
@@ -96,7 +99,9 @@ public sealed class SimulatedTransport : ITransport
     /// <inheritdoc/>
     public void Claim(PeerAddress former, SharedOptions options)
     {
-        if (identity is { } own) Travel(former.RaftAddress, there => there.events?.Claimed(own with { Options = options }, former.Node));
+        if (identity is not { } own) return;
+        Connect(
+            former.RaftAddress, NameFallback.WhileNameExists, there => there.events?.Claimed(own with { Options = options }, former.Node));
     }
 
     /// <inheritdoc/>
@@ -159,6 +164,18 @@ public sealed class SimulatedTransport : ITransport
         });
     }
 
+    /// <summary>Resolves a name, and travels there. Like the real dialler, it skips another node that has the address now.</summary>
+    private void Connect(string address, NameFallback fallback, Action<SimulatedTransport> arrive)
+    {
+        if (Resolve is null) Travel(address, arrive);
+        else _ = ConnectByNameAsync();
+
+        async Task ConnectByNameAsync()
+        {
+            if (await Resolve(address, fallback).ConfigureAwait(false) == address && IsOpen) Travel(address, arrive);
+        }
+    }
+
     private void TravelBack(SimulatedTransport asker, Action arrive) => Travel(asker.Address, there =>
     {
         if (there == asker) arrive();
@@ -178,7 +195,7 @@ public sealed class SimulatedTransport : ITransport
             if (!IsWanted || own.isDisposed || Connection is not null) return;
             own.network.Scheduler.After(SimulatedNetwork.Redial, this); // the next attempt, if this one fails
             if (own.identity is not PeerIdentity introduction) return;
-            own.Travel(peer.RaftAddress, there => Accept(there, introduction));
+            own.Connect(peer.RaftAddress, NameFallback.Always, there => Accept(there, introduction));
         }
 
         private void Accept(SimulatedTransport there, PeerIdentity introduction)

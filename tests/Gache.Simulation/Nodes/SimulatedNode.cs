@@ -38,6 +38,7 @@ internal sealed class SimulatedNode : INodeThreads
 
     private readonly World world;
     private readonly SeededRandom random;
+    private readonly NameResolver? names; // null in a world without DNS
     private KeyValueStore? opened; // the store of a member that is loaded, also before it runs
     private NodeState tracedState;
     private bool isStopping;
@@ -49,6 +50,7 @@ internal sealed class SimulatedNode : INodeThreads
         (this.world, Machine, this.random, Process, KnownLevel) = (world, machine, random, process, machine.KnownLevel);
         Time = new ProcessTime(world.Scheduler, machine.Clock, process);
         Scheduler = new ProcessScheduler(process);
+        names = world.Names?.Register(machine, process, Time);
         process.After(random.Between(TimeSpan.Zero, MostStartTime), Start);
         world.Add(this);
     }
@@ -138,6 +140,10 @@ internal sealed class SimulatedNode : INodeThreads
         opened = start.Store;
         return new SimulatedMember(world.Scheduler, this, start) { Started = member => Member = member, Closed = SeeClosed };
     }
+
+    /// <inheritdoc cref="NameServer.FindAsync"/>
+    public Task<string?> ResolveAsync(string address, NameFallback fallback, TimeSpan limit) =>
+        names is null ? Task.FromResult<string?>(address) : world.Names!.FindAsync(names, address, fallback, limit);
 
     /// <summary>Checks the node after an event of its process. The task of its end would continue on another thread.</summary>
     public void Poll()
@@ -257,6 +263,7 @@ internal sealed class SimulatedNode : INodeThreads
     private SimulatedTransport Listen(PeerIdentity identity, ITransportEvents events)
     {
         SimulatedTransport transport = world.Network.Listen(Machine.RaftAddress, Process);
+        if (names is not null) transport.Resolve = (address, fallback) => ResolveAsync(address, fallback, TimeSpan.FromSeconds(1));
         transport.SetIdentity(identity);
         transport.Start(events);
         return transport;

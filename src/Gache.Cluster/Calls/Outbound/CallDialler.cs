@@ -62,10 +62,8 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
 
     private async Task<IPAddress[]> ResolveAsync(string host, int turn, CancellationToken cancel)
     {
-        if (IPAddress.TryParse(host, out IPAddress? literal)) return [literal];
-
-        // The look-up itself cannot be stopped. One that hangs is left behind.
-        IPAddress[] found = await options.Resolve(host, cancel).WaitAsync(CallTimes.Connect, options.Time, cancel).ConfigureAwait(false);
+        (IPAddress[] found, _) =
+            await options.Names.ResolveAsync(host, NameFallback.WhileNameExists, CallTimes.Connect, cancel).ConfigureAwait(false);
         return [.. found.GroupBy(ip => ip.AddressFamily).OrderBy(family => family.Key).SelectMany(family => InTurn([.. family], turn))];
     }
 

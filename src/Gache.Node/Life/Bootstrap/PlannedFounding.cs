@@ -34,7 +34,7 @@ internal sealed class PlannedFounding(
 
     private async Task<FoundingPermit> AwaitAllNodesAsync(CancellationToken cancel)
     {
-        while (PlannedCluster.ObjectionsToCreating(plan, await listed.AskAsync(plan.List, cancel).ConfigureAwait(false)) is
+        while (PlannedCluster.ObjectionsToCreating(plan, await listed.AskFreshAsync(plan.List, cancel).ConfigureAwait(false)) is
             { Length: > 0 } objections)
         {
             await RestAsync($"this node creates the cluster when all nodes of --raft-join are new and agree; {objections}", cancel)

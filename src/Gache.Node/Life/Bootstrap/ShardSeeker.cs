@@ -161,9 +161,9 @@ internal sealed class ShardSeeker
             // Members of an existing shard had their time to dial this address. Everybody is asked again after that.
             bool hasListened = listening.IsCompleted;
             DateTimeOffset asked = options.Time.GetUtcNow();
-            IReadOnlyList<ListedEntry> heard = await listed.AskAsync(options.JoinAddresses, stop).ConfigureAwait(false);
+            IReadOnlyList<ListedEntry> heard = await AskAsync(options.JoinAddresses).ConfigureAwait(false);
             IReadOnlyList<ListedEntry> others =
-                await listed.AskAsync(OtherAddresses(choosesShard ? unlisted?.List ?? known : known), stop).ConfigureAwait(false);
+                await AskAsync(OtherAddresses(choosesShard ? unlisted?.List ?? known : known)).ConfigureAwait(false);
             IReadOnlyList<ListedEntry> ofList = unlisted is null ? heard : [.. others.Where(one => unlisted.List.Contains(one.Address))];
             if (was.IsNone && await RefusesAsync(cluster.Check(ofList, ref others), stop).ConfigureAwait(false)) continue;
             BootstrapDecision decision = rule.Decide(heard, others, Veto());
@@ -238,6 +238,10 @@ internal sealed class ShardSeeker
                 permit = await PermitAsync(shard, stop).ConfigureAwait(false);
             else await Task.Delay(choosesShard ? 3 * AskEvery : AskEvery, options.Time, stop).ConfigureAwait(false);
         }
+
+        // An earlier address may lead to another shard by now. Only a former member would notice that.
+        Task<IReadOnlyList<ListedEntry>> AskAsync(IEnumerable<string> entries) =>
+            was.IsNone ? listed.AskFreshAsync(entries, stop) : listed.AskAsync(entries, stop);
     }
 
     /// <summary>Adds the answers of all nodes that the answers name. A whole shard may have addresses that the list lacks.</summary>

@@ -27,8 +27,7 @@ internal sealed class PeerListener : IDisposable
         this.environment = environment;
         if (!HostPort.TryParse(options.ListenAddress, out HostPort address))
             throw new TransportListenException(ListenFailure.BadAddress, $"the raft address '{options.ListenAddress}' is not host:port");
-        IPAddress ip = address.Resolve(TransportTimes.Resolve, CancellationToken.None).FirstOrDefault()
-            ?? throw new TransportListenException(ListenFailure.BadAddress, $"the host of the raft address {address} has no IP address");
+        IPAddress ip = ListenAddress.ResolveAsync(address, "raft", environment.Names).GetAwaiter().GetResult();
         if (!options.AllowNonLoopback && !IPAddress.IsLoopback(ip))
         {
             throw new TransportListenException(ListenFailure.NotLoopback,

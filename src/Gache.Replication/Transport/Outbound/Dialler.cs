@@ -15,7 +15,7 @@ internal readonly record struct Dialled(PeerWire? Wire, PeerIdentity? Met, strin
 /// <summary>Connects to an address, states this node's identity, and reads who is there.</summary>
 internal sealed class Dialler(TransportEnvironment environment)
 {
-    /// <summary>Tries each present address of the name once, until one answers.</summary>
+    /// <summary>Tries each address of the name once, until one answers.</summary>
     /// <param name="address">The address, <c>host:port</c>.</param>
     /// <param name="preamble">The preamble to send.</param>
     /// <param name="answerWithin">How long the other end may take to answer after the connection was made.</param>
@@ -26,15 +26,42 @@ internal sealed class Dialler(TransportEnvironment environment)
         var failed = new Dialled(null, null, "the address is not host:port");
         if (!HostPort.TryParse(address, out HostPort target)) return failed;
 
-        failed = failed with { Fault = $"{target.Host} has no IP address" };
-        foreach (IPAddress ip in target.Resolve(TransportTimes.Resolve, cancel))
+        NameFallback fallback = preamble.Kind == ConnectionKind.Probe ? NameFallback.WhileNameExists : NameFallback.Always;
+        (IPAddress[] Addresses, bool IsFresh) found;
+        try
         {
-            Dialled tried = DialOne(new IPEndPoint(ip, target.Port), preamble, answerWithin, cancel);
+            found = environment.Names.ResolveAsync(target.Host, fallback, TransportTimes.Resolve, cancel).GetAwaiter().GetResult();
+        }
+        catch (Exception e) when (e is SocketException or OperationCanceledException)
+        {
+            return failed with { Fault = $"{target.Host} has no IP address: {e.Message}" };
+        }
+
+        foreach (IPEndPoint endPoint in found.Addresses.OrderBy(ip => ip.AddressFamily).Select(ip => new IPEndPoint(ip, target.Port)))
+        {
+            string? doubt = found.IsFresh ? null : CheckOldAddress(endPoint, address, preamble, answerWithin, cancel);
+            Dialled tried = doubt is null ? DialOne(endPoint, preamble, answerWithin, cancel) : new Dialled(null, null, doubt);
             if (tried.Fault is null || tried.Met is not null || cancel.IsCancellationRequested) return tried;
             failed = tried;
         }
 
         return failed;
+    }
+
+    /// <summary>Returns why an earlier address of a name must not get the preamble; null if it may.</summary>
+    /// <remarks>
+    /// The address may belong to a node of another shard by now. That node would take the preamble as a claim on its own address, and
+    /// join this shard or stop serving. A plain probe claims nothing.
+    /// </remarks>
+    private string? CheckOldAddress(IPEndPoint endPoint, string address, Preamble preamble, TimeSpan answerWithin, CancellationToken cancel)
+    {
+        if (preamble.ExpectedReceiver.IsNone) return null;
+        Dialled probed = DialOne(endPoint, new Preamble(ConnectionKind.Probe, preamble.Sender, default), answerWithin, cancel);
+        probed.Wire?.Socket.Dispose();
+        probed.Wire?.Dispose();
+        if (probed.Met is not { } met) return probed.Fault ?? "it does not say who it is";
+        bool isMeant = met.Node == preamble.ExpectedReceiver || met.RaftAddress.Equals(address, StringComparison.OrdinalIgnoreCase);
+        return isMeant ? null : $"DNS gives no present address, and {met.RaftAddress} has the last one ({endPoint.Address})";
     }
 
     private Dialled DialOne(IPEndPoint endPoint, Preamble preamble, TimeSpan answerWithin, CancellationToken cancel)

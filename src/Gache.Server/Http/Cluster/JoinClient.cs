@@ -161,16 +161,17 @@ internal sealed partial class JoinClient(HttpClient client, ILogger? log = null)
     private static Uri FolderOf(string apiAddress) => new($"http://{apiAddress}/join/folder");
 
     /// <inheritdoc/>
-    public async Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, CancellationToken cancel)
+    public async Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, NameFallback fallback, CancellationToken cancel)
     {
         if (!HostPort.TryParse(apiAddress, out HostPort address)) return [];
         if (IPAddress.TryParse(address.Host, out _)) return [apiAddress];
         try
         {
-            IPAddress[] found = await Dns.GetHostAddressesAsync(address.Host, cancel).WaitAsync(ReportTimeout, cancel).ConfigureAwait(false);
+            (IPAddress[] found, _) =
+                await NameResolver.Shared.ResolveAsync(address.Host, fallback, NameResolver.LongestWait, cancel).ConfigureAwait(false);
             return found.Length == 1 ? [apiAddress] : [.. found.Select(ip => (address with { Host = ip.ToString() }).ToString()).Distinct().Order(StringComparer.Ordinal)];
         }
-        catch (Exception unknown) when (unknown is SocketException or TimeoutException)
+        catch (SocketException)
         {
             return [];
         }

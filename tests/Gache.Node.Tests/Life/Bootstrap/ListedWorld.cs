@@ -49,6 +49,9 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     /// <summary>Returns the addresses that a name resolves to at a node. The default is the name itself.</summary>
     public Func<int, string, IReadOnlyList<string>> Names { get; set; } = (_, name) => [name];
 
+    /// <summary>True if <see cref="Names"/> has only earlier answers.</summary>
+    public bool IsDnsDown { get; set; }
+
     /// <summary>Returns the file system that a node uses, around its disk.</summary>
     public Func<int, IFileSystem, IFileSystem> Around { get; set; } = static (_, disk) => disk;
 
@@ -245,8 +248,8 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
         public Task<FolderReport?> AskConsentAsync(string apiAddress, FoundingConsent wanted, CancellationToken cancel) =>
             AskAsync(() => world.Deaf.Contains(NumberOf(apiAddress)) ? null : world.At(from, apiAddress)?.Agree(wanted));
 
-        public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, CancellationToken cancel) =>
-            Task.FromResult(world.Names(from, apiAddress));
+        public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, NameFallback fallback, CancellationToken cancel) =>
+            Task.FromResult(world.IsDnsDown && fallback == NameFallback.None ? [] : world.Names(from, apiAddress));
 
         private Task<T> AskAsync<T>(Func<T> question) => world.Threads.RunAsync(question);
 

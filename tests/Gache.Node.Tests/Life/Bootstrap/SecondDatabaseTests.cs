@@ -83,6 +83,26 @@ public sealed class SecondDatabaseTests
     }
 
     [Fact]
+    public async Task An_empty_node_neither_bootstraps_nor_joins_by_earlier_answers_of_DNS()
+    {
+        await using var world = new ListedWorld(3, seed: 1) { IsDnsDown = true };
+        world.Start(1, Api(1), Api(2));
+        world.Start(2, Api(1), Api(2));
+        world.Pass(Long);
+        Assert.Empty(world.Shards);
+
+        world.IsDnsDown = false;
+        world.Until("there is a shard", () => !world.ShardOf(1).IsNone);
+        world.IsDnsDown = true;
+        world.Start(3, Api(1));
+        world.Pass(Long);
+        Assert.True(world.ShardOf(3).IsNone);
+
+        world.IsDnsDown = false;
+        world.Until("it joins", () => world.ShardOf(3) == world.ShardOf(1));
+    }
+
+    [Fact]
     public async Task Of_three_databases_with_one_list_only_the_first_serves_and_the_others_stay_up()
     {
         await using ListedWorld world = await WithLoneMembersAsync(3);
