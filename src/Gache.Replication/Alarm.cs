@@ -17,6 +17,11 @@ public static class AlarmCodes
     /// <summary>Returns the name that operators see, such as <c>memory-full</c>.</summary>
     public static string Name(this AlarmCode code) => JsonNamingPolicy.KebabCaseLower.ConvertName(code.ToString());
 
+    /// <summary>Returns true if somebody must act on an alarm. Else it is a notice of a state that an operator has chosen.</summary>
+    /// <param name="name">The <see cref="Name"/> of its code. Another version may have sent one that this one does not know.</param>
+    /// <remarks>This is the verdict of <c>cluster show --check</c>, of <c>/ui</c>, and of the metric behind the alert rule.</remarks>
+    public static bool NeedsAction(string name) => name != AlarmCode.Insecure.Name() && name != AlarmCode.Maintenance.Name();
+
     /// <summary>Returns true if writes of new data are refused during this alarm, although the node is ready.</summary>
     public static bool RefusesWrites(this AlarmCode code) =>
         code is AlarmCode.MemoryFull or AlarmCode.DiskFull or AlarmCode.ShardSuperseded or AlarmCode.FileDeleted
@@ -171,4 +176,7 @@ public enum AlarmCode
 
     /// <summary>The file of the password cannot be used any more. The node keeps the passwords that it has.</summary>
     PasswordFile,
+
+    /// <summary>The shard has fewer voters than its size, so it survives fewer failures than it should.</summary>
+    VotersLacking,
 }

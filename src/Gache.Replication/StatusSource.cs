@@ -214,6 +214,14 @@ internal sealed class StatusSource(
 
     private bool IsMissing(Member member) => members.Silences.TicksOf(member.Id) >= MissingTicks;
 
+    /// <summary>Returns true if a silent member has no vote, is not needed, and will be dropped without an operator.</summary>
+    /// <remarks>A node with <c>--spare</c> is needed: the operator wants that copy beside the voters.</remarks>
+    private bool IsReplaced(Member member) =>
+        figures.Level >= FeatureLevels.Fifth && state.Options.ReplaceAfter > TimeSpan.Zero
+        && core.Configuration.IsLearner(member.Id)
+        && members.Peers.ProcessOf(member.Id) is { IsSpare: false }
+        && core.Configuration.Voters.Count(IsAlive) >= core.Configuration.Size;
+
     /// <summary>A leader of an earlier version does not say whom it hears. A connection must do then.</summary>
     private bool IsAlive(NodeId member) => members.Silences.Attendance.ConfigurationIndex != 0
         ? members.Silences.TicksOf(member) == 0
@@ -229,7 +237,7 @@ internal sealed class StatusSource(
         if (members.Maintenance.Alarm is { } held) yield return held;
         foreach (Member member in core.Configuration.Members)
         {
-            if (core.IsLeaderHeard && IsMissing(member)) yield return Missing(member);
+            if (core.IsLeaderHeard && IsMissing(member) && !IsReplaced(member)) yield return Missing(member);
         }
 
         foreach (Alarm damage in files.Alarms) yield return damage;

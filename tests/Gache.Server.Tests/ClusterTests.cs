@@ -304,7 +304,8 @@ public sealed class ClusterTests
     [Theory]
     [InlineData("")]
     [InlineData("\u0001\u0002 no HTTP\r\n\r\n")]
-    public async Task A_port_with_another_protocol_is_distinguished_from_a_silent_one(string answer)
+    [InlineData("HTTP/1.1 421 Misdirected Request\r\nContent-Length: 4\r\nConnection: close\r\n\r\nraft", true)]
+    public async Task A_port_with_another_protocol_is_distinguished_from_a_silent_one(string answer, bool isOfNodes = false)
     {
         using var listener = new TcpListener(IPAddress.Loopback, 0);
         listener.Start();
@@ -313,7 +314,8 @@ public sealed class ClusterTests
         using HttpClient http = JoinClient.CreateHttpClient();
         var client = new JoinClient(http);
 
-        Assert.Equal(FolderReport.NoHttp, await AnswerAsync(() => client.ReportAsync(address, TestContext.Current.CancellationToken)));
+        FolderReport expected = isOfNodes ? FolderReport.WrongPort : FolderReport.NoHttp;
+        Assert.Equal(expected, await AnswerAsync(() => client.ReportAsync(address, TestContext.Current.CancellationToken)));
         listener.Stop();
         await Assert.ThrowsAnyAsync<Exception>(() => serving);
         Assert.Null(await client.ReportAsync(address, TestContext.Current.CancellationToken));

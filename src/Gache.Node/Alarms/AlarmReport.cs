@@ -53,6 +53,7 @@ internal sealed record AlarmReport(SharedAlarm[] Alarms, string[] Missing)
             json.WriteString("code", alarm.Code);
             json.WriteString("text", alarm.Text);
             json.WriteStrings("nodes", alarm.Nodes);
+            if (!AlarmCodes.NeedsAction(alarm.Code)) json.WriteBoolean("notice", true);
             json.WriteEndObject();
         }
 

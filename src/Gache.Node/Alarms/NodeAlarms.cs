@@ -16,6 +16,7 @@ internal sealed class NodeAlarms(Router router, Func<IShard?> shard, Func<IEnume
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
     private readonly AlarmLog log = new(logger, router.Time);
+    private readonly VoterAlarms voters = new(router.Time);
     private ITimer? timer;
 
     /// <summary>Logs the present alarms, and from now on all changes, also if nobody asks.</summary>
@@ -48,7 +49,7 @@ internal sealed class NodeAlarms(Router router, Func<IShard?> shard, Func<IEnume
         if (shard()?.Status is not { } status || router.Cluster is { RoutesOnly: true }) yield break;
         foreach (Alarm alarm in status.Alarms) yield return alarm;
         if (shard()?.PastAlarm is { } past) yield return past;
-        if (ZoneAlarm.Of(status, router.Cluster?.View) is { } risk) yield return risk;
+        foreach (Alarm alarm in voters.Of(status, router.Cluster?.View)) yield return alarm;
         if (status is { LeaderCondition: LeaderCondition.RefusesWrites, Role: not ReplicaRole.Leader })
             yield return new Alarm(AlarmCode.LeaderReadOnly, $"the leader at {status.LeaderApi} {status.LeaderCondition.Describe()}");
     }

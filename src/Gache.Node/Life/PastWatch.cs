@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Archives;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Past;
 
@@ -52,11 +53,11 @@ internal sealed class PastWatch(long joinedDate, TimeSpan keepFor, TimeProvider 
             one => one.Second?.Node == one.First.Node ? one.Second.ShortPastDate : dates.GetValueOrDefault(one.First.Node));
     }
 
-    /// <summary>Returns the alarm; null while a member may have an older past. A silent learner has been replaced.</summary>
-    public Alarm? AlarmOf(ReplicaStatus status)
+    /// <summary>Returns the alarm; null while a member or an archive may have an older past. A silent learner has been replaced.</summary>
+    public Alarm? AlarmOf(ReplicaStatus status, ArchiveReport archive = default)
     {
         ulong earliest = ShortDateOf(status);
-        if (earliest == 0) return null;
+        if (earliest == 0 || archive.Date != 0) return null; // an archive that has stopped has an alarm of its own
         foreach (MemberStatus member in status.Members.Where(one => one.Node != status.Node && !one.IsGone))
             earliest = Math.Min(earliest, dates.GetValueOrDefault(member.Node));
 

@@ -76,6 +76,13 @@ internal sealed record ShardView
 
     private static ShardView Own(ReplicaStatus status, ClusterNode? cluster, SlotMap? map, ApiSettings settings)
     {
+        // A learner never begins an election, so it would name its last leader for ever.
+        if (status.IsLeaderless)
+        {
+            MemberStatus[] members = [.. status.Members.Select(static one => one.Role == "leader" ? one with { Role = "voter" } : one)];
+            status = status with { Leader = default, LeaderApi = null, Members = members };
+        }
+
         // Clients reach the shard at its leader. If there is none, show the node that was asked.
         MemberStatus? known = status.Members.FirstOrDefault(member => member.Node == status.Leader)
             ?? status.Members.FirstOrDefault(member => member.Node == status.Node);

@@ -78,7 +78,7 @@ internal sealed class NodeMetrics
         Gauge("gache.server.is_spare", "1 if this node is a spare", status => status.Own is { IsSpare: true } ? 1 : 0);
         Gauge("gache.server.may_serve", "0 while this node may not answer key requests", status => status.MayServe ? 1 : 0);
         Gauge("gache.server.alarms", "warnings that an operator should look at, as in /readyz",
-            _ => alarms.Read().Count(static alarm => alarm.Code is not (AlarmCode.Insecure or AlarmCode.Maintenance))); // these were chosen
+            _ => alarms.Read().Count(static alarm => AlarmCodes.NeedsAction(alarm.Code.Name())));
         meter.CreateObservableGauge("gache.server.alarm", MeasureAlarms, null, "1 while an alarm with this code is raised");
         Counter("gache.server.leader_changes_seen", "changes of the leader seen here", counters => counters.LeaderChanges);
         Counter("gache.server.elections_won", "times this node was elected", counters => counters.ElectionsWon);

@@ -50,8 +50,10 @@ export function judge({ isSilent, isReady, lines, alarms, shards, at, login }) {
   if (isSilent) return { level: 'bad', text: t('silent'), advice: [{ text: t('silent.do') }], told: [] };
   if (lines === null) return { level: 'unknown', text: t('asking'), advice: [], told: [] };
   const told = linesToShow(lines, shards && alarms);
+  const notices = shards && alarms ? alarms.alarms.filter(alarm => alarm.notice).length : 0;
+  const needsAction = told.length > notices;
   if (!shards) {
-    return { level: !isReady ? 'bad' : told.length > 0 ? 'warning' : 'good', text: t(isReady ? 'ready' : 'not-ready'), advice: [], told };
+    return { level: !isReady ? 'bad' : needsAction ? 'warning' : 'good', text: t(isReady ? 'ready' : 'not-ready'), advice: [], told };
   }
 
   const members = shards.flatMap(shard => shard.members.map(member => ({ ...member, shard })));
@@ -84,7 +86,7 @@ export function judge({ isSilent, isReady, lines, alarms, shards, at, login }) {
     const successor = voter?.shard.members.find(member => !votes(member) && !member.spare && member.reachable !== false);
     const hasSpare = !successor && voter?.shard.members.some(member => member.spare && member.priority !== 0 && member.reachable !== false);
     return {
-      level: 'warning',
+      level: voter || needsAction ? 'warning' : 'good',
       text: t('down', { n: down.length, nodes: addresses(down) }),
       advice: [
         { text: t(voter ? 'down.start' : 'down.learner') },
@@ -100,7 +102,7 @@ export function judge({ isSilent, isReady, lines, alarms, shards, at, login }) {
       told,
     };
   }
-  if (told.length > 0) return { level: 'warning', text: t('warned'), advice: news, told };
+  if (needsAction) return { level: 'warning', text: t('warned'), advice: news, told };
 
   const nodes = members.length;
   const text = nodes === 1 ? t('well.node') : shards.length === 1 ? t('well.shard', { nodes }) : t('well', { shards: shards.length, nodes });

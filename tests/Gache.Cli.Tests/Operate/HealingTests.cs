@@ -41,10 +41,12 @@ public sealed class HealingTests : IDisposable
     [Theory]
     [InlineData(200, """{"alarms":[],"missing":[]}""", null)]
     [InlineData(200, """{"alarms":[],"missing":["no-member:1"]}""", null)]
-    [InlineData(200, """{"alarms":[],"missing":["b:1"]}""", "no answer from b:1")]
+    [InlineData(200, """{"alarms":[],"missing":["b:1"]}""", null)]
+    [InlineData(200, """{"alarms":[],"missing":["c:1"]}""", "no answer from c:1")]
+    [InlineData(200, """{"alarms":[{"code":"insecure","text":"words","nodes":["a:1"]}],"missing":[]}""", null)]
     [InlineData(200, """{"alarms":[{"code":"zone-risk","text":"words","nodes":["a:1"]}],"missing":[]}""", "alarm zone-risk")]
     [InlineData(503, "", "the alarms are not known")]
-    public async Task Check_fails_unless_all_members_say_that_they_have_no_alarm(int status, string alarms, string? fault)
+    public async Task Check_fails_unless_all_voters_say_that_nobody_must_act(int status, string alarms, string? fault)
     {
         node.Answers("GET /cluster/alarms", status, alarms);
         foreach (string[] line in (string[][])[["show", "--check"], ["show", "--check", "--json"]])

@@ -20,9 +20,9 @@ public sealed class MissingMemberTests
     }
 
     [Theory]
-    [InlineData(true, "wait for the node at")]
-    [InlineData(false, "The shard drops it after --replace-after")]
-    public void The_alarm_asks_for_a_successor_only_until_one_is_there(bool isSpare, string advice)
+    [InlineData(true)]
+    [InlineData(false)]
+    public void The_alarm_asks_for_a_successor_until_one_is_there_and_ends_when_that_one_votes(bool isSpare)
     {
         using Room room = Room.With(3, Room.ReplicaSizes with { ReplaceAfter = TimeSpan.FromMinutes(2) });
         room.Seats.First(seat => !seat.Leads).Kill();
@@ -34,8 +34,24 @@ public sealed class MissingMemberTests
         room.Join(successor);
         room.Tick(300);
 
-        Assert.Contains(advice, Text(), StringComparison.Ordinal);
+        if (isSpare) Assert.Contains("wait for the node at", Text(), StringComparison.Ordinal);
+        else Assert.Empty(room.Leader.Replica.Status.Alarms);
 
         string Text() => Assert.Single(room.Leader.Replica.Status.Alarms, alarm => alarm.Code == AlarmCode.MemberMissing).Text;
+    }
+
+    [Fact]
+    public void A_silent_node_with_the_spare_option_is_missed()
+    {
+        using Room room = Room.With(3, Room.ReplicaSizes with { ReplaceAfter = TimeSpan.FromMinutes(2) });
+        Seat spare = room.AddSeat();
+        spare.IsSpare = true;
+        room.Join(spare);
+        room.Tick(300);
+
+        spare.Kill();
+        room.Tick(6_200);
+
+        Assert.True(room.Leader.Replica.Status.Has(AlarmCode.MemberMissing));
     }
 }

@@ -48,6 +48,18 @@ public sealed class PlacementTests
     }
 
     [Fact]
+    public async Task A_member_that_hears_no_leader_names_none()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        node.Shard.Status = node.Shard.Status with { IsLeaderHeard = false, IsLeaderless = true };
+
+        string page = (await node.AskAsync("GET", "/cluster")).Text;
+
+        Assert.Equal("", JsonElement.Parse(page)[0].GetProperty("leader").GetString());
+        Assert.DoesNotContain("\"role\":\"leader\"", page, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Zones_and_maintenance_reach_all_shards()
     {
         await using var group = new ServerGroup();
@@ -61,7 +73,7 @@ public sealed class PlacementTests
         await Polling.UntilAsync(async () =>
             (await ReadyPagesAsync()).All(static page => page.Contains("maintenance", StringComparison.Ordinal)));
         (int code, string shown) = await TypeAsync("show", "--check");
-        Assert.Equal(1, code);
+        Assert.Equal(0, code);
         Assert.Contains("alarm maintenance at ", shown, StringComparison.Ordinal);
 
         Assert.Equal(0, (await TypeAsync("maintenance", "off")).ExitCode);

@@ -253,7 +253,8 @@ public sealed class DocumentedRequestsTests
         node.Login = "Authorization: Bearer root\r\n";
         Assert.True(ShardId.TryParse(QueryParameters.ExampleShard, out ShardId shard));
         DateTimeOffset then = DateTimeOffset.UnixEpoch.AddDays(1);
-        ReplicaStatus status = MemoryShard.Leading() with { Alarms = [new Alarm(AlarmCode.ImportUnfinished, "why")], Size = 1 };
+        Alarm[] alarms = [new(AlarmCode.ImportUnfinished, "why"), new(AlarmCode.Maintenance, "chosen")];
+        ReplicaStatus status = MemoryShard.Leading() with { Alarms = [.. alarms], Size = 1 };
         MemberStatus missing = new(new NodeId(8), "127.0.0.1:7002", "127.0.0.1:8002", "voter", 0, false) { IsMissing = true };
         MemberStatus spare = new(new NodeId(9), "127.0.0.1:7003", "127.0.0.1:8003", "learner", 0, true) { IsSpare = true, Priority = 0 };
         node.Shard.Status = status with { Shard = shard, Members = [.. status.Members, missing, spare], EarliestDate = 1_000 };

@@ -4,6 +4,7 @@ using Gache.Cli.Operate.Act;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
 using Gache.Cli.Terminals;
+using Gache.Replication;
 
 namespace Gache.Cli.Operate.Commands;
 
@@ -17,7 +18,7 @@ internal static class ShowSubcommand
 
     public static Command Create(ClusterCommand common)
     {
-        var check = new Option<bool>("--check") { Description = "Ends with 1 if there is an alarm, or if a member does not answer" };
+        var check = new Option<bool>("--check") { Description = "Ends with 1 if an alarm needs action, or if a voter does not answer" };
         return common.Looking(
             "show", "Shows the shards with their slots and members, how full these are, moving slots, and the alarms of all nodes",
             (parse, client, view) => ShowAsync(client, view, common.Terminal, parse.GetValue(check)), check)
@@ -37,12 +38,15 @@ internal static class ShowSubcommand
 
     private static AlarmsJson? AlarmsOf(Reply reply) => reply.IsSuccess ? reply.Read(Wire.Default.AlarmsJson) : null;
 
-    /// <summary>Returns why <c>--check</c> fails, or null. A member that cannot be asked may have an alarm, so it fails, too.</summary>
+    /// <summary>Returns why <c>--check</c> fails, or null. A voter that cannot be asked may have an alarm, so it fails, too.</summary>
+    /// <remarks>A silent member without a vote is usually a replaced machine. If it matters, the others raise an alarm.</remarks>
     private static string? FindFault(ClusterView view, AlarmsJson? report)
     {
         if (report is null) return "the alarms are not known";
-        if (report.Alarms.Length > 0) return $"alarm {string.Join(", ", report.Alarms.Select(static alarm => alarm.Code).Distinct())}";
-        string[] silent = [.. report.Missing.Where(api => view.Members.Any(pair => pair.Member.Api == api))];
+        string[] codes = [.. report.Alarms.Select(static alarm => alarm.Code).Where(AlarmCodes.NeedsAction).Distinct()];
+        if (codes.Length > 0) return $"alarm {string.Join(", ", codes)}";
+        string[] silent =
+            [.. report.Missing.Where(api => view.Members.Any(pair => pair.Member.Api == api && MemberSubcommands.IsVoter(pair.Member)))];
         if (silent.Length > 0) return $"no answer from {string.Join(", ", silent)}";
         ShardJson?[] owners = view.Owners();
         return Array.Exists(owners, static owner => owner is not { Leader.Length: > 0 }) ? "some slots have no owner or no leader" : null;

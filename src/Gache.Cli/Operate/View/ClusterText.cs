@@ -135,6 +135,7 @@ internal static class ClusterText
     {
         if (member.Missing && shard.Size is not null && MemberSubcommands.IsVoter(member))
             return "not heard for over a minute: start it again, or start a new node with --raft-join to take its place";
+        if (member.Missing && shard.Size is not null) return "not heard for over a minute; it has no vote";
         if (member.Missing) return $"not heard for over a minute: start it again. If it is gone for good, type gache cluster remove {member.Api}";
         List<string> notes = [];
         bool leads = member.Role == "leader"; // a leader's lag is only what it has not synced itself yet

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using Gache.Cluster.Calls.Wire;
 using Gache.Primitives;
 using Gache.Replication.Transport.Wire;
@@ -45,7 +46,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
             sending = SendAsync(answers);
             End(await ReceiveAsync().ConfigureAwait(false));
         }
-        catch (Exception e) when (e is IOException or OperationCanceledException)
+        catch (Exception e) when (e is IOException or SocketException or OperationCanceledException)
         {
             End("the connection ended during the handshake");
         }
@@ -73,7 +74,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
         {
             await transport.Output.CompleteAsync().ConfigureAwait(false);
         }
-        catch (Exception e) when (e is IOException or ObjectDisposedException or OperationCanceledException)
+        catch (Exception e) when (e is IOException or SocketException or ObjectDisposedException or OperationCanceledException)
         {
             // The connection was aborted. The remaining answers cannot be sent.
         }
@@ -156,8 +157,9 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
             {
                 result = await input.ReadAsync().ConfigureAwait(false);
             }
-            catch (Exception e) when (e is IOException or OperationCanceledException or InvalidOperationException)
+            catch (Exception e) when (e is IOException or SocketException or OperationCanceledException or InvalidOperationException)
             {
+                // Kestrel wraps only a reset. A timeout of the keep-alive, as after a pulled plug, comes as a bare SocketException.
                 return $"the connection broke: {e.Message}";
             }
 

@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using Gache.Primitives;
 using Gache.Replication.Transport.Wire;
 
@@ -24,7 +25,7 @@ internal static class EnvelopeReader
         {
             return (null, "it did not identify itself in time");
         }
-        catch (Exception broken) when (broken is IOException or ObjectDisposedException)
+        catch (Exception broken) when (broken is IOException or SocketException or ObjectDisposedException)
         {
             return (null, PreambleEnvelope.ClosedEarly);
         }

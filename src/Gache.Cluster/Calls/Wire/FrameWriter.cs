@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net.Sockets;
 
 namespace Gache.Cluster.Calls.Wire;
 
@@ -38,7 +39,8 @@ internal sealed class FrameWriter(PipeWriter output, TimeProvider time)
             FlushResult result = flush.IsCompleted ? flush.GetAwaiter().GetResult() : await WithinTimeAsync(flush.AsTask()).ConfigureAwait(false);
             if (result.IsCompleted || result.IsCanceled) Fault ??= "it closed the connection";
         }
-        catch (Exception e) when (e is IOException or ObjectDisposedException or InvalidOperationException or OperationCanceledException)
+        catch (Exception e)
+            when (e is IOException or SocketException or ObjectDisposedException or InvalidOperationException or OperationCanceledException)
         {
             Fault ??= $"the connection broke: {e.Message}";
         }

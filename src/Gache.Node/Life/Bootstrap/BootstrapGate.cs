@@ -33,7 +33,7 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
     /// <summary>Notes that an operator wants a new cluster.</summary>
     public void NoteInit() => init = new Message(options.Time.GetTimestamp(), "");
 
-    /// <summary>Notes the probe of a shard that had a listed member at this address. It counts if this node has that list, or none.</summary>
+    /// <summary>Notes the probe for a listed member that was at this address. It counts if this node has that list, or none.</summary>
     /// <param name="dialler">The member that probes.</param>
     /// <param name="former">The member that was here.</param>
     public void NoteProbe(PeerIdentity dialler, NodeId former)

@@ -13,5 +13,6 @@ internal sealed record ListedEntry(string Address, IReadOnlyList<ListedAnswer> A
 internal sealed record ListedAnswer(string Address, FolderReport? Report)
 {
     /// <summary>Why there is no usable answer, in words; null if there is one.</summary>
-    public string? Silence => Report is null ? "nobody answers" : Report == FolderReport.NoHttp ? Report.Objection : null;
+    public string? Silence =>
+        Report is null ? "nobody answers" : Report == FolderReport.NoHttp || Report == FolderReport.WrongPort ? Report.Objection : null;
 }

@@ -19,6 +19,10 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     /// <summary>A connection was accepted, but no HTTP answer came. This is no consent either.</summary>
     public static FolderReport NoHttp { get; } = Unclear with { Objection = ConnectFaults.NoHttpAnswer };
 
+    /// <summary>A raft port or a cluster port has answered. The operator has listed the wrong port.</summary>
+    public static FolderReport WrongPort { get; } =
+        Unclear with { Objection = "this is a raft port or a cluster port, but --raft-join and --add-to take API ports (-p)" };
+
     /// <summary>The node asks for a password that the caller does not have. It is alive, and may belong to any shard.</summary>
     public static FolderReport NeedsPassword { get; } =
         Unclear with { Objection = "it needs another password: give this node the same --requirepass" };

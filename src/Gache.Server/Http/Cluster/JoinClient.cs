@@ -117,6 +117,7 @@ internal sealed partial class JoinClient(HttpClient client, ILogger? log = null)
             using HttpResponseMessage answer = await ask(limit.Token).ConfigureAwait(false);
             byte[] body = await answer.Content.ReadAsByteArrayAsync(limit.Token).ConfigureAwait(false);
             NoteTlsFault(apiAddress, answer.StatusCode == HttpStatusCode.Forbidden ? TlsFaultOf(body) : null);
+            if (answer.StatusCode == HttpStatusCode.MisdirectedRequest && body is not [(byte)'{', ..]) return FolderReport.WrongPort;
             if (answer.StatusCode != HttpStatusCode.OK && AsksForPassword(body)) return FolderReport.NeedsPassword;
             return answer.StatusCode == HttpStatusCode.OK ? FolderText.Read(body) : FolderReport.Unclear;
         }
