@@ -302,7 +302,7 @@ public sealed class OptionsTests
 
     [Theory]
     [InlineData("--raft-adr is not an option of gache, but --raft-addr is", "--raft-adr", "127.0.0.1:7001")]
-    [InlineData("but --raft-join is", "--joins", "127.0.0.1:7001")]
+    [InlineData("but --raft-join is", "--raftjoin", "127.0.0.1:7001")]
     [InlineData("but --cluster-slot is", "--cluster-slots=0-99")]
     [InlineData("--no-such-thing is not an option of gache; see", "--no-such-thing")]
     [InlineData("a list needs commas", "--raft-addr", "127.0.0.1:7001", "--raft-join", "127.0.0.1:8001", "127.0.0.1:8002")]
@@ -387,7 +387,7 @@ public sealed class OptionsTests
     [InlineData("--allow-origin", "app.test")]
     [InlineData("--allow-origin", "http://app.test/page")]
     [InlineData("--insecure-cluster", "maybe")]
-    [InlineData("--insecure-cluster", "false")] // as a flag it has no value that could turn the variable off
+    [InlineData("--insecure-cluster", "never")] // as a flag it has no value that could turn the variable off
     [InlineData("--log-level", "loud")]
     [InlineData("--log-format", "xml")]
     [InlineData("--cluster-port", "0")]
