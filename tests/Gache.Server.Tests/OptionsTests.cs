@@ -387,7 +387,7 @@ public sealed class OptionsTests
     [InlineData("--allow-origin", "app.test")]
     [InlineData("--allow-origin", "http://app.test/page")]
     [InlineData("--insecure-cluster", "maybe")]
-    [InlineData("--insecure-cluster", "never")] // as a flag it has no value that could turn the variable off
+    [InlineData("--insecure-cluster", "never")]
     [InlineData("--log-level", "loud")]
     [InlineData("--log-format", "xml")]
     [InlineData("--cluster-port", "0")]
