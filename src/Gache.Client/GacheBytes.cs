@@ -1,9 +1,11 @@
 using System.Text;
+using System.Text.Json.Serialization;
 
 namespace Gache.Client;
 
 /// <summary>A key, a prefix or a value. gache stores bytes; a string converts to its UTF-8 bytes.</summary>
 /// <param name="memory">The bytes. They are not copied, so do not change them while a call uses them.</param>
+[JsonConverter(typeof(GacheBytesJsonConverter))]
 public readonly struct GacheBytes(ReadOnlyMemory<byte> memory) : IEquatable<GacheBytes>
 {
     // A lenient encoder would turn different strings into the same key.

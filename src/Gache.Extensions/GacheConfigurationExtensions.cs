@@ -8,7 +8,7 @@ public static class GacheConfigurationExtensions
 {
     /// <summary>
     /// Adds the keys with a prefix as settings: with <c>myapp/</c> the key <c>myapp/Mail/Host</c> is <c>Mail:Host</c>. The settings
-    /// reload when keys change, and keep their last values while no node answers.
+    /// reload when keys change, and keep their last values while no node answers, or if the cluster comes up empty.
     /// </summary>
     /// <param name="configuration">The configuration.</param>
     /// <param name="addresses">See <see cref="GacheClientOptions.Addresses"/>.</param>

@@ -8,6 +8,9 @@ namespace Gache.Extensions;
 internal sealed class GacheConfigurationProvider(GacheClientOptions options, string prefix, bool isOptional)
     : ConfigurationProvider, IDisposable
 {
+    /// <summary>The revision of a key that the cluster has lost. A new cluster counts from 1, so each of its changes is later.</summary>
+    private const ulong Lost = 0;
+
     private static readonly TimeSpan OptionalWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(2);
 
@@ -22,6 +25,18 @@ internal sealed class GacheConfigurationProvider(GacheClientOptions options, str
     private Dictionary<GacheBytes, GacheEntry> entries = [];
     private bool isReloadDue;
     private volatile bool isLoaded;
+
+    /// <summary>Says that the cluster has lost keys whose settings are still in use; null if it has not.</summary>
+    public string? Loss
+    {
+        get
+        {
+            int count;
+            lock (gate) count = entries.Values.Count(static entry => entry.Revision == Lost);
+            return count == 0 ? null : $"gache has lost {count} of the keys with the prefix '{prefix}', and their settings keep "
+                + "the last values. Restore the cluster, or set the keys again";
+        }
+    }
 
     /// <summary>Waits for the first listing. Later calls return at once, because the settings are up to date.</summary>
     public override void Load()
@@ -90,10 +105,15 @@ internal sealed class GacheConfigurationProvider(GacheClientOptions options, str
         var withValues = new GacheListOptions { WithValues = true };
         await foreach (GacheEntry entry in client.ListAsync(prefix, withValues, stop.Token).ConfigureAwait(false))
             listed[entry.Key] = entry;
-        lock (gate) entries = listed;
+
+        // If all keys are gone, and the watch has reported no deletion, the nodes have most likely come up empty.
+        lock (gate) entries = listed.Count > 0 ? listed : entries.ToDictionary(static one => one.Key, static one => AsLost(one.Value));
         bool needsReload = Publish() && isLoaded;
         firstListing.TrySetResult();
         if (needsReload) _ = Task.Run(OnReload); // the application's callbacks may block or throw
+        if (Loss is { } loss) options.OnRetry?.Invoke(new GacheException("settings-lost", loss));
+
+        static GacheEntry AsLost(GacheEntry entry) => new(entry.Key, entry.Value, Lost) { CollectionType = entry.CollectionType };
     }
 
     private void Apply(GacheEventKind kind, GacheEntry entry)

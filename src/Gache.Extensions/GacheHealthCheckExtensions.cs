@@ -1,4 +1,5 @@
 using Gache.Client;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
 
@@ -10,6 +11,7 @@ public static class GacheHealthCheckExtensions
     private static readonly TimeSpan HealthTimeout = TimeSpan.FromSeconds(5);
 
     /// <summary>Adds a check that the registered <see cref="IGacheClient"/> finds a ready node within five seconds.</summary>
+    /// <remarks>The status is degraded while the configuration uses settings that the cluster has lost.</remarks>
     /// <param name="checks">The health checks.</param>
     /// <param name="name">The name of the check.</param>
     /// <param name="failureStatus">The status if no node is ready; null is unhealthy.</param>
@@ -19,17 +21,26 @@ public static class GacheHealthCheckExtensions
     {
         ArgumentNullException.ThrowIfNull(checks);
         return checks.Add(new HealthCheckRegistration(
-            name, provider => new ReadyNodeCheck(provider.GetRequiredService<IGacheClient>()), failureStatus, tags, HealthTimeout));
+            name, provider => new ReadyNodeCheck(provider.GetRequiredService<IGacheClient>(), provider.GetService<IConfiguration>()),
+            failureStatus, tags, HealthTimeout));
     }
 
-    private sealed class ReadyNodeCheck(IGacheClient client) : IHealthCheck
+    private static string? FindLoss(IConfiguration? configuration) => (configuration as IConfigurationRoot)?.Providers
+        .Select(static one => one is ChainedConfigurationProvider chained
+            ? FindLoss(chained.Configuration)
+            : (one as GacheConfigurationProvider)?.Loss)
+        .FirstOrDefault(static loss => loss is not null);
+
+    private sealed class ReadyNodeCheck(IGacheClient client, IConfiguration? configuration) : IHealthCheck
     {
         public async Task<HealthCheckResult> CheckHealthAsync(HealthCheckContext context, CancellationToken cancellationToken = default)
         {
             try
             {
                 await client.PingAsync(cancellationToken).ConfigureAwait(false);
-                return HealthCheckResult.Healthy();
+
+                // Not unhealthy: a restart of the application would lose the settings.
+                return FindLoss(configuration) is { } loss ? HealthCheckResult.Degraded(loss) : HealthCheckResult.Healthy();
             }
             catch (OperationCanceledException)
             {

@@ -1,6 +1,8 @@
 using Gache.Client;
 using Gache.Client.Tests;
 using Microsoft.Extensions.Configuration;
+using Microsoft.Extensions.DependencyInjection;
+using Microsoft.Extensions.Diagnostics.HealthChecks;
 using Xunit;
 using static Gache.Client.Tests.ScriptedNodes;
 
@@ -54,6 +56,29 @@ public sealed class ConfigurationTests : IDisposable
         await ServeAsync(await nodes.AfterPauseAsync(), """{"key":"app/b","value":"2","revision":9}""");
         await nodes.RunUntilAsync(() => settings["b"] == "2");
         Assert.Null(settings["a"]);
+    }
+
+    [Fact]
+    public async Task The_last_values_stay_when_the_cluster_comes_up_empty_and_the_health_check_says_so()
+    {
+        ScriptedStream watch = await StartAsync("""{"key":"app/a","value":"1","revision":7}""");
+        using var ready = new ScriptedNodes { Intercept = request => request.Answer(200) };
+        IServiceCollection services = new ServiceCollection().AddLogging().AddGache("a:1", ready.Configure);
+        services.AddSingleton<IConfiguration>(new ConfigurationBuilder().AddConfiguration(settings).Build()).AddHealthChecks().AddGache();
+        services.Configure<HealthCheckServiceOptions>(options => options.Registrations.Single().Timeout = Timeout.InfiniteTimeSpan);
+        await using ServiceProvider provider = services.BuildServiceProvider();
+        HealthCheckService health = provider.GetRequiredService<HealthCheckService>();
+
+        watch.Break();
+        (await nodes.AfterPauseAsync()).Refuse(410, "watch-compacted");
+        watch = await ServeAsync(await nodes.AfterPauseAsync(), "");
+        await watch.PutAsync("1", "app/b", "new", 1);
+        await nodes.RunUntilAsync(() => settings["b"] == "new");
+        Assert.Equal(("1", HealthStatus.Degraded), (settings["a"], (await health.CheckHealthAsync(Cancel)).Status));
+
+        await watch.PutAsync("2", "app/a", "2", 2); // below the revision of the lost cluster
+        await nodes.RunUntilAsync(() => settings["a"] == "2");
+        Assert.Equal(HealthStatus.Healthy, (await health.CheckHealthAsync(Cancel)).Status);
     }
 
     [Theory]
