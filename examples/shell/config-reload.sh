@@ -43,15 +43,17 @@ show() {
 
 # Follows one stream, at one node, until it ends.
 follow() {
-    local told='' event='' line revision after=()
+    local told='' event='' problem='' line revision after=()
     if [[ -n $id ]]; then after=(-H "Last-Event-ID: $id"); fi
-    exec {events}< <(exec curl -sS -LN --globoff --connect-timeout 2 -w '\nstatus: %{http_code}\n' "${after[@]}" "http://$1/watch?key=$(encoded "$key")" 2>/dev/null)
+    exec {events}< <(curl_at "$1" "/watch?key=$(encoded "$key")" -N -w '\nstatus: %{http_code}\n' "${after[@]}" 2>/dev/null)
     stream=$!
     while IFS= read -r -t 25 -u "$events" line; do # an event comes at least every ten seconds
         if [[ $line != 'status: 000' && -n $line ]]; then heard=yes SAID=; fi
         case $line in
             'id: '*) told=${line#id: } ;;
             'event: '*) event=${line#event: } ;;
+            '{'*) problem=$line ;;
+            'status: 40'[13]) refused "${line#status: }" "$problem" ;;
             'status: 429') ;; # temporary
             'status: 4'*)
                 id=

@@ -9,6 +9,9 @@
 # once, and a repeat gets the first answer. After 503 and 429 nothing has happened, so a repeat is safe. After 504 and lost connections the outcome is
 # unknown, and the repeat finds it out. The function gives up after PATIENCE seconds (30). STATUS is 000 if there was no answer at all; then one line
 # on standard error says so.
+#
+# The login comes from GACHE_PASSWORD and GACHE_USER, or from the file for curl that GACHE_LOGIN names. Such a file means TLS, unless the
+# addresses begin with http://. A refused login or permission (401, 403) ends the script with 77, because a repeat would not help.
 
 # Prints whole seconds of a clock that nobody can set, unlike bash's own SECONDS.
 seconds() {
@@ -31,6 +34,37 @@ encoded() {
     printf %s "$out"
 }
 
+# Runs curl with the login, in place of the calling subshell: curl_at SERVER PATH [ARGUMENTS OF CURL]
+curl_at() {
+    local server=$1 path=$2 scheme=http login=() line='' folder
+    shift 2
+    if [[ -n ${GACHE_LOGIN:-} ]]; then
+        scheme=https login=(-K "$GACHE_LOGIN")
+        folder=$(dirname -- "$(readlink -f -- "$GACHE_LOGIN")")
+        line=$(sed -n 's/^cacert *= *"\([^/"][^"]*\)".*/\1/p' "$GACHE_LOGIN" | tail -n 1)
+        if [[ -f $folder/$line ]]; then login+=(--cacert "$folder/$line"); fi # curl would look for it in the working directory
+        line=
+    fi
+    if [[ -n ${GACHE_PASSWORD:-} ]]; then # through a pipe, because everybody can see the arguments of a process
+        line="${GACHE_USER:-default}:$GACHE_PASSWORD"
+        line=${line//\\/\\\\}
+        line="user = \"${line//\"/\\\"}\""
+    fi
+    if [[ $server != *://* ]]; then server=$scheme://$server; fi
+    exec curl -sS --location-trusted --globoff --path-as-is --connect-timeout 2 -K <(printf '%s\n' "$line") \
+        "${login[@]}" "$@" "$server$path"
+}
+
+# Says that a login or a permission was refused, and calls give_up: refused STATUS [BODY]
+refused() {
+    local detail
+    detail=$(sed -n 's/.*"detail":"\([^"]*\)".*/: \1/p' <<<"${2:-}")
+    echo "${0##*/}: refused with $1$detail. Check GACHE_USER and GACHE_PASSWORD, or GACHE_LOGIN" >&2
+    give_up
+}
+
+give_up() { exit 77; } # a script replaces this if it must do something first
+
 gache() {
     local method=$1 target id server folder until heard
     target=$(encoded "$2")${3:+?$3}
@@ -42,8 +76,8 @@ gache() {
         heard=
         for server in ${GACHE//,/ }; do
             # In the background, so that a signal takes effect at once and also ends a request that waits at the server.
-            curl -sS -L --globoff --path-as-is --connect-timeout 2 --max-time "${MAX_TIME:-15}" -X "$method" -H "Idempotency-Key: $id" \
-                -o "$folder/body" -D "$folder/head" -w '%{http_code}' "$@" "http://$server/key/$target" >"$folder/status" 2>"$folder/errors" &
+            curl_at "$server" "/key/$target" --max-time "${MAX_TIME:-15}" -X "$method" -H "Idempotency-Key: $id" \
+                -o "$folder/body" -D "$folder/head" -w '%{http_code}' "$@" >"$folder/status" 2>"$folder/errors" &
             ASKING=$!
             STATUS=000
             if wait "$ASKING"; then STATUS=$(<"$folder/status"); fi
@@ -67,6 +101,7 @@ gache() {
         BODY=${BODY%.}
     fi
     rm -rf "$folder"
+    if [[ $STATUS == 40[13] ]]; then refused "$STATUS" "$BODY"; fi
 }
 
 nobody_answers() {

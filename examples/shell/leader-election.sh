@@ -19,6 +19,7 @@ source "$cd_to/gache.sh"
 name=$1 myself=$2
 ttl=${TTL:-6}
 term=
+leads=
 
 resign() {
     hang_up
@@ -26,6 +27,11 @@ resign() {
     exit 0
 }
 trap resign TERM INT
+
+give_up() {
+    if [[ -n $leads ]]; then echo follows; fi
+    exit 77
+}
 
 while :; do
     asked=$(seconds)
@@ -55,5 +61,5 @@ while :; do
         sleep 0.2
     done
     if [[ -n $leads ]]; then echo follows; fi
-    term=
+    term= leads=
 done

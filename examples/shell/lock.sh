@@ -8,7 +8,7 @@
 # write after another one has got the lock. So the system that it writes to must refuse a token below the highest one that it has seen.
 # (If the command needs the terminal, like sudo, use `./gache lock`. It does the same, and shares its terminal with the command.)
 #
-# Exit code: the command's; 75 if the lock was not free in time, 79 if it was lost.
+# Exit code: the command's; 75 if the lock was not free in time, 77 if the login was refused, 79 if the lock was lost.
 [ -n "${BASH_VERSION:-}" ] || exec bash "$0" "$@" # as in "sh lock.sh"
 set -euo pipefail
 if (($# < 2)); then
@@ -54,6 +54,7 @@ set -m
 GACHE_FENCING_TOKEN=$token "$@" <&0 &
 command=$!
 set +m
+give_up() { :; } # the command must not outlive the lock: without renewals the lease runs out, and the loop below ends the command
 end() { kill -"$1" -- "-$command" 2>/dev/null || true; }
 how=TERM
 trap 'end "$how"; how=KILL' TERM INT # the second signal kills the command

@@ -30,6 +30,41 @@ public sealed partial class ExamplesTests
         Assert.Null(await shard.ReadAsync(shard.First, "a"));
     }
 
+    [Fact]
+    public async Task Shell_and_Python_log_in_and_exit_if_that_is_refused()
+    {
+        const string Password = "a \"b\\ c";
+        await using Shard shard = await Shard.StartAsync(size: 1, "--requirepass", "root");
+        using RespClient admin = await RespClient.OpenAsync(shard.First.Port);
+        await admin.AskLineAsync("AUTH root");
+        await admin.AskAsync("ACL", "SETUSER", "app", "on", $">{Password}", "~*", "+@all");
+        await admin.AskLineAsync("SET config a=1");
+        foreach (string[] line in (string[][])[["config", "config"], ["leader", "boss", "me"]])
+        {
+            await using ChildProcess stranger = Run(shard, "shell", line[0], line[1..]);
+            Assert.Equal(77, await stranger.ExitAsync(Long));
+            Assert.Contains("refused with 401", stranger.Errors.ToString(), StringComparison.Ordinal);
+        }
+
+        await using ChildProcess config = Run(shard, "shell", [("GACHE_USER", "app"), ("GACHE_PASSWORD", Password)], "config", "config");
+        await Wait.UntilAsync("it is printed", () => Task.FromResult(config.Output.Contains("a=1")), Long);
+
+        await using ChildProcess wrong = Discovery("wrong", "follow", "web");
+        Assert.Equal(77, await wrong.ExitAsync(Long));
+        await using ChildProcess follower = Discovery(Password, "follow", "web"), instance = Discovery(Password, "register", "web", "h:80");
+        await Wait.UntilAsync("it is found", () => Task.FromResult(follower.Output.Contains("h:80")), Long);
+        await instance.KillAsync();
+        await Wait.UntilAsync("it expires", () => Task.FromResult(follower.Output.Lines[^1] == "[]"), Long);
+
+        ChildProcess Discovery(string password, params string[] arguments) => new(
+            "discovery.py", "python3", [Path.Combine(ServerBinary.Root, "examples", "python", "discovery.py"), .. arguments],
+            shard.Folder.Path,
+            new Dictionary<string, string>
+            {
+                ["GACHE"] = shard.First.Api, ["GACHE_USER"] = "app", ["GACHE_PASSWORD"] = password, ["TTL"] = "2",
+            });
+    }
+
     /// <summary>After a mistyped address the program waits. It must say what it waits for.</summary>
     [Theory]
     [InlineData("lock", "nightly", "true")]
