@@ -72,6 +72,7 @@ public sealed class ValueCommandTests : IAsyncLifetime
     }
 
     [Theory]
+    [InlineData("stdin is empty", "set", "a")]
     [InlineData("but --if-missing is", "set", "a", "--if-mising")]
     [InlineData("but --ttl is", "set", "a", "--tll", "1h")]
     [InlineData("but --dry-run is", "del", "a", "--dryrun")]
@@ -91,6 +92,26 @@ public sealed class ValueCommandTests : IAsyncLifetime
         Assert.Equal(64, code);
         Assert.Contains(message, errors, StringComparison.Ordinal);
         Assert.Equal("before", (await TypeAsync(["get", "a"])).Output);
+    }
+
+    [Fact]
+    public async Task An_empty_file_and_an_empty_argument_are_values()
+    {
+        Assert.Equal(0, await RunAsync(["set", "a"], [], Stream.Null, TextWriter.Null, isScreen: false, isFile: true));
+        Assert.Equal(0, (await TypeAsync(["set", "b", ""])).Code);
+        Assert.Equal("a\t\nb\t\n", (await TypeAsync(["ls", "--values"])).Output);
+    }
+
+    [Theory]
+    [InlineData("write 'app/'", "ls", "app/*")]
+    [InlineData("write --prefix 'app/'", "del", "app/*")]
+    [InlineData("write 'app/'", "del", "--prefix", "app/*")]
+    public async Task A_star_gets_a_hint_unless_a_key_has_it(string hint, params string[] line)
+    {
+        await TypeAsync(["set", "app/a", "v"]);
+        Assert.Contains($"* is no wildcard: {hint}", (await TypeAsync(line)).Errors, StringComparison.Ordinal);
+        await TypeAsync(["set", "app/*", "v"]);
+        Assert.Equal("", (await TypeAsync(line)).Errors);
     }
 
     [Fact]
@@ -122,11 +143,12 @@ public sealed class ValueCommandTests : IAsyncLifetime
         return (code, Encoding.UTF8.GetString(output.ToArray()), errors.ToString());
     }
 
-    private Task<int> RunAsync(string[] line, byte[] input, Stream output, TextWriter errors, bool isScreen)
+    private Task<int> RunAsync(string[] line, byte[] input, Stream output, TextWriter errors, bool isScreen, bool isFile = false)
     {
         var terminal = new Terminal(TextReader.Null, TextWriter.Null, errors, isScreen, CanAsk: false, HasColour: false)
         {
             InputBytes = new MemoryStream(input),
+            IsInputFile = isFile,
             OutputBytes = output,
         };
         return GacheCommand.RunAsync([line[0], "--at", node.EndPoint.ToString()!, .. line[1..]], terminal, TimeProvider.System);

@@ -127,7 +127,7 @@ public sealed class WatchTests
 
     private static void ComesBack(RawAnswer answer, string code)
     {
-        Assert.Equal((200, "text/event-stream"), (answer.Status, answer["Content-Type"]));
+        Assert.Equal((200, "text/event-stream; charset=utf-8"), (answer.Status, answer["Content-Type"]));
         string[] lines = answer.Text.Split('\n');
         Assert.StartsWith($": {code}: ", lines[0], StringComparison.Ordinal);
         Assert.Equal(["retry: 1000", ""], lines[1..]); // another empty line would be an event without an id, which deletes the last id

@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Gache.Primitives;
 using Gache.Primitives.Keys;
 
 namespace Gache.Cli.CommandLine;
@@ -8,14 +9,14 @@ internal static class LoginOption
 {
     /// <summary>Tells a user without a login what to do.</summary>
     public const string Advice = $"name the cluster's key or the file of a user with --as FILE, or in {Login.Variable}; "
-        + $"the password of --requirepass goes into {Passwords.Variable}";
+        + $"the password of --requirepass goes into {Passwords.Variable}, and another user's name into {Passwords.UserVariable}";
 
     /// <summary>Creates the option.</summary>
     public static Option<string?> Create() => new("--as")
     {
         HelpName = "FILE",
         Description = $"your login, for TLS: the cluster's key, or a file for curl with user, cacert, cert and key [{Login.Variable}]. "
-            + $"Without a user, the password in {Passwords.Variable}",
+            + $"Without a user, the password in {Passwords.Variable}, of the user in {Passwords.UserVariable}",
     };
 
     /// <summary>Reads the file that the option or the environment names, and the password if that file has no user.</summary>
@@ -32,8 +33,12 @@ internal static class LoginOption
         if (login is { IsClusterKey: true } or { Authorization: not null }) return null;
         if (addresses?.Contains("https://", StringComparison.OrdinalIgnoreCase) is true) login ??= Login.OnlyTls;
         string? wrong = ReadPassword(out Passwords? password);
-        if (password is not null) login = login?.WithPassword(password.All[0]) ?? new Login(password.All[0]);
-        return wrong;
+        string name = TypedText.Clean(Environment.GetEnvironmentVariable(Passwords.UserVariable) ?? "");
+        if (name.Contains(':', StringComparison.Ordinal)) return $"{Passwords.UserVariable} must be a name without a colon";
+        if (password is null) return wrong ?? (name is "" ? null : $"{Passwords.UserVariable} needs a password in {Passwords.Variable}");
+        if (name is "") name = Passwords.DefaultUser;
+        login = login?.WithPassword(password.All[0], name) ?? new Login(password.All[0], name);
+        return null;
     }
 
     /// <summary>Reads the password in the environment, if there is one. Returns the reason why it cannot be used, or null.</summary>

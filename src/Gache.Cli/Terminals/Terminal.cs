@@ -19,6 +19,9 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
     /// <summary>The bytes of the input. A command reads either these or <see cref="Input"/>.</summary>
     public Stream InputBytes { get; init; } = Stream.Null;
 
+    /// <summary>True if the input is a regular file, as after <c>&lt; FILE</c>.</summary>
+    public bool IsInputFile { get; init; }
+
     /// <summary>The output for bytes that must stay as they are. It has no buffer, and throws when nobody reads it.</summary>
     public Stream OutputBytes { get; init; } = Stream.Null;
 
@@ -43,6 +46,7 @@ internal sealed record Terminal(TextReader Input, TextWriter Output, TextWriter 
                 && Environment.GetEnvironmentVariable("TERM") != "dumb")
         {
             InputBytes = input,
+            IsInputFile = input.CanSeek && !UserFile.IsStdinSpecial(),
             OutputBytes = OpenOutput(),
             PollKey = static () => !Console.IsInputRedirected && Console.KeyAvailable ? Console.ReadKey(intercept: true).KeyChar : null,
         };

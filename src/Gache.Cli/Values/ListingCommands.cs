@@ -26,12 +26,15 @@ internal static class ListingCommands
                     WithTtl = parse.GetValue(details) || (terminal.IsJson && !parse.GetValue(unsorted)),
                     IsSorted = !parse.GetValue(unsorted),
                 };
+                bool isEmpty = true;
                 await foreach (GacheEntry entry in client.ListAsync(parse.GetRequiredValue(prefix), options).ConfigureAwait(false))
                 {
+                    isEmpty = false;
                     if (terminal.IsJson) EntryText.WriteJson(terminal, json => EntryText.WriteFields(json, entry, options.WithValues));
                     else EntryText.WriteLine(terminal, Line(entry, options.WithTtl, options.WithValues));
                 }
 
+                if (isEmpty) ValueCommand.NoteStar(terminal, parse.GetRequiredValue(prefix), "no key has this prefix");
                 return ToolExitCode.Done;
             });
     }
@@ -49,6 +52,7 @@ internal static class ListingCommands
             {
                 long left = parse.GetValue(count) ?? long.MaxValue;
                 var options = new GacheWatchOptions { From = parse.GetValue(from) };
+                ValueCommand.NoteStar(terminal, parse.GetRequiredValue(prefix), "this watches only keys that contain a star");
                 await foreach (GacheEvent change in client.WatchAsync(parse.GetRequiredValue(prefix), options).ConfigureAwait(false))
                 {
                     Write(terminal, change);

@@ -44,6 +44,19 @@ internal static class ValueCommand
     public static Argument<string> PrefixArgument() =>
         new("PREFIX") { Description = "The beginning of the keys [all keys]", DefaultValueFactory = _ => "" };
 
+    /// <summary>Returns the hint for a prefix that was typed as a pattern, such as <c>app/*</c>; null for any other.</summary>
+    /// <param name="typed">The prefix.</param>
+    /// <param name="option">The option that takes the prefix, with a blank after it; empty if it stands where it was typed.</param>
+    public static string? HintAtStar(string typed, string option = "") => typed.Contains('*', StringComparison.Ordinal)
+        ? $"a prefix is plain text, in which * is no wildcard: write {option}'{Printable.Line(typed.TrimStart('~').Split('*')[0])}'"
+        : null;
+
+    /// <summary>Gives <see cref="HintAtStar"/> on stderr. It is no error, because a key may have a star.</summary>
+    public static void NoteStar(Terminal terminal, string typed, string outcome, string option = "")
+    {
+        if (HintAtStar(typed, option) is { } hint) terminal.Errors.WriteLine($"gache: {outcome}; {hint}");
+    }
+
     /// <summary>Reports a failed call, and returns the exit code. <paramref name="context"/> stands before the reason.</summary>
     public static int Refuse(Terminal terminal, GacheException failure, string context = "")
     {

@@ -35,6 +35,10 @@ internal static class WriteCommands
                 if (typed is null && terminal.CanAsk)
                     return terminal.Refuse(ToolExitCode.Usage, "the value is missing: type it after the key, or give a file with < FILE");
                 GacheBytes bytes = typed is null ? await ReadInputAsync(terminal).ConfigureAwait(false) : (GacheBytes)typed;
+
+                // An unset variable under cron looks like this, and so does a failed command before a pipe.
+                if (typed is null && bytes.Length == 0 && !terminal.IsInputFile)
+                    return terminal.Refuse(ToolExitCode.Usage, "the value is missing, and stdin is empty. For an empty value, type ''");
                 if (bytes.Length > StoreLimits.MaxValueBytes)
                 {
                     string most = ByteSize.Format(StoreLimits.MaxValueBytes);
@@ -72,6 +76,7 @@ internal static class WriteCommands
                     {
                         GacheResult result = await client.DeleteAsync(name, ConditionOf(parse, ifRevision)).ConfigureAwait(false);
                         if (Report(terminal, name, result) is not ToolExitCode.Done and int code) return code;
+                        if (result.Revision == 0) ValueCommand.NoteStar(terminal, name, "no key has this name", "--prefix ");
                     }
                     catch (GacheException failure) when (name != names[0])
                     {
@@ -89,6 +94,7 @@ internal static class WriteCommands
         string keys = string.Create(CultureInfo.InvariantCulture, $"{count} {(count == 1 ? "key" : "keys")}");
         if (terminal.IsJson) EntryText.WriteJson(terminal, json => json.WriteNumber(isDryRun ? "wouldDelete" : "deleted", count));
         else EntryText.WriteLine(terminal, isDryRun ? $"would delete {keys}" : $"deleted {keys}");
+        if (count == 0) ValueCommand.NoteStar(terminal, prefix, "no key has this prefix");
         return ToolExitCode.Done;
     }
 

@@ -36,6 +36,15 @@ public static partial class UserFile
         return Status(WorkingFolder, path, 0, WantsType, status) != 0 || (status[ModeWord] & TypeBits) is RegularFile or Folder;
     }
 
+    /// <summary>Returns true if stdin is a pipe, a socket or a device such as <c>/dev/null</c>. Only Linux can tell.</summary>
+    public static bool IsStdinSpecial()
+    {
+        const int OfDescriptor = 0x1000; // AT_EMPTY_PATH
+        Span<ushort> status = stackalloc ushort[StatusWords];
+        return OperatingSystem.IsLinux()
+            && (Status(0, "", OfDescriptor, WantsType, status) != 0 || (status[ModeWord] & TypeBits) != RegularFile);
+    }
+
     /// <summary>Returns true for the file of a Unix socket, but not for a link to one. Only Linux can tell.</summary>
     public static bool IsSocket(string path)
     {

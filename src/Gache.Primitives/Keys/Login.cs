@@ -25,8 +25,9 @@ public sealed class Login
     /// <summary>Logs in as an owner of the cluster's key.</summary>
     public Login(ClusterKey key) => this.key = key;
 
-    /// <summary>Logs in with the password of <c>--requirepass</c>, in clear text.</summary>
-    public Login(string password) => (user, IsClearText) = (new UserLogin($"{UserLogin.DefaultUser}:{password}", []), true);
+    /// <summary>Logs in with a password, in clear text. Without a name it is that of <c>--requirepass</c>.</summary>
+    public Login(string password, string name = UserLogin.DefaultUser) =>
+        (user, IsClearText) = (new UserLogin($"{name}:{password}", []), true);
 
     private Login(UserLogin user) => this.user = user;
 
@@ -85,15 +86,18 @@ public sealed class Login
     /// <summary>True if the login has a password that is not in a file.</summary>
     public bool HasLoosePassword { get => field || IsClearText; private init; }
 
+    /// <summary>The name of the user; null if the login has none.</summary>
+    public string? UserName => user?.Secret?.Split(':') is [var name, _, ..] ? name : null;
+
     /// <summary>True if this is a password alone, which is sent without TLS.</summary>
     public bool IsClearText { get; }
 
     /// <summary>The value of the header <c>Authorization</c>; null for an owner of the key, who shows a certificate instead.</summary>
     public string? Authorization => user?.Authorization;
 
-    /// <summary>Returns this login with the password of <c>--requirepass</c>. It must not be the cluster's key.</summary>
-    public Login WithPassword(string password) =>
-        new(user! with { Secret = $"{UserLogin.DefaultUser}:{password}" }) { CurlFile = CurlFile, HasLoosePassword = true };
+    /// <summary>Returns this login with a user's password. It must not be the cluster's key.</summary>
+    public Login WithPassword(string password, string name = UserLogin.DefaultUser) =>
+        new(user! with { Secret = $"{name}:{password}" }) { CurlFile = CurlFile, HasLoosePassword = true };
 
     /// <summary>Speaks TLS on a connection with a node's API port. A password alone leaves the connection as it is.</summary>
     /// <param name="connection">The connection. It is closed with the result.</param>
@@ -133,7 +137,8 @@ public sealed class Login
             string why = (handshake?.Fault ?? refusal) is { } reason
                 ? $"{ConnectFaults.RefusedCertificate}: {reason}"
                 : handshake?.Explain(failure)
-                    ?? "it does not speak TLS, or has just ended; it may run without --cluster-key and --api-certificate";
+                    ?? "it does not speak TLS, or has just ended; it may run without --cluster-key and --api-certificate. "
+                    + $"Without TLS, log in with {Passwords.UserVariable} and {Passwords.Variable}";
             throw new AuthenticationException(why, failure);
         }
     }

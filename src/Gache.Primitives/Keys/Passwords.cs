@@ -9,6 +9,9 @@ public sealed class Passwords
     /// <summary>The environment variable from which tools read their password.</summary>
     public const string Variable = "GACHE_PASSWORD";
 
+    /// <summary>The environment variable that names the user of that password.</summary>
+    public const string UserVariable = "GACHE_USER";
+
     /// <summary>The user of a password that comes without a name, as in Redis.</summary>
     public const string DefaultUser = UserLogin.DefaultUser;
 

@@ -50,8 +50,10 @@ internal static class Headers
     public static readonly StringValues OctetStream = "application/octet-stream";
     public static readonly StringValues PlainText = "text/plain; charset=utf-8";
     public static readonly StringValues Json = "application/json";
-    public static readonly StringValues EventStream = "text/event-stream";
-    public static readonly StringValues JsonLines = "application/x-ndjson";
+    public const string EventStreamType = "text/event-stream";
+    public const string JsonLinesType = "application/x-ndjson";
+    public static readonly StringValues EventStream = EventStreamType + "; charset=utf-8";
+    public static readonly StringValues JsonLines = JsonLinesType + "; charset=utf-8";
 
     /// <summary>This header with the value <c>no</c> makes nginx forward a stream at once. Without it nginx buffers kilobytes first.</summary>
     public const string AccelBuffering = "X-Accel-Buffering";

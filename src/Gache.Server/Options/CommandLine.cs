@@ -139,6 +139,7 @@ internal static class CommandLine
         {
             if (!name.StartsWith(OptionTable.VariablePrefix, StringComparison.Ordinal)) continue;
             if (name is LockToken or Login.Variable or Passwords.Variable or Addresses.Variable or ProtectedModeVariable) continue;
+            if (name is Passwords.UserVariable) continue;
             if (OptionTable.Rows.Any(row => row.Variable == name))
             {
                 if (environment[name] is not string value || !value.StartsWith("tcp://", StringComparison.Ordinal)) continue;

@@ -175,7 +175,10 @@ public sealed class DocumentedRequestsTests
     /// <summary>Returns the errors in an answer.</summary>
     private static IEnumerable<string> Check(JsonShape shape, JsonElement operation, string name, RawAnswer answer)
     {
-        if (answer.Body.Length == 0 || answer["Content-Type"] is not { } type || !type.Contains("json", StringComparison.Ordinal)) yield break;
+        if (answer.Body.Length == 0 || answer["Content-Type"]?.Split(';')[0] is not { } type) yield break;
+        bool isText = type.StartsWith("text/", StringComparison.Ordinal);
+        if (isText && !answer["Content-Type"]!.Contains("charset=utf-8", StringComparison.Ordinal)) yield return $"{name} names no charset";
+        if (!type.Contains("json", StringComparison.Ordinal)) yield break;
         JsonElement schema = operation.GetProperty("responses").GetProperty(answer.Status.ToString(CultureInfo.InvariantCulture)).GetProperty("content").GetProperty(type).GetProperty("schema");
         if (answer.Status >= 400)
         {

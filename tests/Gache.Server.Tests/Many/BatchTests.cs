@@ -30,7 +30,7 @@ public sealed class BatchTests
             {"op":"set","key":"b","value":"y","if_match":4}
             {"op":"set","key":"b","value":"z","if_match":[9,"10"]}
             """);
-        Assert.Equal((200, "application/x-ndjson"), (answer.Status, answer["Content-Type"]));
+        Assert.Equal((200, "application/x-ndjson; charset=utf-8"), (answer.Status, answer["Content-Type"]));
         string[] lines = answer.Text.TrimEnd('\n').Split('\n');
         Assert.Equal("""{"status":201,"revision":1}""", lines[0]);
         Assert.Equal("""{"status":200,"revision":1,"value":"1"}""", lines[1]);

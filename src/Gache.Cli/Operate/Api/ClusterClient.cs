@@ -38,7 +38,7 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
             string file = login.IsClusterKey ? "-K USER.curl "
                 : login.CurlFile is { } path ? $"-K '{path.Replace("'", @"'\''", StringComparison.Ordinal)}' "
                 : "";
-            string password = login.HasLoosePassword ? $"-u \"{Passwords.DefaultUser}:${Passwords.Variable}\" " : "";
+            string password = login.HasLoosePassword ? $"-u \"{login.UserName}:${Passwords.Variable}\" " : "";
             return $"{file}{password}{(login.IsClearText ? "" : "https://")}{at}";
         }
     }

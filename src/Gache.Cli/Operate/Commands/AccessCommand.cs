@@ -78,10 +78,7 @@ internal sealed class AccessCommand
             {
                 var rights = new RightsRequest(parse.GetValue(read) ?? [], parse.GetValue(write) ?? [], parse.GetValue(observe), parse.GetValue(operate), parse.GetValue(admin));
                 if (rights.Read.Concat(rights.Write).FirstOrDefault(static one => one.EndsWith('*')) is { } pattern)
-                {
-                    string meant = Printable.Line(pattern.TrimStart('~').TrimEnd('*'));
-                    return terminal.Refuse(ToolExitCode.Usage, $"a prefix is plain text, in which * is no wildcard: write '{meant}'");
-                }
+                    return terminal.Refuse(ToolExitCode.Usage, Values.ValueCommand.HintAtStar(pattern)!);
 
                 byte[] body = JsonSerializer.SerializeToUtf8Bytes(rights, Wire.Default.RightsRequest);
                 string user = parse.GetRequiredValue(name);

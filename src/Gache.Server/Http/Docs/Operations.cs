@@ -26,10 +26,10 @@ internal static class Operations
     private const string Access = "Access";
 
     private static readonly string Json = Headers.Json.ToString();
-    private static readonly string Lines = Headers.JsonLines.ToString();
+    private const string Lines = Headers.JsonLinesType;
     private static readonly string Plain = Headers.PlainText.ToString();
     private static readonly string Bytes = Headers.OctetStream.ToString();
-    private static readonly string Events = Headers.EventStream.ToString();
+    private const string Events = Headers.EventStreamType;
 
     /// <summary>The problems that every request may get.</summary>
     public static IReadOnlyList<Problem> Everywhere { get; } =

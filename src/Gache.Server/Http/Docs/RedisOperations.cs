@@ -29,7 +29,7 @@ internal static class RedisOperations
 
     private static readonly ApiAnswer Replied = new(200, "the reply", new Content(Json, "the reply", Result))
     {
-        OtherBody = new Content(Headers.EventStream.ToString(), "for SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and MONITOR: one event a reply"),
+        OtherBody = new Content(Headers.EventStreamType, "for SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and MONITOR: one event a reply"),
     };
 
     private static readonly Problem[] Problems =

@@ -184,7 +184,8 @@ internal static class RetryStream
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
 
     /// <summary>Returns true if a browser asks for a stream of events, as its <c>EventSource</c> does.</summary>
-    public static bool IsAskedFor(HttpContext context) => BrowserSigns.AreIn(context.Request.Headers) && context.Request.Headers.Accept.ToString().Contains(Headers.EventStream!, StringComparison.OrdinalIgnoreCase);
+    public static bool IsAskedFor(HttpContext context) => BrowserSigns.AreIn(context.Request.Headers)
+        && context.Request.Headers.Accept.ToString().Contains(Headers.EventStreamType, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Answers with the stream, or with the problem if the client did not ask for a stream.</summary>
     /// <param name="context">The request.</param>
