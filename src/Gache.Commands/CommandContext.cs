@@ -103,14 +103,14 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     internal bool Allows(KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix = false)
     {
         stored.Spend(2L * Rights.PrefixBytes);
-        return Rights.Allows(access, name, isPrefix) && !ReservedKeys.IsReserved(name);
+        return Rights.Allows(access, name, isPrefix, stored) && !ReservedKeys.IsReserved(name);
     }
 
     /// <summary>Returns true if the caller may use a channel (P13).</summary>
     internal bool AllowsChannel(KeyAccess access, ReadOnlySpan<byte> name)
     {
         stored.Spend(2L * Rights.Bytes);
-        return Rights.AllowsChannel(access, name) && !ReservedKeys.IsReserved(name);
+        return Rights.AllowsChannel(access, name, stored) && !ReservedKeys.IsReserved(name);
     }
 
     /// <summary>Writes an error as the reply.</summary>

@@ -5,23 +5,43 @@ namespace Gache.Commands;
 /// <summary>Patterns of keys and channels: <c>*</c>, <c>?</c>, <c>[a-c]</c>, <c>[^a]</c>, and a backslash to escape these.</summary>
 public static class Glob
 {
-    private const int WorkOfStep = 8;
+    /// <summary>The work that one step of a match costs a command.</summary>
+    internal const int WorkOfStep = 8;
+
     private const int StepsPerCheck = 4_096;
 
     /// <summary>Returns true if a text matches the pattern. The time is at most proportional to the product of both lengths.</summary>
     public static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase = false) =>
-        IsMatch(pattern, text, ignoresCase, keys: null, out _);
+        IsMatch(pattern, text, ignoresCase, keys: null, long.MaxValue, out _);
 
     /// <summary>Returns true if a text matches the pattern, and counts the work for the running command.</summary>
     public static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, Keyspace keys)
     {
         if (keys.IsRefused) return false;
-        bool isMatch = IsMatch(pattern, text, ignoresCase: false, keys, out long steps);
+        bool isMatch = IsMatch(pattern, text, ignoresCase: false, keys, long.MaxValue, out long steps);
         keys.Spend((steps + 4) * WorkOfStep);
         return isMatch;
     }
 
-    private static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase, Keyspace? keys, out long steps)
+    /// <summary>Returns true if a text is found to match within a number of steps. The steps that it took are subtracted.</summary>
+    internal static bool IsMatchWithin(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, ref long stepsLeft)
+    {
+        if (text.Length > stepsLeft) return false;
+        bool isMatch = IsMatch(pattern, text, ignoresCase: false, keys: null, stepsLeft, out long steps);
+        stepsLeft -= steps;
+        return isMatch;
+    }
+
+    /// <summary>Returns true if the pattern ends with a star that is neither escaped nor in a set.</summary>
+    internal static bool EndsWithStar(ReadOnlySpan<byte> pattern)
+    {
+        int at = 0;
+        while (at < pattern.Length - 1) MatchesOne(pattern, at, one: 0, ignoresCase: false, out at);
+        return at < pattern.Length && pattern[at] == '*';
+    }
+
+    private static bool IsMatch(
+        ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase, Keyspace? keys, long maxSteps, out long steps)
     {
         steps = pattern.Length;
         int at = 0;
@@ -46,6 +66,7 @@ public static class Glob
                 steps += (at < pattern.Length && pattern[at] == '[' ? pattern.Length : at) - star;
                 at = star + 1;
                 next = ++starText;
+                if (steps > maxSteps) return false;
                 if (keys is null || steps < StepsPerCheck) continue;
                 keys.Spend(steps * WorkOfStep);
                 steps = 0;

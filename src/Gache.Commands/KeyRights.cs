@@ -1,5 +1,6 @@
 using Gache.Commands.Acl;
 using Gache.Store;
+using Gache.Store.Effects;
 
 namespace Gache.Commands;
 
@@ -35,15 +36,18 @@ public sealed record KeyRights(IReadOnlyList<byte[]> Read, IReadOnlyList<byte[]>
     }
 
     /// <summary>Returns true if the caller may use a key in these ways, or all keys with a prefix.</summary>
-    public bool Allows(KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix = false) =>
-        Rules?.AllowsKey(access, name, isPrefix) ?? HasPrefixes(access, name);
+    public bool Allows(KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix = false, Keyspace? work = null) =>
+        Rules?.AllowsKey(access, name, isPrefix, work) ?? HasPrefixes(access, name);
 
     /// <summary>Returns true if the caller may use a channel in these ways.</summary>
-    public bool AllowsChannel(KeyAccess access, ReadOnlySpan<byte> name) => Rules?.AllowsChannel(name) ?? HasPrefixes(access, name);
+    public bool AllowsChannel(KeyAccess access, ReadOnlySpan<byte> name, Keyspace? work = null) =>
+        Rules?.AllowsChannel(name, work) ?? HasPrefixes(access, name);
 
     /// <summary>Returns the prefixes of the readable keys under a beginning, in their order. None of them covers another.</summary>
+    /// <remarks>With ACL rules, other keys may have these prefixes, too. The caller must check each key (P13).</remarks>
     public IReadOnlyList<byte[]> ReadableUnder(byte[] beginning)
     {
+        if (Rules is not null && Covers(Read, beginning)) return ReservedKeys.IsReserved(beginning) ? [] : [beginning];
         List<byte[]> found = [];
         foreach (byte[] own in Read.Where(one => one.AsSpan().StartsWith(beginning)).Order(ByteOrder))
             if (!ReservedKeys.IsReserved(own) && !Covers(found, own)) found.Add(own);

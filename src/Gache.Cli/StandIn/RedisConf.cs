@@ -80,6 +80,7 @@ internal sealed class RedisConf
             SavePoints = points,
             Renamed = renamed,
             Users = users,
+            PasswordYieldsToRules = FindFirstPassword() is not null,
             EvictsOnlyAtSetLimit = hasPolicy,
             IsDaemon = isDaemon,
             LogPath = CreateLog(log),
@@ -100,9 +101,12 @@ internal sealed class RedisConf
         bool hasAllChannels = Take("acl-pubsub-default")?.OneOf("allchannels", "resetchannels") == "allchannels";
         Directive[] lines = [.. directives.Where(static line => line.Name == "user")];
         Directive? file = Take("aclfile");
-        bool hasKey = draft.ClusterKeyFile is not null;
-        return RedisUsers.Read(lines, file, PathOf(file), hasAllChannels, draft.Passwords, hasKey, out needsLogin);
+        return RedisUsers.Read(lines, file, PathOf(file), hasAllChannels, draft, FindFirstPassword(), out needsLogin);
     }
+
+    /// <summary>Returns the line that gives <c>default</c> its first password. Rules cannot change one beside a key.</summary>
+    private Directive? FindFirstPassword() =>
+        draft is { ClusterKeyFile: null, PasswordFile: null } && Take("requirepass") is { Value.Length: > 0 } line ? line : null;
 
     private RenamedCommands? RenameCommands()
     {

@@ -1,5 +1,6 @@
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
+using Gache.Server.Options;
 
 namespace Gache.Cli.StandIn;
 
@@ -9,38 +10,55 @@ internal static class RedisUsers
     private const string HidesSignedUsers =
         "a node with the cluster's key keeps its own users, which these would hide: remove the setting, and use gache import --users";
 
+    private const string Replaced = "this password has no effect, because a line for the user 'default' replaces it, as in Redis";
+
     /// <summary>Returns the users; null if the settings say no more than <c>requirepass</c> does.</summary>
     /// <param name="lines">The <c>user</c> lines.</param>
     /// <param name="file">The <c>aclfile</c> line; null for none.</param>
     /// <param name="path">The file that it names; null for none.</param>
     /// <param name="hasAllChannels">True if a new user has all channels.</param>
-    /// <param name="passwords">The password of <c>requirepass</c>; null for none.</param>
-    /// <param name="hasKey">True if the node has the cluster's key.</param>
+    /// <param name="draft">The options. A password that yields to rules moves from there into the users.</param>
+    /// <param name="password">The <c>requirepass</c> line that has given the draft's password; null if rules may not change that.</param>
     /// <param name="needsLogin">True if the user <c>default</c> lets nobody in without a password.</param>
     /// <exception cref="StartException">gache cannot keep the meaning of a line.</exception>
     public static ConfiguredUsers? Read(
-        Directive[] lines, Directive? file, string? path, bool hasAllChannels, Passwords? passwords, bool hasKey, out bool needsLogin)
+        Directive[] lines, Directive? file, string? path, bool hasAllChannels, OptionsDraft draft, Directive? password, out bool needsLogin)
     {
         needsLogin = false;
         if (lines is [] && path is null) return null;
         DateTimeOffset now = TimeProvider.System.GetUtcNow();
         AccessUser newUser = hasAllChannels ? UserRules.Apply(UserRules.New, ["allchannels"], now).User! : UserRules.New;
+        Passwords? first = password is null ? null : draft.Passwords;
+        AccessUser firstDefault = first is null ? UserRules.OpenDefault : UserRules.DefaultOf(first);
+        bool hasKey = draft.ClusterKeyFile is not null;
         try
         {
             // CONFIG REWRITE adds a line for the default user to each file.
-            AccessDocument users = ConfiguredUsers.Replace(AccessDocument.Empty, [.. lines.Select(LineOf)], newUser, passwords, now);
-            if (path is null && !users.HasAclUsers) return null;
-            if (path is not null && users.HasAclUsers) throw lines[0].Refuse("give the users either in these lines, or in the aclfile");
-            if (path is not null) users = ConfiguredUsers.Replace(AccessDocument.Empty, AclFile.Read(path), newUser, passwords, now);
+            AccessDocument users = UsersOf([.. lines.Select(LineOf)]);
+            if (path is null && !SaysMore(users)) return null;
+            if (path is not null && SaysMore(users)) throw lines[0].Refuse("give the users either in these lines, or in the aclfile");
+            if (path is not null) users = UsersOf(AclFile.Read(path));
             if (hasKey && !users.HasAclUsers) return null;
             if (hasKey) throw (path is null ? lines[0] : file!).Refuse(HidesSignedUsers);
-            needsLogin = users.Users.GetValueOrDefault(Passwords.DefaultUser) is not { TakesAnyPassword: true };
-            return new ConfiguredUsers(users, TimeProvider.System) { FilePath = path, NewUser = newUser };
+            AccessUser? ofDefault = users.Users.GetValueOrDefault(Passwords.DefaultUser);
+            needsLogin = ofDefault is not { TakesAnyPassword: true };
+            if (first is not null) draft.Passwords = null;
+            if (first is not null && !UserRules.HashesOf(ofDefault!).Contains(AccessRules.HashOf(first.All[0])))
+                draft.Warnings = [.. draft.Warnings, password!.Say(Replaced)];
+
+            return new ConfiguredUsers(users, TimeProvider.System) { FilePath = path, NewUser = newUser, FirstDefault = firstDefault };
         }
         catch (FormatException wrong)
         {
             throw path is null ? new StartException(wrong.Message) : file!.Refuse(wrong.Message);
         }
+
+        AccessDocument UsersOf(List<AclLine> all) =>
+            ConfiguredUsers.Replace(AccessDocument.Empty, all, newUser, first is null ? draft.Passwords : null, now, firstDefault);
+
+        bool SaysMore(AccessDocument users) => first is null
+            ? users.HasAclUsers
+            : users.Users.Count > 1 || DefaultUser.FaultBeside(first, users.Users[Passwords.DefaultUser]) is not null;
     }
 
     private static AclLine LineOf(Directive line) => (line.Values is [_] ? line.Items : line.Values) is [var name, .. var rules]

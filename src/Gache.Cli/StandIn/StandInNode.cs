@@ -32,6 +32,9 @@ internal sealed record StandInNode(ServerOptions Options)
     /// <inheritdoc cref="StandInParts.Users"/>
     public ConfiguredUsers? Users { get; init; }
 
+    /// <inheritdoc cref="RequiredPasswords.YieldsToRules"/>
+    public bool PasswordYieldsToRules { get; init; }
+
     /// <inheritdoc cref="StandInParts.EvictsOnlyAtSetLimit"/>
     public bool EvictsOnlyAtSetLimit { get; init; }
 
@@ -116,6 +119,7 @@ internal sealed record StandInNode(ServerOptions Options)
             Saves = saves,
             Renamed = Renamed,
             Users = Users,
+            PasswordYieldsToRules = PasswordYieldsToRules,
             LogFile = log,
             EvictsOnlyAtSetLimit = EvictsOnlyAtSetLimit,
         };

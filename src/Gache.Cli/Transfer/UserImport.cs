@@ -11,6 +11,12 @@ namespace Gache.Cli.Transfer;
 /// <param name="overwrites">True if users that gache has are replaced.</param>
 internal sealed class UserImport(RespSession target, TransferMode mode, bool overwrites)
 {
+    private const string Withheld = "not copied, because the import takes all users or none";
+
+    private const string DefaultHasMore = "gache's user 'default' has more permissions than the source gives it. "
+        + "The password of --requirepass always has all: to restrict 'default', give the nodes a cluster key (--cluster-key) in its place. "
+        + "If only administrators know that password, import a file without this line";
+
     /// <summary>Reads the users of a server. Returns null and its error if it does not show them.</summary>
     public static List<AclLine>? Read(RespSession server, out string? error)
     {
@@ -23,47 +29,113 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
     public static (AccessUser? User, string? Fault) Translate(AclLine line) =>
         UserRules.FaultOfName(line.Name) is { } fault ? (null, fault) : UserRules.Apply(UserRules.New, line.Rules, now: default);
 
-    /// <summary>Copies or compares the users, and adds a line for each to the report.</summary>
+    /// <summary>Copies all users or none, or compares them. It adds a line for each to the report.</summary>
     /// <exception cref="TransferException">gache does not show its users.</exception>
     public void Run(List<AclLine> users, TransferReport report)
     {
         List<AclLine> present = Read(target, out string? error)
             ?? throw new TransferException($"{target.Name} does not show its users: {error}");
 
-        // The last one may take the rights of this very connection.
-        foreach (AclLine line in users.OrderBy(static line => line.Name == Passwords.DefaultUser))
+        // The last ones may take the permissions of this very connection. The removal of a new user undoes its copy exactly.
+        string? own = target.Run(new RespCommand(null, "ACL", "WHOAMI")) is { Error: null } who ? who.Text : null;
+        Step[] steps =
+        [
+            .. users.Select(line => Plan(line, present.Find(one => one.Name == line.Name)))
+                .OrderBy(step => (step.Name == own, step.Name == Passwords.DefaultUser, step.Before is not null)),
+        ];
+        List<Step> copied = [];
+        bool hasFailed = steps.Any(static step => step.HasFailed);
+        foreach (Step step in steps.Where(static step => step.Outcome is null))
         {
-            AccessUser? known = present.Find(one => one.Name == line.Name) is { } found ? Translate(found).User : null;
-            (string outcome, bool hasFailed) = Deliver(line, known);
-            report.NameUser(line.Name, outcome, hasFailed);
+            if (hasFailed) step.Outcome = Withheld;
+            else if (mode == TransferMode.DryRun) step.Outcome = "would be copied";
+            else if (Copy(step)) copied.Add(step);
+            hasFailed |= step.HasFailed;
         }
+
+        if (hasFailed) copied.ForEach(Undo);
+        foreach (Step step in steps) report.NameUser(step.Name, step.Outcome!, step.HasFailed);
     }
 
     private static bool AreEqual(AccessUser one, AccessUser other) => one.Rules!.Text == other.Rules!.Text
         && UserRules.FlagsOf(one).SequenceEqual(UserRules.FlagsOf(other))
         && UserRules.HashesOf(one).ToHashSet().SetEquals(UserRules.HashesOf(other));
 
-    private (string Outcome, bool HasFailed) Deliver(AclLine line, AccessUser? known)
+    private static bool HasMore(AccessUser known, AccessUser wanted) => !known.IsOff
+        && (wanted.IsOff || !wanted.Rules!.Includes(known.Rules!) || (known.TakesAnyPassword && !wanted.TakesAnyPassword));
+
+    /// <summary>Decides what becomes of a user. The step has no outcome yet if the user must be copied.</summary>
+    private Step Plan(AclLine line, AclLine? before)
     {
         (AccessUser? user, string? fault) = Translate(line);
-        if (user is null) return ($"refused: {fault}", true);
-        if (known is not null && AreEqual(user, known)) return ("the same in gache", false);
-        if (line.Name == Passwords.DefaultUser && known is not null && mode != TransferMode.Verify)
+        AccessUser? known = before is null ? null : Translate(before).User;
+        bool isDefault = line.Name == Passwords.DefaultUser;
+
+        // Redis keeps nopass after "default off". It means nothing then, and a cluster with a key refuses it.
+        if (isDefault && user is { IsOff: true }) user = user with { TakesAnyPassword = false };
+        if (isDefault && known is { IsOff: true }) known = known with { TakesAnyPassword = false };
+        var step = new Step(line.Name, user, before, HasMore: user is not null && known is not null && HasMore(known, user));
+        if (user is null) return step.Fail($"refused: {fault}");
+        if (known is not null && AreEqual(user, known)) return step.End("the same in gache");
+        if (mode == TransferMode.Verify) return step.Fail(known is null ? "missing in gache" : "different in gache");
+
+        // gache always lists 'default'. It counts as missing while it is as a node without a password makes it.
+        bool isOpen = isDefault && known is not null && AreEqual(known, UserRules.OpenDefault);
+        bool isMissing = known is null || isOpen || (isDefault && AreEqual(known, UserRules.New));
+        bool admitsStrangers = isDefault && !isOpen && user.TakesAnyPassword;
+        if (!admitsStrangers && (isMissing || overwrites)) return step;
+        if (step.HasMore && isDefault) return step.Fail($"refused: {DefaultHasMore}. Without --requirepass, --overwrite replaces the user");
+        if (step.HasMore) return step.Fail("refused: gache has a user of this name with more permissions: see --overwrite");
+        return step.End(
+            admitsStrangers ? "left out, because an import gives no rights to clients without a login"
+            : isDefault ? "left out, because gache has its own, such as that of --requirepass"
+            : "skipped, because gache has another user of this name: see --overwrite");
+    }
+
+    /// <summary>Returns true if gache has stored the user.</summary>
+    private bool Copy(Step step)
+    {
+        string? error = Set(step.Name, UserRules.LineOf(step.Name, step.User!).Split(' ')[2..]);
+        if (error is null) step.End("copied");
+        else if (!error.EndsWith(DefaultUser.HasRequiredPassword, StringComparison.Ordinal)) step.Fail($"refused: {error}");
+        else if (step.HasMore) step.Fail($"refused: {DefaultHasMore}");
+        else step.End($"left out: {DefaultUser.HasRequiredPassword}");
+        return error is null;
+    }
+
+    private void Undo(Step step)
+    {
+        string? error = step.Before is { } before
+            ? Set(step.Name, before.Rules)
+            : target.Run(new RespCommand(null, "ACL", "DELUSER", step.Name)).Error;
+        if (error is not null) step.Fail($"copied, and that could not be undone: {error}");
+        else step.End(step.Before is null ? Withheld : $"{Withheld}. It has its earlier rules again, but no tokens of gache access");
+    }
+
+    private string? Set(string name, string[] rules) =>
+        target.Run(new RespCommand(null, ["ACL", "SETUSER", name, "reset", .. rules])).Error;
+
+    /// <summary>One user of the source, and what becomes of it.</summary>
+    /// <param name="Name">The user's name.</param>
+    /// <param name="User">The user as the source gives it; null if gache cannot have it.</param>
+    /// <param name="Before">The user that gache has; null for none.</param>
+    /// <param name="HasMore">True if that user may do more than the source allows.</param>
+    private sealed record Step(string Name, AccessUser? User, AclLine? Before, bool HasMore)
+    {
+        public string? Outcome { get; set; }
+
+        public bool HasFailed { get; private set; }
+
+        public Step End(string outcome)
         {
-            // gache always lists this user. It counts as missing while it is as a node without a password makes it.
-            bool isOpen = AreEqual(known, UserRules.OpenDefault);
-            if (user.TakesAnyPassword && !isOpen) return ("left out, because an import gives no rights to clients without a login", false);
-            if (isOpen || AreEqual(known, UserRules.New)) known = null;
-            else if (!overwrites) return ("left out, because gache has its own, such as that of --requirepass with all rights", false);
+            Outcome = outcome;
+            return this;
         }
 
-        if (mode == TransferMode.Verify) return (known is null ? "missing in gache" : "different in gache", true);
-        if (known is not null && !overwrites) return ("skipped, because gache has another user of this name: see --overwrite", false);
-        if (mode == TransferMode.DryRun) return ("would be copied", false);
-        string[] rules = UserRules.LineOf(line.Name, user).Split(' ')[2..];
-        string? error = target.Run(new RespCommand(null, ["ACL", "SETUSER", line.Name, "reset", .. rules])).Error;
-        if (error is null) return ("copied", false);
-        bool isOfPassword = error.EndsWith(DefaultUser.HasRequiredPassword, StringComparison.Ordinal);
-        return isOfPassword ? ($"left out: {DefaultUser.HasRequiredPassword}", false) : ($"refused: {error}", true);
+        public Step Fail(string outcome)
+        {
+            HasFailed = true;
+            return End(outcome);
+        }
     }
 }

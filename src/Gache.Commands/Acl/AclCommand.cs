@@ -26,6 +26,12 @@ public sealed class AclCommand
         @admin @dangerous @slow: hotkeys|stop latency|doctor latency|graph latency|histogram latency|history latency|latest latency|reset
         @admin @dangerous @slow: module|list module|load module|loadex module|unload monitor psync replconf replicaof save shutdown slaveof
         @admin @dangerous @slow: slowlog|get slowlog|len slowlog|reset sync
+        @admin @dangerous @slow: sentinel sentinel|ckquorum sentinel|config sentinel|debug sentinel|failover sentinel|flushconfig
+        @admin @dangerous @slow: sentinel|get-master-addr-by-name sentinel|get-primary-addr-by-name sentinel|help sentinel|info-cache
+        @admin @dangerous @slow: sentinel|is-master-down-by-addr sentinel|is-primary-down-by-addr sentinel|master sentinel|masters
+        @admin @dangerous @slow: sentinel|monitor sentinel|myid sentinel|pending-scripts sentinel|primaries sentinel|primary
+        @admin @dangerous @slow: sentinel|remove sentinel|replicas sentinel|reset sentinel|sentinels sentinel|set
+        @admin @dangerous @slow: sentinel|simulate-failure sentinel|slaves
         @array @fast @read: arcount arget arlen armget arnext
         @array @fast @write: ardel arinsert armset arseek arset
         @array @read @slow: argetrange argrep arinfo arlastitems arop arscan

@@ -26,7 +26,7 @@ public sealed record AclDenial(string Reason, string Name)
     public static AclDenial? Read(string error)
     {
         if (error.StartsWith(NoAccess, StringComparison.Ordinal) && error[NoAccess.Length..].Split(": '", 2) is [var reason, var rest])
-            return new(reason, rest[..Math.Max(0, rest.LastIndexOf('\''))]);
+            return new(reason == Channel ? Channel : Key, rest[..Math.Max(0, rest.LastIndexOf('\''))]);
 
         return error.Split(NoRun, 2) is [_, var command] ? OfCommand(command.Split('\'')[0]) : null;
     }

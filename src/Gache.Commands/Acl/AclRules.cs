@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using Gache.Store;
+using Gache.Store.Effects;
 
 namespace Gache.Commands.Acl;
 
@@ -12,6 +13,9 @@ public sealed class AclRules
 
     /// <summary>The most characters of all rules. They travel with each forwarded script.</summary>
     public const int MaxLength = 32 * 1024;
+
+    /// <summary>The most steps that all globs together take for one name (P10). A name that needs more is refused.</summary>
+    public const int MaxGlobSteps = 2_000_000;
 
     private const int MaxCached = 256;
 
@@ -34,6 +38,9 @@ public sealed class AclRules
 
     /// <summary>True for <c>+@all ~* &amp;*</c> without exclusions.</summary>
     public bool AllowsAll => Commands.AllowsAll && keys is [{ IsAll: true }] && channels is [{ IsAll: true }];
+
+    /// <summary>True if versions before feature level 7 cannot read these rules. They would take them for <see cref="None"/>.</summary>
+    public bool NeedsSeventhLevel => Commands.NeedsSeventhLevel || keys.Concat(channels).Any(static one => one.IsGlob);
 
     /// <summary>The rules for keys, as ACL GETUSER shows them.</summary>
     public string KeysText => string.Join(' ', keys.Select(static one =>
@@ -77,8 +84,8 @@ public sealed class AclRules
         ['%', 'w', '~', ..] => WithPattern(rule[3..], KeyAccess.Write),
         ['%', 'r', 'w', '~', ..] or ['%', 'w', 'r', '~', ..] => WithPattern(rule[4..], KeyAccess.ReadWrite),
         ['+' or '-', ..] when Commands.With(rule) is { } commands => (new(keys, channels, commands), null),
-        ['+', .. var name] when name.Split('|') is [var command, _] && AclCommand.Find(command) is { Subcommands: [] } =>
-            (null, "gache has no rules for the first argument of a command: allow the whole command, or none of it"),
+        ['+', .. var name] when name.Split('|') is [var command, var subcommand, _] && AclCommand.Find($"{command}|{subcommand}") is { } =>
+            (null, "Allowing first-arg of a subcommand is not supported"),
         ['+' or '-', ..] => (null, "Unknown command or category name in ACL"),
         ['(', ..] => (null, "gache has no selectors: make a user for each set of rules"),
         ['d', 'b', '=', ..] or "resetdbs" => (null, "gache has no rules for databases: the rules for keys hold in all of them"),
@@ -86,49 +93,58 @@ public sealed class AclRules
     };
 
     /// <summary>Returns true if one pattern allows this use of a key, or of all keys with a prefix. Two patterns do not add up.</summary>
-    public bool AllowsKey(KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix = false) => Matches(keys, access, name, isPrefix);
+    /// <remarks>Here and below, <c>work</c> is the keyspace of a running command, which pays for the globs.</remarks>
+    public bool AllowsKey(KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix = false, Keyspace? work = null) =>
+        Matches(keys, access, name, isPrefix, work);
 
     /// <summary>Returns true if the user may publish to a channel, and receive from it.</summary>
-    public bool AllowsChannel(ReadOnlySpan<byte> name) => Matches(channels, KeyAccess.None, name, isPrefix: false);
+    public bool AllowsChannel(ReadOnlySpan<byte> name, Keyspace? work = null) =>
+        Matches(channels, KeyAccess.None, name, isPrefix: false, work);
 
-    /// <summary>Returns true if these rules allow all that the others do.</summary>
+    /// <summary>Returns true if the user may subscribe to a pattern. As in Redis, that needs a rule with the very same text.</summary>
+    public bool AllowsPattern(string text) => channels.Any(one => one.IsAll || one.Text == text);
+
+    /// <summary>Returns true if these rules surely allow all that the others do. Two different globs are not compared.</summary>
     public bool Includes(AclRules other) => Commands.Includes(other.Commands)
-        && other.keys.All(one => AllowsKey(one.Access, one.Beginning.Span, one.IsPrefix))
+        && other.keys.All(IncludesKeys)
         && other.channels.All(one => AllowsPattern(one.Text));
 
     /// <summary>Checks a command whose number of arguments is right. Returns null if it is allowed.</summary>
-    public AclDenial? Check(CommandRow row, in RespArgs args)
+    public AclDenial? Check(CommandRow row, in RespArgs args, Keyspace? work = null)
     {
         AclCommand? command = row.Acl?.With(args);
-        if (!Commands.Allows(command)) return AclDenial.OfCommand(command?.Name ?? row.Name);
-        if (row.Group == CommandGroup.Channels) return CheckChannels(command, args);
+        if (!Commands.Allows(command, args)) return AclDenial.OfCommand(command?.Name ?? row.Name);
+        if (row.Group == CommandGroup.Channels) return CheckChannels(command, args, work);
         foreach (int i in row.Keys.In(args))
         {
             ReadOnlySpan<byte> key = args.Span(i);
             KeyAccess access = command?.FixedAccess ?? row.AccessToKey(args, i);
-            if (!AllowsKey(access, key) || ReservedKeys.IsReserved(key)) return AclDenial.OfKey(key);
+            if (!AllowsKey(access, key, isPrefix: false, work) || ReservedKeys.IsReserved(key)) return AclDenial.OfKey(key);
         }
 
         return row.Group == CommandGroup.Keys && command?.Name is "sort" or "sort_ro" ? CheckSort(args) : null;
     }
 
-    private static bool Matches(NamePattern[] patterns, KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix)
+    private static bool Matches(NamePattern[] patterns, KeyAccess access, ReadOnlySpan<byte> name, bool isPrefix, Keyspace? work)
     {
-        foreach (NamePattern pattern in patterns)
-            if (pattern.Allows(access, name, isPrefix)) return true;
-
-        return false;
+        long stepsLeft = work is { IsRefused: true } ? 0 : MaxGlobSteps;
+        long stepsBefore = stepsLeft;
+        bool isAllowed = false;
+        for (int i = 0; i < patterns.Length && !isAllowed; i++) isAllowed = patterns[i].Allows(access, name, isPrefix, ref stepsLeft);
+        work?.Spend((stepsBefore - stepsLeft) * Glob.WorkOfStep);
+        return isAllowed;
     }
 
-    /// <summary>As in Redis, a subscription to a pattern needs a rule with the very same text.</summary>
-    private bool AllowsPattern(string text) => channels.Any(one => one.IsAll || one.Text == text);
+    private bool IncludesKeys(NamePattern other) =>
+        AllowsKey(other.Access, other.Beginning.Span, other.IsPrefix || other.IsGlob)
+        || keys.Any(own => own.Text == other.Text && own.Access.HasFlag(other.Access));
 
-    private AclDenial? CheckChannels(AclCommand? command, in RespArgs args)
+    private AclDenial? CheckChannels(AclCommand? command, in RespArgs args, Keyspace? work)
     {
         int end = command?.Name switch { "publish" or "spublish" => 2, "subscribe" or "ssubscribe" or "psubscribe" => args.Count, _ => 0 };
         for (int i = 1; i < end; i++)
         {
-            bool isAllowed = command!.Name == "psubscribe" ? AllowsPattern(args.Text(i)) : AllowsChannel(args.Span(i));
+            bool isAllowed = command!.Name == "psubscribe" ? AllowsPattern(args.Text(i)) : AllowsChannel(args.Span(i), work);
             if (!isAllowed) return AclDenial.OfChannel(args.Span(i));
         }
 
@@ -155,10 +171,13 @@ public sealed class AclRules
         List<NamePattern> all = [.. isChannel ? channels : keys];
         int at = all.FindIndex(one => one.Text == text);
         if (NamePattern.Parse(text, at < 0 ? access : access | all[at].Access) is not { } pattern)
-            return (null, "gache takes only a whole name, or a prefix with one * at its end, in UTF-8 and without blanks");
+            return (null, $"a pattern has 1 to {NamePattern.MaxLength} characters of UTF-8, without blanks");
 
         if (all is [{ IsAll: true }] && (text != "*" || access != KeyAccess.ReadWrite))
-            return (null, $"Adding a pattern after the * pattern has no effect. Try '{(isChannel ? "resetchannels" : "resetkeys")}' first");
+        {
+            string kind = isChannel ? "channels" : "keys";
+            return (null, $"Adding a pattern after the * pattern has no effect. Try 'reset{kind}' to start with an empty list of {kind}");
+        }
 
         if (pattern.IsAll) all = [pattern];
         else if (at >= 0) all[at] = pattern;

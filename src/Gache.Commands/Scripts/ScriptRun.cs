@@ -259,7 +259,7 @@ internal sealed class ScriptRun
         if (context.Rights.Rules is { } rules)
         {
             context.Stored.Spend(2L * context.Rights.PrefixBytes * row.Keys.In(args).Count);
-            return context.Stored.IsRefused ? "ERR the script has ended" : rules.Check(row, args)?.ToError(user: null);
+            return context.Stored.IsRefused ? "ERR the script has ended" : rules.Check(row, args, context.Stored)?.ToError(user: null);
         }
 
         foreach (int i in row.Keys.In(args))

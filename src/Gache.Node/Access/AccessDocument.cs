@@ -59,6 +59,9 @@ internal sealed class AccessDocument
     /// <summary>True if a user has ACL rules or passwords. The open user <c>default</c> of a lone node does not count.</summary>
     public bool HasAclUsers => Users.Any(static one => one.Value.NeedsSixthLevel && !IsOpenDefault(one));
 
+    /// <summary>True if a user has rules that a version before feature level 7 would lose when it writes the document.</summary>
+    public bool NeedsSeventhLevel => Users.Values.Any(static user => user.Rules is { NeedsSeventhLevel: true });
+
     /// <summary>Returns true if a user may have this name.</summary>
     public static bool IsName(string name) =>
         name.Length is > 0 and <= MaxNameLength && !name.Any(static c => char.IsWhiteSpace(c) || char.IsControl(c) || c == '\uFFFD');

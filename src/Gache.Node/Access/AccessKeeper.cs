@@ -5,6 +5,7 @@ using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication;
+using Gache.Store.Commands;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Access;
@@ -41,6 +42,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     private const string NotSavedYet =
         "the change is in force, but a restart may use the earlier users, because their copy in the data folder cannot be saved yet";
+
+    private const string NeedsSeventhLevel = "patterns other than a name or a prefix, and rules for first arguments or for Sentinel, "
+        + "need all nodes in this version, and then 'gache cluster upgrade'";
 
     private const string NeedsKey = "the users are signed with the cluster's key, which this node lacks: start it with --cluster-key";
 
@@ -91,6 +95,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         Step();
     }
 
+    /// <summary>Is raised when another copy is in force, before the caller of a change gets its answer.</summary>
+    public event Action? Changed;
+
     /// <summary>The last kind of document that this node has saved. It never goes back, so unsigned never replaces signed.</summary>
     private enum Trust
     {
@@ -102,14 +109,14 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// <summary>True if the node has the cluster's key.</summary>
     public bool HasKey => options is not null;
 
-    /// <summary>True if the node has <c>--requirepass</c>.</summary>
-    public bool HasPassword { get; init; }
+    /// <summary>True if the node has <c>--requirepass</c>, and no rule has taken its place.</summary>
+    public bool HasPassword { get; set; }
 
     /// <summary>True if other nodes can join this one.</summary>
     public bool IsJoinable { get; init; }
 
-    /// <summary>Returns true while a shard is below feature level 6.</summary>
-    public Func<bool> IsBelowSixthLevel { get; init; } = static () => false;
+    /// <summary>Returns true while a shard is below a feature level.</summary>
+    public Func<uint, bool> IsBelowLevel { get; init; } = static _ => false;
 
     /// <summary>True while the node has no key, no password and no users. It then asks no shard, and everybody may do everything.</summary>
     public bool IsDormant { get => isDormant; init => isDormant = value; }
@@ -239,12 +246,15 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
                 return (0, new Declined(ProblemTable.BodyMalformed, DefaultUser.NotRemovable));
 
             // Only the first such change asks for the level. A shard of an earlier level that joins later must not block a revocation.
-            if (IsBelowSixthLevel() && (isUnsigned ? known == 0 : next.HasAclUsers && !present.HasAclUsers))
+            if (IsBelowLevel(FeatureLevels.Sixth) && (isUnsigned ? known == 0 : next.HasAclUsers && !present.HasAclUsers))
             {
                 return (0, new Declined(
                     ProblemTable.MemberTooOld with { IsRetryable = false },
                     "ACL rules, and users without the cluster's key, need all nodes in this version, and then 'gache cluster upgrade'"));
             }
+
+            if (IsBelowLevel(FeatureLevels.Seventh) && next.NeedsSeventhLevel && !present.NeedsSeventhLevel)
+                return (0, new Declined(ProblemTable.MemberTooOld with { IsRetryable = false }, NeedsSeventhLevel));
 
             // A recovered shard may lack changes that another node still has. That node's copy must not replace this change.
             byte[] bytes = next.WithLeastNumber((ulong)time.GetUtcNow().ToUnixTimeSeconds()).Write(signer);
@@ -502,6 +512,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         rules = AccessRules.After(rules, used, time.GetUtcNow(), this);
         if (rules.FindWithoutPassword(Passwords.DefaultUser)?.For(Rights.Admin) is null) beforeUsers.End();
         firstRules.TrySetResult();
+        Changed?.Invoke();
     }
 
     /// <summary>

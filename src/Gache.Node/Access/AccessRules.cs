@@ -12,9 +12,9 @@ internal sealed class AccessRules
     public const string UserToken = "user";
 
     /// <summary>Stands in place of a token's id if a client's certificate names the user.</summary>
-    private const string Certificate = "certificate";
+    public const string Certificate = "certificate";
 
-    /// <summary>The logins of all users that are on. Two users may have the same password, so its hash cannot be the key.</summary>
+    /// <summary>The logins of all users. Two users may have the same password, so its hash cannot be the key.</summary>
     private readonly Dictionary<(string Name, string Id), (string Proof, Grant Grant)> logins = [];
 
     /// <summary>Only random tokens. A password here would log in without a name, and without the limit on guessing.</summary>
@@ -39,11 +39,14 @@ internal sealed class AccessRules
     {
         AccessUser anyone = document.Users.GetValueOrDefault(AccessDocument.Anyone) ?? AccessUser.Nobody;
         var rules = new AccessRules(document, Next(before?.Anyone, AccessDocument.Anyone, "", anyone, null, keeper));
-        foreach ((string name, AccessUser user) in document.Users.Where(static one => !one.Value.IsOff))
+        foreach ((string name, AccessUser user) in document.Users)
         {
+            // All connections lose a user that is turned off. Only the connection that did it may take the new grant.
+            if (user.IsOff && before?.Document.Users.GetValueOrDefault(name) is { IsOff: false }) before.Find(name, UserToken)?.End();
+            Add(name, UserToken, $"{user.Generation}", user, ends: null);
+            if (user.IsOff) continue;
             bool isEverybody = name == AccessDocument.Anyone || (name == Passwords.DefaultUser && user.TakesAnyPassword);
             if (!isEverybody) Add(name, Certificate, "", user, ends: null);
-            Add(name, UserToken, $"{user.Generation}", user, ends: null);
             if (user.TakesAnyPassword) Add(name, Passwords.NoPassword, "", user, ends: null);
             foreach ((string id, AccessToken token) in user.Tokens)
             {
@@ -80,7 +83,8 @@ internal sealed class AccessRules
     /// <summary>Returns the rights of a user that another node names; null if the token or the user is gone.</summary>
     public Grant? Find(ForwardedLogin login) => login.Token.Length == 0 ? Anyone : Find(login.Name, login.Token);
 
-    /// <summary>Returns the rights of a user that is on, or null. They outlive its passwords, and end when it is off or removed.</summary>
+    /// <summary>Returns the rights of a user, or null. They outlive its passwords, and end when it is turned off or removed.</summary>
+    /// <remarks>This checks no login: a user that is off has them, too.</remarks>
     public Grant? FindForConnection(string name) => Find(name, UserToken);
 
     /// <summary>Returns the rights of the user that a checked certificate names; null if no such user may log in.</summary>

@@ -14,8 +14,11 @@ internal static class AclFile
     /// <summary>The largest file.</summary>
     public const int MaxBytes = 1 << 20;
 
+    /// <summary>Says that two lines have the same user, in the words of Redis.</summary>
+    public static string Duplicate(string name) => $"Duplicate user '{name}' found";
+
     /// <summary>Reads a file.</summary>
-    /// <exception cref="FormatException">It cannot be read, or a line is no user. The message quotes nothing from it.</exception>
+    /// <exception cref="FormatException">It cannot be read, or a line is no user. The message quotes no rule.</exception>
     public static List<AclLine> Read(string path)
     {
         try
@@ -41,7 +44,7 @@ internal static class AclFile
             if (parts is not [var first, var name, .. var rules] || !first.Equals("user", StringComparison.OrdinalIgnoreCase))
                 throw new FormatException($"{place}: each line must have the form: user NAME RULE...");
 
-            if (users.Exists(user => user.Name == name)) throw new FormatException($"{place}: an earlier line has the same user");
+            if (users.Exists(user => user.Name == name)) throw new FormatException($"{place}: {Duplicate(name)}");
             users.Add(new AclLine(place, name, rules));
         }
 

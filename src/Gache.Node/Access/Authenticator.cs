@@ -24,8 +24,20 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
     /// <summary>This node's copy of the users.</summary>
     public AccessKeeper Keeper => keeper;
 
-    /// <summary>The passwords of <c>--requirepass</c>; null if there are none.</summary>
-    public RequiredPasswords? Required => required;
+    /// <summary>The passwords of <c>--requirepass</c>; null if there are none, or after <see cref="UseStoredDefault"/>.</summary>
+    public RequiredPasswords? Required => keeper.HasPassword ? required : null;
+
+    /// <summary>Returns the rights that a connection has in place of a grant that ended in <see cref="UseStoredDefault"/>.</summary>
+    public Grant? SuccessorOf(Grant ended) => ended == required?.OfConnections ? required.Successor : null;
+
+    /// <summary>Lets the user <c>default</c> of this node's copy take the place of the password, until the next start.</summary>
+    public void UseStoredDefault()
+    {
+        AccessRules rules = keeper.Rules!;
+        bool isOn = rules.Document.Users.GetValueOrDefault(Passwords.DefaultUser) is { IsOff: false };
+        keeper.HasPassword = false;
+        required!.Yield(isOn ? rules.FindForConnection(Passwords.DefaultUser) : null);
+    }
 
     /// <summary>The rights of a client without a login; null while a starting node does not know them.</summary>
     /// <remarks>At a node without the key the password decides, so that such a node never waits for the shard with the rights.</remarks>
@@ -42,7 +54,7 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
     }
 
     /// <summary>The answer to a wrong login.</summary>
-    public Declined WrongLogin => keeper.HasKey ? Refused.Ended : Refused.WrongPassword;
+    public Declined WrongLogin => keeper.HasKey ? Refused.Ended : Required is null ? Refused.WrongPair : Refused.WrongPassword;
 
     /// <summary>The number of slow hashes that logins have needed.</summary>
     public int SlowHashes => Volatile.Read(ref slowHashes);
@@ -72,7 +84,7 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
         bool mayLackPassword = user != Passwords.DefaultUser || keeper.HasOpenDefault;
         if (mayLackPassword && rules?.FindWithoutPassword(user) is { } open) return WithUser(LoginResult.Of(open), rules);
         if (Passwords.FaultOf(secret) is not null) return LoginResult.Wrong; // PBKDF2 would ignore zero bytes at the end
-        RequiredPasswords? ofNode = user == Passwords.DefaultUser ? required : null;
+        RequiredPasswords? ofNode = user == Passwords.DefaultUser ? Required : null;
         (string Hash, Grant Grant)[] stored = rules?.PasswordsOf(user) ?? [];
         if (ofNode is not null) stored = [.. stored.Where(static one => PasswordHash.Is(one.Hash))]; // the option replaces ACL rules
         LoginResult result = LoginResult.Wrong;

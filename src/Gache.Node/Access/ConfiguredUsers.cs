@@ -23,29 +23,34 @@ internal sealed class ConfiguredUsers(AccessDocument first, TimeProvider time) :
     public string? FilePath { get; init; }
 
     /// <summary>The user that rules start from. The setting <c>acl-pubsub-default</c> may give it all channels.</summary>
-    public AccessUser NewUser { get; init; } = UserRules.New;
+    public AccessUser NewUser { get; set; } = UserRules.New;
+
+    /// <summary>The user <c>default</c> if no line names it. It has the password of the setting <c>requirepass</c>, or none.</summary>
+    public AccessUser FirstDefault { get; init; } = UserRules.OpenDefault;
 
     /// <summary>Returns a document that has only the users of these lines.</summary>
     /// <param name="present">The document so far. The connections of users that stay go on.</param>
     /// <param name="lines">The users.</param>
     /// <param name="newUser">The user that each line starts from.</param>
-    /// <param name="passwords">The passwords of <c>requirepass</c>; null if there are none.</param>
+    /// <param name="passwords">The passwords of <c>--requirepass</c>, which no line may change; null if there are none.</param>
     /// <param name="now">The date of new passwords.</param>
+    /// <param name="firstDefault">The user <c>default</c> if no line names it; null for an open one.</param>
     /// <exception cref="FormatException">gache cannot keep the meaning of a line.</exception>
     public static AccessDocument Replace(
-        AccessDocument present, IReadOnlyList<AclLine> lines, AccessUser newUser, Passwords? passwords, DateTimeOffset now)
+        AccessDocument present, IReadOnlyList<AclLine> lines, AccessUser newUser, Passwords? passwords, DateTimeOffset now,
+        AccessUser? firstDefault = null)
     {
         Dictionary<string, AccessUser> users = [];
         foreach ((string place, string name, string[] rules) in lines)
         {
-            (AccessUser? user, string? fault) = UserRules.Apply(newUser, rules, now);
+            (AccessUser? user, string? fault) = UserRules.Apply(newUser, rules, now, newUser);
             fault = UserRules.FaultOfName(name) ?? fault;
             if (fault is null && name == Passwords.DefaultUser && passwords is not null) fault = DefaultUser.FaultBeside(passwords, user!);
-            if (fault is null && !users.TryAdd(name, user!)) fault = "an earlier line has the same user";
+            if (fault is null && !users.TryAdd(name, user!)) fault = AclFile.Duplicate(name);
             if (fault is not null) throw new FormatException($"{place}: {fault}");
         }
 
-        if (passwords is null) users.TryAdd(Passwords.DefaultUser, UserRules.OpenDefault);
+        if (passwords is null) users.TryAdd(Passwords.DefaultUser, firstDefault ?? UserRules.OpenDefault);
         else users.Remove(Passwords.DefaultUser);
         AccessDocument next = present.Users.Keys.Except(users.Keys).Aggregate(present, static (all, name) => all.With(name, null));
         foreach ((string name, AccessUser user) in users)

@@ -11,7 +11,17 @@ internal sealed class RefusalHistory(TimeProvider time)
     private const long GroupedMilliseconds = 60_000;
 
     private readonly List<RefusalEntry> entries = [];
+    private readonly Dictionary<string, long> totals = [];
     private long nextId;
+
+    /// <summary>The most entries that stay after a refusal: <c>acllog-max-len</c>, up to <see cref="MaxEntries"/>.</summary>
+    public int MaxLength { get; set; } = MaxEntries;
+
+    /// <summary>Returns the number of all refusals with a <see cref="RefusalCause.Reason"/>.</summary>
+    public long TotalOf(string reason)
+    {
+        lock (entries) return totals.GetValueOrDefault(reason);
+    }
 
     /// <summary>Adds a refusal. As in Redis, it counts for an equal one of the last minute.</summary>
     public void Add(RefusalCause cause, string client)
@@ -21,8 +31,10 @@ internal sealed class RefusalHistory(TimeProvider time)
         {
             int at = entries.FindLastIndex(one => one.Cause == cause && now - one.UpdatedAt < GroupedMilliseconds);
             RefusalEntry entry = at < 0 ? new(cause, client, nextId++, Count: 0, now, now) : entries[at];
-            if (at >= 0 || entries.Count == MaxEntries) entries.RemoveAt(Math.Max(at, 0));
+            if (at >= 0) entries.RemoveAt(at);
             entries.Add(entry with { Client = client, Count = entry.Count + 1, UpdatedAt = now });
+            entries.RemoveRange(0, Math.Max(0, entries.Count - MaxLength));
+            totals[cause.Reason] = totals.GetValueOrDefault(cause.Reason) + 1;
         }
     }
 

@@ -13,10 +13,13 @@ internal static class Refused
         "no user has this name and this token or password: it was mistyped, revoked or replaced, or it has expired. "
         + "An administrator makes a new one with gache access token NAME. A cluster that lost all its data needs gache restore");
 
-    /// <summary>Says that a login is not valid, at a node without the cluster's key.</summary>
+    /// <summary>Says that a login is not valid, in the words of Redis.</summary>
+    public static readonly Declined WrongPair = new(ProblemTable.LoginUnknown, "invalid username-password pair or user is disabled.");
+
+    /// <summary>Says that a login is not valid, at a node with a password and without the cluster's key.</summary>
     public static readonly Declined WrongPassword = new(
         ProblemTable.LoginUnknown,
-        "invalid username-password pair or user is disabled. The password of --requirepass belongs to the user 'default'");
+        $"{WrongPair.Detail} The password of --requirepass belongs to the user 'default'");
 
     /// <summary>Asks for a login, at a node that has a password and no users.</summary>
     public static readonly Declined NoPassword = new(

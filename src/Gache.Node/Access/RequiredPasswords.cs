@@ -36,6 +36,15 @@ internal sealed class RequiredPasswords
     /// <summary>The valid passwords.</summary>
     public Passwords Current => state.Passwords;
 
+    /// <summary>True if this is only the first password of <c>default</c>, as in a redis.conf. ACL rules may then change it.</summary>
+    public bool YieldsToRules { get; set; }
+
+    /// <summary>The rights of Redis connections that have logged in. As in Redis, they outlive their password.</summary>
+    public Grant OfConnections { get; } = NewGrant(Passwords.DefaultUser, Grant.OfPassword.Token);
+
+    /// <summary>The rights that those connections have after <see cref="Yield"/>; null before, or if <c>default</c> was off.</summary>
+    public Grant? Successor { get; private set; }
+
     /// <summary>Rises with each change, after which a wrong password may be right.</summary>
     public int Version => state.Version;
 
@@ -73,6 +82,14 @@ internal sealed class RequiredPasswords
         state = new State(next, logins, next.IsOptional ? last.Anyone ?? NewGrant(AccessDocument.Anyone, "") : null, last.Version + 1);
         foreach ((_, Grant removed) in last.Logins.Where(old => Find(old.Digest) is null)) removed.End();
         if (!next.IsOptional) last.Anyone?.End();
+    }
+
+    /// <summary>Ends all logins with these passwords, because the stored user <c>default</c> takes their place.</summary>
+    public void Yield(Grant? successor)
+    {
+        Successor = successor;
+        foreach ((_, Grant login) in state.Logins) login.End();
+        OfConnections.End();
     }
 
     private static Grant NewGrant(string name, string token) => new(name, token, Grant.OfPassword.User, ends: null);

@@ -23,7 +23,9 @@ internal static class UserRules
     public static readonly AccessUser OpenDefault = AccessUser.Nobody.WithRules(AclRules.All) with { TakesAnyPassword = true };
 
     /// <summary>Returns why rules cannot be given to this name, or null.</summary>
-    public static string? FaultOfName(string name) => !AccessDocument.IsName(name) ? AccessDocument.NameForm
+    public static string? FaultOfName(string name) =>
+        name.AsSpan().ContainsAny(' ', '\0') ? "Usernames can't contain spaces or null characters"
+        : !AccessDocument.IsName(name) ? AccessDocument.NameForm
         : name == AccessDocument.Anyone ? $"in gache '{name}' is everybody without a login: choose another name"
         : null;
 
@@ -31,13 +33,17 @@ internal static class UserRules
     /// <param name="user">The user so far.</param>
     /// <param name="rules">The arguments of <c>ACL SETUSER</c> after the name.</param>
     /// <param name="now">The date of new passwords.</param>
-    public static (AccessUser? User, string? Fault) Apply(AccessUser user, IReadOnlyList<string> rules, DateTimeOffset now)
+    /// <param name="newUser">The user that <c>reset</c> makes; null for <see cref="New"/>.</param>
+    public static (AccessUser? User, string? Fault) Apply(
+        AccessUser user, IReadOnlyList<string> rules, DateTimeOffset now, AccessUser? newUser = null)
     {
         if (rules.Count > MaxRules) return (null, $"a user takes at most {MaxRules} rules at once");
         AccessUser before = user;
         for (int i = 0; i < rules.Count; i++)
         {
-            (AccessUser? next, string? fault) = Apply(user, rules[i], before, now);
+            (AccessUser? next, string? fault) = rules[i].Equals("reset", StringComparison.OrdinalIgnoreCase)
+                ? ((newUser ?? New) with { Generation = user.Generation }, null)
+                : Apply(user, rules[i], before, now);
             if (next is null) return (null, $"Error in ACL SETUSER modifier '{Shown(rules[i], i)}': {fault}");
             user = next;
         }
@@ -55,6 +61,10 @@ internal static class UserRules
     /// <summary>Returns a line of ACL LIST, which Redis can load. Tokens and salted passwords have no form there.</summary>
     public static string LineOf(string name, AccessUser user) =>
         string.Join(' ', ["user", name, .. FlagsOf(user), .. HashesOf(user).Select(static hash => $"#{hash}"), RulesOf(user).Text]);
+
+    /// <summary>Returns true if <see cref="LineOf"/> has all that the user has.</summary>
+    public static bool FitsLine(AccessUser user) =>
+        user.Rules is not null && user.Tokens.Values.All(static token => token is { RedisHash: not null, Ends: null });
 
     /// <summary>Returns <c>on</c> or <c>off</c>, and perhaps <c>nopass</c>.</summary>
     public static string[] FlagsOf(AccessUser user)
@@ -90,7 +100,6 @@ internal static class UserRules
             case "off": return (user with { IsOff = true }, null);
             case "nopass": return (user with { Tokens = New.Tokens, TakesAnyPassword = true }, null);
             case "resetpass": return (user with { Tokens = New.Tokens, TakesAnyPassword = false }, null);
-            case "reset": return (New with { Generation = user.Generation }, null);
             case "" or "sanitize-payload" or "skip-sanitize-payload" or "clearselectors" or "alldbs": return (user, null);
             case ['>' or '<' or '#' or '!', ..]: return ChangePassword(user, rule, before, now);
             default:

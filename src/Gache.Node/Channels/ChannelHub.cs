@@ -137,6 +137,12 @@ internal sealed partial class ChannelHub
     /// <summary>Completes when the leaders count the present subscriptions, and no ended ones.</summary>
     public Task ReportAsync() => reports?.ReportAsync() ?? Task.CompletedTask;
 
+    /// <summary>Returns the topics that a client has subscribed to.</summary>
+    public byte[][] TopicsOf(Subscriber subscriber)
+    {
+        lock (gate) return [.. subscriber.Subscriptions.Keys];
+    }
+
     /// <summary>Ends subscriptions at once. Call <see cref="ReportAsync"/> afterwards.</summary>
     /// <param name="subscriber">The client.</param>
     /// <param name="topics">The topics; null for all that the client has.</param>

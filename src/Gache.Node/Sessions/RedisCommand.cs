@@ -93,6 +93,14 @@ internal sealed record RedisCommand : CommandRow
         return Name;
     }
 
+    /// <summary>Returns the error for a subcommand that gache does not have.</summary>
+    public RespError UnknownSubcommand(in RespArgs args)
+    {
+        bool isInRedis = !args.Is(1, "MAINT_NOTIFICATIONS"u8); // libraries probe for it, and Redis 7 lacks it, too
+        return new RespError(
+            isInRedis ? ErrorKind.Unsupported : ErrorKind.Ordinary, $"ERR unknown subcommand '{args.Text(1)}': {Name} has {PlainSyntax}");
+    }
+
     /// <summary>Returns the rights that the command needs with these arguments.</summary>
     public Rights NeedsWith(in RespArgs args) => AccessOf is null ? Needs : (Rights)AccessOf(args);
 }

@@ -1,5 +1,6 @@
 using System.Net;
 using Gache.Commands;
+using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
@@ -31,14 +32,18 @@ internal sealed class RedisLogin(
     private Grant? accepted; // the result of the last login; for a password of the node it differs from `login`
     private int failures;
 
+    // The user that the certificate names. The connection keeps this grant when it ends, and never becomes another user by that (P13).
+    private Grant? certified = trust?.CertifiedName is { } name ? logins?.Keeper.Rules?.FindUser(name) : null;
+
     /// <summary>True if a client without a login is a <see cref="Grant.Guest"/>, whatever rights other such clients have.</summary>
     public bool AdmitsGuests { get; init; }
 
     /// <summary>True if so many logins have failed that the session must end.</summary>
     public bool HasFailedTooOften => failures >= ConnectionTrust.MaxFailedLogins;
 
-    /// <summary>True if the user of an ACL password was removed or turned off. The connection then ends, as in Redis.</summary>
-    public bool HasLostUser => login is { HasEnded: true, Token: AccessRules.UserToken };
+    /// <summary>True if the user of an ACL password or of a certificate was removed or turned off. The connection then ends.</summary>
+    public bool HasLostUser =>
+        Identify(out Grant grant) is not null && grant is { HasEnded: true, Token: AccessRules.UserToken or AccessRules.Certificate };
 
     /// <summary>The user's name, as CLIENT LIST shows it.</summary>
     public string User
@@ -84,17 +89,21 @@ internal sealed class RedisLogin(
             return null;
         }
 
-        if (login is not null)
+        if (login is { } own)
         {
-            grant = login;
-            return grant.HasEnded ? $"NOAUTH {Refused.Ended.Detail}" : null;
+            grant = own.HasEnded ? logins.SuccessorOf(own) ?? own : own;
+            return ErrorOf(grant);
         }
 
         if (hasClusterKey) grant = Grant.Administrator;
         else if (AdmitsGuests) grant = Grant.Guest;
+        else if (certified is { } named) return ErrorOf(grant = named);
         else if (logins.FindWithoutLogin(trust?.CertifiedName) is { } anyone) grant = anyone;
         else return RightsUnknown;
+        if (grant.Token == AccessRules.Certificate) certified = grant;
         return null;
+
+        static string? ErrorOf(Grant grant) => grant.HasEnded ? $"NOAUTH {Refused.Ended.Detail}" : null;
     }
 
     /// <summary>Logs in with a token or a password.</summary>
@@ -118,7 +127,7 @@ internal sealed class RedisLogin(
         if (result.Grant is { } grant)
         {
             LogInAs(result.OfConnection ?? grant);
-            if (Password != PasswordLine.None) login = Grant.OfPassword; // as in Redis, a connection outlives its password
+            if (logins.Required is { } required && Password != PasswordLine.None) login = required.OfConnections;
             logins.Required?.CountUse(grant);
         }
 
@@ -152,7 +161,7 @@ internal sealed class RedisLogin(
         if (grant.User.Rules is { } rules && !command.IsForAll)
         {
             error = grant.HasEnded ? RedisErrors.Of(Refused.Ended)
-                : !command.IgnoresRules && rules.Check(command, args) is { } denial ? denial.ToError(grant.Name)
+                : IsRuled(command, rules) && rules.Check(command, args) is { } denial ? ErrorOf(denial, command, args, grant)
                 : args.Length > Databases.MaxNameBytes(invocation.Database) ? CheckLongKeys(invocation, levels)
                 : null;
             return error is null ? present : null;
@@ -187,6 +196,15 @@ internal sealed class RedisLogin(
 
     /// <summary>Returns true if the client has logged in, or has rights without a login.</summary>
     public static bool IsKnown(Grant grant) => grant.IsOpen || !grant.IsAnonymous || grant.HasKeys || grant.User.Roles != Rights.None;
+
+    private static bool IsRuled(RedisCommand command, AclRules rules) =>
+        !command.IgnoresRules || (command.Name == "SENTINEL" && rules.Commands.NamesSentinel);
+
+    /// <summary>A subcommand that no rule can name is unknown, and not forbidden. Libraries try such ones when they connect.</summary>
+    private static RespError ErrorOf(AclDenial denial, RedisCommand command, in RespArgs args, Grant grant) =>
+        args.Count > 1 && command.Acl is { Subcommands: [_, ..] } parent && parent.With(args) == parent
+            ? command.UnknownSubcommand(args)
+            : denial.ToError(grant.Name);
 
     private static RespError? CheckLongKeys(in Invocation command, KnownLevels levels)
     {

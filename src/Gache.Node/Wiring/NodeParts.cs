@@ -67,7 +67,7 @@ internal class NodeParts
             HasPassword = settings.Passwords is not null,
             IsJoinable = settings.IsJoinable,
             IsDormant = !settings.HasLogins,
-            IsBelowSixthLevel = () => settings.ConfiguredUsers is null && settings.Levels.IsAnyBelow(FeatureLevels.Sixth),
+            IsBelowLevel = level => settings.ConfiguredUsers is null && settings.Levels.IsAnyBelow(level),
         };
         Logins = new Authenticator(keeper, settings.RequiredPasswords, settings.Time);
         AccessLog = new AccessLog(log, settings.LoggedKeys, settings.Time);

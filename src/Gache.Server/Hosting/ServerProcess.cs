@@ -129,6 +129,7 @@ internal sealed partial class ServerProcess(
         if (await reading.ConfigureAwait(false) is { } fault) return Refuse(ServerExitCode.Usage, fault);
         ClusterKeys? keys = security?.Keys;
         using var files = new SecurityFiles(options with { Passwords = passwords }, security, events, TimeProvider.System);
+        files.Required?.YieldsToRules = StandIn is { PasswordYieldsToRules: true };
         Alarm[] ofMemory = memory.Warning is null ? [] : [new Alarm(AlarmCode.MemoryTooSmall, memory.Warning)];
         ApiSettings settings = SettingsOf(options, keys, () => [.. ofMemory, .. files.Alarms]) with
         {

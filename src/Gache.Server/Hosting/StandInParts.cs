@@ -19,6 +19,9 @@ internal sealed record StandInParts(Func<IShard, string?> BeforeServing, Action 
     /// <summary>The users that the settings name; null if they name none.</summary>
     public ConfiguredUsers? Users { get; init; }
 
+    /// <inheritdoc cref="RequiredPasswords.YieldsToRules"/>
+    public bool PasswordYieldsToRules { get; init; }
+
     /// <summary>Gets the log in place of stderr.</summary>
     public Stream? LogFile { get; init; }
 

@@ -33,6 +33,8 @@ internal sealed class ConfigChange(RedisSession session)
     private readonly Dictionary<string, string> given = [];
     private ClusterSettings changes = ClusterSettings.None;
     private long[]? savePoints;
+    private int? aclLogLength;
+    private AccessUser? newUser;
 
     /// <summary>Answers the command.</summary>
     public static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
@@ -76,6 +78,19 @@ internal sealed class ConfigChange(RedisSession session)
     {
         if (row.Name == ConfigTable.Save && session.Server.Settings.Saves is not null)
             return (savePoints = SaveSchedule.ParsePoints(value)) is null ? Failed(row.Name, SaveSchedule.PointsForm) : null;
+
+        if (row.Name == ConfigTable.AclLogLength)
+        {
+            aclLogLength = uint.TryParse(value, out uint length) && length <= RefusalHistory.MaxEntries ? (int)length : null;
+            return aclLogLength is null ? Failed(row.Name, $"argument must be between 0 and {RefusalHistory.MaxEntries}") : null;
+        }
+
+        if (row.Name == ConfigTable.NewChannels)
+        {
+            bool isValid = value.ToLowerInvariant() is "allchannels" or "resetchannels";
+            newUser = isValid ? UserRules.Apply(UserRules.New, [value], now: default).User : null;
+            return isValid ? null : Failed(row.Name, "argument must be allchannels or resetchannels");
+        }
 
         if (row.Setting is not { Id: var id } setting) return IsPresent(row, value) ? null : ErrorOfFixed(row.Name);
         ClusterSettings change = ClusterSettings.None.With(id, value: null, date: 0);
@@ -129,6 +144,8 @@ internal sealed class ConfigChange(RedisSession session)
 
         session.LogOperation("CONFIG", $"SET {string.Join(' ', given.Select(static one => $"{one.Key} '{one.Value}'"))}");
         if (savePoints is not null) session.Server.Settings.Saves!.Points = savePoints;
+        if (aclLogLength is { } length) session.Server.AccessLog!.History.MaxLength = length;
+        if (newUser is not null) session.Server.Settings.ConfiguredUsers!.NewUser = newUser;
         if (changes.Ids.Count > 0 && !await exchange.ChangeAsync(changes, () => session.Deadline.LeftToStart).ConfigureAwait(false))
             reply.Error(Unconfirmed, true);
         else if (tooSmall is not null)

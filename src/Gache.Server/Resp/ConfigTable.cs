@@ -22,6 +22,12 @@ internal static class ConfigTable
     /// <summary>The name of the save points, which only a node in place of redis-server has.</summary>
     public const string Save = "save";
 
+    /// <summary>The name of the length of ACL LOG, which only a node in place of redis-server has.</summary>
+    public const string AclLogLength = "acllog-max-len";
+
+    /// <summary>The name of the channels of new users, which only a node with users in its settings has.</summary>
+    public const string NewChannels = "acl-pubsub-default";
+
     /// <summary>Redis's tuning of encodings, with its defaults. The position gives the id in the log, so add only at the end.</summary>
     private static readonly (string Name, long Default, string? OldName)[] OfEncodings =
     [
@@ -62,6 +68,10 @@ internal static class ConfigTable
             yield return new("dir", Path.GetDirectoryName(dump)!);
             yield return new("dbfilename", Path.GetFileName(dump));
         }
+
+        if (server is { Settings.Saves: not null, AccessLog.History: { } history }) yield return new(AclLogLength, Text(history.MaxLength));
+        if (server.Settings.ConfiguredUsers?.NewUser.Rules is { } rules)
+            yield return new(NewChannels, rules.AllowsPattern("*") ? "allchannels" : "resetchannels");
 
         yield return new("proto-max-bulk-len", Text(server.Settings.MaxValueBytes));
         yield return new("max-key-len", Text(Databases.MaxNameBytes(0, takesLongKeys: !server.Settings.Levels.IsAnyBelowFifth)));

@@ -62,6 +62,9 @@ internal sealed class InfoStatistics
         Dictionary<string, long> before, IEnumerable<(string Name, long Count)> now) =>
         now.Select(one => (one.Name, Math.Max(0, one.Count - before.GetValueOrDefault(one.Name))));
 
+    private static (string Name, string Reason)[] DeniedKinds =>
+        [("auth", "auth"), ("cmd", "command"), ("key", "key"), ("channel", "channel")];
+
     private IEnumerable<(string Name, long Count)> ReadTotals()
     {
         RedisCounters counters = server.Counters;
@@ -74,6 +77,8 @@ internal sealed class InfoStatistics
         yield return ("evicted_keys", server.Shard?.Counters.EvictedKeys ?? 0);
         yield return ("keyspace_hits", server.Lookups.Hits);
         yield return ("keyspace_misses", server.Lookups.Misses);
+        foreach ((string name, string reason) in DeniedKinds)
+            yield return ($"acl_access_denied_{name}", server.AccessLog?.History.TotalOf(reason) ?? 0);
     }
 
     private sealed record Baseline(

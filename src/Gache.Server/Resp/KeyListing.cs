@@ -19,6 +19,7 @@ namespace Gache.Server.Resp;
 internal sealed class KeyListing
 {
     private const int MostPagesAtOnce = 16; // after the cursor of another node
+    private const int SlotsOfStride = 256; // a cursor that has passed only other users' keys stops at a multiple of this
 
     private static readonly Page Empty = new([], ScanPosition.End, IsOfPeer: false);
 
@@ -113,15 +114,38 @@ internal sealed class KeyListing
         foreach (byte[] own in prefixes)
         {
             byte[] prefix = [.. ofPattern.Take(hiddenBytes).Concat(own).Take(StoreLimits.MaxKeyBytes)];
-            int share = Math.Min(count, ScanQuery.MaxKeysOfPage / prefixes.Count); // all together are at most one full page (P10)
-            (Page page, RespError? error) = await PageAsync(grant, permit, prefix, from, share, needsTypes).ConfigureAwait(false);
+            int share = ScanQuery.MaxKeysOfPage / prefixes.Count; // all together are at most one full page (P10)
+            (Page page, RespError? error) = rights.Allows(KeyAccess.Read, own, isPrefix: true)
+                ? await PageAsync(grant, permit, prefix, from, Math.Min(count, share), needsTypes).ConfigureAwait(false)
+                : await MixedPageAsync(prefix, share).ConfigureAwait(false);
             if (error is not null) return (Empty, error);
             if (IsBefore(page.Next, next)) next = page.Next;
-            keys.AddRange(page.Keys.Where(one => rights.Allows(KeyAccess.Read, Databases.NameOf(one.Key.Span))));
+            keys.AddRange(page.Keys.Where(IsReadable));
         }
 
         keys.RemoveAll(one => IsBefore(next, new ScanPosition(Slot.Of(one.Key.Span), one.Key))); // the next page has them
         return (new Page(keys, next, IsOfPeer: true), null);
+
+        bool IsReadable(ScannedKey one) => rights.Allows(KeyAccess.Read, Databases.NameOf(one.Key.Span));
+
+        // A glob or a whole name leaves other keys under the prefix. A cursor shows the slot and a hash of its key.
+        // So this page ends only at a readable key, or at a place that depends on no single key (P13).
+        async Task<(Page Page, RespError? Error)> MixedPageAsync(byte[] prefix, int share)
+        {
+            for (ScanPosition at = from; session.Deadline.MayStart(); await server.Router.Yield())
+            {
+                (Page page, RespError? error) = await PageAsync(grant, permit, prefix, at, share, needsTypes).ConfigureAwait(false);
+                if (error is not null || page.Next.IsEnd) return (page, error);
+                if (page.Keys.LastOrDefault(IsReadable).Key is { IsEmpty: false } last)
+                    return (page with { Next = new ScanPosition(Slot.Of(last.Span), last) }, null);
+
+                at = page.Next;
+                int stride = at.Slot / SlotsOfStride * SlotsOfStride;
+                if (stride > from.Slot) return (Empty with { Next = new ScanPosition(stride, default) }, null);
+            }
+
+            return (Empty, RedisErrors.Late);
+        }
     }
 
     /// <summary>Reads the next keys with a prefix at the leaders of their shards. If the first has none, waits for one.</summary>

@@ -27,12 +27,5 @@ internal static class RedisCommands
     public static RedisCommand? Find(ReadOnlySpan<byte> name) => ByName.Find(name);
 
     /// <summary>Returns the error for a subcommand that gache does not have.</summary>
-    public static RespError UnknownSubcommand(in RespArgs args)
-    {
-        RedisCommand command = Find(args.Span(0))!;
-        bool isInRedis = !args.Is(1, "MAINT_NOTIFICATIONS"u8); // libraries probe for it, and Redis 7 lacks it, too
-        return new RespError(
-            isInRedis ? ErrorKind.Unsupported : ErrorKind.Ordinary,
-            $"ERR unknown subcommand '{args.Text(1)}': {command.Name} has {command.PlainSyntax}");
-    }
+    public static RespError UnknownSubcommand(in RespArgs args) => Find(args.Span(0))!.UnknownSubcommand(args);
 }

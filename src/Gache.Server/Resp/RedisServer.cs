@@ -84,11 +84,15 @@ internal sealed class RedisServer : SessionHost
         Shards = new ShardProbe(Router, AllNodes, () => node.Shard?.Status, settings);
         FlushCommands.Serve(this);
         AclLog.Serve(this);
+        Logins.Keeper.Changed += () => RevokedClients.Disconnect(this);
         if (settings.IsJoinable) SessionIdBase = node.Commands.Random.NextInt64(MaxSessionIdBase); // no other process has these ids
     }
 
     /// <summary>The Sentinel that this server speaks for; null at the API port.</summary>
     public NodeSentinel? Sentinel { get; }
+
+    /// <summary>The client that holds <see cref="UserChanges"/>; null if there is none.</summary>
+    public RedisSession? UserChanger { get; set; }
 
     /// <summary>Tells whether the node sends its clients away.</summary>
     public Outage Outage { get; }

@@ -156,7 +156,9 @@ internal static class SubscribeCommands
             if (Topics.NameOf(topic).Length > Topics.MaxNameBytes) return Topics.TooLong;
             bool isPattern = Topics.KindOf(topic) == TopicKind.Pattern;
             byte[] name = isPattern ? Glob.BeginningOf(Topics.NameOf(topic)) : Topics.NameOf(topic).ToArray();
-            bool mayMatch = isPattern && rights.Rules is null && rights.Read.Any(prefix => prefix.AsSpan().StartsWith(name));
+            bool mayMatch = isPattern && (rights.Rules is { } rules
+                ? rules.AllowsPattern(System.Text.Encoding.UTF8.GetString(Topics.NameOf(topic))) && !Store.ReservedKeys.IsReserved(name)
+                : rights.Read.Any(prefix => prefix.AsSpan().StartsWith(name)));
             if (!mayMatch && (!rights.AllowsChannel(KeyAccess.Read, name) || Store.ReservedKeys.IsReserved(name)))
                 return CommandErrors.NoRight("channel", KeyAccess.Read, Topics.NameOf(topic));
         }

@@ -136,13 +136,19 @@ public sealed class RedisConfTests : IDisposable
         Assert.Equal(addresses, string.Join(',', Translate(line.Split(' ')).Options.Listen));
 
     [Fact]
-    public void The_user_of_a_rewritten_file_passes_beside_no_other_password()
+    public void A_line_for_default_replaces_requirepass()
     {
         Write("a.conf", $"user default on #{Convert.ToHexStringLower(System.Security.Cryptography.SHA256.HashData("x"u8))} ~* &* +@all");
 
         Assert.True(Translate("a.conf", "--bind", "127.0.0.1", "--requirepass", "x").Options.HasPassword);
-        Assert.Throws<StartException>(() => Translate("a.conf", "--requirepass", "y"));
         Assert.NotNull(Translate("a.conf", "--bind", "127.0.0.1").Users);
+        StandInNode replaced = Translate("a.conf", "--requirepass", "y");
+        Assert.Equal((false, true), (replaced.Options.HasPassword, replaced.Users is not null));
+        Assert.Contains("has no effect", string.Concat(replaced.Options.Warnings), StringComparison.Ordinal);
+        Assert.False(Translate("--user", "ann", "on", "--requirepass", "y").Users!.FirstDefault.TakesAnyPassword);
+
+        environment["GACHE_REQUIREPASS"] = "y"; // gache's own option keeps all permissions
+        Assert.Throws<StartException>(() => Translate("a.conf"));
     }
 
     [Fact]

@@ -11,7 +11,11 @@ public sealed partial class AclComparisonTests
     private const int CasesOfUser = 50;
 
     private static readonly string[] Names = ["a", "a1", "ab1", "b1", "c*"];
-    private static readonly string[] Patterns = ["a*", "a*", "ab*", "b*", "a{a}", "a1{b}", "c\\**", "a", "*"];
+    private static readonly string[] Patterns =
+    [
+        "a*", "a*", "ab*", "b*", "a{a}", "a1{b}", "c\\**", "a", "*",
+        "*{a}", "*1*", "?{b}", "a?{*}", "[ab]*", "[^a]*", "[a-b]1{?}", "*\\**", "a*1*}", "[b-a]*[ab]?", "*[", "**",
+    ];
 
     /// <summary>The commands that docs/users.md lists, because they need more in gache.</summary>
     private static readonly string[] Stricter = ["FLUSHDB", "FUNCTION", "PUBSUB"];
@@ -25,6 +29,7 @@ public sealed partial class AclComparisonTests
         "ZADD @z INCR 1 a", "GEORADIUS @z 0 0 1 km", "GEORADIUSBYMEMBER @z a 1 km STOREDIST @o", "XINFO STREAM @x", "XGROUP DESTROY @x g",
         "PSUBSCRIBE a*", "PSUBSCRIBE ab*", "ACL USERS", "ACL CAT", "ACL LOG 0", "ACL SETUSER other", "CONFIG SET timeout 0", "DELEX @s",
         "SLOWLOG RESET", "CLIENT KILL ID 999999", "CLIENT ID", "SCRIPT KILL", "FUNCTION LIST", "FUNCTION FLUSH", "CONFIG RESETSTAT",
+        "PSUBSCRIBE *1*", "PSUBSCRIBE [ab]*",
     ];
 
     private readonly Random random = new(Number("GACHE_FIRST_SEED", 1));

@@ -14,7 +14,7 @@ public sealed class AclClusterTests
     {
         await using var nodes = new ServerGroup();
         await nodes.StartTwoShardsAsync("--requirepass", "root", "--redis-mode", "standalone");
-        await PlayAsync(PortOf(nodes, 1), "AUTH root => OK\nHSET {a}h f v => :1\nACL SETUSER u on >p ~a ~{a}h &{a}c +@all -@hash => OK");
+        await PlayAsync(PortOf(nodes, 1), "AUTH root => OK\nHSET {a}h f v => :1\nACL SETUSER u on >p ~a ~*h &?a?c +@all -@hash => OK");
         await PlayAsync(PortOf(nodes, 0), """
             AUTH u p => OK
             EVAL return(redis.call('SET','a',1)) 1 a => OK
@@ -42,11 +42,14 @@ public sealed class AclClusterTests
         (string file, string key, string backup) = ($"{nodes.FolderOf(0)}.acl", $"{nodes.FolderOf(0)}.key", $"{nodes.FolderOf(0)}.backup");
         string[] at = ["--at", nodes.Api(0)];
         await RestartAsync();
-        const string Lines = "\uFEFF# users\r\nuser default off\r\n\r\nuser App  on >p ~a +get\r\nuser odd on ~a*b\r\n";
+        const string Lines = "\uFEFF# users\r\nuser default off\r\n\r\nuser App  on >p ~a +get\r\n";
+        await File.WriteAllTextAsync(file, $"{Lines}user odd on -gte", TestContext.Current.CancellationToken);
+        await TypeAsync(1, "odd: refused: Error in ACL SETUSER modifier '-gte'", ["import", "--users", file, .. at]);
+        await PlayAsync(PortOf(nodes, 0), """ACL LIST => ["user default on nopass ~* &* +@all"]""");
         await File.WriteAllTextAsync(file, Lines, TestContext.Current.CancellationToken);
-        await TypeAsync(1, "App: would be copied", ["import", "--users", file, "--dry-run", .. at]);
+        await TypeAsync(0, "App: would be copied", ["import", "--users", file, "--dry-run", .. at]);
         await TypeAsync(64, "write 'shop:'", ["access", "add", "shop", "--write", "shop:*", .. at]);
-        await TypeAsync(1, "odd: refused: Error in ACL SETUSER modifier '~a*b'", ["import", "--users", file, .. at]);
+        await TypeAsync(0, "default: copied", ["import", "--users", file, .. at]);
         await PlayAsync(PortOf(nodes, 0), Holds);
         await RestartAsync();
         await PlayAsync(PortOf(nodes, 0), Holds);

@@ -61,17 +61,34 @@ public sealed partial class AclTests
     }
 
     [Theory]
-    [InlineData("~a*b", "only a whole name, or a prefix")]
-    [InlineData("&a?", "only a whole name, or a prefix")]
-    [InlineData("%R~[ab]*", "only a whole name, or a prefix")]
+    [InlineData("~", "a pattern has 1 to")]
     [InlineData("(+get", "no selectors")]
-    [InlineData("+select|0", "first argument")]
+    [InlineData("+config|get|port", "first-arg of a subcommand")]
+    [InlineData("-select|0", "Unknown command")]
     [InlineData("-gte", "Unknown command")]
     [InlineData("allkeys ~a", "has no effect")]
     [InlineData("#ABC", "'number 1': The password hash")]
     [InlineData("on sesame", "'number 2': Syntax error")]
     public void A_rule_that_gache_cannot_keep_is_refused_by_name(string rules, string fault) =>
         Assert.Contains(fault, UserRules.Apply(UserRules.New, rules.Split(' '), default).Fault, StringComparison.Ordinal);
+
+    [Fact]
+    public async Task A_first_argument_is_allowed_alone_and_an_unknown_subcommand_is_no_refused_access()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        await PlayAsync(node.EndPoint.Port, """
+            ACL SETUSER u on >p ~* +acl +@connection -select +SELECT|1 +sentinel|masters => OK
+            AUTH u p => OK
+            CLIENT MAINT_NOTIFICATIONS ON => -ERR unknown subcommand
+            ACL LOG => []
+            SELECT 1 => OK
+            SELECT 10 => -NOPERM
+            ACL SETUSER u -@connection +info => OK
+            SELECT 1 => -NOPERM
+            """);
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Contains("acl_access_denied_cmd:2", await client.AskLineAsync("INFO stats"), StringComparison.Ordinal);
+    }
 
     [Fact]
     public async Task Equal_passwords_keep_their_own_rights_and_need_a_name()
@@ -141,7 +158,7 @@ public sealed partial class AclTests
             ("POST /key/k?add=1", "incrby"), ("POST /key/k?touch=9s", "expire"), ("GET /keys?values=true", "scan get hgetall lrange"),
             ("DELETE /keys?prefix=k", "scan del"), ($"POST /batch {Set}", "set"), ($$"""POST /txn {"then":[{{Set}}]}""", "set multi exec"),
             ("GET /redis/strlen/k", "strlen"), ("POST /backup/done", "sync"), ("GET /cluster", "sync"), ("GET /access", "@all"),
-            ("GET /cluster/alarms", "@all"),
+            ("GET /cluster/alarms", "@all"), ("GET /metrics", "info"),
         ];
         foreach ((string request, string needs) in routes)
         {
@@ -270,7 +287,10 @@ public sealed partial class AclTests
             ACL SETUSER lost => OK
             ACL LOAD => OK
             ACL USERS => ["admin" "default" "saved"]
+            ACL SETUSER admin +@all ~* &* => OK
             """);
+        await node.AskAsync("POST", "/access/saved/tokens", PasswordTests.Basic("admin", "p"));
+        await PlayAsync(node.EndPoint.Port, "AUTH admin p => OK\nACL SAVE => -ERR There was an error trying to save the ACLs: an ACL file");
         File.Delete(users.FilePath);
     }
 

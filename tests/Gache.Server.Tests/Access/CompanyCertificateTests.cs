@@ -6,6 +6,7 @@ using System.Security.Cryptography.X509Certificates;
 using System.Text;
 using Gache.Cli.Operate.Api;
 using Gache.Client;
+using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Primitives;
 using Gache.Primitives.Files;
@@ -129,8 +130,16 @@ public sealed class CompanyCertificateTests : IDisposable
         Grant grant = rules.FindUser("ann")!;
         Assert.Same(grant, rules.Find(new ForwardedLogin(rules.Document.Number, grant.Token, grant.Name)));
 
-        await SecuredNode.StoreAsync(node, SecuredNode.With(("bob", AccessUser.Nobody)));
-        Assert.True(grant.HasEnded);
+        using RespClient open = await RespClient.OpenAsync(node.EndPoint, stream => ann.SecureAsync(stream, "127.0.0.1", Cancel));
+        using var http = new HttpClient(ann.Over(new SocketsHttpHandler { UseProxy = false }));
+        Assert.Equal("nil", await open.AskLineAsync("GET a"));
+        await http.GetStringAsync($"http://{node.EndPoint}/access/me", Cancel);
+
+        // Her open connections must not become those of a client without a login.
+        await SecuredNode.StoreAsync(node, SecuredNode.With(("anyone", new AccessUser { Read = ["b"u8.ToArray()] })));
+        Assert.True(grant.HasEnded && await open.IsClosedAsync());
+        using HttpResponseMessage refused = await http.GetAsync($"http://{node.EndPoint}/key/b", Cancel);
+        Assert.Equal((401, true), ((int)refused.StatusCode, refused.Headers.ConnectionClose));
         Assert.StartsWith("-NOAUTH", (await AskAsync(node, ann, "GET a"))[0], StringComparison.Ordinal);
     }
 

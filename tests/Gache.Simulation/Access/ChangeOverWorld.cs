@@ -157,7 +157,7 @@ internal sealed class ChangeOverWorld
             HasPassword = hasPassword,
             IsJoinable = hosts.Length > 1,
             IsDormant = !hasLogins,
-            IsBelowSixthLevel = () => !isUpgraded,
+            IsBelowLevel = _ => !isUpgraded,
         };
         RequiredPasswords? required = hasPassword && Passwords.TryParse("secret", out Passwords? passwords, out _) ? new(passwords) : null;
         host.Logins = new Authenticator(keeper, required, time);

@@ -1,4 +1,5 @@
 using System.Text;
+using System.Text.RegularExpressions;
 using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
@@ -163,13 +164,30 @@ internal sealed class RightsWorld(World world, SeededRandom random, WorkloadOpti
                 return document => document.With(name, Reading(WithToken(token)));
         }
 
-        // One user has ACL rules with whole names.
+        // One user has ACL rules with whole names and globs.
         AccessUser Reading(AccessUser user) => name == "u0"
-            ? user.WithRules(AclRules.Read(string.Concat(read.Select(static key => $"%R~{Encoding.UTF8.GetString(key)} ")) + "+get"))
+            ? user.WithRules(AclRules.Read(string.Concat(read.Select((key, i) => $"%R~{PatternOf(key, i + read.Length)} ")) + "+get"))
             : user with { Read = read };
 
         AccessUser UserIn(AccessDocument document) => document.Users.GetValueOrDefault(name) ?? AccessUser.Nobody;
     }
+
+    /// <summary>Returns a pattern that matches a key, and some of the others.</summary>
+    private static string PatternOf(byte[] bytes, int form)
+    {
+        string key = Encoding.UTF8.GetString(bytes);
+        return (form % 4) switch { 0 => key, 1 => $"*{key[^1]}", 2 => $"?{key[1..]}", _ => $"{key[..^1]}[0-2{key[^1]}]" };
+    }
+
+    /// <summary>The model's own matcher, for the forms of <see cref="PatternOf"/>.</summary>
+    private static bool Matches(string rule, string key) => rule.StartsWith("%R~", StringComparison.Ordinal)
+        && Regex.IsMatch(key, $"^{string.Concat(rule[3..].Select(static c => c switch
+        {
+            '*' => ".*",
+            '?' => ".",
+            '[' or ']' or '-' => $"{c}",
+            _ => Regex.Escape($"{c}"),
+        }))}$");
 
     private static AccessUser WithToken(string token) =>
         new() { Tokens = new Dictionary<string, AccessToken> { ["1"] = new(AccessRules.HashOf(token), null) } };
@@ -225,7 +243,7 @@ internal sealed class RightsWorld(World world, SeededRandom random, WorkloadOpti
 
     private static bool May(AccessDocument document, string token, string key) =>
         document.Users.Values.Any(user => user.Tokens.Values.Any(one => one.Hash == AccessRules.HashOf(token))
-            && (user.Rules?.Text.Split(' ').Contains($"%R~{key}")
+            && (user.Rules?.Text.Split(' ').Any(rule => Matches(rule, key))
                 ?? user.Read.Any(prefix => key.StartsWith(Encoding.UTF8.GetString(prefix), StringComparison.Ordinal))));
 
     private RightsNode[] Members() =>

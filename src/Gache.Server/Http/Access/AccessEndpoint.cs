@@ -81,7 +81,15 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
         if (grant.Token.Length > 0) json.WriteString("token"u8, grant.Token);
         if (grant.Ends is { } ends) json.WriteString("ends"u8, AccessText.TimeOf(ends));
         AccessUser user = grant.User;
-        if (user.Rules?.Rights is { } keys) user = user with { Read = keys.Read, Write = keys.Write }; // /ui looks for keys there
+        if (user.Rules?.Rights is { } keys) // /ui looks for keys there, so the mere beginning of a glob is left out
+        {
+            user = user with
+            {
+                Read = [.. keys.Read.Where(one => keys.Allows(Commands.KeyAccess.Read, one))],
+                Write = [.. keys.Write.Where(one => keys.Allows(Commands.KeyAccess.Write, one))],
+            };
+        }
+
         AccessText.WriteRights(json, user);
         json.WriteEndObject();
     }));

@@ -60,6 +60,12 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         {
             bool isOfBackup = needs == ToBackUp || (path is "/cluster" && grant.User.Rules is not null); // the tool finds the shards there
             permit = grant.ForAll(needs, default) ?? (isOfBackup ? OtherPermitToBackUp(grant) : null);
+            if (permit is null && path is "/metrics" && grant.User.Rules is not null)
+            {
+                permit = grant.ForCommand(needs);
+                if (Refused.OfCommands(grant, RouteCommands.Metrics) is { } forbidden) return Refuse(context, login, forbidden);
+            }
+
             return permit is null ? Refuse(context, login, Refused.OfRole(grant, needs)) : null;
         }
 
@@ -94,7 +100,9 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         grant = login.Keep(null, Grant.Nobody);
         if (header is null)
         {
+            if (login.Certified is { HasEnded: true }) return Refused.Ended;
             if (logins.FindWithoutLogin(login.Trust.CertifiedName) is not { } anyone) return Unknown;
+            if (anyone.Token == AccessRules.Certificate) login.Certified = anyone;
             grant = login.Keep(null, anyone);
             return null;
         }
@@ -147,7 +155,9 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
 
     private static Task Refuse(HttpContext context, ConnectionLogin login, Declined why)
     {
-        if (login.Failures >= ConnectionTrust.MaxFailedLogins) context.Response.Headers.Connection = "close";
+        if (login.Failures >= ConnectionTrust.MaxFailedLogins || login.Certified is { HasEnded: true })
+            context.Response.Headers.Connection = "close";
+
         return why.SendAsync(context);
     }
 }

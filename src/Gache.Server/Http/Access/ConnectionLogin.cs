@@ -23,6 +23,9 @@ internal sealed class ConnectionLogin
     /// <summary>The rights of the last login; null before the first one.</summary>
     public Grant? Grant { get; private set; }
 
+    /// <summary>The user that the certificate has named on this connection; null if none. It stays when its grant ends (P13).</summary>
+    public Grant? Certified { get; set; }
+
     /// <summary>The permit that the client had when it sent the present request; null before the first one.</summary>
     public Permit? Permit { get; set; }
 

@@ -19,6 +19,9 @@ internal static class RouteCommands
     /// <summary>A backup.</summary>
     public static readonly AclCommand[] Backup = AclCommand.Named("sync");
 
+    /// <summary>The metrics.</summary>
+    public static readonly AclCommand[] Metrics = AclCommand.Named("info");
+
     private static readonly AclCommand[] Items = [.. GetAny, .. AclCommand.Named("smembers", "zrange", "xrange")];
     private static readonly AclCommand[] Set = AclCommand.Named("set");
     private static readonly AclCommand[] Delete = AclCommand.Named("del");

@@ -37,6 +37,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         }
 
         ulong revision = 0;
+        server.UserChanger = session;
         try
         {
             await server.Router.Yield(); // files must not hold the socket's thread
@@ -45,9 +46,11 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         }
         finally
         {
+            server.UserChanger = null;
             server.UserChanges.Release();
         }
 
+        session.HasKilledItself |= RevokedClients.IsRevoked(session);
         if (revision == 0) return;
         var body = new ByteWriter();
         body.WriteUInt64(revision);
@@ -76,23 +79,55 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
             return (next == document ? null : next, null);
         }).ConfigureAwait(false);
         if (why is null) server.AccessLog?.Changed(grant, session.Details.Address, before, after);
+        if (why is null && !removes && (loads || texts[0] == Passwords.DefaultUser)) why = ReplacePassword(after);
+        if (why is null) KeepUser(grant, before, after);
         if (why is not null) reply.Error(RedisErrors.Of(why), why.IsUnknown);
         else if (removes) reply.Number(before.Users.Count - after.Users.Count);
         else reply.Ok();
         return revision;
     }
 
+    /// <summary>Puts a change of <c>default</c> in force at a node whose password yields to rules. Returns why that failed.</summary>
+    private Declined? ReplacePassword(AccessDocument after)
+    {
+        if (server.Logins.Required is not { YieldsToRules: true }) return null;
+
+        // An earlier copy may have an open user 'default' from the time before the password.
+        if (!(Keeper.Rules?.Document.Number >= after.Number))
+            return new Declined(ProblemTable.Timeout, "the change is stored, but is not in force yet: send it again");
+
+        server.Logins.UseStoredDefault();
+        return null;
+    }
+
+    /// <summary>Lets the connection keep its user after it has turned that off, or has given <c>default</c> its first password.</summary>
+    /// <remarks>Scripts for Redis lock the server in this way, and then send ACL SAVE.</remarks>
+    private void KeepUser(Grant grant, AccessDocument before, AccessDocument after)
+    {
+        string name = grant.IsOpen ? Passwords.DefaultUser : grant.Name;
+        if (!grant.HasEnded || grant.Ends is not null || after.Users.GetValueOrDefault(name) is not { } user) return;
+        bool hadNoPassword = grant.IsOpen || grant.Token == Passwords.NoPassword;
+        bool isLockedOut = user.IsOff || (hadNoPassword && !user.TakesAnyPassword);
+        if (!isLockedOut || ReferenceEquals(user, before.Users.GetValueOrDefault(name))) return;
+
+        // Another administrator may have changed the user since then.
+        if (Keeper.Rules?.FindForConnection(name) is { } kept && kept.User.Generation == user.Generation) session.Login.LogInAs(kept);
+    }
+
     private (AccessDocument? Next, string? Fault) Set(AccessDocument document, string name, string[] rules)
     {
         if (UserRules.FaultOfName(name) is { } wrong) return (null, wrong);
         bool isDefault = name == Passwords.DefaultUser;
-        Passwords? passwords = server.Settings.Passwords;
+        Passwords? passwords = server.Logins.Required?.Current;
+        AccessUser newUser = configured?.NewUser ?? UserRules.New;
         AccessUser present = isDefault
             ? DefaultUser.Of(document, Keeper, passwords)
-            : document.Users.GetValueOrDefault(name) ?? (configured?.NewUser ?? UserRules.New) with { Generation = document.Number };
-        (AccessUser? user, string? fault) = UserRules.Apply(present, rules, now);
+            : document.Users.GetValueOrDefault(name) ?? newUser with { Generation = document.Number };
+        (AccessUser? user, string? fault) = UserRules.Apply(present, rules, now, newUser);
         if (user is null) return (null, fault);
-        if (isDefault && passwords is not null) return DefaultUser.FaultBeside(passwords, user) is { } why ? (null, why) : (document, null);
+        if (isDefault && server.Logins.Required is { YieldsToRules: false } required)
+            return DefaultUser.FaultBeside(required.Current, user) is { } why ? (null, why) : (document, null);
+
         return isDefault && user.TakesAnyPassword && Keeper.HasKey ? (null, DefaultUser.NoPassWithKey) : (document.With(name, user), null);
     }
 
@@ -101,7 +136,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         if (configured?.FilePath is not { } path) return (null, $"{NoFile}: gache import --users FILE reads one");
         try
         {
-            return (ConfiguredUsers.Replace(document, AclFile.Read(path), configured.NewUser, server.Settings.Passwords, now), null);
+            return (Replace(document, AclFile.Read(path)), null);
         }
         catch (FormatException wrong)
         {
@@ -109,24 +144,38 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         }
     }
 
-    /// <summary>Writes the file of <c>aclfile</c>. Users that a shard keeps are on its disks already.</summary>
+    private AccessDocument Replace(AccessDocument document, List<AclLine> lines) =>
+        ConfiguredUsers.Replace(document, lines, configured!.NewUser, server.Settings.Passwords, now, configured.FirstDefault);
+
+    /// <summary>Answers OK only if the next start has these users. Users that a shard keeps are on its disks already.</summary>
     private void Save()
     {
+        string? error = Keeper is { Rules: null, IsDormant: false } ? RedisLogin.RightsUnknown
+            : configured?.FilePath is { } path ? SaveTo(path)
+            : configured is not null ? $"ERR {NoFile}: change the user lines in its settings"
+            : server.Settings.Saves is not null ? $"ERR {NoFile}: set aclfile. Without it, a start that loads a dump loses the users"
+            : server.Settings.IsTemporary ? $"ERR {NoFile}, and a temporary node loses its users when it stops"
+            : null;
+        if (error is null) reply.Ok();
+        else reply.Error(error);
+    }
+
+    private string? SaveTo(string path)
+    {
+        const string Failed = "ERR There was an error trying to save the ACLs";
+        if (AclCommands.UsersOf(server).FirstOrDefault(static one => !UserRules.FitsLine(one.Value)).Key is { } name)
+            return $"{Failed}: an ACL file cannot hold what gache access has given to '{name}'. Make that user again with ACL SETUSER";
+
         try
         {
-            if (Keeper is { Rules: null, IsDormant: false }) reply.Error(RedisLogin.RightsUnknown);
-            else if (configured is { FilePath: null }) reply.Error($"ERR {NoFile}: change the user lines in its settings");
-            else
-            {
-                if (configured is not null)
-                    UserFile.WriteText(configured.FilePath, string.Join('\n', [.. AclCommands.LinesOf(server), ""]), isSecret: true);
-
-                reply.Ok();
-            }
+            string text = string.Join('\n', [.. AclCommands.LinesOf(server), ""]);
+            Replace(AccessDocument.Empty, AclFile.Parse(text, path)); // the next start must take the file
+            UserFile.WriteText(path, text, isSecret: true);
+            return null;
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or FormatException)
         {
-            reply.Error($"ERR There was an error trying to save the ACLs: {failure.Message}");
+            return $"{Failed}: {failure.Message}";
         }
     }
 }

@@ -37,7 +37,7 @@ internal static class AclCommands
     {
         AccessKeeper keeper = server.Logins.Keeper;
         AccessDocument document = keeper.Rules?.Document ?? AccessDocument.Empty;
-        return document.With(Passwords.DefaultUser, DefaultUser.Of(document, keeper, server.Settings.Passwords)).Users;
+        return document.With(Passwords.DefaultUser, DefaultUser.Of(document, keeper, server.Logins.Required?.Current)).Users;
     }
 
     /// <summary>Returns the lines of ACL LIST.</summary>
@@ -57,6 +57,7 @@ internal static class AclCommands
     {
         if (args.Is(1, "WHOAMI"u8) && args.Count == 2) reply.Bulk(session.Login.User);
         else if (args.Is(1, "CAT"u8) && args.Count <= 3) ListCategories(args, reply);
+        else if (args.Is(1, "CAT"u8)) reply.Error("ERR unknown subcommand or wrong number of arguments for 'CAT'. Try ACL HELP.");
         else if (args.Is(1, "GENPASS"u8) && args.Count <= 3) MakePassword(args, reply);
         else if (IsAllowed(session, reply)) AnswerAdministrator(session.Server, args, reply);
     }

@@ -1,0 +1,135 @@
+using System.Text;
+using Gache.Commands;
+using Gache.Commands.Acl;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Node.Problems;
+using Gache.Server.Resp;
+using Gache.Store.Commands;
+using Gache.Store.Slots;
+using Microsoft.Extensions.Logging.Abstractions;
+using Xunit;
+using static Gache.Server.Tests.Access.AclTests;
+
+namespace Gache.Server.Tests.Access;
+
+/// <summary>P13: patterns that are neither a whole name nor a prefix allow only the names that match, by any path.</summary>
+public sealed class AclGlobTests
+{
+    [Fact]
+    public async Task A_glob_holds_for_commands_scripts_channels_and_routes()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        SecuredNode.Watch(node);
+        await PlayAsync(node.EndPoint.Port, """
+            MSET {t}secret 1 {t}7.reply 2 => OK
+            ACL SETUSER u on >p ~*.reply* %R~u[0-9]:? &*.news +@all => OK
+            AUTH u p => OK
+            GET {t}7.reply => "2"
+            GET {t}secret => -NOPERM
+            GET u1:a => nil
+            GET u1:ab => -NOPERM
+            SET u1:a 1 => -NOPERM
+            KEYS * => ["{t}7.reply"]
+            KEYS {t}* => ["{t}7.reply"]
+            RANDOMKEY => "{t}7.reply"
+            EVAL return(redis.call('KEYS','{t}*')) 0 => ["{t}7.reply"]
+            EVAL return(redis.call('DBSIZE')) 0 => :1
+            EVAL return(redis.call('GET','{t}secret')) 0 => -NOPERM
+            SORT a.reply GET {t}secret => -NOPERM
+            FUNCTION FLUSH => -NOPERM
+            PUBLISH a.news m => :0
+            PUBLISH a.newsletter m => -NOPERM
+            PSUBSCRIBE * => -NOPERM
+            PSUBSCRIBE *.news => ["psubscribe"
+            """);
+        string login = PasswordTests.Basic("u", "p");
+        foreach (string request in (string[])["GET /keys", "GET /watch?prefix=", "GET /keys?prefix=u1:a", "DELETE /keys?prefix=a.repl"])
+            Assert.Equal(403, (await node.AskAsync(request.Split(' ')[0], request.Split(' ')[1], login)).Status);
+
+        Assert.Equal(200, (await node.AskAsync("DELETE", "/keys?prefix=a.reply", login)).Status);
+        Assert.DoesNotContain("\"read\"", (await node.AskAsync("GET", "/access/me", login)).Text, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("*")]
+    [InlineData("{t}*")]
+    public async Task A_scan_lists_each_matching_key_once_and_its_cursor_tells_of_no_other(string pattern)
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        string[] keys = [.. Enumerable.Range(0, 6_000).Select(i => $"{(i % 2 == 0 ? "{t}" : "")}{i}{(i % 1_501 == 0 ? ".own" : "")}")];
+        await client.AskLinesAsync([.. keys.Select(key => $"SET {key} 1"), "ACL SETUSER u on >p ~*.own +@all", "AUTH u p"]);
+        string[] own = [.. keys.Where(key => key.EndsWith(".own", StringComparison.Ordinal) && (pattern == "*" || key[0] == '{'))];
+        var cursors = new ScanCursors();
+        ulong[] harmless =
+        [
+            .. own.Select(Encoding.UTF8.GetBytes).Select(key => cursors.Add(new(Slot.Of(key), key))),
+            .. Enumerable.Range(1, 63).Select(stride => cursors.Add(new(stride * 256, default))), 0,
+        ];
+        List<string> found = [];
+        for (string? cursor = null; cursor != "0";)
+        {
+            string[] page = (await client.AskLineAsync($"SCAN {cursor ?? "0"} COUNT 1 MATCH {pattern}")).Split('"');
+            Assert.Contains(cursor = page[1], harmless.Select(static one => $"{one}"));
+            found.AddRange(page.Where(static (_, i) => i > 1 && i % 2 == 1));
+        }
+
+        Assert.Equal(own.Order(), found.Order());
+    }
+
+    [Theory]
+    [InlineData("a*b*", "ab", true)]
+    [InlineData("a*b", "ab", false)]
+    [InlineData("?\\*", "a*", false)]
+    [InlineData("?\\\\*", "a\\", true)]
+    [InlineData("[a*", "a", false)]
+    [InlineData("[a]*", "a", true)]
+    public void A_prefix_is_allowed_only_if_all_its_keys_match(string pattern, string prefix, bool isAllowed)
+    {
+        AclRules rules = AclRules.Read($"~{pattern}");
+        Assert.True(rules.AllowsKey(KeyAccess.Read, Encoding.UTF8.GetBytes(prefix)));
+        Assert.Equal(isAllowed, rules.AllowsKey(KeyAccess.Read, Encoding.UTF8.GetBytes(prefix), isPrefix: true));
+    }
+
+    /// <summary>Open requests end unless the new rules include the old ones.</summary>
+    [Theory]
+    [InlineData("~a*", "~a?b", true)]
+    [InlineData("~a?b ~c", "%R~a?b", true)]
+    [InlineData("~a", "~a?b", false)]
+    [InlineData("~a*b", "~a*", false)]
+    [InlineData("~*b", "~*c", false)]
+    [InlineData("+select|1", "+select|2", false)]
+    public void Rules_include_only_what_they_surely_allow(string next, string last, bool includes) =>
+        Assert.Equal(includes, AclRules.Read(next).Includes(AclRules.Read(last)));
+
+    [Fact]
+    public void A_match_that_takes_too_many_steps_is_refused()
+    {
+        AclRules rules = AclRules.Read($"~*{new string('a', 1_000)}b ~*a*a*a*a*a*a*c");
+        Assert.True(rules.AllowsKey(KeyAccess.Read, Encoding.UTF8.GetBytes(new string('a', 1_500) + "b")));
+        Assert.True(rules.AllowsKey(KeyAccess.Read, Encoding.UTF8.GetBytes(new string('a', 1_500) + "c")));
+        Assert.False(rules.AllowsKey(KeyAccess.Read, Encoding.UTF8.GetBytes(new string('a', 60_000) + "b")));
+    }
+
+    [Theory]
+    [InlineData("~a* &b\\? +get", true)]
+    [InlineData("~*a", false)]
+    [InlineData("&a?", false)]
+    [InlineData("+select|0", false)]
+    [InlineData("-sentinel", false)]
+    public async Task Rules_that_a_released_node_would_lose_need_level_seven(string rules, bool isStored)
+    {
+        var shard = new ConfiguredUsers(AccessDocument.Empty, TimeProvider.System);
+        await using var keeper = new AccessKeeper(null, TimeProvider.System, NullLogger.Instance)
+        {
+            IsBelowLevel = static level => level > FeatureLevels.Sixth,
+        };
+        keeper.Start(shard.AskAsync, shard);
+        AccessUser user = UserRules.Apply(UserRules.New, rules.Split(' '), default).User!;
+
+        (_, Declined? why) = await keeper.ChangeAsync(document => (document.With("u", user), null));
+
+        Assert.Equal(isStored ? null : true, why?.Detail.Contains("gache cluster upgrade", StringComparison.Ordinal));
+    }
+}
