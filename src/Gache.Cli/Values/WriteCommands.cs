@@ -74,9 +74,10 @@ internal static class WriteCommands
                 {
                     try
                     {
-                        GacheResult result = await client.DeleteAsync(name, ConditionOf(parse, ifRevision)).ConfigureAwait(false);
+                        GacheResult result = name.Contains('*', StringComparison.Ordinal) && parse.GetValue(ifRevision) is null
+                            ? await DeleteWithStarAsync(terminal, client, name).ConfigureAwait(false)
+                            : await client.DeleteAsync(name, ConditionOf(parse, ifRevision)).ConfigureAwait(false);
                         if (Report(terminal, name, result) is not ToolExitCode.Done and int code) return code;
-                        if (result.Revision == 0) ValueCommand.NoteStar(terminal, name, "no key has this name", "--prefix ");
                     }
                     catch (GacheException failure) when (name != names[0])
                     {
@@ -86,6 +87,14 @@ internal static class WriteCommands
 
                 return ToolExitCode.Done;
             });
+    }
+
+    /// <summary>Deletes a key whose name looks like a pattern. Only a condition tells whether there was such a key.</summary>
+    private static async Task<GacheResult> DeleteWithStarAsync(Terminal terminal, GacheClient client, string name)
+    {
+        GacheResult result = await client.DeleteAsync(name, GacheCondition.IfExists).ConfigureAwait(false);
+        if (!result.Succeeded) ValueCommand.NoteStar(terminal, name, "no key has this name", "--prefix ");
+        return result.Succeeded ? result : new GacheResult();
     }
 
     private static async Task<int> DeletePrefixAsync(Terminal terminal, GacheClient client, string prefix, bool isDryRun)

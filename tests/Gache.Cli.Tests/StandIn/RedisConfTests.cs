@@ -145,7 +145,7 @@ public sealed class RedisConfTests : IDisposable
         StandInNode replaced = Translate("a.conf", "--requirepass", "y");
         Assert.Equal((false, true), (replaced.Options.HasPassword, replaced.Users is not null));
         Assert.Contains("has no effect", string.Concat(replaced.Options.Warnings), StringComparison.Ordinal);
-        Assert.False(Translate("--user", "ann", "on", "--requirepass", "y").Users!.FirstDefault.TakesAnyPassword);
+        Assert.Equal("0.0.0.0", $"{Translate("--user", "ann", "on", "--requirepass", "y", "--bind", "*").Options.Listen[0]}"); // not open
 
         environment["GACHE_REQUIREPASS"] = "y"; // gache's own option keeps all permissions
         Assert.Throws<StartException>(() => Translate("a.conf"));

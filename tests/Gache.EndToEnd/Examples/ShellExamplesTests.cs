@@ -34,11 +34,11 @@ public sealed partial class ExamplesTests
     public async Task Shell_and_Python_log_in_and_exit_if_that_is_refused()
     {
         const string Password = "a \"b\\ c";
-        await using Shard shard = await Shard.StartAsync(size: 1, "--requirepass", "root");
+        await using Shard shard = await Shard.StartWithPasswordAsync("root", Shard.Steady);
         using RespClient admin = await RespClient.OpenAsync(shard.First.Port);
         await admin.AskLineAsync("AUTH root");
-        await admin.AskAsync("ACL", "SETUSER", "app", "on", $">{Password}", "~*", "+@all");
-        await admin.AskLineAsync("SET config a=1");
+        Assert.Equal("OK", await admin.AskAsync("ACL", "SETUSER", "app", "on", $">{Password}", "~*", "+@all"));
+        await shard.WriteAsync(shard.First, "config", "a=1");
         foreach (string[] line in (string[][])[["config", "config"], ["leader", "boss", "me"]])
         {
             await using ChildProcess stranger = Run(shard, "shell", line[0], line[1..]);

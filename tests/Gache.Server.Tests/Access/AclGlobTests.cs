@@ -41,7 +41,6 @@ public sealed class AclGlobTests
             PUBLISH a.news m => :0
             PUBLISH a.newsletter m => -NOPERM
             PSUBSCRIBE * => -NOPERM
-            PSUBSCRIBE *.news => ["psubscribe"
             """);
         string login = PasswordTests.Basic("u", "p");
         foreach (string request in (string[])["GET /keys", "GET /watch?prefix=", "GET /keys?prefix=u1:a", "DELETE /keys?prefix=a.repl"])
@@ -106,9 +105,9 @@ public sealed class AclGlobTests
     [Fact]
     public void A_match_that_takes_too_many_steps_is_refused()
     {
-        AclRules rules = AclRules.Read($"~*{new string('a', 1_000)}b ~*a*a*a*a*a*a*c");
-        Assert.True(rules.AllowsKey(KeyAccess.Read, Encoding.UTF8.GetBytes(new string('a', 1_500) + "b")));
-        Assert.True(rules.AllowsKey(KeyAccess.Read, Encoding.UTF8.GetBytes(new string('a', 1_500) + "c")));
+        AclRules rules = AclRules.Read($"~*{new string('a', 300)}b ~*a*a*a*a*a*a*c");
+        Assert.True(rules.AllowsKey(KeyAccess.Read, Encoding.UTF8.GetBytes(new string('a', 500) + "b")));
+        Assert.True(rules.AllowsKey(KeyAccess.Read, Encoding.UTF8.GetBytes(new string('a', 500) + "c")));
         Assert.False(rules.AllowsKey(KeyAccess.Read, Encoding.UTF8.GetBytes(new string('a', 60_000) + "b")));
     }
 

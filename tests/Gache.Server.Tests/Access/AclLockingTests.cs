@@ -1,3 +1,4 @@
+using System.Net;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
@@ -43,14 +44,16 @@ public sealed class AclLockingTests : IDisposable
     [Fact]
     public async Task Idle_connections_end_with_their_user_or_their_channel()
     {
-        await using TestNode node = await TestNode.StartRealAsync();
-        using RespClient own = await RespClient.OpenAsync(node.EndPoint), idle = await RespClient.OpenAsync(node.EndPoint);
-        using RespClient subscriber = await RespClient.OpenAsync(node.EndPoint);
+        await using var nodes = new ServerGroup();
+        await nodes.StartWithoutClusterPort(0).IsReadyAsync();
+        var node = IPEndPoint.Parse(nodes.Api(0));
+        using RespClient own = await RespClient.OpenAsync(node), idle = await RespClient.OpenAsync(node);
+        using RespClient subscriber = await RespClient.OpenAsync(node);
         await own.AskLinesAsync("ACL SETUSER a on >p &c? +@all", "AUTH a p");
         await idle.AskLineAsync("AUTH a p");
-        await subscriber.AskLinesAsync("AUTH a p", "SUBSCRIBE c1");
+        await subscriber.AskLinesAsync("AUTH a p", "PSUBSCRIBE c?");
 
-        Assert.Equal(["OK", ":1"], await own.AskLinesAsync("ACL SETUSER a resetchannels &c1", "PUBLISH c1 m"));
+        Assert.Equal(["OK", ":1"], await own.AskLinesAsync("ACL SETUSER a resetchannels &c? &d", "PUBLISH c1 m"));
         await own.AskLineAsync("ACL SETUSER a resetchannels &c2");
         Assert.True(await subscriber.SkipUntilClosedAsync());
         Assert.Equal(["PONG", ":1"], [await idle.AskLineAsync("PING"), await own.AskLineAsync("ACL DELUSER a")]);
