@@ -11,13 +11,22 @@ namespace Gache.Primitives.Pipes;
 /// </remarks>
 public sealed class TlsPipe : IDuplexPipe, IDisposable
 {
+    private readonly CancellationTokenSource ended = new();
     private readonly SslStream tls;
+    private readonly TlsRecords records;
+    private readonly TlsInput input;
 
-    private TlsPipe(SslStream tls, TlsRecords records, IDuplexPipe connection) =>
-        (this.tls, Input, Output) = (tls, new TlsInput(connection.Input, records, tls), new TlsOutput(connection.Output, tls));
+    private TlsPipe(SslStream tls, TlsRecords records, IDuplexPipe connection)
+    {
+        (this.tls, this.records, Ended) = (tls, records, ended.Token);
+        (input, Output) = (new TlsInput(connection.Input, records, tls, ended), new TlsOutput(connection.Output, tls));
+    }
+
+    /// <summary>Cancelled when the end of the client's bytes has been read: its close_notify, a broken record, or the end of TCP.</summary>
+    public CancellationToken Ended { get; }
 
     /// <inheritdoc/>
-    public PipeReader Input { get; }
+    public PipeReader Input => input;
 
     /// <inheritdoc/>
     public PipeWriter Output { get; }
@@ -48,6 +57,33 @@ public sealed class TlsPipe : IDuplexPipe, IDisposable
         }
     }
 
+    /// <summary>Reads ahead from now on, so that <see cref="Ended"/> is cancelled while a request waits. Any thread may call it.</summary>
+    /// <remarks>Some clients send close_notify, and keep TCP open until they get an answer. Only decryption shows that they left.</remarks>
+    public void WatchForEnd() => input.WatchForEnd();
+
+    /// <summary>Stops reading ahead, and writes the last bytes and close_notify. They leave with the connection's next flush.</summary>
+    /// <remarks>Call it before the connection's own pipes are used again. A second call does nothing.</remarks>
+    public async Task CloseAsync()
+    {
+        if (records.IsClosing) return;
+        records.IsClosing = true;
+        await input.StopAsync().ConfigureAwait(false);
+        await Output.CompleteAsync().ConfigureAwait(false);
+        try
+        {
+            await tls.ShutdownAsync().ConfigureAwait(false);
+        }
+        catch (Exception e) when (e is IOException or AuthenticationException or InvalidOperationException)
+        {
+            // TLS has failed before, so the client cannot get a record any more.
+        }
+    }
+
     /// <summary>Frees the memory of TLS.</summary>
-    public void Dispose() => tls.Dispose();
+    public void Dispose()
+    {
+        _ = input.StopAsync();
+        tls.Dispose();
+        ended.Dispose();
+    }
 }

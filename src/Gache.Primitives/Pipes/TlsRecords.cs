@@ -21,6 +21,9 @@ internal sealed class TlsRecords(IDuplexPipe connection, PipeScheduler handshake
     private int decryptingThread;
     private int unreadBytes; // of the handshake's present record
 
+    /// <summary>True once the last record is being written. Nobody waits until the client has read it.</summary>
+    public bool IsClosing { get; set; }
+
     /// <summary>Returns the length of the first record, or 0 if it is not complete.</summary>
     /// <exception cref="IOException">The record is too long.</exception>
     public static int LengthOfFirst(in ReadOnlySequence<byte> bytes)
@@ -107,8 +110,11 @@ internal sealed class TlsRecords(IDuplexPipe connection, PipeScheduler handshake
     }
 
     /// <inheritdoc/>
-    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default) =>
-        await connection.Output.WriteAsync(buffer, cancellationToken).ConfigureAwait(false);
+    public override async ValueTask WriteAsync(ReadOnlyMemory<byte> buffer, CancellationToken cancellationToken = default)
+    {
+        if (IsClosing) Write(buffer.Span);
+        else await connection.Output.WriteAsync(buffer, cancellationToken).ConfigureAwait(false);
+    }
 
     /// <summary>Ends a read as a socket's timeout would, which leaves <see cref="SslStream"/> intact. No bytes would end it.</summary>
     private sealed class NoRecordException : IOException;

@@ -2,6 +2,7 @@ using Gache.Node.Sessions;
 using Gache.Server.Hosting;
 using Gache.Store.Settings;
 using Microsoft.AspNetCore.Connections;
+using Microsoft.AspNetCore.Connections.Features;
 
 namespace Gache.Server.Resp;
 
@@ -39,6 +40,6 @@ internal sealed class IdleClients : IDisposable
         long latest = server.NowMilliseconds - (seconds * 1_000);
         foreach ((_, RedisSession session) in server.Sessions) (session.Connection as RedisConnection)?.CloseIfIdleSince(latest);
         foreach ((ConnectionContext connection, long since) in connections.SilentSince)
-            if (since < latest) connection.Abort();
+            if (since < latest) connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
     }
 }

@@ -10,6 +10,7 @@ using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Sessions;
 using Gache.Primitives;
+using Gache.Primitives.Pipes;
 using Gache.Replication;
 using Gache.Server.Hosting;
 using Gache.Server.Hosting.Clients;
@@ -124,14 +125,22 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     public bool IsGone => dropped is not null || socket is { Connected: false };
 
     /// <inheritdoc/>
+    /// <remarks>Only commands that wait ask for it. So other connections need not decrypt ahead of their commands.</remarks>
     public CancellationToken RequestAborted
     {
-        get => connection.ConnectionClosed;
+        get
+        {
+            Tls?.WatchForEnd();
+            return connection.ConnectionClosed;
+        }
+
         set => throw new NotSupportedException();
     }
 
     /// <inheritdoc/>
     public CancellationToken Stopping { get; private set; }
+
+    private TlsPipe? Tls => connection.Transport as TlsPipe;
 
     private bool GetsMessages => session.Subscriber is { Count: > 0 } || session.Tracking is not null;
 
@@ -228,6 +237,12 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <summary>Waits until the last replies have left, or until the client is disconnected because it reads nothing.</summary>
     public async Task FinishSendingAsync()
     {
+        if (Tls is { } tls)
+        {
+            await tls.CloseAsync().ConfigureAwait(false);
+            _ = output.FlushAsync().AsTask(); // the wait below has a limit
+        }
+
         Task sending = LoopConnection.FinishSendingAsync(connection);
         if (!sending.IsCompleted) BeginWaitForClient();
         await sending.ConfigureAwait(false);

@@ -66,15 +66,18 @@ internal static class ApiTls
         connection.Features.Set<ITlsConnectionFeature>(new TlsConnectionFeature()); // requests get the scheme https
         using CancellationTokenRegistration dropping =
             owner is null ? default : security.Keys!.WhenDropped(owner.Pair).Register(connection.Abort);
-        (IDuplexPipe encrypted, connection.Transport) = (connection.Transport, pipe);
+        connection.Features.Set(pipe);
+        (IDuplexPipe encrypted, CancellationToken tcpEnded) = (connection.Transport, connection.ConnectionClosed);
+        using var inputEnded = CancellationTokenSource.CreateLinkedTokenSource(tcpEnded, pipe.Ended); // close_notify counts as FIN
+        (connection.Transport, connection.ConnectionClosed) = (pipe, inputEnded.Token);
         try
         {
             await next(connection).ConfigureAwait(false);
-            await pipe.Output.CompleteAsync().ConfigureAwait(false);
+            await pipe.CloseAsync().ConfigureAwait(false);
         }
         finally
         {
-            connection.Transport = encrypted;
+            (connection.Transport, connection.ConnectionClosed) = (encrypted, tcpEnded);
         }
     }
 

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Runtime.CompilerServices;
 using System.Threading.Tasks.Sources;
+using Gache.Primitives.Pipes;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 
@@ -42,6 +43,7 @@ internal sealed class HalfClose(CancellationTokenSource closed, CancellationToke
     /// </summary>
     public static void EndsRequest(HttpContext context)
     {
+        context.Features.Get<TlsPipe>()?.WatchForEnd();
         if (context.Features.Get<HalfClose>() is { } connection) context.Response.RegisterForDispose(connection.CloseWithInput());
     }
 
