@@ -22,6 +22,9 @@ internal sealed class ItemLine(byte[] key, byte[] question)
     /// <summary>The number of commands that were woken, and have not tried yet.</summary>
     public int Turns { get; set; }
 
+    /// <summary>The number of woken commands that have never tried, since one last did, or since the key had no items.</summary>
+    public int MissedTurns { get; set; }
+
     /// <summary>The arrivals of the woken commands whose tries have not begun, in the order in which they must begin.</summary>
     public LinkedList<long> Awaited => field ??= [];
 

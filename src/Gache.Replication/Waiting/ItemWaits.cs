@@ -83,6 +83,7 @@ public sealed class ItemWaits
     internal bool TryBegin(long arrival)
     {
         if (!turns.TryGetValue(arrival, out LinkedListNode<Turn>? turn)) return true;
+        turn.Value.HasTried = true;
         if (Array.Exists(turn.Value.Places, static place => place.Previous is not null)) return false;
         turn.Value.LeavePlaces();
         return true;
@@ -172,7 +173,11 @@ public sealed class ItemWaits
         }
 
         ItemWaitEnd end = line.Turns + line.Count > available ? ItemWaitEnd.WokenAheadOfOthers : ItemWaitEnd.Woken;
-        while (line.Turns < available && line.Count > 0)
+
+        // A dead machine may have very many workers in the line. Each missed turn lets one more command be woken for the same items.
+        // So their number doubles with each round, and the first living worker is reached after few rounds.
+        if (available == 0) line.MissedTurns = 0;
+        while (line.Turns - line.MissedTurns < available && line.Count > 0)
         {
             ItemWait next = line.FindFirst().Wait;
             End(next, end);
@@ -196,6 +201,7 @@ public sealed class ItemWaits
         foreach (ItemLine line in turn.Value.Lines)
         {
             line.Turns--;
+            line.MissedTurns = turn.Value.HasTried ? 0 : line.MissedTurns + 1;
             lines.Check(line);
         }
     }
@@ -225,6 +231,9 @@ public sealed class ItemWaits
     /// <summary>The time in which a woken command may try before another one is woken for its item.</summary>
     private sealed record Turn(long Arrival, ItemLine[] Lines, LinkedListNode<long>[] Places, long EndTick)
     {
+        /// <summary>True once the command's try has reached the leader.</summary>
+        public bool HasTried { get; set; }
+
         /// <summary>Lets the tries of later commands begin.</summary>
         public void LeavePlaces()
         {

@@ -188,6 +188,20 @@ public sealed class CollectionTests
     }
 
     [Fact]
+    public void A_job_passes_a_thousand_silent_waits_in_a_second_and_the_next_job_wakes_only_one_wait()
+    {
+        using var room = Room.OfVoters(1);
+        Task<ItemWaitEnd>[] waits = [.. Enumerable.Range(1, 2_500).Select(arrival => Wait(room, arrival))];
+        Push(room, 1);
+        room.Answered(waits[1_000], withinTicks: 100);
+        Assert.Equal(1, room.Answered(TryAsync(room, arrival: 1_001), withinTicks: 11));
+        room.Tick(20);
+        int woken = waits.Count(static wait => wait.IsCompleted);
+        Push(room, 1);
+        Assert.Equal(woken + 1, waits.Count(static wait => wait.IsCompleted));
+    }
+
+    [Fact]
     public void A_wait_that_was_given_up_takes_no_turn_and_the_others_end_with_the_leadership()
     {
         using var room = Room.OfVoters(3);
