@@ -58,7 +58,11 @@ internal sealed partial class ChannelHub
         messageBytes = memory.Part(MaxBytes);
         queues = new MessageQueues(messageBytes, router.Time);
         ofSlots = new SlotSubscriptions(router, EndMoved);
+        Pending = new PendingSubscriptions(router.Time);
     }
+
+    /// <summary>The subscriptions that later commands must wait for.</summary>
+    public PendingSubscriptions Pending { get; }
 
     /// <summary>True if all messages come from <see cref="Publish"/>. Such a hub needs no shard, and no other node knows of it.</summary>
     public bool IsLocal => reports is null;

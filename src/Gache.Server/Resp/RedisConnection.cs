@@ -204,6 +204,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // other clients need this thread
                     }
 
+                    await server.Channels.Pending.Before(session).ConfigureAwait(false);
                     for (session.Next = session.Monitored = 0; session.Next < calls.Count && !session.IsEnding;)
                     {
                         if (server.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);

@@ -5,6 +5,7 @@ using Gache.Node.Channels;
 using Gache.Node.Commands;
 using Gache.Node.Sessions;
 using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Server.Resp;
 
@@ -65,6 +66,7 @@ internal static class SubscribeCommands
 
         bool needsStart = topics.Any(topic => session.Subscriber?.Subscriptions.ContainsKey(topic) is not true);
         int before = session.Subscriber?.Count ?? 0;
+        using IDisposable? pending = needsStart ? HoldPublishers(session, topics) : null;
         using (SubscriptionStart? start = needsStart ? await FindStartAsync(session, topics).ConfigureAwait(false) : null)
         {
             if (!subscribes)
@@ -82,6 +84,12 @@ internal static class SubscribeCommands
 
         // Without a start the commands can only have ended subscriptions.
         if (needsStart || session.Subscriber?.Count < before) await session.Server.Channels.ReportAsync().ConfigureAwait(false);
+    }
+
+    private static IDisposable HoldPublishers(RedisSession session, byte[][] topics)
+    {
+        ChannelHub hub = session.Server.Channels;
+        return hub.Pending.Begin(getsEvents: hub.Events.AreOn() && topics.Any(KeyspaceEvents.MayReach));
     }
 
     /// <summary>Executes the next command, unless it needs a wait of its own or gets an error. Then it runs as a first one.</summary>

@@ -85,11 +85,56 @@ public sealed class SubscriptionPipelineTests
         Assert.Contains("cmdstat_unsubscribe:calls=3,", await client.AskLineAsync("INFO commandstats"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("PUBLISH c m")]
+    [InlineData("EVAL return(redis.call('PUBLISH','c','m')) 0")]
+    [InlineData("MULTI", "PUBLISH c m", "EXEC")]
+    public async Task A_publisher_waits_for_a_subscription_that_its_node_has_read_before(params string[] lines)
+    {
+        await using Nodes nodes = await Nodes.StartAsync(new HeldTime());
+        var reports = new TaskCompletionSource();
+        nodes.ReportsWaitFor = reports.Task;
+        using var piped = new PipedServer(nodes.Follower);
+        await using PipedClient subscriber = piped.Connect(), publisher = piped.Connect(), other = piped.Connect();
+        foreach (string queued in lines[..^1])
+        {
+            await publisher.SendAsync(RespClient.Encode(queued.Split(' ')));
+            await publisher.ReadLineAsync();
+        }
+
+        await subscriber.SendAsync(RespClient.Encode("SUBSCRIBE", "c"));
+        await publisher.SendAsync(RespClient.Encode(lines[^1].Split(' ')));
+        await other.SendAsync(RespClient.Encode("INCR", "n"));
+        Assert.Equal(":1", await other.ReadLineAsync()); // it cannot publish, so it does not wait
+        reports.SetResult();
+
+        if (lines.Length > 1) Assert.Equal("*1", await publisher.ReadLineAsync());
+        Assert.Equal(":1", await publisher.ReadLineAsync());
+        for (string line = ""; line != "m";) line = await subscriber.ReadLineAsync();
+    }
+
+    [Fact]
+    public async Task A_subscription_that_does_not_end_holds_publishers_only_for_a_moment()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient publisher = await RespClient.OpenAsync(node.EndPoint);
+        using IDisposable stuck = node.Host.Parts.Channels.Pending.Begin(getsEvents: true);
+        Assert.Equal([":0", "OK"], await publisher.AskLinesAsync("PUBLISH c m", "SET k v"));
+    }
+
+    /// <summary>The system's clock, except that a publisher's wait and a report have no time limit.</summary>
+    private sealed class HeldTime : TimeProvider
+    {
+        public override ITimer CreateTimer(TimerCallback callback, object? state, TimeSpan dueTime, TimeSpan period) =>
+            base.CreateTimer(callback, state, dueTime.TotalMilliseconds is 20 or 1_000 ? Timeout.InfiniteTimeSpan : dueTime, period);
+    }
+
     /// <summary>A leader, and a follower that reads the leader's history and reports its subscribers there.</summary>
     private sealed class Nodes : ICalls, IAsyncDisposable
     {
         private readonly LoneWatches watches;
         private readonly RemoteSubscribers counts;
+        private readonly LeaderCalls commands;
         private int rounds;
 
         private Nodes(RealShard shard, TestNode leader, TestNode follower)
@@ -97,7 +142,7 @@ public sealed class SubscriptionPipelineTests
             (Leader, Follower) = (leader, follower);
             watches = new LoneWatches(shard.Node, this, watchBytes: 1 << 20, SystemThreads.Instance);
             counts = new RemoteSubscribers(TestNode.LoneRouter, leader.Host.Parts.Commands.Subscribers, new ByteBudget(long.MaxValue));
-            LeaderCalls.Follow(follower, leader.Served);
+            commands = LeaderCalls.Follow(follower, leader.Served, leaderParts: leader.Host.Parts.Commands);
             ReplicaStatus status = follower.Shard.Status;
             follower.Host.Parts.Router.Attach(null, this, () => status);
             follower.Host.Parts.Watch(() =>
@@ -114,15 +159,26 @@ public sealed class SubscriptionPipelineTests
         /// <summary>How often the follower has asked for the leader's revision, or has reported changes.</summary>
         public int Rounds => Volatile.Read(ref rounds);
 
-        public static async Task<Nodes> StartAsync()
+        /// <summary>The follower's reports reach the leader only after this task.</summary>
+        public Task ReportsWaitFor { get; set; } = Task.CompletedTask;
+
+        public static async Task<Nodes> StartAsync(TimeProvider? time = null)
         {
             RealShard shard = await RealShard.StartAsync();
-            return new Nodes(shard, await TestNode.StartAsync(RealShard.WithLongTimeout(null), real: shard), await TestNode.StartAsync());
+            TestNode follower = await TestNode.StartAsync(settings => settings with { Time = time ?? settings.Time });
+            return new Nodes(shard, await TestNode.StartAsync(RealShard.WithLongTimeout(null), real: shard), follower);
         }
 
         public void Call(
             string address, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body, TimeSpan timeout, Action<CallResult> done)
         {
+            if (kind == CallKind.Subscribers) _ = ReportAsync(kind, body, done);
+            else commands.Call(address, expectedReceiver, kind, body, timeout, done);
+        }
+
+        private async Task ReportAsync(CallKind kind, ReadOnlyMemory<byte> body, Action<CallResult> done)
+        {
+            await ReportsWaitFor;
             if (SubscriberReport.Read(body.Span) is { Topics.Count: > 0 }) Interlocked.Increment(ref rounds);
             counts.Handle(default, kind, body, answer => done(new CallResult(CallOutcome.Answered, answer, "")), CancellationToken.None);
         }
