@@ -27,6 +27,15 @@ public sealed class RenamedCommands
         return null;
     }
 
+    /// <summary>Returns the name under which clients can send a command; null if it has no other than its real one.</summary>
+    public byte[]? SentNameOf(ReadOnlySpan<byte> real)
+    {
+        for (int i = names.Count - 1; i >= 0; i--)
+            if (Ascii.EqualsIgnoreCase(real, names[i].Real)) return names[i].Sent;
+
+        return null;
+    }
+
     /// <summary>Returns a command under its real name.</summary>
     public RespArgs Translate(in RespArgs args)
     {

@@ -44,6 +44,9 @@ internal sealed record RedisCommand : CommandRow
     /// <summary>Answers the command later. Without <see cref="Answer"/> it cannot be part of a transaction.</summary>
     public AnswerLater? Later { get; init; }
 
+    /// <summary>True if a transaction may have the command all the same. The leader then runs it as a script's command.</summary>
+    public bool IsScriptInTransaction { get; init; }
+
     /// <summary>For a command with both kinds of answers: returns true if these arguments need <see cref="Later"/>.</summary>
     public Func<RespArgs, bool>? WaitsIf { get; init; }
 

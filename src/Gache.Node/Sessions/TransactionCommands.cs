@@ -124,7 +124,7 @@ internal static class TransactionCommands
             return;
         }
 
-        Invocation[] onKeys = [.. queue.Calls.Where(IsForShard)];
+        Invocation[] onKeys = [.. queue.Calls.Where(IsForShard).Select(call => CommandQueue.AtShard(call, session.Host.Settings.Renamed))];
         var result = new ShardResult(ShardResultKind.Replied, Value: "*0\r\n"u8.ToArray());
         CommandOperation? operation = null;
         if (session.Watch.Count == 0) ShowToMonitors(session, queue); // before the commands of their scripts
@@ -155,7 +155,7 @@ internal static class TransactionCommands
     {
         if (!session.Host.Monitor.IsOn) return;
         foreach (Invocation one in queue.Calls)
-            if (one.Row.Run is not null) session.ShowToMonitors((RedisCommand)one.Row, one.Args, one.Database);
+            if (one.Row.Run is not null || IsForShard(one)) session.ShowToMonitors((RedisCommand)one.Row, one.Args, one.Database);
     }
 
     /// <summary>Checks the rights again, because they may have ended since the commands were queued.</summary>
@@ -204,7 +204,7 @@ internal static class TransactionCommands
         }
     }
 
-    private static bool IsForShard(Invocation call) => call.Row.Run is not null && call.Script?.Error is null;
+    private static bool IsForShard(Invocation call) => call.Script is { } script ? script.Error is null : call.Row.Run is not null;
 }
 
 /// <summary>The commands of a transaction that was not carried out yet.</summary>
@@ -218,6 +218,10 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
 
     private const int CommandBytes = 72; // what a command takes beside its own bytes
     private const int ArgumentBytes = 8;
+
+    private static readonly CommandRow ReadingScript = CommandTable.Find("EVAL_RO"u8)!;
+    private static readonly ReadOnlyMemory<byte>[] ScriptOfOneCommand =
+        ["EVAL_RO"u8.ToArray(), "return redis.pcall(unpack(ARGV))"u8.ToArray(), "0"u8.ToArray()];
 
     private readonly List<Invocation> calls = [];
     private readonly BudgetShare share = new(budget);
@@ -238,11 +242,15 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
     /// <summary>True if a command was refused, so that none is executed.</summary>
     public bool IsBroken { get; set; }
 
+    /// <summary>Returns a queued command as its shard gets it. At a leader of any version, only a script can list keys.</summary>
+    public static Invocation AtShard(in Invocation call, RenamedCommands? renamed) =>
+        ((RedisCommand)call.Row).IsScriptInTransaction ? AsScript(call, renamed) : call;
+
     /// <summary>Adds a copy of a command, and confirms that. Returns the error if it cannot; else null.</summary>
     public RespError? Add(in Invocation invocation, RespWriter reply)
     {
         (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
-        if (command.IsForAll || (command.Run is null && command.Answer is null))
+        if (command.IsForAll || command is { Run: null, Answer: null, IsScriptInTransaction: false })
             return new(ErrorKind.Unsupported, $"ERR {command.Name} can be no part of a transaction here");
 
         Bytes += args.Length;
@@ -259,7 +267,7 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
 
         calls.Add(invocation with { Args = args.Keep() });
         if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
-        Needs |= command.NeedsWith(args);
+        Needs |= command.IsScriptInTransaction ? Rights.Read : command.NeedsWith(args);
         reply.Status("QUEUED"u8);
         return null;
     }
@@ -272,12 +280,13 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
         Dictionary<ReadOnlyMemory<byte>, Script>? libraries = null; // by the names of their functions
         for (int i = 0; i < calls.Count; i++)
         {
-            if (calls[i].Row.Script == ScriptArgument.None) continue;
+            Invocation call = AtShard(calls[i], session.Host.Settings.Renamed);
+            if (call.Row.Script == ScriptArgument.None) continue;
             if (!hasLeftSocket) await session.Host.Router.Yield(); // many texts take long together
             hasLeftSocket = true;
-            bool isFunction = calls[i].Row.Script == ScriptArgument.Function;
+            bool isFunction = call.Row.Script == ScriptArgument.Function;
             Script script = (isFunction ? libraries?.GetValueOrDefault(calls[i].Args[1]) : null)
-                ?? await ScriptLookup.FindAsync(session, calls[i]).ConfigureAwait(false);
+                ?? await ScriptLookup.FindAsync(session, call).ConfigureAwait(false);
             if (isFunction) (libraries ??= new(ByteKeys.Instance))[calls[i].Args[1]] = script;
             if (script.Error is { IsTemporary: true } error) return error;
             calls[i] = calls[i] with { Script = script };
@@ -288,4 +297,11 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
 
     /// <inheritdoc/>
     public void Dispose() => share.Dispose();
+
+    private static Invocation AsScript(Invocation call, RenamedCommands? renamed)
+    {
+        ReadOnlyMemory<byte> name = renamed?.SentNameOf(call.Args.Span(0)) ?? call.Args[0]; // a script must use the client's name
+        IEnumerable<ReadOnlyMemory<byte>> arguments = Enumerable.Range(1, call.Args.Count - 1).Select(i => call.Args[i]);
+        return call with { Row = ReadingScript, Args = RespArgs.Of([.. ScriptOfOneCommand, name, .. arguments]) };
+    }
 }

@@ -27,7 +27,10 @@ internal static class ScanCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("SCAN", "cursor [MATCH pattern] [COUNT keys] [TYPE type]", -2, "lists keys, page by page", ScanAsync),
+        Of("SCAN", "cursor [MATCH pattern] [COUNT keys] [TYPE type]", -2, "lists keys, page by page", ScanAsync) with
+        {
+            IsScriptInTransaction = false, // the cursors of a script mean something else
+        },
         Of("KEYS", "pattern", 2, "lists all keys that match", ListAsync, Dangerous) with { RunsInParts = true },
         Of("RANDOMKEY", "", 1, "returns some key", ChooseAsync),
         Of("DBSIZE", "", 1, "counts the keys", CountAsync, Fast) with { NeedsInManual = "`--observe` or `--read ''`" },
@@ -39,7 +42,10 @@ internal static class ScanCommands
 
     private static RedisCommand Of(
         string name, string syntax, int arity, string summary, AnswerLater answer, CommandTraits traits = default) =>
-        new(name, CommandGroup.Keys, syntax, arity, summary) { Later = answer, Traits = traits, NeedsInManual = "`--read`" };
+        new(name, CommandGroup.Keys, syntax, arity, summary)
+        {
+            Later = answer, Traits = traits, NeedsInManual = "`--read`", IsScriptInTransaction = true,
+        };
 
     private static async Task ScanAsync(RedisSession session, RespArgs args, RespWriter reply)
     {

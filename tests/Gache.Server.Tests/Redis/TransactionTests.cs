@@ -17,6 +17,51 @@ public sealed class TransactionTests
             await client.AskLinesAsync("WATCH a", "MULTI", "SET a 1", "EXEC x", "SET a 2 NX", "MULTI", "EXEC"));
     }
 
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    public async Task A_transaction_lists_and_counts_keys_at_its_place_among_the_commands(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        string[] replies = await client.AskLinesAsync(
+            "MULTI", "dbsize", "RANDOMKEY", "SET a 1", "RANDOMKEY", "PING", "SET b 1", "KEYS a*", "DBSIZE", "SELECT 1", "KEYS *", "EXEC");
+        Assert.Equal("[:0 nil OK \"a\" PONG OK [\"a\"] :2 OK []]", replies[^1]);
+        Assert.Equal("[:2]", (await client.AskLinesAsync("SELECT 0", "MULTI", "DBSIZE", "EXEC"))[^1]);
+        Assert.StartsWith("-ERR SCAN can be no part", (await client.AskLinesAsync("MULTI", "SCAN 0"))[^1], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_transaction_lists_keys_with_a_renamed_command()
+    {
+        var renamed = new Commands.RenamedCommands();
+        renamed.Rename("KEYS", "names");
+        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { Renamed = renamed });
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal("[OK [\"a\"]]", (await client.AskLinesAsync("MULTI", "SET a 1", "NAMES *", "EXEC"))[^1]);
+    }
+
+    [Fact]
+    public async Task A_transaction_that_would_list_the_keys_of_another_shard_has_no_effect()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards);
+        using RespClient client = await node.ConnectAsync();
+        Assert.Equal("[OK [\"{a}1\"]]", (await client.AskLinesAsync("MULTI", "SET {a}1 1", "KEYS {a}*", "EXEC"))[^1]);
+        Assert.StartsWith("-CROSSSLOT", (await client.AskLinesAsync("MULTI", "SET b 1", "KEYS *", "EXEC"))[^1], StringComparison.Ordinal);
+        Assert.Equal("nil", await client.AskLineAsync("GET b"));
+    }
+
+    [Fact]
+    public async Task A_transaction_lists_only_the_keys_of_its_user_who_needs_no_right_to_scripts()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        string[] replies = await client.AskLinesAsync(
+            "MSET a 1 b 1", "ACL SETUSER ann on >secret ~a* +@all -@scripting -dbsize", "AUTH ann secret", "MULTI", "KEYS *", "EXEC");
+        Assert.Equal(["OK", "OK", "OK", "OK", "QUEUED", "[[\"a\"]]"], replies);
+        Assert.StartsWith("-NOPERM", (await client.AskLinesAsync("MULTI", "DBSIZE"))[^1], StringComparison.Ordinal);
+    }
+
     private static readonly Way[] Ways = [Way.Leader, Way.Follower, Way.OldLeader, Way.TwoShards];
 
     [Theory]
