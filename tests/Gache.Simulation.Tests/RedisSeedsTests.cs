@@ -23,7 +23,6 @@ public class RedisSeedsTests
         reports.HaveEach(
             2, RedisCounts.Tallies, RedisCounts.Conflicts, RedisCounts.SumsAcrossSlots, RedisCounts.Orders, RedisCounts.Expiries,
             RedisCounts.Scripts, RedisCounts.Flushes, RedisCounts.Jobs, RedisCounts.Wakings, RedisCounts.Unknown);
-        Assert.True(reports.Total(RedisCounts.SkippedTries) > 0, "no worker has met a busy queue");
     }
 
     [Fact]

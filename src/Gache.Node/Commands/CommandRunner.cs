@@ -39,7 +39,7 @@ internal sealed class CommandRunner
         batch = new BatchRun(RunAtLeaderAsync, router, followsLeader: true);
         computed = new ComputedRun(router, timeout, this);
         shared = new SharedRequests(router, timeout);
-        Blocking = new BlockingRun(this, router, parts);
+        Blocking = new BlockedCalls(this, router, parts);
     }
 
     /// <summary>Finds and calls the leaders.</summary>
@@ -51,8 +51,8 @@ internal sealed class CommandRunner
     /// <summary>How much longer than others a long request may take. It also limits the wait for a shard that such a one stops.</summary>
     public TimeSpan LongTimeout => parts.Limits?.LongTimeout ?? CommandLimits.TimeoutFor(TimeSpan.Zero);
 
-    /// <summary>Runs commands that wait for items.</summary>
-    public BlockingRun Blocking { get; }
+    /// <summary>Runs the tries and waits of blocked commands.</summary>
+    public BlockedCalls Blocking { get; }
 
     /// <summary>Executes the open operations of one connection in their order (P14).</summary>
     /// <param name="own">This node's shard.</param>

@@ -1,13 +1,15 @@
-using System.IO.Hashing;
 using Gache.Commands;
 using Gache.Node.Batches;
 using Gache.Node.Commands;
+using Gache.Node.Commands.Blocked;
 using Gache.Node.Problems;
+using Gache.Node.Requests;
+using Gache.Node.Tracking;
 
 namespace Gache.Node.Sessions;
 
 /// <summary>A connection while its command waits for items or replicas.</summary>
-internal sealed class BlockedClient : IDisposable
+internal sealed class BlockedClient(Router router) : IDisposable
 {
     /// <summary>The reply after <c>CLIENT UNBLOCK id ERROR</c>.</summary>
     public const string Unblocked = "UNBLOCKED client unblocked via CLIENT UNBLOCK";
@@ -16,6 +18,16 @@ internal sealed class BlockedClient : IDisposable
     private readonly Lock gate = new();
     private bool hasEnded;
     private bool wantsError;
+    private volatile bool isUnblocked;
+
+    /// <summary>True as soon as <see cref="TryUnblock"/> has succeeded.</summary>
+    public bool IsUnblocked => isUnblocked;
+
+    /// <summary>Cancelled a moment after that.</summary>
+    public CancellationToken Unblocking => unblocked.Token;
+
+    /// <summary>The command that waits for items; null if the client waits for replicas.</summary>
+    public BlockedCommand? Command { get; private set; }
 
     /// <summary>Runs a blocking command. Its operation is done afterwards.</summary>
     /// <param name="session">The connection.</param>
@@ -29,20 +41,19 @@ internal sealed class BlockedClient : IDisposable
         if (connection.Stopping.IsCancellationRequested) session.IsEnding = true; // the worker's other connections are closing
         if (session.IsEnding) return;
         session.Deadline.Start(); // it is not armed, but limits the wait for a stopped shard
-        using var client = new BlockedClient();
+        using var client = new BlockedClient(session.Host.Router);
         CancellationToken gone = connection.RequestAborted;
+        ClientTracking? tracking = session.IsTracking ? session.Tracking : null;
         using CancellationTokenRegistration stopping = connection.Stopping.Register(() => client.TryUnblock(withError: false));
         if (session.Host.Shard is { } own)
         {
-            Action<bool>? setTrying = session.IsTracking ? session.Tracking!.HoldKeys : null;
-            setTrying?.Invoke(true);
-            ulong command = HashOf(operation.Command);
-            Task<bool> blocked = session.Host.Runner.Blocking.RunAsync(
-                own, operation, timeout, BeginWaiting, client.unblocked.Token, gone, connection.IsAway, setTrying,
-                queuesFirst: command == session.QueuedCommand);
-            await connection.ReceiveUntilAsync(blocked).ConfigureAwait(false);
-            session.QueuedCommand = await blocked.ConfigureAwait(false) ? command : null;
-            setTrying?.Invoke(false);
+            client.Command = new BlockedCommand(session.Host.Runner.Blocking, own, operation, timeout, client)
+            {
+                Gone = gone, IsAway = connection.IsAway, Entered = Enter,
+            };
+            tracking?.HoldKeys(true);
+            await connection.ReceiveUntilAsync(client.Command.RunAsync()).ConfigureAwait(false);
+            tracking?.HoldKeys(false);
         }
 
         session.Blocked = null;
@@ -54,7 +65,11 @@ internal sealed class BlockedClient : IDisposable
         session.IsEnding |= gone.IsCancellationRequested && (isEmpty || operation.Error is not null);
         session.IsEnding |= isEmpty && connection.Stopping.IsCancellationRequested;
 
-        void BeginWaiting() => session.Blocked = client;
+        void Enter(BlockedState state)
+        {
+            if (state is BlockedState.InLine or BlockedState.Waiting) session.Blocked = client;
+            if (state is BlockedState.Waiting or BlockedState.NextTry) tracking?.HoldKeys(state == BlockedState.NextTry);
+        }
     }
 
     /// <summary>Blocks a client for a wait that changes nothing. Returns null if it was unblocked with an error.</summary>
@@ -66,10 +81,10 @@ internal sealed class BlockedClient : IDisposable
     {
         IClientConnection connection = session.Connection;
         TimeSpan limit = timeout is 0 or > int.MaxValue ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(timeout);
-        using var client = new BlockedClient();
+        using var client = new BlockedClient(session.Host.Router);
         using var timer = new CancellationTokenSource(limit, session.Host.Router.Time);
         using var until = CancellationTokenSource.CreateLinkedTokenSource(
-            timer.Token, client.unblocked.Token, connection.RequestAborted, connection.Stopping);
+            timer.Token, client.Unblocking, connection.RequestAborted, connection.Stopping);
         Task<T> waiting = wait(until.Token);
         if (waiting.IsCompleted) return await waiting.ConfigureAwait(false);
         session.Blocked = client;
@@ -96,24 +111,27 @@ internal sealed class BlockedClient : IDisposable
         lock (gate)
         {
             if (hasEnded) return false;
-            (hasEnded, wantsError) = (true, withError);
-            _ = unblocked.CancelAsync();
-            return true;
+            (hasEnded, wantsError, isUnblocked) = (true, withError, true);
         }
+
+        _ = WakeAsync();
+        return true;
     }
 
     /// <inheritdoc/>
     public void Dispose()
     {
         End();
-        if (!unblocked.IsCancellationRequested) unblocked.Dispose(); // otherwise its callbacks may still be running
+        if (!isUnblocked) unblocked.Dispose(); // otherwise its callbacks may still be running
     }
 
-    private static ulong HashOf(in Invocation command)
+    /// <summary>The command continues in the token's callbacks, so they must not run on the thread of another client.</summary>
+    private async Task WakeAsync()
     {
-        ulong hash = (ulong)command.Database;
-        for (int i = 0; i < command.Args.Count; i++) hash = XxHash3.HashToUInt64(command.Args.Span(i), (long)hash);
-        return hash;
+        await router.Yield();
+#pragma warning disable CA1849 // The simulation cannot repeat a cancellation on the thread pool.
+        unblocked.Cancel();
+#pragma warning restore CA1849
     }
 
     /// <summary>Returns true if the client was unblocked with an error.</summary>

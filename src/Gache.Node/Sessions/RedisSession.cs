@@ -109,9 +109,6 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     /// <summary>Set while a command waits for items or replicas. Any thread may read it.</summary>
     public BlockedClient? Blocked { get; set; }
 
-    /// <summary>The hash of the last blocking command, if it was woken in a busy queue. A worker sends the same one again.</summary>
-    public ulong? QueuedCommand { get; set; }
-
     /// <summary>The options of the client's commands.</summary>
     public CallOptions Options => new(reply.IsVersion3, host.Settings.MaxValueBytes, host.Settings.MaxReplyBytes)
     {

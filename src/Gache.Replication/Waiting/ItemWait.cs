@@ -48,9 +48,6 @@ public enum ItemWaitEnd
 
     /// <summary>A key has items for the command.</summary>
     Woken = 1,
-
-    /// <summary>A key has items for the command, but too few for the commands behind it.</summary>
-    WokenAheadOfOthers = 2,
 }
 
 /// <summary>A key that a command waits for.</summary>

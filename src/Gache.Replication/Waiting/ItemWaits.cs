@@ -172,15 +172,13 @@ public sealed class ItemWaits
             return;
         }
 
-        ItemWaitEnd end = line.Turns + line.Count > available ? ItemWaitEnd.WokenAheadOfOthers : ItemWaitEnd.Woken;
-
         // A dead machine may have very many workers in the line. Each missed turn lets one more command be woken for the same items.
         // So their number doubles with each round, and the first living worker is reached after few rounds.
         if (available == 0) line.MissedTurns = 0;
         while (line.Turns - line.MissedTurns < available && line.Count > 0)
         {
             ItemWait next = line.FindFirst().Wait;
-            End(next, end);
+            End(next, ItemWaitEnd.Woken);
             EndTurn(next.Arrival); // two nodes may have chosen the same number
 
             // The command may take from any of its keys. So no later command may pass it through the line of another key.

@@ -72,19 +72,6 @@ public sealed class CollectionTests
     }
 
     [Fact]
-    public void A_woken_wait_learns_whether_others_stay_behind()
-    {
-        using var room = Room.OfVoters(1);
-        Task<ItemWaitEnd>[] waits = [Wait(room, arrival: 1), Wait(room, arrival: 2), Wait(room, arrival: 3)];
-        Push(room, 1);
-        Assert.Equal(WokenAheadOfOthers, room.Answered(waits[0]));
-        Push(room, 1); // the first item is still there, but it is due
-        Assert.Equal(WokenAheadOfOthers, room.Answered(waits[1]));
-        Push(room, 1);
-        Assert.Equal(Woken, room.Answered(waits[2]));
-    }
-
-    [Fact]
     public void A_wait_whose_caller_has_given_up_before_it_began_takes_no_turn()
     {
         using var room = Room.OfVoters(1);
@@ -210,7 +197,7 @@ public sealed class CollectionTests
         Task<ItemWaitEnd> second = Wait(room, arrival: 2), third = Wait(room, arrival: 3);
         gone.Cancel();
         Push(room, 1);
-        Assert.Equal([NotWoken, WokenAheadOfOthers], room.Answered([left, second], withinTicks: 1));
+        Assert.Equal([NotWoken, Woken], room.Answered([left, second], withinTicks: 1));
 
         Pop(room, 1);
         Seat old = room.Leader;

@@ -42,7 +42,7 @@ public sealed class FailoverBoundsTests
     [Fact]
     public async Task Blocking_commands_leave_other_clients_places_for_their_calls_to_a_silent_leader()
     {
-        const int Workers = BlockingRun.MaxTriesOfShard + 40;
+        const int Workers = BlockedCalls.MaxTriesOfShard + 40;
         using var leader = new MemoryShard();
         await using TestNode node = await TestNode.StartAsync(settings => settings with { RedisTimeout = TimeSpan.FromMinutes(5) });
         LeaderCalls calls = LeaderCalls.Follow(node, leader, answered: 0);
@@ -52,10 +52,10 @@ public sealed class FailoverBoundsTests
             // A command that finds no place in time counts as blocked. One whose first try is under way does not.
             foreach (RespClient worker in workers) await worker.SendAsync(RespClient.Encode("BLPOP", "jobs", "0"));
             using RespClient other = await RespClient.OpenAsync(node.EndPoint);
-            await Polling.UntilAsync(() => calls.Count >= BlockingRun.MaxTriesOfShard);
+            await Polling.UntilAsync(() => calls.Count >= BlockedCalls.MaxTriesOfShard);
             await Polling.UntilAsync(async () => calls.Count >= Workers
                 || (await other.AskLineAsync("INFO clients")).Contains("blocked_clients:40\r", StringComparison.Ordinal));
-            Assert.Equal(BlockingRun.MaxTriesOfShard, calls.Count);
+            Assert.Equal(BlockedCalls.MaxTriesOfShard, calls.Count);
         }
         finally
         {

@@ -88,15 +88,6 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
         if (random.Chance(RacesWithWait)) Race(queue);
         int timeout = random.Pick(Timeouts);
         RedisReply reply = await TakeAsync(connection, queue, timeout).ConfigureAwait(false);
-
-        // A worker of a busy queue sends the same command again, which then skips its first try.
-        while (connection.HasQueued && reply.IsExecuted && !isStopped)
-        {
-            redis.Count(RedisCounts.SkippedTries);
-            if (random.Chance(RacesWithWait)) Race(queue);
-            reply = await TakeAsync(connection, queue, timeout).ConfigureAwait(false);
-        }
-
         WorkAfter(reply.IsExecuted ? MostWork : MostRest, queue);
     }
 

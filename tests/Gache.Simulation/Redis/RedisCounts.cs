@@ -26,7 +26,6 @@ internal static class RedisCounts
     public const string Jobs = "jobs";
     public const string Groups = "large transactions";
     public const string Wakings = "jobs after a long wait";
-    public const string SkippedTries = "skipped first tries";
     public const string FreshReads = "reads of a rising counter";
     public const string FrozenReads = "old values from a frozen leader";
     public const string Coups = "leaders deposed with a lease";

@@ -29,9 +29,6 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     /// <summary>The process at the other end.</summary>
     public RedisPart Node => node;
 
-    /// <inheritdoc cref="SimulatedSession.HasQueued"/>
-    public bool HasQueued => session.HasQueued;
-
     /// <summary>Splits a line into a command and its arguments.</summary>
     public static Invocation Parse(string line)
     {

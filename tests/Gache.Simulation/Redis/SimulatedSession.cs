@@ -21,9 +21,6 @@ internal sealed class SimulatedSession : IClientConnection
     /// <summary>How the commands of the running pipeline have ended.</summary>
     public List<CommandOutcomeKind> Outcomes { get; } = [];
 
-    /// <summary>True if the last blocking command was woken in a busy queue.</summary>
-    public bool HasQueued => session.QueuedCommand is not null;
-
     string IClientConnection.Address => "simulated";
 
     int IClientConnection.Waits => 0;

@@ -1,0 +1,154 @@
+using Gache.Cluster.Calls;
+using Gache.Cluster.Slots;
+using Gache.Commands;
+using Gache.Node.Problems;
+using Gache.Node.Requests;
+using Gache.Primitives;
+using Gache.Replication.Node;
+using Gache.Replication.Requests;
+using Gache.Replication.Waiting;
+
+namespace Gache.Node.Commands.Blocked;
+
+/// <summary>Takes the tries and waits of a node's <see cref="BlockedCommand"/>s to their leaders, within the node's limits.</summary>
+/// <param name="runner">Runs the tries.</param>
+/// <param name="router">Finds and calls the leaders.</param>
+/// <param name="parts">Logs faults.</param>
+internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandParts parts)
+{
+    /// <summary>The most tries that are under way for one shard. All waits at a leader may end together.</summary>
+    public const int MaxTriesOfShard = 256;
+
+    /// <summary>A wait ends with a try after this time, whatever has happened to its leader.</summary>
+    public static readonly TimeSpan LongestWait = TimeSpan.FromSeconds(30);
+
+    /// <summary>The time between two tries if the command cannot wait at a leader.</summary>
+    public static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(100);
+
+    /// <summary>The commands that leaders have no memory for try this many arguments a second, all together.</summary>
+    private const int ArgumentsPerSecond = 20_000;
+
+    /// <summary>A try costs as much as this many arguments, beside its own.</summary>
+    private const int ArgumentsOfTry = 20;
+
+    /// <summary>The most that this time grows to, if many commands cannot wait.</summary>
+    private static readonly TimeSpan LongestPause = TimeSpan.FromSeconds(5);
+
+    /// <summary>A long pause looks for a new leader this often. A leader that stops refuses waits, too.</summary>
+    private static readonly TimeSpan Slice = TimeSpan.FromMilliseconds(500);
+
+    /// <summary>A wait that a leader ends later than this was not refused. That leader has resigned.</summary>
+    private static readonly TimeSpan LatestRefusal = TimeSpan.FromSeconds(1);
+
+    private static readonly Declined NoTurn =
+        new(ProblemTable.Overloaded, "too many blocking commands of this node wait for their shard; nothing was changed");
+
+    private readonly KeyedSemaphore<ShardId> tries = new(router, MaxTriesOfShard);
+    private long lastArrival;
+    private long refusedArguments; // of the commands that pause because a leader has refused their wait
+
+    /// <summary>The clock of the commands.</summary>
+    public TimeProvider Time => router.Time;
+
+    /// <summary>How long a first try may wait for its place.</summary>
+    public TimeSpan LeaderTimeout => router.LeaderTimeout;
+
+    /// <summary>Returns the date in ticks, or a little more, so that no two commands of this node have the same.</summary>
+    public long NextArrival()
+    {
+        long now = router.Time.GetUtcNow().UtcTicks, last;
+        do last = Volatile.Read(ref lastArrival);
+        while (Interlocked.CompareExchange(ref lastArrival, Math.Max(now, last + 1), last) != last);
+        return Math.Max(now, last + 1);
+    }
+
+    /// <summary>Runs a try when the node has a place for it. If none is free in time, the try ends with a temporary error.</summary>
+    /// <param name="own">This node's shard.</param>
+    /// <param name="operation">The open operation.</param>
+    /// <param name="mayGoOn">Returns false if the try must not be sent again.</param>
+    /// <param name="most">How long it may wait for a place.</param>
+    /// <param name="ends">End that wait, and keep the try from beginning after it.</param>
+    /// <param name="late">Ends the try itself.</param>
+    public async Task TryAsync(
+        IShard own, CommandOperation operation, Func<bool> mayGoOn, TimeSpan most, CancellationToken[] ends, CancellationToken late)
+    {
+        ShardId shard = router.Cluster?.Map.OwnerOf(operation.Slot).Shard ?? default;
+        bool hasPlace = await tries.EnterAsync(shard, most, ends).ConfigureAwait(false);
+        try
+        {
+            if (!hasPlace || Array.Exists(ends, static end => end.IsCancellationRequested)) operation.Fail(NoTurn);
+            else await runner.TryAsLeaderAsync(own, operation, late).ConfigureAwait(false);
+            if (!operation.IsDone) await runner.RunAsync(own, [operation], mayGoOn, late).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (hasPlace) tries.Leave(shard);
+        }
+    }
+
+    /// <summary>Waits at the leader, and returns true if the command is woken. If it cannot wait there, it only pauses.</summary>
+    public async Task<bool> WaitAsync(
+        IShard own, CommandOperation operation, CommandCall call, TimeSpan most, CallerThread? caller, CancellationToken[] ends)
+    {
+        using var timer = new CancellationTokenSource(most, router.Time);
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource([timer.Token, .. ends]);
+        long began = router.Time.GetTimestamp();
+        SlotLeader leader = router.Find(own, call.Slot);
+        ItemWaitEnd? answer = null; // of the leader
+        if (operation is { IsDone: true, Error: null } && leader.Nowhere is null)
+        {
+            answer = leader.Peer is { } peer ? await WaitAtAsync(peer, call, ended.Token).ConfigureAwait(false)
+                : own.ItemWaits is { } waits && CommandWait.Of(call, parts) is { } wait
+                    ? await waits.WaitAsync(operation.Permit, wait, ended.Token).ConfigureAwait(false)
+                    : null;
+        }
+
+        bool isWoken = answer is ItemWaitEnd.Woken;
+        TimeSpan waited = router.Time.GetElapsedTime(began);
+        bool isRefused = answer is ItemWaitEnd.NotWoken && waited < LatestRefusal;
+        if (isRefused) await BackOffAsync(own, call, leader, ended.Token).ConfigureAwait(false);
+        else if (!isWoken) await PauseAsync(Pause - waited, ended.Token).ConfigureAwait(false);
+
+        // This thread may have run the replica's step. On their socket loop, woken commands share a batch with its other writes.
+        if (!isWoken || leader.Peer is null) await router.ReturnTo(isWoken ? caller : null);
+        return isWoken;
+    }
+
+    /// <summary>Waits at a leader on another node. Returns null if that has not answered.</summary>
+    private async Task<ItemWaitEnd?> WaitAtAsync(ClusterPeer peer, CommandCall call, CancellationToken ended)
+    {
+        if (RequestWire.IsLarge(call)) return ItemWaitEnd.NotWoken;
+        ReadOnlyMemory<byte> body = RequestWire.Encode(new ForwardedCalls([call], Term: 0, Receipt: null));
+        CallResult result = await router
+            .CallAsync(peer, call.Slot, CallKind.AwaitItems, body, isRead: true, ended, LongestWait + Pause).ConfigureAwait(false);
+        return result.Outcome == CallOutcome.Answered ? WaitHandler.ReadAnswer(result.Body.Span) : null;
+    }
+
+    /// <summary>Pauses after a refused wait. If that node still leads, it lacks memory, and many tries would overload it.</summary>
+    private async Task BackOffAsync(IShard own, CommandCall call, SlotLeader refusing, CancellationToken ended)
+    {
+        long arguments = ArgumentsOfTry + call.Commands[0].Args.Count;
+        Interlocked.Add(ref refusedArguments, arguments);
+        await PauseAsync(Pause, ended).ConfigureAwait(false);
+        var share = TimeSpan.FromSeconds((double)Volatile.Read(ref refusedArguments) / ArgumentsPerSecond);
+        for (TimeSpan left = (share < LongestPause ? share : LongestPause) - Pause; left > TimeSpan.Zero && StillLeads(); left -= Slice)
+            await PauseAsync(left < Slice ? left : Slice, ended).ConfigureAwait(false);
+
+        Interlocked.Add(ref refusedArguments, -arguments);
+
+        bool StillLeads() => router.Find(own, call.Slot) is { Nowhere: null } leader && leader.Peer?.Node == refusing.Peer?.Node;
+    }
+
+    /// <summary>Pauses until the time is over or the wait ends.</summary>
+    /// <remarks>A cancelled delay would continue on the thread pool, which the simulation cannot repeat.</remarks>
+    private async Task PauseAsync(TimeSpan time, CancellationToken ended)
+    {
+        if (time <= TimeSpan.Zero || ended.IsCancellationRequested) return;
+        var over = new TaskCompletionSource();
+        using var timer = new CancellationTokenSource(TimeSpan.FromMilliseconds(Math.Ceiling(time.TotalMilliseconds)), router.Time);
+        timer.Token.UnsafeRegister(_ => over.TrySetResult(), null);
+        CancellationTokenRegistration ending = ended.UnsafeRegister(_ => over.TrySetResult(), null);
+        await over.Task.ConfigureAwait(false);
+        ending.Unregister();
+    }
+}
