@@ -213,6 +213,15 @@ public enum PlantedFault
 
     /// <summary>An answer of DNS is lost if it takes longer than a dial waits.</summary>
     LateNameAnswerDropped,
+
+    /// <summary>A blocked command does not notice that its client has left, and takes the next job.</summary>
+    LeftWorkerTakesJob,
+
+    /// <summary>The turn of a woken command never ends. If its client's machine is dead, the job wakes no other worker.</summary>
+    DeadWorkerKeepsTurn,
+
+    /// <summary>A session writes all replies of a pipeline, although its client has not read the earlier ones (breaks P10).</summary>
+    SlowReaderNotAwaited,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -17,6 +17,7 @@ public class PlantedFaultsTests
     private const ulong MostSeeds = 200;
 
     /// <summary>Has a line for each fault: the seed that is tried first, and the rule that it broke. It only saves time.</summary>
+    /// <remarks>A line is written only after its world has also run without the fault, and has then broken no rule.</remarks>
     private static readonly string LikelySeeds = Path.Combine(AppContext.BaseDirectory, "../../../likely-seeds.txt");
 
     private static readonly Lock Gate = new();
@@ -37,26 +38,32 @@ public class PlantedFaultsTests
     public void Planted_fault_is_found(PlantedFault fault)
     {
         WorldOptions options = WorldOf(fault) with { Planted = fault };
-        ulong likely = SeedVariables.One ?? ReadLikelySeed(fault);
+        string? listed = ReadFinding(fault);
+        ulong likely = SeedVariables.One ?? (listed is null ? 1 : ulong.Parse(listed.Split(' ')[1], CultureInfo.InvariantCulture));
         WorldReport? found = SeedVariables.Range(SeedVariables.Count ?? MostSeeds).Prepend(likely).Distinct()
             .Select(seed => seed == SeedVariables.One ? PlayedSeeds.PlayTraced(seed, options) : new World(seed, options).Run())
             .FirstOrDefault(static report => report.Violation is not null);
         Assert.True(found is not null, $"{fault} was not found");
         string replay = SeedVariables.Replay(found.Seed, nameof(Planted_fault_is_found), fault);
         TestContext.Current.TestOutputHelper?.WriteLine($"{string.Join('\n', found.Trace)}\n{found.Violation}\nreplay: {replay}");
+
+        // The control: a world that also fails without the fault has found nothing. A listed finding has had it, which halves the time.
+        string finding = $"{fault} {found.Seed} {found.Violation!.Rule}";
+        if (finding == listed && !SeedVariables.Renews) return;
+        WorldReport control = new World(found.Seed, WorldOf(fault)).Run();
+        Assert.True(control.Violation is null, $"seed {found.Seed} also fails without {fault}: {control.Violation}");
         if (!SeedVariables.Renews) return;
         lock (Gate)
         {
             IEnumerable<string> others = File.ReadAllLines(LikelySeeds).Where(line => line.Split(' ')[0] != $"{fault}");
-            File.WriteAllLines(LikelySeeds, others.Append($"{fault} {found.Seed} {found.Violation!.Rule}").Order(StringComparer.Ordinal));
+            File.WriteAllLines(LikelySeeds, others.Append(finding).Order(StringComparer.Ordinal));
         }
     }
 
-    private static ulong ReadLikelySeed(PlantedFault fault)
+    private static string? ReadFinding(PlantedFault fault)
     {
         using Lock.Scope alone = Gate.EnterScope();
-        string? line = File.ReadLines(LikelySeeds).FirstOrDefault(one => one.Split(' ')[0] == $"{fault}");
-        return line is null ? 1 : ulong.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
+        return File.ReadLines(LikelySeeds).FirstOrDefault(one => one.Split(' ')[0] == $"{fault}");
     }
 
     /// <summary>Returns a world that meets the fault often, so that the search is short even after all seeds have changed.</summary>
@@ -83,7 +90,8 @@ public class PlantedFaultsTests
         >= UnansweredEntriesRepeated and <= EquallySlowHeirTaken => SickLeaderSeedsTests.Options,
         RequestRunInLaterTerm => MixedWorld.Of(Features.Tallies, seconds: 120) with { Faults = [], Machines = 3 },
         ImportDropsItems => MixedWorld.Of(Features.Tallies | Features.Workers | Features.Shards) with { Faults = [] },
-        WaitMissesEarlierPush => MixedWorld.Of(Features.Workers) with { Faults = [], Plot = RedisPlot.Calm },
+        WaitMissesEarlierPush or LeftWorkerTakesJob or DeadWorkerKeepsTurn or SlowReaderNotAwaited =>
+            MixedWorld.Of(Features.Workers) with { Faults = [], Plot = RedisPlot.Calm },
         (>= RehearsedBeforeApplied and <= RehearsedRevisionKept) or WriteOvertakesLocalRead => RedisSeedsTests.Options,
         ReadJoinsSentQuestion or OverdueKeyHidden =>
             MixedWorld.Of(Features.FollowerReads, seconds: 60) with { Workload = WorkloadOptions.ReadersAtAnyMember with { Clients = 24 } },

@@ -31,6 +31,7 @@ public class RedisSeedsTests
         WorldOptions options = MixedWorld.Of(Features.Shards | Features.Upgrades | Features.Tracking | Features.Workers, seconds: 60);
         IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(options with { Faults = [], Plot = RedisPlot.Calm }, 1);
         reports.HaveEach(2, RedisCounts.Jobs, RedisCounts.Wakings, RedisCounts.Invalidations);
+        reports.HaveEach(2, RedisCounts.Interruptions, RedisCounts.SlowReads);
         Assert.InRange(reports.Total(RedisCounts.DroppedCaches), 0, reports.Total(RedisCounts.Invalidations) / 20);
     }
 

@@ -5,6 +5,7 @@ using Gache.Node.Commands.Blocked;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Tracking;
+using Gache.Primitives;
 
 namespace Gache.Node.Sessions;
 
@@ -42,7 +43,7 @@ internal sealed class BlockedClient(Router router) : IDisposable
         if (session.IsEnding) return;
         session.Deadline.Start(); // it is not armed, but limits the wait for a stopped shard
         using var client = new BlockedClient(session.Host.Router);
-        CancellationToken gone = connection.RequestAborted;
+        CancellationToken gone = Planted.Is(PlantedFault.LeftWorkerTakesJob) ? default : connection.RequestAborted;
         ClientTracking? tracking = session.IsTracking ? session.Tracking : null;
         using CancellationTokenRegistration stopping = connection.Stopping.Register(() => client.TryUnblock(withError: false));
         if (session.Host.Shard is { } own)

@@ -217,7 +217,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             while (session.Next < end && NextCommand.Operation is null or { IsDone: true })
             {
                 bool isWritten = TryReply(began);
-                if (isWritten && reply.Unflushed < host.FlushAt) continue;
+                if (isWritten && (reply.Unflushed < host.FlushAt || Planted.Is(PlantedFault.SlowReaderNotAwaited))) continue;
                 if (!isWritten) await ReplyInPiecesAsync(began).ConfigureAwait(false);
                 if (reply.Unflushed >= host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);
                 await CheckRightsAgainAsync().ConfigureAwait(false);

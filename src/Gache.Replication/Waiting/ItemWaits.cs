@@ -96,7 +96,8 @@ public sealed class ItemWaits
     internal void SeeChanges()
     {
         if (!isObserving) return;
-        while (turnsByAge.First?.Value is { } oldest && oldest.EndTick <= state.NowTick) EndTurn(oldest.Arrival);
+        long now = Planted.Is(PlantedFault.DeadWorkerKeepsTurn) ? 0 : state.NowTick;
+        while (turnsByAge.First?.Value is { } oldest && oldest.EndTick <= now) EndTurn(oldest.Arrival);
         while (lines.TakeDue() is { } line) Wake(line);
         isObserving = !lines.IsEmpty;
         if (!isObserving) state.Store.StopObserving(lines);

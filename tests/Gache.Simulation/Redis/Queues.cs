@@ -1,6 +1,7 @@
 namespace Gache.Simulation.Redis;
 
 /// <summary>Clients add jobs to a queue of each kind. Workers of their own wait for jobs all the time, at any node.</summary>
+/// <remarks>Some workers leave or are unblocked: while they wait, or at about the moment of their first try.</remarks>
 internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWorkload
 {
     /// <summary>The number of the workers in a trace.</summary>
@@ -8,6 +9,8 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
 
     private const int MostPushes = 4;
     private const double RacesWithWait = 0.25;
+    private const double IsInterrupted = 0.3;
+    private static readonly Interruption[] Interruptions = Enum.GetValues<Interruption>();
     private static readonly int[] Timeouts = [0, 0, 0, 30, 4_000];
     private static readonly TimeSpan MostUntilWait = TimeSpan.FromMilliseconds(3);
     private static readonly TimeSpan MostWork = TimeSpan.FromMilliseconds(30);
@@ -86,8 +89,13 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
     private async Task WorkAsync(RedisSocket connection, JobQueue queue)
     {
         if (random.Chance(RacesWithWait)) Race(queue);
-        int timeout = random.Pick(Timeouts);
-        RedisReply reply = await TakeAsync(connection, queue, timeout).ConfigureAwait(false);
+        if (random.Chance(IsInterrupted))
+        {
+            TimeSpan most = random.Chance(RacesWithWait) ? MostUntilWait : MostRest;
+            connection.InterruptAfter(random.Between(TimeSpan.Zero, most), random.Pick(Interruptions));
+        }
+
+        RedisReply reply = await TakeAsync(connection, queue, random.Pick(Timeouts)).ConfigureAwait(false);
         WorkAfter(reply.IsExecuted ? MostWork : MostRest, queue);
     }
 
@@ -106,12 +114,18 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
     {
         TimeSpan began = redis.Now;
         RedisReply reply = await connection.BlockAsync(queue.Take(milliseconds)).ConfigureAwait(false);
-        bool isUndisturbed = redis.IsUndisturbed(connection.Machine, began);
+        SimulatedSession session = connection.Session;
+        if (session.MustTakeNothing) redis.Count(RedisCounts.Interruptions);
+        if (session.MustTakeNothing && reply is { IsError: false, IsNull: false })
+            redis.World.Fail(new("a worker took a job after it had left or was unblocked", $"{reply}"));
+
+        bool isUndisturbed = !session.HasLeft && redis.IsUndisturbed(connection.Machine, began);
         if (queue.SeeTake(reply, began, redis.Now, isUndisturbed) is { } violation) redis.World.Fail(violation);
         if (!reply.IsExecuted || reply.IsNull) return reply;
         redis.Count(RedisCounts.Jobs);
         if (redis.Now - began > MostRest) redis.Count(RedisCounts.Wakings);
-        if (queue.Done(reply) is [_, ..] done) await connection.ExecAsync(done).ConfigureAwait(false);
+        if (session.HasLeft || queue.Done(reply) is not [_, ..] done) return reply;
+        await connection.ExecAsync(done).ConfigureAwait(false);
         return reply;
     }
 }

@@ -14,11 +14,18 @@ namespace Gache.Simulation.Redis;
 /// <param name="random">Draws the time of each way.</param>
 internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, SeededRandom random)
 {
+    /// <summary>Stands for the reply to a command that a closed connection has surely not executed.</summary>
+    public static readonly RedisReply NotConnected = RedisReply.Error("TRYAGAIN the connection is closed");
+
+    /// <summary>Stands for the reply to a command whose connection has ended under it.</summary>
+    public static readonly RedisReply Broken = RedisReply.Error($"{RedisErrors.Unknown} (the connection broke)");
+
     private static readonly TimeSpan MostWay = TimeSpan.FromMicroseconds(300);
-    private static readonly RedisReply NotConnected = RedisReply.Error("TRYAGAIN the connection is closed");
-    private static readonly RedisReply Broken = RedisReply.Error($"{RedisErrors.Unknown} (the connection broke)");
 
     private readonly SimulatedSession session = new(node);
+
+    /// <summary>The node's end of the connection.</summary>
+    public SimulatedSession Session => session;
 
     /// <summary>The number of the client.</summary>
     public int Client => client;
@@ -47,6 +54,16 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
 
     /// <summary>Sends commands as one pipeline.</summary>
     public Task<RedisReply[]> SendAsync(params string[] commands) => AskAsync(commands, commands.Length);
+
+    /// <summary>Sends a pipeline, and pauses before each read of its replies.</summary>
+    public Task<RedisReply[]> SendAndReadSlowlyAsync(string[] commands, Func<TimeSpan> nextPause)
+    {
+        session.NextReadPause = nextPause;
+        return AskAsync(commands, commands.Length, mayWait: true);
+    }
+
+    /// <summary>Interrupts the client after a time, if its commands are running then.</summary>
+    public void InterruptAfter(TimeSpan delay, Interruption how) => node.Process.After(delay, () => session.Interrupt(how));
 
     /// <summary>Sends a command that may wait long for items.</summary>
     public async Task<RedisReply> BlockAsync(string command) => (await AskAsync([command], 1, mayWait: true).ConfigureAwait(false))[0];

@@ -22,6 +22,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     private readonly List<IRedisWorkload> workloads = [];
     private readonly ModelledKeys? modelled;
     private readonly LeaderLosses? losses;
+    private readonly SlowReader? slowReader;
     private readonly bool[] isBusy = new bool[Clients];
     private long places;
     private int keys;
@@ -37,6 +38,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         losses = plot == RedisPlot.LostLeaders ? new LeaderLosses(this, random.Fork()) : null;
         if (world.Has(Features.Tallies)) workloads.AddRange(Enumerable.Repeat(new Tallies(this, random.Fork()), 2));
         if (world.Has(Features.Workers)) workloads.Add(new Queues(this, random.Fork()));
+        if (world.Has(Features.Workers) && !world.Has(Features.Eviction)) slowReader = new SlowReader(this, random.Fork());
         if (world.Has(Features.Eviction)) workloads.AddRange(Enumerable.Repeat(new CacheWrites(this), 3));
         if (world.Has(Features.Subscribers)) workloads.Add(new Publications(this, random.Fork()));
         if (world.Has(Features.Notifications)) workloads.Add(new Publications(this, random.Fork()) { AreOfKeys = true });
@@ -82,7 +84,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (plot == RedisPlot.Calm) World.Network.Conditions = NetworkConditions.Healed;
         bool isHealing = World.IsHealed && Now < World.CalmSince; // with the default times, that may take minutes
         if (!isStopped && (!isHealing || random.Chance(0.1))) Burst();
-        if (!isStopped || isBusy.Contains(true)) Begin();
+        if (!isStopped || isBusy.Contains(true) || slowReader is { IsBusy: true }) Begin();
         else Launch(FinishAsync);
     });
 
@@ -142,6 +144,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
             Count(reply.IsUnknown ? RedisCounts.Unknown : reply.IsRefused ? RedisCounts.Refused : RedisCounts.Executed);
 
         World.Trace?.Add($"redis {connection.Client}", Describe());
+        if (connection.Session.HasLeft) return;
         if (losses?.Check(connection.Machine, began, commands, replies, mayWait) is { } rule) World.Fail(new(rule, Describe()));
 
         string Describe() => $"at {connection.Machine.Name}, {(Now - began).Ticks / TimeSpan.TicksPerMicrosecond} us: "
@@ -162,6 +165,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         else if (meetsFault && losses is null) World.Scheduler.After(delay, World.Nemesis.CauseFault);
         else if (meetsFault) losses!.LoseLeaderAfter(delay);
 
+        if (slowReader is { IsBusy: false }) Launch(slowReader.ReadAsync);
         for (int i = 0; i < Clients; i++)
         {
             if (isBusy[i] || Connect(i) is not { } connection) continue;

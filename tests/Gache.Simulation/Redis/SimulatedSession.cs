@@ -1,35 +1,73 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Gache.Commands;
+using Gache.Node.Commands.Blocked;
 using Gache.Node.Sessions;
 
 namespace Gache.Simulation.Redis;
 
-/// <summary>The node's end of a connection: a real session, whose client reads all replies at once and never leaves.</summary>
+/// <summary>What may happen to a client while its commands run.</summary>
+internal enum Interruption
+{
+    /// <summary>Its process dies, and the connection is reset.</summary>
+    Reset,
+
+    /// <summary>It closes its sending side, and still reads.</summary>
+    HalfClose,
+
+    /// <summary>Its machine stops answering. The connection ends some seconds later.</summary>
+    Vanish,
+
+    /// <summary>Another client sends <c>CLIENT UNBLOCK</c>.</summary>
+    Unblock,
+}
+
+/// <summary>The node's end of a connection: a real session, whose client may read slowly or leave.</summary>
+/// <remarks>The checks also get the replies that a client which has left cannot read. So they know which jobs were taken for it.</remarks>
 #pragma warning disable CA1001 // An idle session must hold no memory, and the world checks that.
 internal sealed class SimulatedSession : IClientConnection
 #pragma warning restore CA1001
 {
+    private static readonly TimeSpan KeepaliveTime = TimeSpan.FromSeconds(8);
+
     private readonly ArrayBufferWriter<byte> written = new();
+    private readonly CancellationTokenSource inputEnded = new();
+    private readonly RedisPart node;
     private readonly RedisSession session;
     private bool isWoken;
+    private bool isAway;
 
     /// <summary>Opens the session.</summary>
     public SimulatedSession(RedisPart node, bool isVersion3 = false) =>
-        session = new RedisSession(node, this, new RespWriter(written) { IsVersion3 = isVersion3 }, node.LogIn());
+        (this.node, session) = (node, new RedisSession(node, this, new RespWriter(written) { IsVersion3 = isVersion3 }, node.LogIn()));
+
+    /// <summary>Returns how long the client takes to read the next replies; null if it reads at once.</summary>
+    public Func<TimeSpan>? NextReadPause { get; set; }
+
+    /// <summary>The most bytes of replies that the session has written without a wait for the client.</summary>
+    public long MostUnflushedBytes { get; private set; }
+
+    /// <summary>True if the client sends nothing any more.</summary>
+    public bool HasLeft => isAway || inputEnded.IsCancellationRequested;
+
+    /// <summary>True if the client was interrupted between two tries of its blocking command. No further try may begin then.</summary>
+    public bool MustTakeNothing { get; private set; }
 
     /// <summary>How the commands of the running pipeline have ended.</summary>
     public List<CommandOutcomeKind> Outcomes { get; } = [];
 
     string IClientConnection.Address => "simulated";
 
-    int IClientConnection.Waits => 0;
+    /// <inheritdoc/>
+    public int Waits { get; private set; }
 
-    bool IClientConnection.IsGone => false;
+    /// <inheritdoc/>
+    public bool IsGone { get; private set; }
 
-    bool IClientConnection.DropsReplies => false;
+    /// <inheritdoc/>
+    public bool DropsReplies { get; private set; }
 
-    CancellationToken IClientConnection.RequestAborted => default;
+    CancellationToken IClientConnection.RequestAborted => inputEnded.Token;
 
     CancellationToken IClientConnection.Stopping => default;
 
@@ -38,21 +76,45 @@ internal sealed class SimulatedSession : IClientConnection
     {
         session.Host.Sessions[session.Id] = session;
         session.Arrived.AddRange(pipeline);
-        for (session.Next = 0; session.Next < session.Arrived.Count;) await session.RunNextAsync().ConfigureAwait(false);
+        for (session.Next = 0; session.Next < session.Arrived.Count && !(HasLeft && session.IsEnding);)
+        {
+            await session.RunNextAsync().ConfigureAwait(false);
+            if (session.Reply.Unflushed >= node.FlushAt) await FlushAsync().ConfigureAwait(false);
+        }
+
         session.Host.Sessions.TryRemove(session.Id, out _);
         session.Reply.Flushed();
 
         List<RedisReply> all = [];
         for (ReadOnlySpan<byte> rest = written.WrittenSpan; !rest.IsEmpty;) all.Add(RedisReply.Of(Replies.Take(ref rest)));
         List<RedisReply> replies = all.FindAll(static one => !one.IsPush);
-        if (replies.Count != session.Arrived.Count || Outcomes.Count != replies.Count
+        if (HasLeft)
+        {
+            all.AddRange(Enumerable.Repeat(MustTakeNothing ? RedisSocket.NotConnected : RedisSocket.Broken, Missing(replies)));
+            session.Dispose();
+        }
+        else if (Missing(replies) != 0 || Outcomes.Count != replies.Count
             || replies.Where((reply, i) => reply.IsUnknown && Outcomes[i] != CommandOutcomeKind.Unknown).Any())
+        {
             throw new InvalidOperationException($"the replies {string.Join("; ", replies)} have ended as {string.Join("; ", Outcomes)}");
+        }
 
         session.Arrived.Clear();
         Outcomes.Clear();
         written.Clear();
         return [.. all];
+    }
+
+    /// <summary>Interrupts the client, if its commands are running. Call it in the process.</summary>
+    public void Interrupt(Interruption how)
+    {
+        if (session.Arrived.Count == 0) return;
+        MustTakeNothing |= session.Blocked?.Command?.State == BlockedState.Waiting;
+        IsGone |= how == Interruption.Reset;
+        isAway |= how == Interruption.Vanish;
+        if (how == Interruption.Unblock) session.Blocked?.TryUnblock(withError: false);
+        else if (how == Interruption.Vanish) node.Process.After(KeepaliveTime, () => Interrupt(Interruption.Reset));
+        else inputEnded.Cancel();
     }
 
     /// <summary>Returns the invalidations for an idle client, if the node has woken its connection.</summary>
@@ -78,23 +140,33 @@ internal sealed class SimulatedSession : IClientConnection
 
     void IClientConnection.Wake() => isWoken = true;
 
-    bool IClientConnection.IsAway() => false;
+    bool IClientConnection.IsAway() => isAway;
 
-    ValueTask IClientConnection.FlushAsync()
+    /// <inheritdoc/>
+    public async ValueTask FlushAsync() => await EndFlushAsync(BeginFlushAsync()).ConfigureAwait(false);
+
+    /// <inheritdoc/>
+    public ValueTask<FlushResult> BeginFlushAsync()
     {
+        MostUnflushedBytes = Math.Max(MostUnflushedBytes, session.Reply.Unflushed);
         session.Reply.Flushed();
-        return default;
+        DropsReplies = IsGone;
+        if (IsGone || NextReadPause?.Invoke() is not { } pause) return default;
+        var read = new TaskCompletionSource<FlushResult>();
+        node.Process.After(pause, () => read.SetResult(default));
+        return new(read.Task);
     }
 
-    ValueTask<FlushResult> IClientConnection.BeginFlushAsync()
+    /// <inheritdoc/>
+    public async ValueTask EndFlushAsync(ValueTask<FlushResult> flush)
     {
-        session.Reply.Flushed();
-        return default;
+        if (!flush.IsCompleted) Waits++;
+        await flush.ConfigureAwait(false);
     }
-
-    ValueTask IClientConnection.EndFlushAsync(ValueTask<FlushResult> flush) => default;
 
     Task IClientConnection.ReceiveUntilAsync(Task blocked) => blocked;
 
     bool IClientConnection.Poll(long lateIfStartedBy, long stalledIfWaitingSince) => session.Deadline.Poll(session, lateIfStartedBy);
+
+    private int Missing(List<RedisReply> replies) => session.Arrived.Count - replies.Count;
 }
