@@ -50,7 +50,7 @@ public sealed partial class RefusalTests
             ("unsupported-command", ["MEMORY STATS"]),
             ("unsupported-command", ["EVAL return(coroutine.running()) 0"]),
             ("unsupported-command", ["CLIENT PAUSE 1"]),
-            ("unsupported-command", ["MULTI", "DBSIZE", "EXEC"]),
+            ("unsupported-command", ["MULTI", "SCAN 0", "EXEC"]),
             ("unsupported-command", ["EVAL return(redis.call('MIGRATE','k')) 0"]),
         ];
         foreach ((_, string[] lines) in cases) await client.AskLinesAsync(lines);
