@@ -26,7 +26,7 @@ internal sealed class SlowReader(RedisWorld redis, SeededRandom random)
         if (random.Chance(Dies)) connection.InterruptAfter(NextPause(), Interruption.Reset);
         RedisReply[] replies = await connection.SendAndReadSlowlyAsync(lines[(written is null ? 0 : 1)..], NextPause).ConfigureAwait(false);
 
-        if ((written ?? replies[0]).IsExecuted && replies[^Reads..].Any(reply => reply.IsExecuted && reply.Text != value))
+        if (!(written ?? replies[0]).IsError && replies[^Reads..].Any(reply => !reply.IsError && reply.Text != value))
             redis.World.Fail(new("a slow reader got a wrong value", key));
 
         long held = connection.Session.MostUnflushedBytes;
