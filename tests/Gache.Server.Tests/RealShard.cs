@@ -21,6 +21,7 @@ namespace Gache.Server.Tests;
 /// <remarks>The replica gets ticks, but its store time stands still. A busy machine therefore changes no time to live.</remarks>
 internal sealed class RealShard : IAsyncDisposable
 {
+    private readonly StoppedTime time = new();
     private readonly Timer ticker;
 
     private RealShard(uint level, SlotSet? slots)
@@ -36,7 +37,7 @@ internal sealed class RealShard : IAsyncDisposable
             Replica = new ReplicaOptions { RequestTimeout = TimeSpan.FromMinutes(5) },
             Log = new LogOptions { ZeroAhead = 64 << 10 },
             Files = new SimulatedFileSystem(new Random(1)) { TellsWrittenLength = true },
-            Time = new StoppedTime(),
+            Time = time,
             Transport = static (_, _) => new NoPeers(),
             JoinClient = null!,
             Loggers = NullLoggerFactory.Instance,
@@ -53,6 +54,7 @@ internal sealed class RealShard : IAsyncDisposable
         var shard = new RealShard(level, slots);
         await Polling.UntilAsync(() => shard.Node.Status is { Role: ReplicaRole.Leader, MayServe: true, HasCaughtUp: true } status
             && status.AppliedIndex == status.LastIndex && status.FeatureLevel == level);
+        shard.time.Stop(); // not earlier: a new leader commits only after a delay
         return shard;
     }
 
@@ -70,9 +72,18 @@ internal sealed class RealShard : IAsyncDisposable
 
     private sealed class StoppedTime : TimeProvider
     {
-        private readonly long stoppedAt = System.GetTimestamp();
+        private readonly Lock gate = new();
+        private long? stoppedAt;
 
-        public override long GetTimestamp() => stoppedAt;
+        public void Stop()
+        {
+            lock (gate) stoppedAt = System.GetTimestamp();
+        }
+
+        public override long GetTimestamp()
+        {
+            lock (gate) return stoppedAt ?? System.GetTimestamp();
+        }
     }
 }
 
