@@ -26,6 +26,7 @@ public sealed class HealthTextTests
         ShardJson whole = Shard(0, 16_383, true, true, true);
 
         Assert.Equal($"{Served}an alarm is raised.", Sentence(raised, whole));
+        Assert.StartsWith("All is well", Sentence(new([new("insecure", "text", ["n0:0"])], []), whole), StringComparison.Ordinal);
         Assert.Equal($"{Served}the alarms are not known.", Sentence(null, whole));
         Assert.Equal($"{Served}n0:1 does not answer.", Sentence(raised with { Missing = ["n0:1", "no-member:1"] }, whole));
         Assert.Equal($"{Served}2 nodes do not answer: n0:1, n0:4.", Sentence(raised, Shard(0, 16_383, true, false, true, true, false)));

@@ -1,5 +1,6 @@
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
+using Gache.Replication;
 
 namespace Gache.Cli.Operate.View;
 
@@ -41,7 +42,7 @@ internal static class HealthText
         string? fault = down is [var only] ? $"{only} does not answer"
             : down.Length > 1 ? FormattableString.Invariant($"{down.Length} nodes do not answer: {AlarmText.Few(down)}")
             : report is null ? "the alarms are not known"
-            : report.Alarms.Length > 0 ? "an alarm is raised"
+            : report.Alarms.Any(static alarm => AlarmCodes.NeedsAction(alarm.Code)) ? "an alarm is raised"
             : null;
         return fault is null ? null : $"All keys are served, but {fault}.";
     }
