@@ -183,6 +183,7 @@ internal sealed class ShardSeeker
             }
 
             choosesShard |= was.IsNone && options is { IsSpare: false, Slots: null or { Count: 0 } } && Vacancies.HasSeveralShards(heard);
+            bool asksVacancy = choosesShard;
             if (choosesShard)
             {
                 others = await AskAllNamedAsync([.. heard, .. others], stop).ConfigureAwait(false);
@@ -191,6 +192,15 @@ internal sealed class ShardSeeker
                 request = request with { SeenMembers = vacancy?.SeenMembers ?? 0 };
                 decision = new BootstrapDecision(BootstrapAction.Ask, vacancy?.Members ?? [], Describe(vacancy, others));
             }
+            else if (was.IsNone && await FindOtherVacancyAsync(heard, waited, stop).ConfigureAwait(false) is ({ } elsewhere, var all))
+            {
+                (asksVacancy, others, request) = (true, all, request with { SeenMembers = elsewhere.SeenMembers });
+                decision = new BootstrapDecision(BootstrapAction.Ask, elsewhere.Members, Describe(elsewhere, others));
+            }
+            else
+            {
+                request = request with { SeenMembers = 0 };
+            }
 
             string words = decision.Text;
             foreach (string address in decision.At)
@@ -198,7 +208,7 @@ internal sealed class ShardSeeker
                 FolderReport member = heard.Concat(others)
                     .SelectMany(entry => entry.Answers)
                     .Where(one => one.Silence is null)
-                    .First(one => (choosesShard ? one.Report!.ApiAddress : one.Address) == address).Report!;
+                    .First(one => (asksVacancy ? one.Report!.ApiAddress : one.Address) == address).Report!;
                 if (member == FolderReport.NeedsPassword) continue; // the decision's text says so, and its shard is unknown
                 if (!was.IsNone && member.Shard != was && (member.Stopped is not null || member.Succeeds.All(old => old.Shard != was)))
                 {
@@ -242,6 +252,24 @@ internal sealed class ShardSeeker
         // An earlier address may lead to another shard by now. Only a former member would notice that.
         Task<IReadOnlyList<ListedEntry>> AskAsync(IEnumerable<string> entries) =>
             was.IsNone ? listed.AskFreshAsync(entries, stop) : listed.AskAsync(entries, stop);
+    }
+
+    /// <summary>
+    /// Looks for a shard that lacks a member, if the list of <c>--shards</c> puts this node into one that is complete without it. A cloud
+    /// gives the address of a replaced machine to any new one.
+    /// </summary>
+    private async Task<(Vacancy? Vacancy, IReadOnlyList<ListedEntry> Heard)> FindOtherVacancyAsync(
+        IReadOnlyList<ListedEntry> heard, TimeSpan waited, CancellationToken stop)
+    {
+        if (options is not { IsSpare: false, Plan: { Shards: > 1 } plan }) return default;
+        bool isPlaceTaken = PlannedCluster.ReportsOf(heard)
+            .Any(report => report.Members.Count(one => !BootstrapRule.Same(one.ApiAddress, options.ApiAddress)) >= plan.ShardSize);
+        if (!isPlaceTaken) return default;
+
+        IReadOnlyList<ListedEntry> ofOthers = await listed.AskFreshAsync(plan.OtherShards, stop).ConfigureAwait(false);
+        IReadOnlyList<ListedEntry> all = await AskAllNamedAsync([.. heard, .. ofOthers], stop).ConfigureAwait(false);
+        if (new ListedCluster().Check(heard, ref all) is not null) return default; // this call also hides the nodes of other clusters
+        return (new Vacancies(plan, options.ApiAddress, options.Replica.ReplaceAfter, options.Random).Find(all, waited), all);
     }
 
     /// <summary>Adds the answers of all nodes that the answers name. A whole shard may have addresses that the list lacks.</summary>

@@ -108,6 +108,26 @@ public sealed class PlannedClusterTests
         world.Until("n3 has joined n2", () => world.ShardOf(3) == world.ShardOf(2));
     }
 
+    [Theory]
+    [InlineData(3, 2)]
+    [InlineData(0, 1)]
+    public async Task A_listed_node_whose_shard_is_complete_joins_one_that_lacks_a_member(int votersOfSecond, int joined)
+    {
+        await using var world = new ListedWorld(3, seed: 1) { Permit = new(new ClusterId(3), null) };
+        world.Change = (node, options) => node == 3
+            ? options with { Plan = ClusterPlan.OfNewCluster([Api(3), Api(2)], 2, Api(3)) } // n1 has taken the place of this address
+            : options with { Voters = node == 2 ? votersOfSecond : 0 };
+        world.Start(1);
+        world.Start(2);
+        world.Until("both lead", () => world.All.Take(2).All(node => world.Node(node).Report().IsLeaderHeard));
+        world.Pass(TimeSpan.FromSeconds(1));
+
+        world.Start(3, Api(1));
+
+        world.Until("n3 has joined", () => !world.ShardOf(3).IsNone);
+        Assert.Equal(world.ShardOf(joined), world.ShardOf(3));
+    }
+
     [Fact]
     public void A_node_at_a_new_address_chooses_the_shard_that_lacks_a_member_or_that_knows_the_address()
     {
