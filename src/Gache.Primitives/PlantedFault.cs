@@ -196,6 +196,9 @@ public enum PlantedFault
     /// <summary>A voter that was away stays a spare for good, although the shard would be better off with its vote.</summary>
     RestartCostsVote,
 
+    /// <summary>A silent voter counts as replaced, although no node has taken its vote. No alarm tells the operator.</summary>
+    MissingVoterRaisesNoAlarm,
+
     /// <summary>A new leader commits at once, while its predecessor may still hold a lease (breaks P6).</summary>
     LeaseNotAwaited,
 

@@ -237,7 +237,8 @@ internal sealed class StatusSource(
         if (members.Maintenance.Alarm is { } held) yield return held;
         foreach (Member member in core.Configuration.Members)
         {
-            if (core.IsLeaderHeard && IsMissing(member) && !IsReplaced(member)) yield return Missing(member);
+            if (!core.IsLeaderHeard || !IsMissing(member) || Planted.Is(PlantedFault.MissingVoterRaisesNoAlarm)) continue;
+            if (!IsReplaced(member)) yield return Missing(member);
         }
 
         foreach (Alarm damage in files.Alarms) yield return damage;

@@ -104,7 +104,7 @@ public class PlantedFaultsTests
         FollowerWatchesAlone => MixedWorld.Of(Features.Subscribers, seconds: 10),
         WidenedWithoutMap => MixedWorld.Of(Features.Subscribers | Features.Growth),
         RemovedBeforeSuccessorCaughtUp or RemovedWithoutSuccessor => HealingSeedsTests.Options,
-        RestartCostsVote => HealingSeedsTests.OfRestarts,
+        RestartCostsVote or MissingVoterRaisesNoAlarm => HealingSeedsTests.OfRestarts,
         SilentVoterKeepsItsVote => HealingSeedsTests.OfRollouts(seed: 1),
         MissingReceiptTrusted => MixedWorld.Of(Features.Tallies | Features.Shards) with
         {

@@ -404,6 +404,7 @@ public sealed class World
         foreach (WatchingClient watcher in watchers) watcher.Judge(Changes!);
         foreach (Ledger ledger in ledgers) violation ??= ledger.Check();
         violation ??= HistoryChecker.Check(History.Operations, isOneShard: !IsCluster, History.Losses);
+        if (options.ChecksAlarms) CheckAlarms();
         if (violation is null && Inits is not null) RunFor(Inits.ReimageAll());
     }
 
@@ -446,6 +447,15 @@ public sealed class World
             foreach (Machine machine in AddShard(new SlotSet()).Machines) machine.Start();
         });
         return mover;
+    }
+
+    /// <summary>Checks the alarms of the whole shard, and again after the loss of a machine that nobody replaces.</summary>
+    private void CheckAlarms()
+    {
+        violation ??= RedundancyAlarms.Check(Shards[0]);
+        deaths!.KillLast(random.Pick(Shards[0].Machines));
+        RunFor(RedundancyAlarms.SettlesWithin(ReplicaOptions));
+        violation ??= RedundancyAlarms.Check(Shards[0]);
     }
 
     private void RunFor(TimeSpan time)

@@ -52,6 +52,9 @@ public sealed record WorldOptions
     /// <summary>True if machines die for good, successors and spares join, and zones are cut off.</summary>
     public bool HasDeaths { get; init; }
 
+    /// <summary>True if the world ends with one more death, and a check of the alarms. Only with <see cref="HasDeaths"/>.</summary>
+    public bool ChecksAlarms { get; init; }
+
     /// <summary>True if an operator replaces machines as fast as P17 allows.</summary>
     public bool HasRollouts { get; init; }
 

@@ -18,6 +18,8 @@ internal sealed class Deaths(World world, SeededRandom random)
     private static readonly TimeSpan MostAbsence = TimeSpan.FromSeconds(40);
     private static readonly TimeSpan TendEvery = TimeSpan.FromSeconds(3);
 
+    private bool hasLeft; // the operator
+
     private TimeSpan ReplaceAfter => world.ReplicaOptions.ReplaceAfter;
 
     /// <summary>The number of machines that died.</summary>
@@ -26,10 +28,18 @@ internal sealed class Deaths(World world, SeededRandom random)
     /// <summary>Starts to cause deaths. When the world is healed, it only does what an operator must do.</summary>
     public void Begin() => world.Scheduler.After(world.IsHealed ? TendEvery : random.Between(TimeSpan.Zero, MostGap), () =>
     {
+        if (hasLeft) return;
         if (world.IsHealed) world.Shards.ForEach(Tend);
         else if (!world.Nemesis.IsQuiet) Act(random.Pick(world.Shards));
         Begin();
     });
+
+    /// <summary>Lets one more machine of the healed world die. The operator does nothing from then on.</summary>
+    public void KillLast(Machine victim)
+    {
+        hasLeft = true;
+        Kill(victim);
+    }
 
     private static RaftCore? LeaderOf(SimulatedShard shard) =>
         shard.Machines.Where(machine => machine.IsLeader).MaxBy(machine => machine.Run!.Core!.Term)?.Run!.Core;
