@@ -121,6 +121,10 @@ public sealed partial class KeyValueStore
         SlotSet counted = ownership.Served();
         counted.Keep(query.Slots);
         if (without is not null) counted.Keep(without.Complement());
+        ReservedCounts reserved = table.Reserved;
+        if (counted.Count == Slot.Count)
+            return new(query.Database == 0 ? KeyCount - reserved.KeysOf(ReservedCounts.All) : reserved.KeysOf(query.Database), counted);
+
         long keys = 0;
         foreach (int slot in counted.Slots) keys += KeyCountOf(slot, query.Database);
         return new CountedKeys(keys, counted);

@@ -21,6 +21,7 @@ internal sealed class SlotOwnership
     private readonly ulong[] epochs = new ulong[Slot.Count];
     private readonly Dictionary<int, SlotTransfer> transfers = [];
     private long version;
+    private ServedSlots? served;
 
     public SlotOwnership() => Reset();
 
@@ -82,15 +83,24 @@ internal sealed class SlotOwnership
             this[slot] = owned.Contains(slot) ? Untold : new SlotState(SlotPhase.None, 0, default);
     }
 
+    /// <summary>Returns a new set of the served slots. It looks at each slot only after a change.</summary>
     public SlotSet Served()
     {
-        var set = new SlotSet();
-        for (int slot = 0; slot < Slot.Count; slot++)
+        ServedSlots? known = served;
+        if (known?.Version != Version)
         {
-            if (IsServed(slot)) set.Add(slot);
+            known = new ServedSlots(Version, new SlotSet());
+            for (int slot = 0; slot < Slot.Count; slot++)
+            {
+                if (IsServed(slot)) known.Slots.Add(slot);
+            }
+
+            Volatile.Write(ref served, known);
         }
 
-        return set;
+        var copy = new SlotSet();
+        copy.Add(known!.Slots);
+        return copy;
     }
 
     /// <summary>Writes runs of slots that have the same state. In the initial state there are no runs.</summary>
@@ -164,4 +174,6 @@ internal sealed class SlotOwnership
         BinaryPrimitives.WriteUInt64LittleEndian(image[33..], state.Transfer.NextChunk);
         return XxHash128.HashToUInt128(image, slot);
     }
+
+    private sealed record ServedSlots(long Version, SlotSet Slots);
 }

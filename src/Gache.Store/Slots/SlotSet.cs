@@ -41,6 +41,7 @@ public sealed class SlotSet : IEquatable<SlotSet>
             for (int slot = 0; slot < Slot.Count; slot++)
             {
                 if (Contains(slot)) yield return slot;
+                else if (bits[slot >> 6] == 0) slot |= 63;
             }
         }
     }
@@ -91,14 +92,21 @@ public sealed class SlotSet : IEquatable<SlotSet>
     /// <summary>Adds a range. It includes the first and the last slot.</summary>
     public void AddRange(int first, int last)
     {
-        for (int slot = first; slot <= last; slot++) Add(slot);
+        for (int slot = first; slot <= last; slot = (slot | 63) + 1)
+        {
+            int end = Math.Min(last, slot | 63);
+            ulong added = (ulong.MaxValue << (slot & 63)) & (ulong.MaxValue >> (63 - (end & 63))) & ~bits[slot >> 6];
+            bits[slot >> 6] |= added;
+            Count += BitOperations.PopCount(added);
+        }
     }
 
     /// <summary>Adds all slots of another set.</summary>
     public void Add(SlotSet other)
     {
         ArgumentNullException.ThrowIfNull(other);
-        foreach ((int first, int last) in other.Ranges) AddRange(first, last);
+        for (int i = 0; i < bits.Length; i++) bits[i] |= other.bits[i];
+        Recount();
     }
 
     /// <summary>Removes all slots that another set does not have.</summary>
@@ -106,7 +114,7 @@ public sealed class SlotSet : IEquatable<SlotSet>
     {
         ArgumentNullException.ThrowIfNull(other);
         for (int i = 0; i < bits.Length; i++) bits[i] &= other.bits[i];
-        Count = bits.Sum(BitOperations.PopCount);
+        Recount();
     }
 
     /// <summary>Returns the slots of this set that another set does not have.</summary>
@@ -115,7 +123,7 @@ public sealed class SlotSet : IEquatable<SlotSet>
         ArgumentNullException.ThrowIfNull(other);
         var rest = new SlotSet();
         for (int i = 0; i < bits.Length; i++) rest.bits[i] = bits[i] & ~other.bits[i];
-        rest.Count = rest.bits.Sum(BitOperations.PopCount);
+        rest.Recount();
         return rest;
     }
 
@@ -134,11 +142,8 @@ public sealed class SlotSet : IEquatable<SlotSet>
     /// <summary>Returns all slots that this set does not have.</summary>
     public SlotSet Complement()
     {
-        var rest = new SlotSet();
-        for (int slot = 0; slot < Slot.Count; slot++)
-        {
-            if (!Contains(slot)) rest.Add(slot);
-        }
+        var rest = new SlotSet { Count = Slot.Count - Count };
+        for (int i = 0; i < bits.Length; i++) rest.bits[i] = ~bits[i];
 
         return rest;
     }
@@ -201,6 +206,13 @@ public sealed class SlotSet : IEquatable<SlotSet>
         }
 
         return text.ToString();
+    }
+
+    private void Recount()
+    {
+        int count = 0;
+        foreach (ulong part in bits) count += BitOperations.PopCount(part);
+        Count = count;
     }
 
     private static bool TryParseSlot(string text, out int slot) =>
