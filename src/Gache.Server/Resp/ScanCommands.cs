@@ -19,7 +19,10 @@ namespace Gache.Server.Resp;
 internal static class ScanCommands
 {
     /// <summary>RANDOMKEY chooses among this many keys, from a random slot on.</summary>
-    private const int RandomChoices = 256;
+    private const int RandomChoices = 16;
+
+    /// <summary>If those keys are all of one slot, it chooses among this many of that slot, so that it reaches the later ones.</summary>
+    private const int RandomChoicesInSlot = 256;
 
     /// <summary>Stands for a type that no key has.</summary>
     private const ValueKind NoType = (ValueKind)byte.MaxValue;
@@ -153,10 +156,19 @@ internal static class ScanCommands
         var listing = new KeyListing(session, "*"u8.ToArray());
         RespError? error = null;
         await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
+        ScanPosition at = default;
         foreach (int first in (int[])[Random.Shared.Next(Slot.Count), 0]) // the slots from the random one on may be empty
         {
-            for (var at = new ScanPosition(first, default); !at.IsEnd && error is null && listing.Found.Count == 0;)
+            if (listing.Found.Count == 0) at = new ScanPosition(first, default);
+            while (!at.IsEnd && error is null && listing.Found.Count == 0)
                 (at, error) = await listing.ReadAsync(at, RandomChoices).ConfigureAwait(false);
+        }
+
+        if (error is null && listing.Found.Count > 0 && Databases.SlotOf(session.Database, listing.Found[0]) == at.Slot)
+        {
+            var rest = new KeyListing(session, "*"u8.ToArray()) { OnlySlot = at.Slot };
+            (_, error) = await rest.ReadAsync(at, RandomChoicesInSlot - RandomChoices).ConfigureAwait(false);
+            listing.Found.AddRange(rest.Found);
         }
 
         if (error is not null) reply.Error(error);

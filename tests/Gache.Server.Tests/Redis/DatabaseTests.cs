@@ -78,9 +78,9 @@ public sealed class DatabaseTests
     public async Task A_random_key_may_be_any_key()
     {
         await using RedisNode node = await StartAsync(Way.Leader);
-        await node.Shards[0].FillAsync(["{a}1", "{a}2", "b"]);
+        await node.Shards[0].FillAsync([.. Enumerable.Range(0, 20).Select(static i => $"{{a}}{i}"), "b"]);
         using RespClient client = await node.ConnectAsync();
-        Assert.Equal(3, (await client.AskLinesAsync([.. Enumerable.Repeat("RANDOMKEY", 300)])).Distinct().Count());
+        Assert.Equal(21, (await client.AskLinesAsync([.. Enumerable.Repeat("RANDOMKEY", 600)])).Distinct().Count());
     }
 
     [Theory]
