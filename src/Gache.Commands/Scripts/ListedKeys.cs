@@ -18,7 +18,8 @@ internal static class ListedKeys
     public static void Keys(CommandContext context, in RespArgs args) => Write(context, Find(context, args.Span(1)));
 
     /// <summary>Executes DBSIZE.</summary>
-    public static void Count(CommandContext context, in RespArgs args) => context.Reply.Number(Find(context, "*"u8).Count);
+    public static void Count(CommandContext context, in RespArgs args) => context.Reply.Number(
+        context.Allows(KeyAccess.Read, [], isPrefix: true) ? context.Stored.CountKeys(context.Keys.Database) : Find(context, "*"u8).Count);
 
     /// <summary>Executes RANDOMKEY.</summary>
     public static void Any(CommandContext context, in RespArgs args)

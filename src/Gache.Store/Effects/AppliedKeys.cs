@@ -226,6 +226,17 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     }
 
     /// <inheritdoc/>
+    public override long CountKeys(int database)
+    {
+        Reach(0, Slot.Count - 1);
+        SpansSlots = true;
+        Spend(4 * WorkOfKey);
+        CountedKeys counted = store.Count(new CountQuery(database, SlotSet.All), without);
+        if (counted.Slots.Count < Slot.Count) RefuseFor(counted.Slots.Complement().Slots.First());
+        return counted.Keys;
+    }
+
+    /// <inheritdoc/>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public sealed override void Spend(long bytes)
     {

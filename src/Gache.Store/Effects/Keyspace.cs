@@ -160,6 +160,14 @@ public abstract class Keyspace
         return null;
     }
 
+    /// <summary>Counts the keys of a database in constant time. Expired keys count until they are deleted.</summary>
+    /// <remarks>The command is refused unless these are the keys of a store that serves all slots.</remarks>
+    public virtual long CountKeys(int database)
+    {
+        Refuse(CommandEnd.Failed);
+        return 0;
+    }
+
     /// <summary>Allocates an array whose length the client or the data decides. It is empty if the command is refused.</summary>
     public T[] NewArray<T>(long length)
     {

@@ -97,6 +97,13 @@ public sealed partial class Rehearsal
     }
 
     /// <inheritdoc/>
+    public override long CountKeys(int database)
+    {
+        CloseAll(); // a new collection gets its key only then
+        return base.CountKeys(database);
+    }
+
+    /// <inheritdoc/>
     internal override bool TryChange(Collection collection)
     {
         if (collection.IsClosed) throw new InvalidOperationException("a collection is changed after its key got another content");
