@@ -18,6 +18,18 @@ public sealed class HyperLogLogTests
         Assert.Equal(Head + "`\u00F3\u0080P\u00B1\u0084K\u00FB\u0080BZ", keys.Ask("GET h"));
     }
 
+    [Fact]
+    public void A_merge_keeps_each_bit_of_each_dense_register()
+    {
+        byte[] registers = new byte[12_288];
+        new Random(1).NextBytes(registers);
+        string dense = Head.Replace('\u0001', '\0') + System.Text.Encoding.Latin1.GetString(registers);
+        using var keys = new TestKeys();
+        keys.Ask("SET", "h", dense);
+        keys.Play("PFMERGE copy h => +OK");
+        Assert.Equal(keys.Ask("GET h"), keys.Ask("GET copy"));
+    }
+
     [Theory]
     [InlineData(1_000, 1_897, 997)]
     [InlineData(20_000, 12_304, 19_986)]

@@ -25,7 +25,9 @@ internal static class HyperLogLog
         const double Alpha = 0.721347520444481703680; // 1 / (2 ln 2)
         Span<int> counts = stackalloc int[64];
         counts.Clear();
-        foreach (byte value in registers) counts[value]++;
+
+        // Registers have few different values. A vector search for each is faster than one increment for each register.
+        for (int value = 0, left = Registers; left > 0; left -= counts[value++]) counts[value] = registers.Count((byte)value);
         double sum = Registers * Tau((Registers - counts[RunBits + 1]) / (double)Registers);
         for (int value = RunBits; value > 0; value--) sum = (sum + counts[value]) / 2;
         sum += Registers * Sigma(counts[0] / (double)Registers);

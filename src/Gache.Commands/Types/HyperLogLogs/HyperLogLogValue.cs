@@ -1,4 +1,6 @@
 using System.Buffers.Binary;
+using System.Runtime.CompilerServices;
+using System.Runtime.Intrinsics;
 using Gache.Primitives;
 using static Gache.Commands.Types.HyperLogLogs.HyperLogLog;
 
@@ -44,10 +46,14 @@ internal readonly ref struct HyperLogLogValue
     {
         if (IsDense)
         {
-            for (int i = 0, four = 0; i < Registers; i++, four >>= 6)
+            // Twelve bytes hold sixteen registers. Each load begins four bytes earlier, so that the last one ends with the value.
+            var spread = Vector128.Create((byte)4, 5, 6, 6, 7, 8, 9, 9, 10, 11, 12, 12, 13, 14, 15, 15);
+            for (int i = 0, at = HeadBytes - 4; i < Registers; i += 16, at += 12)
             {
-                if (i % 4 == 0) four = FourAt(i / 4);
-                registers[i] = Math.Max(registers[i], (byte)(four & 63));
+                Vector128<uint> fours = Vector128.Shuffle(Vector128.Create(bytes.Slice(at, 16)), spread).AsUInt32();
+                Vector128<uint> own = SixBits(fours, 0) | SixBits(fours << 2, 8) | SixBits(fours << 4, 16) | SixBits(fours << 6, 24);
+                Span<byte> merged = registers.Slice(i, 16);
+                Vector128.Max(own.AsByte(), Vector128.Create<byte>(merged)).CopyTo(merged);
             }
 
             return true;
@@ -78,13 +84,21 @@ internal readonly ref struct HyperLogLogValue
         head[FormAt] = 0;
         to.Clear();
         to.WriteBytes(head);
-        for (int i = 0; i < Registers; i += 4)
+        Span<byte> dense = stackalloc byte[DenseBytes - HeadBytes + 4]; // each store has four spare bytes
+        var gather = Vector128.Create((byte)0, 1, 2, 4, 5, 6, 8, 9, 10, 12, 13, 14, 15, 15, 15, 15);
+        for (int i = 0, at = 0; i < Registers; i += 16, at += 12)
         {
-            int four = registers[i] | (registers[i + 1] << 6) | (registers[i + 2] << 12) | (registers[i + 3] << 18);
-            to.WriteUInt16((ushort)four);
-            to.WriteByte((byte)(four >> 16));
+            Vector128<uint> own = Vector128.Create(registers.Slice(i, 16)).AsUInt32();
+            Vector128<uint> fours = SixBits(own, 0) | SixBits(own >> 2, 6) | SixBits(own >> 4, 12) | SixBits(own >> 6, 18);
+            Vector128.Shuffle(fours.AsByte(), gather).CopyTo(dense[at..]);
         }
+
+        to.WriteBytes(dense[..^4]);
     }
+
+    /// <summary>Keeps six bits of each number, from this bit on.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private static Vector128<uint> SixBits(Vector128<uint> numbers, int first) => numbers & Vector128.Create(63u << first);
 
     private static bool TryWriteRuns(ReadOnlySpan<byte> registers, ByteWriter to)
     {
