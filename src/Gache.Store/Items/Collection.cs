@@ -239,8 +239,8 @@ public sealed partial class Collection
         return old;
     }
 
-    /// <summary>Prepares for a number of reads by rank. Many of them get an index.</summary>
-    public ItemsByRank ByRank(long reads) => new(this, keys, table, reads);
+    /// <summary>Prepares for reads at these ranks, which must exist. Many neighbours get an index.</summary>
+    public ItemsByRank ByRank(ReadOnlySpan<long> ranks) => new(this, keys, table, ranks);
 
     /// <summary>Removes items that exist, from a key on. Returns false if the command is refused.</summary>
     [SkipLocalsInit]

@@ -4,7 +4,7 @@ using Gache.Store.Slots;
 
 namespace Gache.Store.Items;
 
-/// <summary>Reads items in any order. For many reads, one pass notes where each item is. That index serves until a change.</summary>
+/// <summary>Reads items in any order. For dense ranks, one pass notes where each item is. That index serves until a change.</summary>
 public readonly struct ItemsByRank
 {
     /// <summary>A search by rank takes longer than passing this many items.</summary>
@@ -16,22 +16,27 @@ public readonly struct ItemsByRank
     private readonly AppliedKeys keys;
     private readonly SlotTable table;
     private readonly BlockRecord[] records = [];
+    private readonly long first;
     private readonly long version = -1;
 
-    internal ItemsByRank(Collection collection, AppliedKeys keys, SlotTable table, long reads)
+    internal ItemsByRank(Collection collection, AppliedKeys keys, SlotTable table, ReadOnlySpan<long> ranks)
     {
         (this.collection, this.keys, this.table) = (collection, keys, table);
-        if (collection.Compact is not null || reads <= 1 + (collection.Items / ItemsPerSearch)) return;
-        records = keys.NewArray<BlockRecord>(collection.Items);
-        for (ItemReader reader = collection.Read(); reader.MoveNext();) records[reader.Current.Rank] = reader.Record;
+        if (collection.Compact is not null || ranks.IsEmpty) return;
+        long last = first = ranks[0];
+        foreach (long rank in ranks) (first, last) = (Math.Min(first, rank), Math.Max(last, rank));
+        long count = last - first + 1;
+        if (ranks.Length <= 1 + (count / ItemsPerSearch)) return;
+        records = keys.NewArray<BlockRecord>(count);
+        for (ItemReader reader = collection.Read(first, count); reader.MoveNext();) records[reader.Current.Rank - first] = reader.Record;
         if (!keys.IsRefused) version = table.Version;
     }
 
-    /// <summary>Returns the item that has this rank. It must exist.</summary>
+    /// <summary>Returns the item that has one of the announced ranks.</summary>
     public Item At(long rank)
     {
         if (version != table.Version) return collection.At(rank);
         keys.Spend(WorkOfRead);
-        return new Item(records[rank], rank);
+        return new Item(records[rank - first], rank);
     }
 }

@@ -151,7 +151,7 @@ internal readonly ref struct Hash
     public void Reply(long[] ranks, HashParts parts)
     {
         int[] positions = PackedHash.PositionsOf(packed);
-        ItemsByRank byRank = items?.ByRank(ranks.Length) ?? default;
+        ItemsByRank byRank = items?.ByRank(ranks) ?? default;
         for (int i = 0; i < ranks.Length && !context.Keys.IsRefused; i++)
         {
             if (items is null)

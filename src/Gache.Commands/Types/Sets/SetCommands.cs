@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Collections;
 using Gache.Commands.Scratch;
 using Gache.Store;
@@ -80,7 +81,7 @@ internal static class SetCommands
         if (!scan.TryReadOptions(set.Exists)) return;
         List<long> ranks = scan.Page(set, prefix: default, SetItems.MemberOf);
         context.Reply.Array(ranks.Count);
-        ItemsByRank items = set.ByRank(ranks.Count);
+        ItemsByRank items = set.ByRank(CollectionsMarshal.AsSpan(ranks));
         var members = new CopiedValues(context.Stored);
         for (int i = 0; i < ranks.Count && !context.Keys.IsRefused; i++) members.Add(SetItems.MemberOf(items.At(ranks[i])));
         SetReplies.Write(context, members);
@@ -146,7 +147,7 @@ internal static class SetCommands
 
     private static void WriteInTurn(CommandContext context, Collection set, long[] ranks)
     {
-        ItemsByRank items = set.ByRank(ranks.Length);
+        ItemsByRank items = set.ByRank(ranks);
         for (int i = 0; i < ranks.Length && !context.Keys.IsRefused; i++) context.Reply.Bulk(SetItems.MemberOf(items.At(ranks[i])));
     }
 

@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using System.Runtime.CompilerServices;
 using Gache.Store;
 using Gache.Store.Items;
@@ -171,7 +172,7 @@ internal static class SortedSetCommands
         long[] ranks = RandomRanks.Choose(context, set.Count, count);
         if (args.Count > 2) MemberReplies.Begin(context, ranks.Length, form);
         else if (set.Count == 0) context.Reply.Null();
-        ItemsByRank items = set.Items.ByRank(ranks.Length);
+        ItemsByRank items = set.Items.ByRank(ranks);
         for (int i = 0; i < ranks.Length && !context.Keys.IsRefused; i++)
         {
             var member = new ScoredMember(items.At(ranks[i]));
@@ -191,7 +192,7 @@ internal static class SortedSetCommands
 
         List<long> ranks = scan.Page(set.Items, SortedSetItems.MemberPrefix, set.NameOf);
         MemberReplies.Begin(context, ranks.Count, MemberForm.Flat);
-        ItemsByRank items = set.Items.ByRank(ranks.Count);
+        ItemsByRank items = set.Items.ByRank(CollectionsMarshal.AsSpan(ranks));
         for (int i = 0; i < ranks.Count && !context.Keys.IsRefused; i++)
         {
             Item item = items.At(ranks[i]);
