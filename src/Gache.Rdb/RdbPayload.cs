@@ -59,7 +59,7 @@ public static class RdbPayload
     }
 
     /// <summary>Returns the payload of a value, in the oldest version that holds its counters and the expiry of its fields.</summary>
-    /// <param name="value">The value. The items of a hash are enumerated twice.</param>
+    /// <param name="value">The value. The items of a hash that may have expiring fields are enumerated twice.</param>
     public static byte[] Write(RdbValue value)
     {
         long? earliest = ValueEncoder.EarliestExpiryOf(value);

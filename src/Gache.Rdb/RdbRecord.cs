@@ -32,7 +32,11 @@ public enum RdbKind
 /// A reader does not look for a name that comes twice, and a collection may be empty.
 /// </param>
 /// <param name="OtherType">The name of the type if it is <see cref="RdbKind.Other"/>.</param>
-public readonly record struct RdbValue(RdbKind Kind, IEnumerable<RdbItem> Items, string? OtherType = null);
+public readonly record struct RdbValue(RdbKind Kind, IEnumerable<RdbItem> Items, string? OtherType = null)
+{
+    /// <summary>False if no field of the hash expires. A writer then saves a pass over the items.</summary>
+    public bool MayHaveExpiringFields { get; init; } = true;
+}
 
 /// <summary>A part of a file.</summary>
 public abstract record RdbRecord;

@@ -14,7 +14,7 @@ internal sealed class ValueEncoder(RdbKind kind, RdbOutput body, long? earliestF
 
     /// <summary>Returns the earliest expiry among the fields of a hash; null if there is none. It enumerates the items.</summary>
     public static long? EarliestExpiryOf(RdbValue value) =>
-        value.Kind == RdbKind.Hash ? value.Items.Min(static item => ((RdbField)item).ExpiresAt) : null;
+        value is { Kind: RdbKind.Hash, MayHaveExpiringFields: true } ? value.Items.Min(static item => ((RdbField)item).ExpiresAt) : null;
 
     /// <summary>Returns the oldest version that has an encoding of <see cref="Finish"/>.</summary>
     public static int VersionOf(RdbCode code) => code == RdbCode.HashWithDates ? RdbVersions.WithFieldExpiry

@@ -32,7 +32,7 @@ public static class DumpedValue
             (ValueKind.String, null) => new(RdbKind.Bytes, [new RdbElement(found.Value.ToArray())]),
             (_, null) => Unpack(context.Keys, new PackedValue(found.Value)),
             (ValueKind.String, _) => new(RdbKind.Bytes, PiecesOf(items)),
-            (ValueKind.Hash, _) => new(RdbKind.Hash, FieldsOf(context, items)),
+            (ValueKind.Hash, _) => new(RdbKind.Hash, FieldsOf(context, items)) { MayHaveExpiringFields = items.MayExpire },
             (ValueKind.List, _) => new(RdbKind.List, Read(items, 0, items.Items, ElementsOf).SelectMany(static some => some)),
             (ValueKind.Set, _) => new(RdbKind.Set, Read(items, 0, items.Items, static one => new RdbElement([.. SetItems.MemberOf(one)]))),
             (ValueKind.SortedSet, _) => new(RdbKind.SortedSet, Read(items, 0, items.Count, MemberOf)),
@@ -81,13 +81,17 @@ public static class DumpedValue
         }
     }
 
-    private static IEnumerable<RdbItem> FieldsOf(CommandContext context, Collection hash) =>
-        HashItems.RanksByAge(context, hash).Select(rank =>
+    private static IEnumerable<RdbItem> FieldsOf(CommandContext context, Collection hash)
+    {
+        long[] ranks = HashItems.RanksByAge(context, hash);
+        ItemsByRank items = hash.ByRank(ranks);
+        return ranks.Select(rank =>
         {
-            Item item = hash.At(rank);
+            Item item = items.At(rank);
             var field = new HashItem(hash, item);
             return new RdbField(field.Field.ToArray(), field.Value.ToArray(), DateOf(hash.ExpiryOf(item), context.Keys.Date));
         });
+    }
 
     private static RdbElement[] ElementsOf(Item item)
     {
