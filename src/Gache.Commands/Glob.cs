@@ -1,3 +1,4 @@
+using System.Buffers;
 using Gache.Store.Effects;
 
 namespace Gache.Commands;
@@ -10,9 +11,18 @@ public static class Glob
 
     private const int StepsPerCheck = 4_096;
 
+    private static readonly SearchValues<byte> Special = SearchValues.Create("*?[\\"u8);
+
     /// <summary>Returns true if a text matches the pattern. The time is at most proportional to the product of both lengths.</summary>
-    public static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase = false) =>
-        IsMatch(pattern, text, ignoresCase, keys: null, long.MaxValue, out _);
+    public static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, bool ignoresCase = false)
+    {
+        // Most patterns are a prefix, a star and a suffix.
+        int star = pattern.IndexOfAny(Special);
+        if (ignoresCase || star < 0 || pattern[star] != '*' || pattern[(star + 1)..].ContainsAny(Special))
+            return IsMatch(pattern, text, ignoresCase, keys: null, long.MaxValue, out _);
+
+        return text.StartsWith(pattern[..star]) && text[star..].EndsWith(pattern[(star + 1)..]);
+    }
 
     /// <summary>Returns true if a text matches the pattern, and counts the work for the running command.</summary>
     public static bool IsMatch(ReadOnlySpan<byte> pattern, ReadOnlySpan<byte> text, Keyspace keys)

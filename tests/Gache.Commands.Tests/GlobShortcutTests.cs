@@ -1,0 +1,20 @@
+using System.Text;
+using Xunit;
+
+namespace Gache.Commands.Tests;
+
+/// <summary>Patterns with one star need no backtracking.</summary>
+public sealed class GlobShortcutTests
+{
+    [Fact]
+    public void Random_patterns_match_as_they_do_without_the_shortcut()
+    {
+        var dice = new Random(1);
+        for (int round = 0; round < 20_000; round++)
+        {
+            byte[] pattern = dice.GetItems("aabb**?[]\\"u8, dice.Next(5)), text = dice.GetItems("aabb*"u8, dice.Next(5));
+            if (Glob.IsMatch(pattern, text) != Glob.IsMatch(pattern, text, ignoresCase: true))
+                Assert.Fail($"{Encoding.ASCII.GetString(pattern)} and {Encoding.ASCII.GetString(text)}");
+        }
+    }
+}
