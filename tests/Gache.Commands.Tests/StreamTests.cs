@@ -21,6 +21,20 @@ public sealed class StreamTests : IDisposable
     }
 
     [Theory]
+    [InlineData(3)]
+    [InlineData(200)]
+    public void The_summary_of_pending_entries_names_each_consumer_that_has_some(int entries)
+    {
+        using var keys = new TestKeys();
+        string longName = new('b', 300);
+        for (int i = 1; i <= entries; i++) keys.Ask($"XADD s {i}-1 f v");
+        keys.Play("XGROUP CREATE s g 0 => +OK | XGROUP CREATECONSUMER s g idle => :1");
+        keys.Ask($"XREADGROUP GROUP g {longName} COUNT 1 STREAMS s >");
+        keys.Ask("XREADGROUP GROUP g a STREAMS s >");
+        Assert.Equal($"*4 :{entries} 1-1 {entries}-1 *2 *2 a {entries - 1} *2 {longName} 1", keys.Ask("XPENDING s g"));
+    }
+
+    [Theory]
     [InlineData("XACKDEL s g ACKED IDS 3 1-0 1-0 1-5 => *3 :2 :-1 :-1 | XACKDEL s h ACKED IDS 1 1-0 => *1 :1 | XLEN s => :5")]
     [InlineData("XACKDEL s g IDS 1 1-0 => *1 :1 | XACKDEL s g DELREF IDS 1 1-1 => *1 :1 | XACK s h 1-0 => :1 | XACK s h 1-1 => :0")]
     [InlineData("XDELEX s ACKED IDS 2 1-0 1-5 => *2 :2 :2 | XDELEX s DELREF IDS 2 1-0 1-0 => *2 :1 :-1 | XACK s g 1-0 => :0")]

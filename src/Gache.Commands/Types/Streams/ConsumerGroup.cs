@@ -102,6 +102,13 @@ internal sealed class ConsumerGroup
         return name;
     }
 
+    /// <summary>Returns the name in an item that <see cref="Consumers"/> names. Only a long name needs a search.</summary>
+    public ReadOnlySpan<byte> NameOf(Item consumer)
+    {
+        ReadOnlySpan<byte> written = consumer.Key[(3 + consumer.Key[1])..]; // behind two tags and the group's number with its length
+        return ItemName.HasRest(written) ? NameOf(Consumer.Parse(consumer.Value).Number) : written;
+    }
+
     /// <summary>Returns a consumer; null if it is missing.</summary>
     public Consumer? FindConsumer(ReadOnlySpan<byte> name) =>
         items.TryGet(ConsumerKey(name).Bytes, out ReadOnlySpan<byte> value) ? Consumer.Parse(value) : null;

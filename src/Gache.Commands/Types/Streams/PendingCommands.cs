@@ -1,6 +1,8 @@
 using System.Diagnostics.CodeAnalysis;
 using System.Globalization;
+using System.Runtime.InteropServices;
 using Gache.Commands.Scratch;
+using Gache.Store;
 using Gache.Store.Items;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.Types.Streams.StreamCommands;
@@ -10,6 +12,9 @@ namespace Gache.Commands.Types.Streams;
 /// <summary>Commands that acknowledge and list the pending entries of a group.</summary>
 internal static class PendingCommands
 {
+    /// <summary>Counting the entries of one consumer by ranks takes longer than passing this many.</summary>
+    private const int EntriesPerSearch = 32;
+
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
@@ -66,20 +71,39 @@ internal static class PendingCommands
 
         foreach (Item first in group.Read(all.Take(1))) reply.Id(StreamIds.AtEndOf(first.Key));
         foreach (Item last in group.Read(new Ranks(all.First + all.Count - 1, 1))) reply.Id(StreamIds.AtEndOf(last.Key));
-        var owners = new List<(ulong Number, long Count)>();
-        foreach (Item item in group.Read(group.Consumers))
+        Ranks consumers = group.Consumers;
+        Dictionary<ulong, long> counts = CountByOwner(group, all, consumers);
+        reply.Array(counts.Count);
+        Span<byte> digits = stackalloc byte[DecimalText.MaxBytes];
+        foreach (Item item in group.Read(consumers))
         {
-            var consumer = Consumer.Parse(item.Value);
-            if (group.Pending(consumer).Count is > 0 and var count) owners.Add((consumer.Number, count));
+            if (!counts.TryGetValue(Consumer.Parse(item.Value).Number, out long count)) continue;
+            count.TryFormat(digits, out int length, provider: CultureInfo.InvariantCulture);
+            reply.Array(2);
+            reply.Bulk(group.NameOf(item));
+            reply.Bulk(digits[..length]);
+        }
+    }
+
+    /// <summary>Returns the number of pending entries for each consumer that has some.</summary>
+    private static Dictionary<ulong, long> CountByOwner(ConsumerGroup group, Ranks pending, Ranks consumers)
+    {
+        Dictionary<ulong, long> counts = [];
+        if (pending.Count <= EntriesPerSearch * consumers.Count)
+        {
+            foreach (Item item in group.Read(pending))
+                CollectionsMarshal.GetValueRefOrAddDefault(counts, group.PendingOf(item).Owner, out _)++;
+
+            return counts;
         }
 
-        reply.Array(owners.Count);
-        for (int i = 0; i < owners.Count && !group.Stream.Keys.IsRefused; i++)
+        foreach (Item item in group.Read(consumers))
         {
-            reply.Array(2);
-            reply.Bulk(group.NameOf(owners[i].Number));
-            reply.Bulk(owners[i].Count.ToString(CultureInfo.InvariantCulture));
+            var consumer = Consumer.Parse(item.Value);
+            if (group.Pending(consumer).Count is > 0 and var count) counts[consumer.Number] = count;
         }
+
+        return counts;
     }
 
     private static void List(CommandContext context, in RespArgs args)
