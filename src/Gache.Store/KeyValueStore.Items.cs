@@ -118,13 +118,19 @@ public sealed partial class KeyValueStore
         ReadOnlySpan<byte> prefix = ItemKeys.PrefixOf(from);
         bool isDropped = from.Length == prefix.Length;
         Unsafe.SkipInit(out BlockCursor cursor);
-        for (int removed = 0; removed < most; removed++)
+        for (int removed = 0, range; removed < most; removed += range)
         {
             cursor.SeekFrom(table.Blocks, tree, from);
             if (!cursor.IsAtPrefix(prefix)) return removed;
-            if (isDropped) SweptBytes += KeyMemory.OfItem(cursor.Record.Key.Length, cursor.Record.Value.Length);
-            NoteChange(tree, cursor.Record.Key);
-            table.Remove(ref cursor.Path);
+            range = SlotTable.RangeAt(in cursor.Path, prefix, most - removed);
+            for (int i = 0; i < range; i++)
+            {
+                BlockRecord item = cursor.Path.Leaf[cursor.Path.IndexAt(0) + i];
+                if (isDropped) SweptBytes += KeyMemory.OfItem(item.Key.Length, item.Value.Length);
+                NoteChange(tree, item.Key);
+            }
+
+            table.RemoveRange(ref cursor.Path, range, mayReturn: false);
         }
 
         return most;

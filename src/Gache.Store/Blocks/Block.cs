@@ -118,16 +118,23 @@ internal readonly unsafe struct Block(byte* at)
         kept.CopyTo(new Span<byte>(Resize(i, this[i].Length + addedBytes).Address, kept.Length));
     }
 
-    public void Remove(int i)
+    /// <summary>Removes records from <paramref name="i"/> on.</summary>
+    public void Remove(int i, int removed = 1)
     {
-        Resize(i, 0);
-        int count = Count;
+        int start = StartOf(i);
+        int bytes = StartOf(i + removed) - start;
+        int behind = Count - i - removed;
+        byte* heap = Heap;
         byte* ends = Ends;
+        byte* endsBehind = ends + (2 * (i + removed));
         byte* fingerprints = at + HeadBytes;
-        Move(fingerprints + i + 1, fingerprints + i, count - i - 1);
-        Move(ends, ends - 1, 2 * i);
-        Move(ends + 2 * (i + 1), ends + 2 * i - 1, 2 * (count - i - 1));
-        SetCount(count - 1);
+        Move(heap, heap + bytes, start);
+        Shift(endsBehind, endsBehind, behind, -bytes);
+        Move(fingerprints + i + removed, fingerprints + i, behind);
+        Move(ends, ends - removed, 2 * i);
+        Move(endsBehind, ends - removed + (2 * i), 2 * behind);
+        SetCount(i + behind);
+        SetHeapBytes(HeapBytes - bytes);
     }
 
     /// <summary>Appends the records of another block from <paramref name="from"/> up to, but not including, <paramref name="to"/>.</summary>

@@ -159,14 +159,19 @@ public sealed partial class Rehearsal
         if (!TryChange(collection)) return false;
         Write(new KeyEffect(EffectKind.RemoveItems, first) { Slot = collection.Slot, Count = (int)count });
         Unsafe.SkipInit(out BlockCursor cursor);
-        for (; count > 0 && !IsRefused; count--)
+        for (int range; count > 0 && !IsRefused; count -= range)
         {
             cursor.SeekFrom(table.Blocks, collection.Tree, first);
-            BlockRecord old = cursor.Record;
-            Spend(WorkOfKeptByte * old.LengthWithKey);
-            Note(collection, -1, -CollectionHead.BytesOfItem(old.Key.Length, old.Value.Length));
-            undo.Keep(collection.Tree, old);
-            table.Remove(ref cursor.Path, mayReturn: true);
+            range = SlotTable.RangeAt(in cursor.Path, ItemKeys.PrefixOf(first), count);
+            for (int i = 0; i < range; i++)
+            {
+                BlockRecord old = cursor.Path.Leaf[cursor.Path.IndexAt(0) + i];
+                Spend(WorkOfKeptByte * old.LengthWithKey);
+                Note(collection, -1, -CollectionHead.BytesOfItem(old.Key.Length, old.Value.Length));
+            }
+
+            undo.KeepRange(in cursor.Path, range);
+            table.RemoveRange(ref cursor.Path, range, mayReturn: true);
         }
 
         NoteRemoval();

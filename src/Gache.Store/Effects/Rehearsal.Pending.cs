@@ -105,12 +105,13 @@ public sealed partial class Rehearsal
         }
 
         Unsafe.SkipInit(out BlockCursor cursor);
-        for (int left = effect.Kind == EffectKind.RemoveItems ? effect.Count : 0; left > 0; left--)
+        for (int left = effect.Kind == EffectKind.RemoveItems ? effect.Count : 0, range; left > 0; left -= range)
         {
             cursor.SeekFrom(table.Blocks, tree, effect.Key);
             Invariant.Holds(!cursor.IsAtEnd, "a pending entry removes items that are missing");
-            undo.Keep(tree, cursor.Record);
-            table.Remove(ref cursor.Path, mayReturn: true);
+            range = SlotTable.RangeAt(in cursor.Path, ItemKeys.PrefixOf(effect.Key), left);
+            undo.KeepRange(in cursor.Path, range);
+            table.RemoveRange(ref cursor.Path, range, mayReturn: true);
         }
     }
 }

@@ -11,9 +11,9 @@ namespace Gache.Store.Effects;
 /// <summary>Keeps records as they were before a rehearsal changed them, and puts them back.</summary>
 /// <remarks>
 /// It is read from its end. Each record is its key, its value unless that is large, its <see cref="Details"/> unless it is an ordinary
-/// item, and a <see cref="Trailer"/>. So an item takes about as much memory here as in the store.
+/// item, and a <see cref="Trailer"/>. So an item takes about as much memory here as in the store. A range of items is kept as a block.
 /// </remarks>
-internal sealed class UndoLog(SlotTable table, NativeLedger ledger)
+internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
 {
     private const int KeptBytes = 64 * 1024;
     private const int ChunkBytes = 1_000_000;
@@ -57,6 +57,26 @@ internal sealed class UndoLog(SlotTable table, NativeLedger ledger)
         EndRecord(new Trailer((ushort)tree, (ushort)old.Key.Length, (ushort)value.Length, Existed: true, hasDetails, isRepeat));
     }
 
+    /// <summary>Keeps the items that <see cref="SlotTable.RangeAt"/> has counted, before they are removed.</summary>
+    [SkipLocalsInit]
+    public void KeepRange(in BlockPath path, int count)
+    {
+        if (count == 1)
+        {
+            Keep(path.Slot, path.Record);
+            return;
+        }
+
+        (Block leaf, int first) = (path.Leaf, path.IndexAt(0));
+        int recordBytes = (int)(leaf[first + count - 1].Address - leaf[first].Address) + leaf[first + count - 1].Length;
+        byte* buffer = stackalloc byte[BlockSizes.MaxBytes];
+        var range = new Block(buffer);
+        range.Initialize(path.Slot, level: 0, BlockSizes.ClassOf(Block.HeadBytes + (count * Block.IndexBytes) + recordBytes));
+        range.Append(leaf, first, first + count);
+        bytes.WriteBytes(new ReadOnlySpan<byte>(buffer, range.Capacity));
+        EndRange(path.Slot, keyLength: 0, range.Capacity, existed: true);
+    }
+
     /// <summary>Puts records back, the latest first, until this many are left.</summary>
     /// <param name="count">The number of records that stay.</param>
     /// <param name="willBeApplied">True if apply will make the same changes. Blocks that have grown then keep their size for it.</param>
@@ -69,6 +89,12 @@ internal sealed class UndoLog(SlotTable table, NativeLedger ledger)
             Trailer old = Pop<Trailer>();
             Details details = old.HasDetails ? Pop<Details>() : Details.OfItem;
             ReadOnlySpan<byte> value = Pop(old.ValueLength), key = Pop(old.KeyLength);
+            if (old.IsRange)
+            {
+                fixed (byte* range = value) table.InsertRange(new Block(range));
+                continue;
+            }
+
             if (Planted.Is(PlantedFault.RemovalNotUndone) && !table.Blocks.TryFind(old.Tree, key, out _)) continue;
             if (old.IsRepeat && count == 0) // an earlier record of this key follows
             {
@@ -90,6 +116,12 @@ internal sealed class UndoLog(SlotTable table, NativeLedger ledger)
         last = (tree, bytes.Length, key.Length);
         bytes.WriteBytes(key);
         return isRepeat;
+    }
+
+    private void EndRange(int tree, int keyLength, int valueLength, bool existed)
+    {
+        lastItem = default; // the range may have that item, so its next record is no repeat
+        EndRecord(new((ushort)tree, (ushort)keyLength, (ushort)valueLength, existed, HasDetails: false, IsRepeat: false, IsRange: true));
     }
 
     private void EndRecord(Trailer trailer)
@@ -114,7 +146,8 @@ internal sealed class UndoLog(SlotTable table, NativeLedger ledger)
     }
 
     [StructLayout(LayoutKind.Sequential, Pack = 2)]
-    private readonly record struct Trailer(ushort Tree, ushort KeyLength, ushort ValueLength, bool Existed, bool HasDetails, bool IsRepeat);
+    private readonly record struct Trailer(
+        ushort Tree, ushort KeyLength, ushort ValueLength, bool Existed, bool HasDetails, bool IsRepeat, bool IsRange = false);
 
     private readonly record struct Details(ulong Revision, ulong Due, nint Large, bool IsHead)
     {

@@ -14,7 +14,7 @@ using Gache.Store.Time;
 namespace Gache.Store.Slots;
 
 /// <summary>All records of the shard, by tree (<see cref="Trees"/>). It also keeps the count and the checksum of each tree.</summary>
-internal sealed class SlotTable(NativeLedger ledger, BlockForest blocks) : ValueHeap.IRecords
+internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks) : ValueHeap.IRecords
 {
     /// <summary>The memory of an empty table, in bytes: a root, a checksum and a count for each tree, and the slots' states.</summary>
     public const long EmptyBytes = Trees.Count * (8L + 16 + 8) + SlotOwnership.Bytes;
