@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Store.Blocks;
 using Gache.Store.Changes;
 using Gache.Store.Effects;
 using Gache.Store.Scans;
@@ -17,8 +18,8 @@ public sealed partial class KeyValueStore
     /// <summary>Counts the native memory.</summary>
     internal Memory.NativeLedger Ledger => ledger;
 
-    /// <summary>The bytes of all values that this object has made from splices. The log has only a small part of them.</summary>
-    public long SplicedBytes { get; private set; }
+    /// <summary>The bytes of all values and items that this object has made from splices and copies. The log has few of them.</summary>
+    public long DerivedBytes { get; private set; }
 
     private ApplyResult ApplyEffects(ReadOnlySpan<byte> command)
     {
@@ -76,6 +77,7 @@ public sealed partial class KeyValueStore
         if (effect.Kind == EffectKind.PutItem) PutItem(slot, effect.Key, effect.Value);
         else if (effect.Kind == EffectKind.EditRun) EditRun(slot, effect.Key, effect.Value);
         else if (effect.Kind == EffectKind.SetItemDue) SetItemDue(slot, effect.Key, effect.Due);
+        else if (effect.Kind == EffectKind.CopyItems) CopyItems(effect);
         else if (effect.Kind == EffectKind.DropItems) Drop(slot, effect.Key);
         else Invariant.Holds(RemoveItems(slot, effect.Key, effect.Count) == effect.Count, "an entry removes items that are missing");
     }
@@ -92,8 +94,14 @@ public sealed partial class KeyValueStore
                 break;
             case EffectKind.Splice:
                 ReadOnlySpan<byte> value = table.Splice(slot, effect.Key, ++Revision, effect.Value, effect.Due);
-                SplicedBytes += value.Length;
+                DerivedBytes += value.Length;
                 Tell(KeyChangeKind.Put, slot, effect.Key, value);
+                break;
+            case EffectKind.CopyValue:
+                table.CopyValue(slot, effect.Key, ++Revision, effect.Value, effect.Due);
+                table.Blocks.TryFind(slot, effect.Key, out BlockRecord copy);
+                DerivedBytes += copy.Value.Length;
+                Tell(KeyChangeKind.Put, slot, effect.Key, copy.Value);
                 break;
             case EffectKind.PutHead:
                 table.Set(slot, effect.Key, ++Revision, effect.Value, effect.Due, isHead: true);

@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Slots;
 
@@ -100,6 +101,17 @@ public sealed partial class KeyValueStore
         table.Blocks.Seek(Trees.ItemsOf(slot), key, ref path);
         table.EditRun(ref path, key, edits);
         NoteChange(Trees.ItemsOf(slot), key);
+    }
+
+    private void CopyItems(in KeyEffect effect)
+    {
+        Invariant.Holds(!HasItems(effect.Slot, effect.Key), $"entry {AppliedIndex} copies items to an id that is in use");
+        DerivedBytes += ItemCopy.Run(table, effect);
+        if (exports.Length == 0) return;
+        int tree = Trees.ItemsOf(effect.Slot);
+        var cursor = default(BlockCursor);
+        for (cursor.SeekFrom(table.Blocks, tree, effect.Key); cursor.IsAtPrefix(effect.Key); cursor.MoveNext())
+            NoteChange(tree, cursor.Record.Key);
     }
 
     private void SetItemDue(int slot, ReadOnlySpan<byte> key, ulong itemDue)

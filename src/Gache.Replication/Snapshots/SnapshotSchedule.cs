@@ -21,7 +21,7 @@ internal sealed class SnapshotSchedule
     private const int LengthParts = 8;
     private const int MostPlaces = 4; // at most half as long again
     private const long WorthwhileLogBytes = 8 << 20;
-    private const int SplicedBytesPerLogByte = 8;
+    private const int DerivedBytesPerLogByte = 8;
 
     private readonly StepState state;
     private readonly SnapshotFolder snapshots;
@@ -39,7 +39,7 @@ internal sealed class SnapshotSchedule
     private bool isDue;
     private bool isFixedIndexDue; // other members may be waiting for one
     private (long Tick, long StoreBytes, long BytesSince) lastFixed; // the last fixed index
-    private long splicedBeforeSnapshot;
+    private long derivedBeforeSnapshot;
     private ulong givenUpIndex; // of the last snapshot that was given up
     private (long Free, long Content) begunWith; // free disk space and size of the state when the last snapshot began
     private (long Free, long Content)? givenUpForRoom;
@@ -155,7 +155,7 @@ internal sealed class SnapshotSchedule
         isOldToDelete = true;
         files.SnapshotTaken(index);
         kept.Restart();
-        splicedBeforeSnapshot = store.SplicedBytes;
+        derivedBeforeSnapshot = store.DerivedBytes;
         taker.LastSizeBytes = bytes;
     }
 
@@ -202,7 +202,7 @@ internal sealed class SnapshotSchedule
     }
 
     // A splice has few bytes in the log, but a start must make its whole value again. Without this share, a busy queue would slow starts.
-    private long BytesToReplay => log.BytesSinceSnapshot + ((store.SplicedBytes - splicedBeforeSnapshot) / SplicedBytesPerLogByte);
+    private long BytesToReplay => log.BytesSinceSnapshot + ((store.DerivedBytes - derivedBeforeSnapshot) / DerivedBytesPerLogByte);
 
     private long LeastAfterBytes => Math.Max(options.SnapshotAfterBytes, taker.LastSizeBytes / 4);
 
@@ -240,7 +240,7 @@ internal sealed class SnapshotSchedule
 
     private void Taken(SnapshotMark mark, long bytes)
     {
-        splicedBeforeSnapshot = store.SplicedBytes;
+        derivedBeforeSnapshot = store.DerivedBytes;
         if (state.IsLoading || mark.Index <= core.SnapshotIndex) return; // the leader sent a later one, which is loading or loaded
         state.Counters.SnapshotsTaken++;
         givenUpForRoom = null;

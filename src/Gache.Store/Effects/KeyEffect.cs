@@ -44,6 +44,13 @@ internal enum EffectKind : byte
 
     /// <summary>Changes a part of a value, with a new revision, from level 6 on. Its value is a <see cref="ValueSplice"/>.</summary>
     Splice = 13,
+
+    /// <summary>Copies all items of a collection to a new id, from level 7 on. Its key is the new prefix.</summary>
+    /// <remarks>Its value names the source (see <see cref="ItemCopy"/>). No item of it has an expiry.</remarks>
+    CopyItems = 14,
+
+    /// <summary>Stores a large value that a key has, with a new revision, from level 7 on. Its value is that key.</summary>
+    CopyValue = 15,
 }
 
 /// <summary>One physical change.</summary>
@@ -59,7 +66,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     {
         Slot = IsOfKey ? 0 : reader.ReadUInt16();
         Due = HasDue ? reader.ReadUInt64() : 0;
-        Count = Kind == EffectKind.RemoveItems ? (int)reader.ReadUInt32() : 0;
+        Count = HasCount ? (int)reader.ReadUInt32() : 0;
         Value = HasValue ? reader.ReadBlob() : default;
     }
 
@@ -68,7 +75,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     public ReadOnlySpan<byte> Key { get; } = key;
 
     /// <summary>True if the effect changes a key of the store. All others name their slot.</summary>
-    public bool IsOfKey => Kind is <= EffectKind.PutHead or EffectKind.EditHead or EffectKind.Splice;
+    public bool IsOfKey => Kind is <= EffectKind.PutHead or EffectKind.EditHead or EffectKind.Splice or EffectKind.CopyValue;
 
     public int Slot { get; init; }
 
@@ -84,8 +91,11 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 
     private bool HasDue => IsOfKey ? Kind != EffectKind.Remove : Kind == EffectKind.SetItemDue;
 
+    private bool HasCount => Kind is EffectKind.RemoveItems or EffectKind.CopyItems;
+
     private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish
-        or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush or EffectKind.Splice;
+        or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush or EffectKind.Splice
+        or EffectKind.CopyItems or EffectKind.CopyValue;
 
     private bool IsValid => Key.IsEmpty == (Kind == EffectKind.Flush) && Slot < Slots.Slot.Count
         && Value.Length <= StoreLimits.MaxStoredBytes && FitsItsKind;
@@ -101,6 +111,8 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         EffectKind.EditRun => ItemKeys.IsOfItem(Key) && CompactEdit.AreSome(Value),
         EffectKind.RemoveItems => ItemKeys.IsOfItem(Key) && Count > 0,
         EffectKind.DropItems => ItemKeys.IsPrefix(Key),
+        EffectKind.CopyItems => ItemKeys.IsPrefix(Key) && Count > 0 && ItemCopy.IsSource(Value),
+        EffectKind.CopyValue => Key.Length <= StoreLimits.MaxLongKeyBytes && Value.Length is > 0 and <= StoreLimits.MaxLongKeyBytes,
         EffectKind.Flush => DatabaseFlush.Parse(Value) is not null,
         _ => false,
     };
@@ -120,7 +132,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         writer.WriteBytes(Key);
         if (!IsOfKey) writer.WriteUInt16((ushort)Slot);
         if (HasDue) writer.WriteUInt64(Due);
-        if (Kind == EffectKind.RemoveItems) writer.WriteUInt32((uint)Count);
+        if (HasCount) writer.WriteUInt32((uint)Count);
         if (HasValue) writer.WriteBlob(Value);
     }
 }

@@ -65,7 +65,8 @@ public sealed partial class Rehearsal
     {
         if (Find(source).Head is not { } head)
         {
-            base.Copy(source, target, expiry, removesSource);
+            if (!TryCopyValue(source, target, expiry)) base.Copy(source, target, expiry, removesSource);
+            else if (removesSource && !source.Span.SequenceEqual(target.Span)) Remove(source);
             return;
         }
 
@@ -83,7 +84,7 @@ public sealed partial class Rehearsal
         to.State = from.State;
         if (from.Compact is { } compact) to.CopyCompact(compact);
         else if (takesItems) (to.Id, to.Items, to.Bytes, to.MayExpire) = (from.Id, from.Items, from.Bytes, from.MayExpire);
-        else to.PutAll(from, 0, from.Items);
+        else if (!TryCopyItems(from, to)) to.PutAll(from, 0, from.Items);
         (to.StaysExpanded, to.IsSmallList) = (from.StaysExpanded, from.IsSmallList);
 
         if (removesSource && !isSame) Remove(source);

@@ -83,6 +83,7 @@ public sealed partial class Rehearsal
         else if (effect.Kind == EffectKind.SetDue) table.SetDue(slot, effect.Key, effect.Due);
         else if (effect.Kind == EffectKind.EditHead) table.Edit(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due);
         else if (effect.Kind == EffectKind.Splice) table.Splice(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due);
+        else if (effect.Kind == EffectKind.CopyValue) table.CopyValue(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due);
         else table.Set(slot, effect.Key, KeyVersion.Pending, effect.Value, effect.Due, isHead: effect.Kind == EffectKind.PutHead);
     }
 
@@ -97,6 +98,11 @@ public sealed partial class Rehearsal
             undo.Keep(tree, effect.Key, path.IsFound ? path.Record : null);
             if (effect.Kind == EffectKind.EditRun) table.EditRun(ref path, effect.Key, effect.Value);
             else table.Set(ref path, effect.Key, ItemKeys.Revision, effect.Value);
+        }
+        else if (effect.Kind == EffectKind.CopyItems)
+        {
+            undo.KeepUnused(tree, effect.Key);
+            ItemCopy.Run(table, effect);
         }
         else if (effect.Kind == EffectKind.SetItemDue)
         {

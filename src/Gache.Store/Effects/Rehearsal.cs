@@ -119,6 +119,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (hasReachedRange, restsOnChanges, hasMetExpired) = (false, false, false);
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
+        (unloggedBytes, hasCopiedValues) = (0, false);
     }
 
     /// <inheritdoc/>
@@ -289,6 +290,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             bool isFirst = change.ValueBytes is null;
             bool isOnlyEdited = isFirst || change.Edited == edited;
             change = change with { ValueBytes = bytes, Edited = isOnlyEdited ? edited : null, Splice = isFirst ? splice : null };
+            change.Source = default;
         }
 
         // The values take memory at once (P10). One more than fits into an entry may be on its way to another key.
@@ -299,6 +301,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <summary>Writes one effect for each key that the command changed, however often it did.</summary>
     private void WriteEffects()
     {
+        if (hasCopiedValues) WriteCopiedValues();
         foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
         {
             if (EntryBytes > MaxEntryBytes || IsRefused) break;
@@ -311,6 +314,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                 (stores, growth) = (true, growth + SizeOf(now));
                 EffectKind kind = change.ValueBytes is null ? EffectKind.SetDue : now.IsHead ? EffectKind.PutHead : EffectKind.Put;
                 if (kind == EffectKind.SetDue) AllowReserve(); // an expiry will free the memory
+                if (NamesSource(key, change)) continue;
                 if (change.Edited is { Edits: { IsEmpty: false } edits })
                 {
                     Write(new KeyEffect(EffectKind.EditHead, key.Span) { Due = now.Due, Value = edits });
@@ -351,6 +355,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="ValueBytes">The length of its last value; null if only its expiry has changed.</param>
     /// <param name="Edited">Its compact items, if nothing else has changed its value. Their edits then lead to that value.</param>
     /// <param name="Splice">The way from its value before the command to the new one, if the command has stored only one.</param>
-    private readonly record struct ChangedKey(
-        int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null, ValueSplice? Splice = null);
+    /// <param name="Source">The key that had its last value before the command; empty if the value is no such copy.</param>
+    private record struct ChangedKey(
+        int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null, ValueSplice? Splice = null,
+        ReadOnlyMemory<byte> Source = default);
 }

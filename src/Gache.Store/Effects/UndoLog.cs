@@ -77,6 +77,13 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
         EndRange(path.Slot, keyLength: 0, range.Capacity, existed: true);
     }
 
+    /// <summary>Keeps that no item has this prefix. The undo removes all that have it then.</summary>
+    public void KeepUnused(int tree, ReadOnlySpan<byte> prefix)
+    {
+        bytes.WriteBytes(prefix);
+        EndRange(tree, prefix.Length, valueLength: 0, existed: false);
+    }
+
     /// <summary>Puts records back, the latest first, until this many are left.</summary>
     /// <param name="count">The number of records that stay.</param>
     /// <param name="willBeApplied">True if apply will make the same changes. Blocks that have grown then keep their size for it.</param>
@@ -91,7 +98,7 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
             ReadOnlySpan<byte> value = Pop(old.ValueLength), key = Pop(old.KeyLength);
             if (old.IsRange)
             {
-                fixed (byte* range = value) table.InsertRange(new Block(range));
+                UndoRange(old, key, value);
                 continue;
             }
 
@@ -106,6 +113,20 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
         }
 
         if (count == 0) bytes.ClearAndTrim(KeptBytes);
+    }
+
+    [SkipLocalsInit]
+    private void UndoRange(Trailer old, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> block)
+    {
+        if (old.Existed)
+        {
+            fixed (byte* range = block) table.InsertRange(new Block(range));
+            return;
+        }
+
+        Unsafe.SkipInit(out BlockCursor cursor);
+        for (cursor.SeekFrom(table.Blocks, old.Tree, prefix); cursor.IsAtPrefix(prefix); cursor.SeekFrom(table.Blocks, old.Tree, prefix))
+            table.RemoveRange(ref cursor.Path, SlotTable.RangeAt(in cursor.Path, prefix, long.MaxValue), mayReturn: false);
     }
 
     /// <summary>Returns true if the last kept key, or the last kept item, is the same one.</summary>

@@ -216,6 +216,14 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         return value;
     }
 
+    /// <summary>Sets a key to a copy of the large value that a key has. The two may be the same.</summary>
+    public void CopyValue(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> source, ulong due)
+    {
+        bool isFound = Blocks.TryFind(Slot.Of(source), source, out BlockRecord record);
+        Invariant.Holds(isFound && record.IsLarge && !record.IsHead, "a copy lacks its value");
+        Set(slot, key, revision, record.Value, due);
+    }
+
     /// <summary>Applies edits to the run at a place, or to a new one. Returns the length of its value.</summary>
     [SkipLocalsInit]
     public int EditRun(ref BlockPath path, ReadOnlySpan<byte> key, ReadOnlySpan<byte> edits)

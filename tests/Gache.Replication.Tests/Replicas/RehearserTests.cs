@@ -399,7 +399,7 @@ public sealed class RehearserTests
         for (int batch = 0; batch < 20; batch++)
             Assert.All(room.Answered([.. Enumerable.Range(0, 50).Select(_ => new Grow().RunAtAsync(leader))]), Assert.Null);
 
-        Assert.True(leader.Store.SplicedBytes > 1_000 * 3_000);
+        Assert.True(leader.Store.DerivedBytes > 1_000 * 3_000);
         room.Until("a snapshot is taken", () => leader.Core.SnapshotIndex > before);
     }
 

@@ -1,0 +1,207 @@
+using System.Text;
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+using Gache.Store.Items;
+using Gache.Store.Moves;
+using Gache.Store.Slots;
+using Gache.Store.Snapshots;
+using Gache.Store.Tests.Backups;
+using Gache.Store.Tests.Blocks;
+using Gache.Store.Tests.Items;
+using Gache.Store.Tests.Moves;
+using Gache.Store.Time;
+using Xunit;
+using static Gache.Store.Tests.Moves.MoveDriver;
+
+namespace Gache.Store.Tests.Effects;
+
+/// <summary>P5: from feature level 7 on, the log names the source of a copy. The result is that of level 6, which logs the bytes.</summary>
+public sealed class LoggedSourceTests : IDisposable
+{
+    private static readonly byte[] Other = "other"u8.ToArray();
+    private static readonly byte[][] Names = [.. "a b {a}2 c".Split(' ').Select(Encoding.ASCII.GetBytes)];
+
+    private readonly MoveDriver move = new();
+
+    public LoggedSourceTests() => Apply(Store, FeatureLevels.Encode(FeatureLevels.Seventh));
+
+    private KeyValueStore Store => move.Source;
+
+    public void Dispose() => move.Dispose();
+
+    [Fact]
+    public void Random_copies_in_pending_entries_give_the_keys_that_logged_bytes_give()
+    {
+        using var earlier = new KeyValueStore();
+        Apply(earlier, FeatureLevels.Encode(FeatureLevels.Sixth));
+        var pending = new Queue<byte[]>();
+        for (int round = 1; round <= 400; round++)
+        {
+            (string expected, string seen) = ("", "");
+            var now = new Moment((ulong)round);
+            foreach (byte[] entry in Rehearse(earlier, [], keys => expected = Change(keys, new Random(round)), now)) Apply(earlier, entry);
+            foreach (byte[] entry in Rehearse(Store, pending, keys => seen = Change(keys, new Random(round)), now)) pending.Enqueue(entry);
+            Assert.Equal(expected, seen);
+            while (pending.Count > round % 3) Apply(Store, pending.Dequeue());
+        }
+
+        ForestStructure.Check(Store.Table.Blocks);
+        Assert.Equal(0, earlier.DerivedBytes);
+        Assert.InRange(Store.DerivedBytes, 1_000_000, long.MaxValue);
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_rename_logs_few_bytes_and_counts_all_as_work(bool isCollection)
+    {
+        if (isCollection) Store.Fill(Other, 5_000, valueBytes: 200);
+        else Store.Set(Other, new byte[1_000_000]);
+        byte[] entry = Assert.Single(Rehearse(Store, [], static keys => keys.Copy(Other, Key(1), Expiry.Never, removesSource: true)));
+        Assert.InRange(entry.Length, 1, 200);
+        Assert.True(EffectsEntry.TryOpen(entry, out EffectsEntry effects));
+        Assert.InRange(effects.Changes, 3_900, 10_000);
+        Apply(Store, entry);
+        Assert.InRange(Store.DerivedBytes, 1_000_000, 1_200_000);
+    }
+
+    [Fact]
+    public void Three_renames_swap_two_large_values()
+    {
+        (byte[] a, byte[] b, byte[] spare) = (Names[0], Names[1], Names[2]);
+        Store.Set(a, StoreDriver.Value(5_000, 1));
+        Store.Set(b, StoreDriver.Value(6_000, 2));
+        Store.Run(a, keys =>
+        {
+            foreach ((byte[] from, byte[] to) in new[] { (a, spare), (b, a), (spare, b) }) keys.Copy(from, to, Expiry.Never, true);
+        });
+        Assert.Equal(StoreDriver.Value(6_000, 2), Store.Get(a));
+        Assert.Equal(StoreDriver.Value(5_000, 1), Store.Get(b));
+        Assert.Null(Store.Get(spare));
+    }
+
+    [Fact]
+    public void A_copy_that_a_member_has_no_memory_for_is_refused()
+    {
+        Store.Fill(Other, 1_000, valueBytes: 200);
+        var keys = new Rehearsal(Store, maxEntryBytes: 100_000) { IsLong = true, MaxGroupBytes = 150_000 };
+        keys.Begin(default);
+        keys.BeginCommand(Number, null);
+        keys.Copy(Other, Key(1), Expiry.Never, removesSource: false);
+        Assert.Equal(CommandEnd.GroupTooLarge, keys.EndCommand(out _));
+        Assert.Empty(keys.End());
+    }
+
+    [Fact]
+    public void Items_whose_id_grows_may_leave_their_blocks()
+    {
+        for (int i = 0; i < 255; i++) Store.Fill(Key(i + 2), 1);
+        Store.Run(Other, static keys =>
+        {
+            Collection list = keys.Open(Other, ValueKind.List)!;
+            for (int bytes = 2_030; bytes < 2_050; bytes++) list.Append(1, bytes);
+        });
+        Store.Run(Other, static keys => keys.Copy(Other, Key(1), Expiry.Never, removesSource: true));
+        Store.Run(Other, static keys => keys.Copy(Key(1), Other, Expiry.Never, removesSource: false));
+        using KeyValueStore restored = ThroughSnapshot(Store);
+        Assert.Equal((Store.Checksum, 20, 20), (restored.Checksum, restored.ItemsOf(Key(1)), restored.ItemsOf(Other)));
+        Store.AssertWhole(Number);
+    }
+
+    [Fact]
+    public void A_running_snapshot_has_no_later_copy()
+    {
+        Store.Fill(Other, 1_000);
+        UInt128 before = Store.Checksum;
+        SnapshotCapture capture = Store.BeginSnapshot();
+        Store.Run(Other, static keys => keys.Copy(Other, Key(1), Expiry.Never, removesSource: true));
+        Store.CatchUp();
+        using var restored = new KeyValueStore();
+        restored.Restore(capture.Head, capture.Drain());
+        Assert.Equal(before, restored.Checksum);
+    }
+
+    [Fact]
+    public async Task A_running_backup_has_no_later_copy()
+    {
+        Store.Fill(Other, 100);
+        Store.Fill(Key(0), 6_000, valueBytes: 200);
+        var slots = SlotSet.Of(Number, Number);
+        byte[] backup = CopiedStore.Copy(
+            Store, slots, between: page => Store.Run(Other, keys => keys.Copy(Other, Key(page + 1), Expiry.Never, removesSource: false)));
+        using var loaded = new KeyValueStore();
+        var loader = new Gache.Store.Backups.BackupLoader(loaded, slots, DateTimeOffset.UnixEpoch);
+        await CopiedStore.ReadAsync(new MemoryStream(backup), loader.Take);
+        Assert.InRange(Store.RecordCountOf(Number), 6_102, long.MaxValue);
+        Assert.Equal(6_001, loaded.RecordCountOf(Number));
+    }
+
+    [Fact]
+    public void A_slot_that_moves_takes_a_copy_along()
+    {
+        Store.Fill(Other, 300);
+        Store.Fill(Key(1), 10);
+        Assert.True(move.Leave() && move.BeginImport(2));
+        using SlotExport export = Store.BeginExport(Number);
+        ulong chunk = move.Stream(export, 2, 1, 0);
+        Store.Run(Other, static keys => keys.Copy(Other, Key(2), Expiry.Never, removesSource: true));
+        move.Stream(export, 2, 1, chunk);
+        Assert.Equal((312, Store.Table.ChecksumOf(Number)), (move.Target.RecordCountOf(Number), move.Target.Table.ChecksumOf(Number)));
+    }
+
+    private static byte[][] Rehearse(KeyValueStore store, IEnumerable<byte[]> pending, Action<Rehearsal> command, Moment now = default)
+    {
+        var keys = new Rehearsal(store, ItemDriver.MaxEntryBytes);
+        keys.Begin(now);
+        foreach (byte[] entry in pending) keys.Follow(entry);
+        keys.BeginCommand(Number, null);
+        command(keys);
+        Assert.Equal(CommandEnd.Done, keys.EndCommand(out _));
+        return keys.End();
+    }
+
+    /// <summary>Describes all keys, and then changes some as a script would.</summary>
+    private static string Change(Rehearsal keys, Random dice)
+    {
+        string seen = string.Join(' ', Names.Select(name => Describe(keys, name)));
+        for (int changes = dice.Next(1, 7); changes > 0; changes--)
+        {
+            (byte[] key, byte[] target) = (Names[dice.Next(Names.Length)], Names[dice.Next(Names.Length)]);
+            Expiry expiry = dice.Next(4) == 0 ? new Expiry(ExpiryKind.After, (ulong)dice.Next(1, 4)) : Expiry.Never;
+            switch (dice.Next(14))
+            {
+                case 0 or 1:
+                    keys.Put(key, StoreDriver.Value(dice.Next(2_040, dice.Next(2) == 0 ? 2_050 : 9_000), dice.Next()), expiry);
+                    break;
+                case 2:
+                    keys.SetExpiry(key, expiry);
+                    break;
+                case 3:
+                    keys.TryPatch(key, dice.Next(10_000), "patch"u8);
+                    break;
+                case 4 or 5 when keys.Open(key, ValueKind.List) is { } list:
+                    list.Append(dice.Next(1, 100), dice.Next(10) == 0 ? 2_500 : dice.Next(100));
+                    break;
+                case 6 when keys.Open(key, ValueKind.List) is { Exists: true } list:
+                    list.RemoveRange(0, dice.Next((int)list.Items));
+                    break;
+                default:
+                    keys.Copy(key, target, expiry, removesSource: dice.Next(2) == 0);
+                    break;
+            }
+        }
+
+        return seen;
+    }
+
+    private static string Describe(Rehearsal keys, byte[] name)
+    {
+        StoredKey found = keys.Find(name);
+        (ulong? expiresIn, uint sum) = (found.ExpiresIn, Primitives.Crc32C.Compute(found.Value));
+        if (found.Head is null) return $"{found.Exists}/{expiresIn}/{sum}";
+        foreach (Item item in keys.Open(name, ValueKind.List)!.Read())
+            sum = Primitives.Crc32C.Compute(item.Value, Primitives.Crc32C.Compute(item.Key, sum));
+
+        return $"list/{expiresIn}/{sum}";
+    }
+}
