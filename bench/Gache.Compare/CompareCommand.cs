@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
+using Gache.Compare.Commands;
 using Gache.Compare.Modes;
 using Gache.Compare.Network;
 using Gache.Compare.Shards;
@@ -25,7 +26,8 @@ internal static class CompareCommand
         Option<int?> mostKeys = NumberOption.Create(
             "--most-keys", "N", "growth, collections: the most keys or items [10000000]", 10_000, 100_000_000);
         Option<int?> mostCallers = NumberOption.Create("--most-connections", "N", "growth: the largest number of connections [10000]", 10, 10_000);
-        Option<int?> items = NumberOption.Create("--items", "N", "the number of items or keys [1000000]", 20_000, 10_000_000);
+        Option<int?> items = NumberOption.Create(
+            "--items", "N", "the number of items or keys [1000000; commands 10000]", 2_000, 10_000_000);
         var only = new Option<string?>("--only")
         {
             HelpName = "NAMES",
@@ -37,7 +39,7 @@ internal static class CompareCommand
             HelpName = "NAMES",
             Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]; "
                 + "with three nodes [set,get,get16,get1,zrange,hgetall,getlarge,setlarge,window]; backup [writes,dump]; "
-                + "web [disk,slowdisk]; failover [kill,pause]",
+                + "web [disk,slowdisk]; failover [kill,pause]; commands [keys,strings,hashes,…]",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
         var profile = new Option<bool>("--profile") { Description = "starts the nodes of this build with --profile redis" };
@@ -51,7 +53,7 @@ internal static class CompareCommand
             Rounds = parse.GetValue(rounds) ?? defaultRounds,
             Duration = TimeSpan.FromSeconds(parse.GetValue(seconds) ?? defaultSeconds),
             MostKeys = parse.GetValue(mostKeys) ?? 10_000_000,
-            Items = parse.GetValue(items) ?? 1_000_000,
+            Items = parse.GetValue(items) ?? (parse.CommandResult.Command.Name == "commands" ? 10_000 : 1_000_000),
             MostCallers = parse.GetValue(mostCallers) ?? 10_000,
             Only = parse.GetValue(only)?.Split(',', StringSplitOptions.TrimEntries),
             Works = parse.GetValue(works)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries),
@@ -68,6 +70,7 @@ internal static class CompareCommand
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
             if (name == "growth") word.Options.Add(mostCallers);
             if (name is "large" or "backup") word.Options.Add(items);
+            if (name == "commands") Array.ForEach<Option>([items, works, beside], word.Options.Add);
             if (name == "network") word.Options.Add(roundTrips);
             if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup" or "web" or "failover") word.Options.Add(works);
             if (name is "redis" or "deployed" or "secured" or "followers" or "stalls" or "web" or "failover") word.Options.Add(beside);
@@ -106,7 +109,8 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word("secured", "Like deployed, with TLS, a password and job queues.", 5, SecuredMode.RunAsync, 1));
         compare.Subcommands.Add(Word("slowdisk", "Like deployed, but each sync takes 2 ms more.", 5, DeployedMode.RunWithSlowDiskAsync, 1));
         compare.Subcommands.Add(Word("disk", "Compares the written bytes and the restart with Valkey's.", 3, DiskMode.RunAsync, 30));
-        compare.Subcommands.Add(Word("commands", "Measures mixed pipelines and channels.", 5, CommandsMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("channels", "Measures mixed pipelines and channels.", 5, ChannelsMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("commands", "Compares the CPU time of each data command with Valkey's.", 3, CommandsMode.RunAsync, 1));
         compare.Subcommands.Add(Word(
             "collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));
         compare.Subcommands.Add(Word("memory", "Compares the memory for data of many shapes with Valkey's.", 1, MemoryMode.RunAsync, 60));

@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using System.Globalization;
+using Gache.Compare.Network.Hosts;
 
 namespace Gache.Compare.Subjects;
 
@@ -63,6 +64,12 @@ internal sealed class MeasuredServer : IDisposable
             return TimeSpan.FromSeconds(ticks / TicksPerSecond);
         }
     }
+
+    /// <summary>The exact processor time of all its threads, also of ended ones, but without children.</summary>
+    public TimeSpan ExactProcessorTime =>
+        Libc.FindProcessorClock(process.Id, out int clock) == 0 && Libc.ReadClock(clock, out Libc.PollTimeout time) == 0
+            ? TimeSpan.FromSeconds(time.Seconds + (time.Nanoseconds / 1e9))
+            : throw new CompareException($"{Name} has ended:\n{LogTail()}");
 
     /// <summary>The exact time that its living threads have run, and how often they were scheduled.</summary>
     public (TimeSpan Run, long Wakes) Scheduled

@@ -3,7 +3,7 @@ using Microsoft.Win32.SafeHandles;
 
 namespace Gache.Compare.Network.Hosts;
 
-/// <summary>Linux's calls for namespaces, TUN devices and exact waits. .NET has none of them.</summary>
+/// <summary>Linux's calls for namespaces, TUN devices, exact waits and processor times. .NET has none of them.</summary>
 internal static partial class Libc
 {
     public const int NewNetwork = 0x40000000; // CLONE_NEWNET
@@ -35,6 +35,12 @@ internal static partial class Libc
 
     [LibraryImport("libc", EntryPoint = "sched_setscheduler")]
     public static partial int SetScheduler(int thread, int policy, in int priority);
+
+    [LibraryImport("libc", EntryPoint = "clock_getcpuclockid")]
+    public static partial int FindProcessorClock(int process, out int clock);
+
+    [LibraryImport("libc", EntryPoint = "clock_gettime")]
+    public static partial int ReadClock(int clock, out PollTimeout time);
 
     /// <summary>A <c>struct pollfd</c>.</summary>
     public record struct PollRequest(int File, short Wanted, short Ready);

@@ -11,7 +11,7 @@ namespace Gache.Compare.Modes;
 
 /// <summary>Measures mixed pipelines and channels, beside Valkey or Redis.</summary>
 /// <remarks>It has a client of its own, because <c>redis-benchmark</c> cannot mix commands in a pipeline.</remarks>
-internal static class CommandsMode
+internal static class ChannelsMode
 {
     private const int Clients = 64;
     private const int KeyCount = 10_000;
