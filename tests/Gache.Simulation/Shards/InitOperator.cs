@@ -44,9 +44,14 @@ internal sealed class InitOperator(World world, SeededRandom random)
         foreach (Machine machine in world.Machines.Where(machine => machine != late)) machine.Start();
         if (late is null) return Watch;
 
+        late.IsGone = true; // an earlier fault may still be about to restart it, and the init would then rightly succeed
         world.Scheduler.After(AskEvery, Init);
         TimeSpan expired = BootstrapGate.Validity + MostDelay;
-        world.Scheduler.After(expired, late.Start);
+        world.Scheduler.After(expired, () =>
+        {
+            late.IsGone = false;
+            late.Start();
+        });
         return expired + Watch;
     }
 
