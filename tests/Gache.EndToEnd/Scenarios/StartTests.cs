@@ -72,6 +72,7 @@ public sealed class StartTests : IDisposable
         using var http = new HttpClient();
         using HttpResponseMessage answer = await http.GetAsync(new Uri($"http://127.0.0.1:{(isRaft ? node.RaftPort : clusterPort)}/key/a"), TestContext.Current.CancellationToken);
         Assert.Equal(421, (int)answer.StatusCode);
+        Assert.Equal("utf-8", answer.Content.Headers.ContentType?.CharSet);
         Assert.Contains(port, await answer.Content.ReadAsStringAsync(TestContext.Current.CancellationToken), StringComparison.Ordinal);
     }
 

@@ -22,6 +22,7 @@ internal static class HttpStranger
     public static byte[] Answer(string port)
     {
         string words = $"this is gache's {port}, which only nodes use. Clients must use the API port (-p, 8000 by default)\n";
-        return Encoding.ASCII.GetBytes($"HTTP/1.1 421 Misdirected Request\r\nContent-Type: text/plain\r\nContent-Length: {words.Length}\r\nConnection: close\r\n\r\n{words}");
+        return Encoding.ASCII.GetBytes("HTTP/1.1 421 Misdirected Request\r\nContent-Type: text/plain; charset=utf-8\r\n"
+            + $"Content-Length: {words.Length}\r\nConnection: close\r\n\r\n{words}");
     }
 }
