@@ -106,14 +106,34 @@ internal sealed class GacheConfigurationProvider(GacheClientOptions options, str
         await foreach (GacheEntry entry in client.ListAsync(prefix, withValues, stop.Token).ConfigureAwait(false))
             listed[entry.Key] = entry;
 
-        // If all keys are gone, and the watch has reported no deletion, the nodes have most likely come up empty.
-        lock (gate) entries = listed.Count > 0 ? listed : entries.ToDictionary(static one => one.Key, static one => AsLost(one.Value));
+        lock (gate)
+        {
+            bool isLoss = IsLoss(listed);
+            foreach (GacheEntry known in entries.Values.Where(one => isLoss || one.Revision == Lost))
+                listed.TryAdd(known.Key, AsLost(known));
+
+            entries = listed;
+        }
+
         bool needsReload = Publish() && isLoaded;
         firstListing.TrySetResult();
         if (needsReload) _ = Task.Run(OnReload); // the application's callbacks may block or throw
         if (Loss is { } loss) options.OnRetry?.Invoke(new GacheException("settings-lost", loss));
 
         static GacheEntry AsLost(GacheEntry entry) => new(entry.Key, entry.Value, Lost) { CollectionType = entry.CollectionType };
+    }
+
+    /// <summary>Returns true if the nodes have most likely come up empty. Otherwise a key that the listing lacks was deleted.</summary>
+    /// <remarks>
+    /// A new cluster has none of the known writes, and it counts revisions from 1. The revision alone proves nothing for a new key,
+    /// because each shard counts its own.
+    /// </remarks>
+    private bool IsLoss(Dictionary<GacheBytes, GacheEntry> listed)
+    {
+        if (listed.Values.Any(one => one.Revision < entries.GetValueOrDefault(one.Key)?.Revision)) return true;
+        if (listed.Values.Any(one => one.Revision == entries.GetValueOrDefault(one.Key)?.Revision)) return false;
+        ulong latest = entries.Values.Select(static one => one.Revision).DefaultIfEmpty().Max();
+        return listed.Count == 0 || listed.Values.Any(one => one.Revision <= latest && !entries.ContainsKey(one.Key));
     }
 
     private void Apply(GacheEventKind kind, GacheEntry entry)

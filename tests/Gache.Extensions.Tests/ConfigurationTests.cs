@@ -82,6 +82,25 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Theory]
+    [InlineData("b", 1, "1")] // the revision of a known key has fallen
+    [InlineData("c", 1, "1")]
+    [InlineData("b", 8, null)] // a known write is still there, so the other key was deleted
+    [InlineData("b", 9, null)]
+    public async Task A_key_that_a_listing_lacks_stays_only_if_the_revisions_fell(string key, int revision, string? kept)
+    {
+        ScriptedStream watch = await StartAsync("""{"key":"app/a","value":"1","revision":7},{"key":"app/b","value":"1","revision":8}""");
+        foreach (string round in (string[])["first", "second"]) // the second listing shows no loss of its own
+        {
+            watch.Break();
+            (await nodes.AfterPauseAsync()).Refuse(410, "watch-compacted");
+            watch = await ServeAsync(await nodes.AfterPauseAsync(), $$"""{"key":"app/{{key}}","value":"1","revision":{{revision}}}""");
+            await watch.PutAsync("1", "app/round", round, 20);
+            await nodes.RunUntilAsync(() => settings["round"] == round);
+            Assert.Equal(kept, settings["a"]);
+        }
+    }
+
+    [Theory]
     [InlineData("\"blue\\n\"")]
     [InlineData("\"\\uFEFFblue\\r\\n\"")]
     [InlineData("{\"base64\":\"//5iAGwAdQBlAA==\"}")] // UTF-16
