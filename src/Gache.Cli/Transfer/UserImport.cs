@@ -1,5 +1,6 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
 
@@ -17,6 +18,14 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
         + "The password of --requirepass always has all: to restrict 'default', give the nodes a cluster key (--cluster-key) in its place. "
         + "If only administrators know that password, import a file without this line";
 
+    private const string NeedsFile = "refused: the next start takes 'default' from the server's settings again. "
+        + "Set aclfile, and put the users in that file";
+
+    private const string CannotSave = "refused: these rules forbid the ACL SAVE that must follow. "
+        + "Put the users in the aclfile and send ACL LOAD, or import as another user";
+
+    private TransferException? stop; // the first failure that ended a command without a reply
+
     /// <summary>Reads the users of a server. Returns null and its error if it does not show them.</summary>
     public static List<AclLine>? Read(RespSession server, out string? error)
     {
@@ -30,7 +39,7 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
         UserRules.FaultOfName(line.Name) is { } fault ? (null, fault) : UserRules.Apply(UserRules.New, line.Rules, now: default);
 
     /// <summary>Copies all users or none, or compares them. It adds a line for each to the report.</summary>
-    /// <exception cref="TransferException">gache does not show its users.</exception>
+    /// <exception cref="TransferException">gache does not show its users, or stops responding.</exception>
     public void Run(List<AclLine> users, TransferReport report)
     {
         List<AclLine> present = Read(target, out string? error)
@@ -43,19 +52,26 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
             .. users.Select(line => Plan(line, present.Find(one => one.Name == line.Name)))
                 .OrderBy(step => (step.Name == own, step.Name == Passwords.DefaultUser, step.Before is not null)),
         ];
-        List<Step> copied = [];
+        Step? ofDefault = Array.Find(steps, static step => step is { Name: Passwords.DefaultUser, Outcome: null });
+        bool needsSave = ofDefault is not null && PlanSave(ofDefault, isOwn: own is null or Passwords.DefaultUser);
         bool hasFailed = steps.Any(static step => step.HasFailed);
         foreach (Step step in steps.Where(static step => step.Outcome is null))
         {
             if (hasFailed) step.Outcome = Withheld;
             else if (mode == TransferMode.DryRun) step.Outcome = "would be copied";
-            else if (Copy(step)) copied.Add(step);
+            else Copy(step);
             hasFailed |= step.HasFailed;
         }
 
-        if (hasFailed) copied.ForEach(Undo);
+        if (!hasFailed && needsSave && ofDefault!.MayBeStored && Send(new RespCommand(null, "ACL", "SAVE")) is { } unsaved)
+            hasFailed = ofDefault.Fail($"not saved in the aclfile: {unsaved}").HasFailed;
+
+        if (hasFailed) Undo(steps.Where(static step => step.MayBeStored));
         foreach (Step step in steps) report.NameUser(step.Name, step.Outcome!, step.HasFailed);
+        if (stop is not null) throw stop;
     }
+
+    private static RespCommand SetUser(string name, string[] rules) => new(null, ["ACL", "SETUSER", name, "reset", .. rules]);
 
     private static bool AreEqual(AccessUser one, AccessUser other) => one.Rules!.Text == other.Rules!.Text
         && UserRules.FlagsOf(one).SequenceEqual(UserRules.FlagsOf(other))
@@ -92,28 +108,57 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
             : "skipped, because gache has another user of this name: see --overwrite");
     }
 
-    /// <summary>Returns true if gache has stored the user.</summary>
-    private bool Copy(Step step)
+    /// <summary>Returns true if a change of <c>default</c> needs ACL SAVE. Refuses the step if the change cannot outlast a start.</summary>
+    /// <remarks>This must be known first, because a restricted <c>default</c> may be unable to undo its own change.</remarks>
+    private bool PlanSave(Step step, bool isOwn)
     {
-        string? error = Set(step.Name, UserRules.LineOf(step.Name, step.User!).Split(' ')[2..]);
+        RespValue setting = target.Run(new RespCommand(null, "CONFIG", "GET", "aclfile"));
+        if (setting is { Error: null, Items: [] }) return false; // the node stores 'default' as it does any user
+        if (setting.Items is [_, { Text: "" }]) step.Fail(NeedsFile);
+        else if (isOwn && !step.User!.Rules!.Commands.Allows(AclCommand.Find("acl|save"))) step.Fail(CannotSave);
+        return true;
+    }
+
+    private void Copy(Step step)
+    {
+        RespCommand set = SetUser(step.Name, UserRules.LineOf(step.Name, step.User!).Split(' ')[2..]);
+        string? error = Send(set);
+        step.MayBeStored = error is null || set.HadUnknownOutcome;
         if (error is null) step.End("copied");
+        else if (step.MayBeStored || stop is not null) step.Fail($"failed: {error}");
         else if (!error.EndsWith(DefaultUser.HasRequiredPassword, StringComparison.Ordinal)) step.Fail($"refused: {error}");
         else if (step.HasMore) step.Fail($"refused: {DefaultHasMore}");
         else step.End($"left out: {DefaultUser.HasRequiredPassword}");
-        return error is null;
     }
 
-    private void Undo(Step step)
+    private void Undo(IEnumerable<Step> steps)
     {
-        string? error = step.Before is { } before
-            ? Set(step.Name, before.Rules)
-            : target.Run(new RespCommand(null, "ACL", "DELUSER", step.Name)).Error;
-        if (error is not null) step.Fail($"copied, and that could not be undone: {error}");
-        else step.End(step.Before is null ? Withheld : $"{Withheld}. It has its earlier rules again, but no tokens of gache access");
+        string? outage = null; // each further command would wait for its whole timeout, too
+        foreach (Step step in steps)
+        {
+            RespCommand undo = step.Before is { } before ? SetUser(step.Name, before.Rules) : new(null, "ACL", "DELUSER", step.Name);
+            string? error = outage ?? Send(undo);
+            if (stop is { ExitCode: ToolExitCode.Unreachable }) outage = error;
+            string outcome = step.HasFailed ? step.Outcome!.TrimEnd('.') : Withheld;
+            if (error is not null && step.HasFailed) step.Fail($"{outcome}. It may be stored, and that could not be undone: {error}");
+            else if (error is not null) step.Fail($"copied, and that could not be undone: {error}");
+            else step.End(step.Before is null ? outcome : $"{outcome}. It has its earlier rules again, but no tokens of gache access");
+        }
     }
 
-    private string? Set(string name, string[] rules) =>
-        target.Run(new RespCommand(null, ["ACL", "SETUSER", name, "reset", .. rules])).Error;
+    /// <summary>Runs a command, and returns its error or null. A lost server is an error, too, so that the caller can undo.</summary>
+    private string? Send(RespCommand command)
+    {
+        try
+        {
+            return target.Run(command).Error;
+        }
+        catch (TransferException failure)
+        {
+            stop ??= failure;
+            return failure.Message;
+        }
+    }
 
     /// <summary>One user of the source, and what becomes of it.</summary>
     /// <param name="Name">The user's name.</param>
@@ -123,6 +168,8 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
     private sealed record Step(string Name, AccessUser? User, AclLine? Before, bool HasMore)
     {
         public string? Outcome { get; set; }
+
+        public bool MayBeStored { get; set; }
 
         public bool HasFailed { get; private set; }
 

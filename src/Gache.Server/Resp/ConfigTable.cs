@@ -63,6 +63,11 @@ internal static class ConfigTable
         yield return new("maxclients", Text(server.MaxClients));
         bool mayObserve = grant.ForCommand(Rights.Observe) is not null;
         if (mayObserve) yield return new("unixsocket", server.Settings.UnixSocket ?? "");
+
+        // An import of users reads this. The node has the setting only if each start takes 'default' from the settings.
+        if (mayObserve && server.Settings is { ConfiguredUsers: not null } or { RequiredPasswords.YieldsToRules: true })
+            yield return new("aclfile", server.Settings.ConfiguredUsers?.FilePath ?? "");
+
         if (mayObserve && server.Settings.Saves is { DumpPath: var dump })
         {
             yield return new("dir", Path.GetDirectoryName(dump)!);

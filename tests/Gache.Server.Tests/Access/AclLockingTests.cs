@@ -2,6 +2,7 @@ using System.Net;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Primitives.Keys;
+using Gache.Server.Tests.Transfer;
 using Xunit;
 using static Gache.Server.Tests.Access.AclTests;
 
@@ -11,8 +12,13 @@ namespace Gache.Server.Tests.Access;
 public sealed class AclLockingTests : IDisposable
 {
     private readonly string file = Path.GetTempFileName();
+    private readonly string aclFile = Path.GetTempFileName();
 
-    public void Dispose() => File.Delete(file);
+    public void Dispose()
+    {
+        File.Delete(file);
+        File.Delete(aclFile);
+    }
 
     [Theory]
     [InlineData("off")]
@@ -98,6 +104,62 @@ public sealed class AclLockingTests : IDisposable
 
         Assert.Contains(advice, output.ToString(), StringComparison.Ordinal);
         await PlayAsync(node.EndPoint.Port, """ACL USERS => ["default" "root"]""");
+    }
+
+    [Fact]
+    public async Task An_import_does_not_change_a_default_that_the_next_start_would_reset()
+    {
+        await using TestNode node = await StartWithPasswordAsync(yieldsToRules: true, "root\nnopass");
+
+        Assert.Contains("Set aclfile", await ImportAsync(node.EndPoint.Port, "user default on >p ~a +@all", 1), StringComparison.Ordinal);
+
+        await PlayAsync(node.EndPoint.Port, "AUTH root => OK\nGET b => nil");
+    }
+
+    [Theory]
+    [InlineData("+@all", 0)]
+    [InlineData("+@all -@dangerous", 1)] // it could not send ACL SAVE
+    public async Task An_import_that_changes_default_saves_the_aclfile(string commands, int exitCode)
+    {
+        AccessDocument first = AccessDocument.Empty.With("default", UserRules.OpenDefault);
+        var users = new ConfiguredUsers(first, TimeProvider.System) { FilePath = aclFile };
+        await using TestNode node = await TestNode.StartRealAsync(settings => settings with { ConfiguredUsers = users });
+
+        await ImportAsync(node.EndPoint.Port, $"user default on >p ~a {commands}", exitCode);
+
+        Assert.Equal(exitCode == 0, AclFile.Read(aclFile).Exists(static line => line.Rules.Contains("~a")));
+        await PlayAsync(node.EndPoint.Port, exitCode == 0 ? "GET b => -NOAUTH" : "GET b => nil");
+    }
+
+    [Theory]
+    [InlineData("-ERR no", ":1", "a: not copied")]
+    [InlineData("-MISCONF the disk is full", ":1", "a: not copied")] // this error ends the whole transfer
+    [InlineData("-ERR no", "-NOAUTH gone", "It may be stored")]
+    public async Task An_import_also_undoes_a_user_whose_reply_was_lost(string retry, string removal, string outcome)
+    {
+        int tries = 0, removals = 0;
+        using var target = new ScriptedRedis();
+        target.Replace = line => line.Split(' ') switch
+        {
+            ["ACL", "LIST"] => "*0",
+            ["ACL", "SETUSER", "b", ..] => Interlocked.Increment(ref tries) == 1 ? "" : retry,
+            ["ACL", "DELUSER", _] when Interlocked.Increment(ref removals) > 0 => removal,
+            ["ACL", ..] => "+OK",
+            _ => null,
+        };
+
+        Assert.Contains(outcome, await ImportAsync(target.Port, "user a on\nuser b on", 1), StringComparison.Ordinal);
+
+        Assert.Equal(2, removals);
+    }
+
+    private async Task<string> ImportAsync(int port, string lines, int exitCode)
+    {
+        await File.WriteAllTextAsync(file, lines, TestContext.Current.CancellationToken);
+        using var output = new StringWriter();
+        int code = await TypedCommand.RunAsync(["import", "--users", file, "--overwrite", "--at", $"127.0.0.1:{port}"], output, output);
+        Assert.True(code == exitCode, output.ToString());
+        return output.ToString();
     }
 
     private Task<TestNode> StartWithPasswordAsync(bool yieldsToRules, string lines = "root")
