@@ -115,6 +115,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// <summary>True if other nodes can join this one.</summary>
     public bool IsJoinable { get; init; }
 
+    /// <summary>Returns false while <see cref="IsBelowLevel"/> can only guess.</summary>
+    public Func<bool> KnowsLevels { get; init; } = static () => true;
+
     /// <summary>Returns true while a shard is below a feature level.</summary>
     public Func<uint, bool> IsBelowLevel { get; init; } = static _ => false;
 
@@ -253,7 +256,11 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
                     "ACL rules, and users without the cluster's key, need all nodes in this version, and then 'gache cluster upgrade'"));
             }
 
-            if (IsBelowLevel(FeatureLevels.Seventh) && next.NeedsSeventhLevel && !present.NeedsSeventhLevel)
+            bool raisesLevel = next.NeedsSeventhLevel && !present.NeedsSeventhLevel;
+            if (raisesLevel && !KnowsLevels())
+                return (0, new Declined(ProblemTable.NotServing, "this node does not know the cluster's feature level yet: try again"));
+
+            if (raisesLevel && IsBelowLevel(FeatureLevels.Seventh))
                 return (0, new Declined(ProblemTable.MemberTooOld with { IsRetryable = false }, NeedsSeventhLevel));
 
             // A recovered shard may lack changes that another node still has. That node's copy must not replace this change.

@@ -19,6 +19,9 @@ internal sealed class KnownLevels
     /// <summary>True if a shard is below level 5. Its nodes may run a version that cannot read what other shards store.</summary>
     public bool IsAnyBelowFifth => IsAnyBelow(FeatureLevels.Fifth);
 
+    /// <summary>True if a member has caught up with its shard, or if a node without a shard knows the level of another.</summary>
+    public bool AreKnown => Shard?.Status is { Shard.IsNone: false } status ? status.HasCaughtUp : Map()?.LowestLevel is not null;
+
     /// <summary>Returns true if any shard is below a level.</summary>
     public bool IsAnyBelow(uint level) => IsOwnBelow(level) || Map()?.LowestLevel < level;
 

@@ -67,6 +67,7 @@ internal class NodeParts
             HasPassword = settings.Passwords is not null,
             IsJoinable = settings.IsJoinable,
             IsDormant = !settings.HasLogins,
+            KnowsLevels = () => settings.ConfiguredUsers is not null || settings.Levels.AreKnown,
             IsBelowLevel = level => settings.ConfiguredUsers is null && settings.Levels.IsAnyBelow(level),
         };
         Logins = new Authenticator(keeper, settings.RequiredPasswords, settings.Time);
