@@ -43,18 +43,37 @@ public sealed record KeyRights(IReadOnlyList<byte[]> Read, IReadOnlyList<byte[]>
     public bool AllowsChannel(KeyAccess access, ReadOnlySpan<byte> name, Keyspace? work = null) =>
         Rules?.AllowsChannel(name, work) ?? HasPrefixes(access, name);
 
-    /// <summary>Returns the prefixes of the readable keys under a beginning, in their order. None of them covers another.</summary>
-    /// <remarks>With ACL rules, other keys may have these prefixes, too. The caller must check each key (P13).</remarks>
-    public IReadOnlyList<byte[]> ReadableUnder(byte[] beginning)
+    /// <summary>Returns the ranges that hold the readable keys under a beginning, in their order. None of them covers another.</summary>
+    /// <remarks>
+    /// A glob leaves other keys in its range, so the caller must check each key. A range is never narrowed to the beginning.
+    /// Otherwise the time of a listing, and its cursor, would tell whether forbidden keys have that beginning (P13).
+    /// </remarks>
+    public IReadOnlyList<KeyRange> ReadableUnder(byte[] beginning)
     {
-        if (Rules is not null && Covers(Read, beginning)) return ReservedKeys.IsReserved(beginning) ? [] : [beginning];
-        List<byte[]> found = [];
-        foreach (byte[] own in Read.Where(one => one.AsSpan().StartsWith(beginning)).Order(ByteOrder))
-            if (!ReservedKeys.IsReserved(own) && !Covers(found, own)) found.Add(own);
+        if (ReservedKeys.IsReserved(beginning)) return [];
+        IEnumerable<KeyRange> all = Rules?.ReadableRanges ?? Read.Select(static prefix => new KeyRange(prefix, IsOneKey: false));
+        List<KeyRange> found = [];
+        foreach (KeyRange own in all.Where(Overlaps).OrderBy(static one => one.Beginning, ByteOrder).ThenBy(static one => one.IsOneKey))
+        {
+            // In this order, only the last range can cover the next. Two rules may spell one key in different ways.
+            bool isCovered = found is [.., var last] && (last.Covers(own.Beginning) || last.Beginning.SequenceEqual(own.Beginning));
+            if (!isCovered && !ReservedKeys.IsReserved(own.Beginning)) found.Add(own);
+        }
 
         return found;
+
+        bool Overlaps(KeyRange range) => range.Beginning.AsSpan().StartsWith(beginning) || range.Covers(beginning);
     }
 
     private bool HasPrefixes(KeyAccess access, ReadOnlySpan<byte> name) =>
         ((access & KeyAccess.Read) == 0 || Covers(Read, name)) && ((access & KeyAccess.Write) == 0 || Covers(Write, name));
+}
+
+/// <summary>All keys with a prefix, or one key.</summary>
+/// <param name="Beginning">The prefix, or the key.</param>
+/// <param name="IsOneKey">True if longer keys do not belong to the range.</param>
+public readonly record struct KeyRange(byte[] Beginning, bool IsOneKey)
+{
+    /// <summary>Returns true if the range has all keys with a prefix.</summary>
+    public bool Covers(ReadOnlySpan<byte> prefix) => !IsOneKey && prefix.StartsWith(Beginning);
 }

@@ -42,6 +42,9 @@ public sealed class AclRules
     /// <summary>True if versions before feature level 7 cannot read these rules. They would take them for <see cref="None"/>.</summary>
     public bool NeedsSeventhLevel => Commands.NeedsSeventhLevel || keys.Concat(channels).Any(static one => one.IsGlob);
 
+    /// <summary>True if a pattern of keys is neither a whole name nor a prefix.</summary>
+    public bool HasKeyGlobs => keys.Any(static one => one.IsGlob);
+
     /// <summary>The rules for keys, as ACL GETUSER shows them.</summary>
     public string KeysText => string.Join(' ', keys.Select(static one =>
         one.Access switch { KeyAccess.Read => "%R~", KeyAccess.Write => "%W~", _ => "~" } + one.Text));
@@ -57,6 +60,13 @@ public sealed class AclRules
 
     /// <summary>These rules as the rights that a call carries.</summary>
     public KeyRights Rights => field ??= new KeyRights(BeginningsFor(KeyAccess.Read), BeginningsFor(KeyAccess.Write)) { Rules = this };
+
+    /// <summary>The range of each pattern for readable keys.</summary>
+    internal KeyRange[] ReadableRanges => field ??=
+    [
+        .. keys.Where(static one => one.Access.HasFlag(KeyAccess.Read))
+            .Select(static one => new KeyRange(one.Beginning.ToArray(), IsOneKey: !one.IsPrefix && !one.IsGlob)),
+    ];
 
     /// <summary>Reads a <see cref="Text"/>. One with a rule that this version does not know allows nothing.</summary>
     /// <remarks>A leader reads the text with each forwarded script, so the results are cached.</remarks>

@@ -83,7 +83,12 @@ internal static class ListedKeys
 
         // A cursor, or the work, must not tell of other keys. So only the caller's own prefixes are read, each as a whole.
         if (slot != 0) return 0;
-        foreach (byte[] own in context.Rights.ReadableUnder(beginning)) AddSlots(context, own, pattern, 0, long.MaxValue, found, type);
+        foreach ((byte[] own, bool isOneKey) in context.Rights.ReadableUnder(beginning))
+        {
+            if (!isOneKey) AddSlots(context, own, pattern, 0, long.MaxValue, found, type);
+            else if (IsWanted(context, own, pattern, type)) found.Add(own);
+        }
+
         return 0;
     }
 

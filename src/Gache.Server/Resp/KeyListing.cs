@@ -105,18 +105,19 @@ internal sealed class KeyListing
             return await PageAsync(grant, permit, ofPattern, from, count, needsTypes).ConfigureAwait(false);
 
         KeyRights rights = grant.KeyRights;
-        IReadOnlyList<byte[]> prefixes = rights.ReadableUnder(ofPattern[hiddenBytes..]);
-        if (MustBeWhole || (prefixes.Count == 0 && rights.Rules is null))
+        IReadOnlyList<KeyRange> ranges = rights.ReadableUnder(ofPattern[hiddenBytes..]);
+        if (MustBeWhole || (ranges.Count == 0 && rights.Rules is null))
             return (Empty, RedisErrors.Of(Refused.OfKeys(grant, Rights.Read)));
 
         List<ScannedKey> keys = [];
         ScanPosition next = ScanPosition.End;
-        foreach (byte[] own in prefixes)
+        foreach ((byte[] own, bool isOneKey) in ranges)
         {
             byte[] prefix = [.. ofPattern.Take(hiddenBytes).Concat(own).Take(StoreLimits.MaxKeyBytes)];
-            int share = ScanQuery.MaxKeysOfPage / prefixes.Count; // all together are at most one full page (P10)
+            int share = ScanQuery.MaxKeysOfPage / ranges.Count; // all together are at most one full page (P10)
             (Page page, RespError? error) = rights.Allows(KeyAccess.Read, own, isPrefix: true)
                 ? await PageAsync(grant, permit, prefix, from, Math.Min(count, share), needsTypes).ConfigureAwait(false)
+                : isOneKey && prefix.Length == hiddenBytes + own.Length ? await OneKeyAsync(prefix).ConfigureAwait(false)
                 : await MixedPageAsync(prefix, share).ConfigureAwait(false);
             if (error is not null) return (Empty, error);
             if (IsBefore(page.Next, next)) next = page.Next;
@@ -128,7 +129,16 @@ internal sealed class KeyListing
 
         bool IsReadable(ScannedKey one) => rights.Allows(KeyAccess.Read, Databases.NameOf(one.Key.Span));
 
-        // A glob or a whole name leaves other keys under the prefix. A cursor shows the slot and a hash of its key.
+        // In its slot, a key comes before all longer keys that begin with it. So the first key of that slot decides.
+        async Task<(Page Page, RespError? Error)> OneKeyAsync(byte[] key)
+        {
+            int slot = Slot.Of(key);
+            if ((OnlySlot ?? slot) != slot) return (Empty, null);
+            (Page page, RespError? error) = await PageAsync(grant, permit, key, from, 1, needsTypes, slot).ConfigureAwait(false);
+            return (page.Next.After.IsEmpty ? page : page with { Next = ScanPosition.End }, error);
+        }
+
+        // A glob leaves other keys under the prefix. A cursor shows the slot and a hash of its key.
         // So this page ends only at a readable key, or at a place that depends on no single key (P13).
         async Task<(Page Page, RespError? Error)> MixedPageAsync(byte[] prefix, int share)
         {
@@ -150,10 +160,10 @@ internal sealed class KeyListing
 
     /// <summary>Reads the next keys with a prefix at the leaders of their shards. If the first has none, waits for one.</summary>
     private async Task<(Page Page, RespError? Error)> PageAsync(
-        Grant grant, Permit permit, byte[] prefix, ScanPosition from, int count, bool needsTypes)
+        Grant grant, Permit permit, byte[] prefix, ScanPosition from, int count, bool needsTypes, int? onlySlot = null)
     {
         if (session.FindKeys(grant, out bool isOfAllShards, out RespError none) is not { } own) return (Empty, none);
-        SlotSpan span = OnlySlot is { } slot ? new SlotSpan(slot, slot) : SlotSpan.Of(prefix);
+        SlotSpan span = (onlySlot ?? OnlySlot) is { } slot ? new SlotSpan(slot, slot) : SlotSpan.Of(prefix);
         ScanPosition begin = span.Begin(from);
         if (begin.Slot > span.Last || (hiddenBytes == 0 && ReservedKeys.IsReserved(prefix))) return (Empty, null);
         var bounds = new PageBounds(span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false) { NeedsTypes = needsTypes };

@@ -185,6 +185,10 @@ internal static class ScanCommands
         {
             reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Observe)));
         }
+        else if (grant.User.Rules is { HasKeyGlobs: true } && grant.ForAll(Rights.Read, []) is null)
+        {
+            await CountReadableAsync(session, reply).ConfigureAwait(false);
+        }
         else if (session.SeenAs(grant).IsCluster)
         {
             var query = new CountQuery(database, SlotSet.All);
@@ -204,6 +208,24 @@ internal static class ScanCommands
             if (stop is null) reply.Number(keys);
             else reply.Error(RedisErrors.Of(stop.Declined));
         }
+    }
+
+    /// <summary>Counts only the keys that the client may read, as DBSIZE does in a transaction (P13).</summary>
+    private static async Task CountReadableAsync(RedisSession session, RespWriter reply)
+    {
+        var listing = new KeyListing(session, "*"u8.ToArray());
+        long count = 0;
+        RespError? error = null;
+        for (ScanPosition at = ScanPosition.Start; !at.IsEnd && error is null; listing.Found.Clear())
+        {
+            await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
+            (at, error) = await listing.ReadAsync(at, ScanQuery.MaxKeysOfPage).ConfigureAwait(false);
+            count += listing.Found.Count;
+            if (!at.IsEnd && !session.Deadline.MayStart()) error ??= RedisErrors.Late;
+        }
+
+        if (error is null) reply.Number(count);
+        else reply.Error(error);
     }
 
     private static void Write(RespWriter reply, List<ReadOnlyMemory<byte>> keys)

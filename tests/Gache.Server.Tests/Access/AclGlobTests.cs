@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Commands.Acl;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Server.Resp;
 using Gache.Store.Commands;
@@ -35,6 +36,7 @@ public sealed class AclGlobTests
             RANDOMKEY => "{t}7.reply"
             EVAL return(redis.call('KEYS','{t}*')) 0 => ["{t}7.reply"]
             EVAL return(redis.call('DBSIZE')) 0 => :1
+            DBSIZE => :1
             EVAL return(redis.call('GET','{t}secret')) 0 => -NOPERM
             SORT a.reply GET {t}secret => -NOPERM
             FUNCTION FLUSH => -NOPERM
@@ -59,7 +61,7 @@ public sealed class AclGlobTests
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string[] keys = [.. Enumerable.Range(0, 6_000).Select(i => $"{(i % 2 == 0 ? "{t}" : "")}{i}{(i % 1_501 == 0 ? ".own" : "")}")];
         await client.AskLinesAsync([.. keys.Select(key => $"SET {key} 1"), "ACL SETUSER u on >p ~*.own +@all", "AUTH u p"]);
-        string[] own = [.. keys.Where(key => key.EndsWith(".own", StringComparison.Ordinal) && (pattern == "*" || key[0] == '{'))];
+        string[] own = [.. keys.Where(key => key.EndsWith(".own", StringComparison.Ordinal))];
         var cursors = new ScanCursors();
         ulong[] harmless =
         [
@@ -74,7 +76,57 @@ public sealed class AclGlobTests
             found.AddRange(page.Where(static (_, i) => i > 1 && i % 2 == 1));
         }
 
-        Assert.Equal(own.Order(), found.Order());
+        Assert.Equal(own.Where(key => pattern == "*" || key[0] == '{').Order(), found.Order());
+    }
+
+    [Fact]
+    public async Task A_cursor_does_not_tell_whether_forbidden_keys_match_the_pattern()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskLinesAsync([.. Enumerable.Range(0, 3_000).Select(i => $"SET other:1{i} 1"), "MSET a.own 1 other:1.own 1"]);
+        await client.AskLinesAsync("ACL SETUSER u on >p ~*.own +@all", "AUTH u p");
+
+        string[] pages = await client.AskLinesAsync("SCAN 0 MATCH other:1*", "SCAN 0 MATCH other:x*");
+
+        Assert.Equal(pages[0].Split('"')[1], pages[1].Split('"')[1]);
+        Assert.Equal(["""["other:1.own"]""", "[]"], await client.AskLinesAsync("KEYS other:1*", "KEYS other:x*"));
+    }
+
+    [Fact]
+    public async Task A_whole_name_is_looked_up_without_the_keys_that_begin_with_it()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskLinesAsync([.. Enumerable.Range(0, 3_000).Select(i => $"MSET a{i} 1 {{t}}b{i} 1")]);
+
+        await PlayAsync(node.EndPoint.Port, """
+            MSET a 1 {t}b 1 => OK
+            ACL SETUSER u on >p ~a ~a1x ~{t}b ~{t}b1 +@all => OK
+            AUTH u p => OK
+            SCAN 0 MATCH a* => ["0" ["a"]]
+            SCAN 0 MATCH {t}* => ["0" ["{t}b" "{t}b1"]]
+            SCAN 0 MATCH a2* => ["0" []]
+            EVAL return(redis.call('KEYS','a*')) 0 => ["a"]
+            EVAL return(redis.call('DBSIZE')) 0 => :3
+            SELECT 1 => OK
+            KEYS * => []
+            SET a 1 => OK
+            KEYS * => ["a"]
+            RANDOMKEY => "a"
+            """);
+    }
+
+    /// <summary>The time of a listing follows from the ranges that it reads.</summary>
+    [Theory]
+    [InlineData("~*.reply*", "{s}ecret:k", "*")]
+    [InlineData("~{s}ecret", "{s}ecret:k", "")]
+    [InlineData("~a?c ~b*", "abc", "a*")]
+    [InlineData(@"~a ~\a ~ab ~ab* ~abc %W~ac", "a", "a ab*")]
+    public void A_listing_reads_the_ranges_of_the_rules_and_not_of_its_pattern(string rules, string beginning, string ranges)
+    {
+        IReadOnlyList<KeyRange> found = AclRules.Read(rules).Rights.ReadableUnder(Encoding.UTF8.GetBytes(beginning));
+        Assert.Equal(ranges, string.Join(' ', found.Select(one => Encoding.UTF8.GetString(one.Beginning) + (one.IsOneKey ? "" : "*"))));
     }
 
     [Theory]
@@ -130,5 +182,20 @@ public sealed class AclGlobTests
         (_, Declined? why) = await keeper.ChangeAsync(document => (document.With("u", user), null));
 
         Assert.Equal(isStored ? null : true, why?.Detail.Contains("gache cluster upgrade", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_node_that_does_not_know_the_level_takes_no_glob_yet()
+    {
+        var own = new MemoryShard { Status = MemoryShard.Leading() with { HasCaughtUp = false } };
+        var levels = new KnownLevels { Shard = own };
+        var shard = new ConfiguredUsers(AccessDocument.Empty, TimeProvider.System);
+        await using var keeper = new AccessKeeper(null, TimeProvider.System, NullLogger.Instance) { KnowsLevels = () => levels.AreKnown };
+        keeper.Start(shard.AskAsync, shard);
+        AccessUser user = UserRules.Apply(UserRules.New, ["~*a"], default).User!;
+
+        Assert.True((await keeper.ChangeAsync(document => (document.With("u", user), null))).Item2?.Problem.IsRetryable);
+        own.Status = own.Status with { HasCaughtUp = true };
+        Assert.Null((await keeper.ChangeAsync(document => (document.With("u", user), null))).Item2);
     }
 }
