@@ -219,7 +219,7 @@ internal sealed class StatusSource(
     private bool IsReplaced(Member member) =>
         figures.Level >= FeatureLevels.Fifth && state.Options.ReplaceAfter > TimeSpan.Zero
         && core.Configuration.IsLearner(member.Id)
-        && members.Peers.ProcessOf(member.Id) is { IsSpare: false }
+        && members.Peers.ProcessOf(member.Id) is not { IsSpare: true } // a successor may never have met it
         && core.Configuration.Voters.Count(IsAlive) >= core.Configuration.Size;
 
     /// <summary>A leader of an earlier version does not say whom it hears. A connection must do then.</summary>

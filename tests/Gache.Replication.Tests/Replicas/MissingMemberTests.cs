@@ -41,6 +41,18 @@ public sealed class MissingMemberTests
     }
 
     [Fact]
+    public void A_successor_that_has_never_met_its_predecessor_does_not_miss_it()
+    {
+        using Room room = Room.With(3, Room.ReplicaSizes with { ReplaceAfter = TimeSpan.FromMinutes(2) });
+        room.Seats.First(seat => !seat.Leads).Kill();
+        Seat successor = room.AddSeat();
+        room.Join(successor);
+        room.Tick(7_000);
+
+        Assert.False(successor.Replica.Status.Has(AlarmCode.MemberMissing));
+    }
+
+    [Fact]
     public void A_silent_node_with_the_spare_option_is_missed()
     {
         using Room room = Room.With(3, Room.ReplicaSizes with { ReplaceAfter = TimeSpan.FromMinutes(2) });

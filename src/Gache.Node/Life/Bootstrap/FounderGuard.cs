@@ -60,8 +60,12 @@ internal sealed class FounderGuard(
 
         // A first node that has joined again by hand may still have its old line in a service's file. So an address stays in the list.
         Founder? earlier = Array.Find(founders, one => one.RaftAddress == self.RaftAddress);
-        var own = new Founder(self.Node, self.RaftAddress, WithOwnList(earlier?.Lists ?? ""));
-        if (own == earlier || (ownList is null && earlier is null)) return;
+
+        // An earlier version would ignore the lists, and claim these addresses outright. That stops a lone node of another cluster there.
+        bool keepsLists = status.FeatureLevel >= FeatureLevels.Seventh;
+        var own = new Founder(self.Node, self.RaftAddress, keepsLists ? WithOwnList(earlier?.Lists ?? "") : "");
+        bool needsGuard = earlier is not null || ownList is [] || (ownList is not null && keepsLists);
+        if (own == earlier || !needsGuard) return;
         writesLeft--;
         IEnumerable<string> lines = founders.Where(one => one.Node != own.Node && one.RaftAddress != own.RaftAddress)
             .Append(own).TakeLast(MaxAddresses).Select(static one => $"{one.Node} {one.RaftAddress} {one.Lists}".TrimEnd());

@@ -52,7 +52,7 @@ internal sealed class PlannedFounding(
         var cluster = new ListedCluster();
         while (true)
         {
-            IReadOnlyList<ListedEntry> heard = await listed.AskAsync(plan.OtherShards, cancel).ConfigureAwait(false);
+            IReadOnlyList<ListedEntry> heard = await listed.AskFreshAsync(plan.OtherShards, cancel).ConfigureAwait(false);
             (FolderReport[] members, string text) = PlannedCluster.FindCluster(plan, heard);
             if (plan.AddTo.Count > 0 && cluster.Check(heard, ref heard) is { } why) (members, text) = ([], $"{why}; ");
             foreach (FolderReport member in members) options.Replica.Settings?.Merge(member.Settings);

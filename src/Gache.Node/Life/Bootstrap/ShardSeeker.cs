@@ -152,6 +152,7 @@ internal sealed class ShardSeeker
         FoundingPermit? permit = null;
         ClusterPlan? unlisted = options.Plan is { IsUnlisted: true } ? options.Plan : null;
         var vacancies = new Vacancies(unlisted, options.ApiAddress, options.Replica.ReplaceAfter, options.Random);
+        var ofListed = new Vacancies(options.Plan, options.ApiAddress, options.Replica.ReplaceAfter, options.Random);
         bool choosesShard = was.IsNone && unlisted is not null;
         long began = options.Time.GetTimestamp();
         while (true)
@@ -192,7 +193,8 @@ internal sealed class ShardSeeker
                 request = request with { SeenMembers = vacancy?.SeenMembers ?? 0 };
                 decision = new BootstrapDecision(BootstrapAction.Ask, vacancy?.Members ?? [], Describe(vacancy, others));
             }
-            else if (was.IsNone && await FindOtherVacancyAsync(heard, waited, stop).ConfigureAwait(false) is ({ } elsewhere, var all))
+            else if (was.IsNone
+                && await FindOtherVacancyAsync(ofListed, heard, waited, stop).ConfigureAwait(false) is ({ } elsewhere, var all))
             {
                 (asksVacancy, others, request) = (true, all, request with { SeenMembers = elsewhere.SeenMembers });
                 decision = new BootstrapDecision(BootstrapAction.Ask, elsewhere.Members, Describe(elsewhere, others));
@@ -259,7 +261,7 @@ internal sealed class ShardSeeker
     /// gives the address of a replaced machine to any new one.
     /// </summary>
     private async Task<(Vacancy? Vacancy, IReadOnlyList<ListedEntry> Heard)> FindOtherVacancyAsync(
-        IReadOnlyList<ListedEntry> heard, TimeSpan waited, CancellationToken stop)
+        Vacancies vacancies, IReadOnlyList<ListedEntry> heard, TimeSpan waited, CancellationToken stop)
     {
         if (options is not { IsSpare: false, Plan: { Shards: > 1 } plan }) return default;
         bool isPlaceTaken = PlannedCluster.ReportsOf(heard)
@@ -269,7 +271,9 @@ internal sealed class ShardSeeker
         IReadOnlyList<ListedEntry> ofOthers = await listed.AskFreshAsync(plan.OtherShards, stop).ConfigureAwait(false);
         IReadOnlyList<ListedEntry> all = await AskAllNamedAsync([.. heard, .. ofOthers], stop).ConfigureAwait(false);
         if (new ListedCluster().Check(heard, ref all) is not null) return default; // this call also hides the nodes of other clusters
-        return (new Vacancies(plan, options.ApiAddress, options.Replica.ReplaceAfter, options.Random).Find(all, waited), all);
+
+        // This node must not count as a member of its own shard, which may need it after all.
+        return (vacancies.Find([.. all.Where(entry => !BootstrapRule.Same(entry.Address, options.ApiAddress))], waited), all);
     }
 
     /// <summary>Adds the answers of all nodes that the answers name. A whole shard may have addresses that the list lacks.</summary>
