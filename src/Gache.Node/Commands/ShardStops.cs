@@ -38,12 +38,13 @@ internal sealed partial class ShardStops(ILogger log)
         Interlocked.Increment(ref count);
         Interlocked.Add(ref ticks, took.Ticks);
         string command = call.IsTransaction ? "EXEC" : call.Commands[0].Row.Name;
-        LogStop(log, command, call.Client ?? "unknown", (long)took.TotalMilliseconds, call.Bytes, effectBytes, replyBytes);
+        string advice = command is "RENAME" or "RENAMENX" && !call.IsOnOneSlot ? ". Give both names the same {tag} to avoid the copy" : "";
+        LogStop(log, command, call.Client ?? "unknown", (long)took.TotalMilliseconds, call.Bytes, effectBytes, replyBytes, advice);
     }
 
     [LoggerMessage(EventId = 568, Level = LogLevel.Warning,
         Message = "{Command} of client {Client} stopped the shard for {Milliseconds} ms: "
-            + "{ArgumentBytes} bytes of arguments, {LogBytes} in the log, {ReplyBytes} in the reply")]
+            + "{ArgumentBytes} bytes of arguments, {LogBytes} in the log, {ReplyBytes} in the reply{Advice}")]
     private static partial void LogStop(
-        ILogger log, string command, string client, long milliseconds, int argumentBytes, long logBytes, int replyBytes);
+        ILogger log, string command, string client, long milliseconds, int argumentBytes, long logBytes, int replyBytes, string advice);
 }

@@ -339,8 +339,8 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         ulong index = core.ProposeAll(effects);
         Invariant.Holds(index != 0, "the core has not taken the entry of a rehearsal");
 
-        // Subscribers at followers get a message when it is applied there. All members should apply a group at the same time.
-        if (rehearsal.HasMessages || effects.Length > 1) core.AnnounceCommitOf(index);
+        // Subscribers at followers get a message when it is applied there. All should apply a long request at the same time.
+        if (rehearsal.HasMessages || rehearsal.IsLong) core.AnnounceCommitOf(index);
         int commands = 0;
         foreach (RequestOperation request in rehearsed)
         {

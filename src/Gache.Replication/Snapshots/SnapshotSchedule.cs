@@ -40,6 +40,7 @@ internal sealed class SnapshotSchedule
     private bool isFixedIndexDue; // other members may be waiting for one
     private (long Tick, long StoreBytes, long BytesSince) lastFixed; // the last fixed index
     private long derivedBeforeSnapshot;
+    private long derivedBeforeEntry;
     private ulong givenUpIndex; // of the last snapshot that was given up
     private (long Free, long Content) begunWith; // free disk space and size of the state when the last snapshot began
     private (long Free, long Content)? givenUpForRoom;
@@ -72,6 +73,9 @@ internal sealed class SnapshotSchedule
     /// <summary>Records that an entry or a group was applied.</summary>
     public void Applied(ulong index, long bytes)
     {
+        // A copy has few bytes in the log. But its replay does the whole work, so a follower that is far behind needs a snapshot.
+        bytes += Math.Max(0, store.DerivedBytes - derivedBeforeEntry) / DerivedBytesPerLogByte;
+        derivedBeforeEntry = store.DerivedBytes;
         kept.Add(index, bytes);
         taker.Applied(bytes);
         lastFixed.BytesSince += bytes;
