@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
+using Gache.Replication.Membership;
 using Gache.Simulation.Nodes;
 using Gache.Simulation.Shards;
 using Gache.Store.Commands;
@@ -42,7 +43,14 @@ internal sealed class SettledVoters(World world) : IWorldPart
     {
         if (entry.Kind != EntryKind.Configuration) return;
         changedAt = world.Scheduler.Now;
-        formerVoters.ExceptWith(Configuration.Decode(entry.Payload.Span).Dropped);
+        Configuration next = Configuration.Decode(entry.Payload.Span);
+        formerVoters.ExceptWith(next.Dropped);
+        if (next.IsJoint && !OutlivesAnyZone(next.Outgoing) && OutlivesAnyZone(next.Voters))
+        {
+            formerVoters.ExceptWith(next.Outgoing.Except(next.Voters)); // a swap for the sake of the zones is final
+        }
+
+        bool OutlivesAnyZone(IEnumerable<NodeId> voters) => Placement.OutlivesAnyZone([.. voters.Select(id => next.Find(id)!)]);
     }
 
     /// <inheritdoc/>
