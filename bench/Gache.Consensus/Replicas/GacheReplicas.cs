@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Gache.Node.Life;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
@@ -96,7 +97,8 @@ internal sealed class GacheReplicas : IReplicas
         public Task<FolderReport?> AskConsentAsync(string apiAddress, FoundingConsent wanted, CancellationToken cancel) =>
             Task.FromResult<FolderReport?>(NodeAt(apiAddress).Agree(wanted));
 
-        public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, CancellationToken cancel) => Task.FromResult<IReadOnlyList<string>>([apiAddress]);
+        public Task<IReadOnlyList<string>> ResolveAsync(string apiAddress, NameFallback fallback, CancellationToken cancel) =>
+            Task.FromResult<IReadOnlyList<string>>([apiAddress]);
 
         private ShardNode NodeAt(string apiAddress) => nodes[int.Parse(apiAddress[1..apiAddress.IndexOf(':', StringComparison.Ordinal)], CultureInfo.InvariantCulture)];
     }

@@ -12,7 +12,6 @@ using Gache.Node.Top;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
-using Gache.Store.Commands;
 using Gache.Store.Settings;
 using Microsoft.Extensions.Logging;
 
