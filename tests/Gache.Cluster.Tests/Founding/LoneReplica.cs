@@ -45,14 +45,16 @@ internal sealed class LoneReplica : ITransport, IBackground
         var alone = new Configuration([new Member(who.Node, "raft:1", "api:1")], [who.Node]);
         ReplicaStart.Found(disk, data, who, alone, firstCommand, logSizes, random, level);
         start = ReplicaStart.Open(disk, data, who, logSizes, new RaftOptions(), random);
+        var time = new SkippingTime();
         Replica = new Replica(new ReplicaParts
         {
             Identity = new PeerIdentity(who.Node, who.Shard, who.Cluster, 1, "raft:1", "api:1"), Core = start.Core, Log = start.Log, Submit = start.Log.Submit,
-            Store = start.Store, Snapshots = start.Snapshots, SnapshotBytes = start.SnapshotBytes, Transport = this, Background = this, Time = TimeProvider.System, FreeDiskBytes = () => long.MaxValue / 2,
+            Store = start.Store, Snapshots = start.Snapshots, SnapshotBytes = start.SnapshotBytes, Transport = this, Background = this, Time = time, FreeDiskBytes = () => long.MaxValue / 2,
             Logger = NullLogger.Instance, Options = new ReplicaOptions { MaxStoreBytes = maxStoreBytes }, HandOver = handOver ?? (static run => run()), End = how => throw new InvalidOperationException(how.Detail),
         });
         for (int tick = 0; tick < 1_000 && !(start.Core.Role == Role.Leader && start.Core.HasCommittedInTerm); tick++)
         {
+            time.Skipped += ReplicaOptions.Tick; // a new leader waits before it commits
             Replica.Tick();
             Work();
         }
@@ -102,5 +104,12 @@ internal sealed class LoneReplica : ITransport, IBackground
     public void Dispose()
     {
         // It holds no connections.
+    }
+
+    private sealed class SkippingTime : TimeProvider
+    {
+        public TimeSpan Skipped { get; set; }
+
+        public override long GetTimestamp() => base.GetTimestamp() + (long)(Skipped.TotalSeconds * TimestampFrequency);
     }
 }

@@ -37,6 +37,17 @@ public sealed class RenewalTests
     }
 
     [Fact]
+    public void A_listed_member_is_not_guarded_while_an_earlier_version_may_lead()
+    {
+        var live = new LiveSettings(new());
+        var guard = new FounderGuard(live, TimeProvider.System, ["n1:8000", "n2:8000"], static (_, _) => { });
+
+        guard.Check(StatusOf(Voter(1), Voter(2)) with { FeatureLevel = FeatureLevels.Sixth });
+
+        Assert.Null(live.Known.Cluster.TextOf(SettingId.Founders));
+    }
+
+    [Fact]
     public void The_probe_for_a_listed_member_names_its_first_and_its_latest_list()
     {
         var live = new LiveSettings(new());
@@ -107,7 +118,7 @@ public sealed class RenewalTests
         Role = ReplicaRole.Leader,
         IsLeaderHeard = true,
         HasCaughtUp = true,
-        FeatureLevel = FeatureLevels.Fifth,
+        FeatureLevel = FeatureLevels.Seventh,
         Members = members,
     };
 }
