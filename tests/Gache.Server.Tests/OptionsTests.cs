@@ -428,6 +428,7 @@ public sealed class OptionsTests
     [InlineData("GACHE_VERSION")]
     [InlineData("GACHE_HOST")]
     [InlineData("GACHE_IMAGE")]
+    [InlineData("gache_profile")]
     public void A_stray_variable_gets_only_a_warning(string name) =>
         Assert.Contains(name, Assert.Single(Read(new Hashtable { [name] = "tcp://cache:6379" }).Warnings), StringComparison.Ordinal);
 

@@ -137,7 +137,13 @@ internal static class CommandLine
     {
         foreach (string name in environment.Keys.Cast<string>().Order(StringComparer.Ordinal))
         {
-            if (!name.StartsWith(OptionTable.VariablePrefix, StringComparison.Ordinal)) continue;
+            if (!name.StartsWith(OptionTable.VariablePrefix, StringComparison.Ordinal))
+            {
+                if (OptionTable.Rows.Any(row => name.Equals(row.Variable, StringComparison.OrdinalIgnoreCase)))
+                    draft.Warnings = [.. draft.Warnings, $"the environment variable {name} has no effect: write its name in upper case"];
+                continue;
+            }
+
             if (name is LockToken or Login.Variable or Passwords.Variable or Addresses.Variable or ProtectedModeVariable) continue;
             if (name is Passwords.UserVariable) continue;
             if (OptionTable.Rows.Any(row => row.Variable == name))
