@@ -105,6 +105,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
             NodeStateMachine.Phase phase = life.Phase;
             if (phase.Member is not { } member) return StatusOutside(phase);
             ReplicaStatus status = member.Replica.Status;
+            if (life.Seeker.FirstVoters.AreLacking(status)) status = status with { Unplaced = FirstVoters.Reason };
             (Alarm? announced, Alarm? succeeded) = (member.Announcement?.Alarm, member.Lineage.Successors.Alarm);
             if (announced is null && succeeded is null) return status; // each request reads this, so it must not allocate
             return status with { Alarms = [.. status.Alarms, .. new[] { announced, succeeded }.OfType<Alarm>()] };
@@ -179,6 +180,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     public InitAnswer Init()
     {
         ReplicaStatus status = Status;
+        if (life.Seeker.FirstVoters.AreLacking(status)) return new InitAnswer(default, FirstVoters.Reason);
         ClusterId cluster = life.Identity.Cluster.IsNone ? status.Cluster : life.Identity.Cluster;
         if (!cluster.IsNone) return new InitAnswer(cluster, "");
         life.Seeker.Gate.NoteInit();

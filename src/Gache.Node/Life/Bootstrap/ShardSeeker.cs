@@ -38,12 +38,16 @@ internal sealed class ShardSeeker
         (this.options, this.folder, this.waiting, this.logger) = (options, folder, waiting, logger);
         listed = new ListedNodes(options.JoinClient);
         Gate = new BootstrapGate(options);
+        FirstVoters = new FirstVoters(options.JoinAddresses.Count, options.Voters, options.Time);
         hasHeardOfShard = !folder.IsEmpty;
         consent = hasHeardOfShard ? null : folder.ReadConsent(); // a consent means nothing to a node that is, or was, in a shard
     }
 
     /// <summary>Gets the inits and the probes that reach this node.</summary>
     public BootstrapGate Gate { get; }
+
+    /// <summary>Knows whether a shard that this node has just created still lacks voters.</summary>
+    public FirstVoters FirstVoters { get; }
 
     /// <summary>Keeps the options of the cluster; null for a node that no other one can call.</summary>
     public OptionsFile? OptionsFile { get; init; }
@@ -324,6 +328,7 @@ internal sealed class ShardSeeker
         ReplicaStart.Found(options.Files, folder, who, alone, permit.FirstCommand, options.Log, options.Random, options.BootstrapLevel);
         if (permit.CreatesCluster) OptionsFile?.Publish(options.Time.GetUtcNow());
         folder.WriteIdentity(who);
+        FirstVoters.NoteCreated();
         return who;
     }
 

@@ -45,6 +45,37 @@ public sealed class SecondDatabaseTests
         Assert.Empty(world.Shards);
     }
 
+    [Fact]
+    public async Task The_first_node_is_not_ready_and_an_init_not_done_while_it_votes_alone_but_not_for_ever()
+    {
+        await using ListedWorld world = StartManually(3, started: 3); // it carries no messages of Raft, so no joiner gets a vote
+        world.Until("the shard exists", () => world.Node(1).Init().Waiting == FirstVoters.Reason);
+
+        world.Pass(FirstVoters.Patience / 2);
+        Assert.Equal((true, FirstVoters.Reason), (world.Node(1).Status.IsLeaderHeard, world.Node(1).Status.Unplaced));
+
+        world.Pass(FirstVoters.Patience);
+        Assert.Null(world.Node(1).Status.Unplaced);
+        Assert.False(world.Node(1).Init().Cluster.IsNone);
+    }
+
+    [Theory]
+    [InlineData(2, 0, 2)]
+    [InlineData(3, 0, 3)]
+    [InlineData(5, 5, 3)]
+    [InlineData(3, 1, 1)]
+    public void The_first_node_waits_for_three_voters_at_most(int listed, int option, int enough)
+    {
+        var first = new FirstVoters(listed, option, new SteppedTime());
+        first.NoteCreated();
+        int[] all = [.. Enumerable.Range(1, listed)];
+
+        int voters = all.First(count => !first.AreLacking(RenewalTests.StatusOf(
+            [.. all.Select(node => RenewalTests.Voter((byte)node) with { Role = node <= count ? "voter" : "learner" })])));
+
+        Assert.Equal(enough, voters);
+    }
+
     [Theory]
     [InlineData(1)]
     [InlineData(3)]
