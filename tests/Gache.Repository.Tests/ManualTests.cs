@@ -59,6 +59,8 @@ public sealed partial class ManualTests
         foreach (string work in works)
             AssertHas(readme, $"| {Cell(work, 0)} | {Cell(work, 1)} | {Cell(work, 2)} |");
 
+        AssertHas(readme, Measured(@"(?m)^\| this disk (\|[^|]*\|[^|]*\|[^|]*\|)"));
+        AssertHas(readme, $"[{Cell("this disk", 1)} ");
         AssertHas(readme, Measured(@"\| work \| (\w+ [\d.]+)"));
         AssertHas(readme, Measured(@"`etcd3-grpc`: (etcd [\d.]+)"));
         foreach (string method in (string[])["GET", "POST"]) AssertHas(readme, $" {Cell($@"{method} \| 64 \| gache3", 1)} ");
