@@ -19,8 +19,8 @@ public class SeedsTests
         HashSet<NodeState> ways = [NodeState.Starting, NodeState.Bootstrapping, NodeState.Joining, NodeState.Rejoining];
         foreach (ulong seed in SeedVariables.Range(30).TakeWhile(_ => unseen.Count + ways.Count > 0))
         {
-            // Some faults need a whole shard, so later worlds have only those that are missing. Damage makes a member rejoin.
-            FaultKind[] faults = unseen.Count > 0 ? [.. unseen, FaultKind.Reset] : [FaultKind.Rot, FaultKind.Kill];
+            // Some faults need a whole shard, so later worlds have only those that are missing. An old folder makes a member rejoin.
+            FaultKind[] faults = unseen.Count > 0 ? [.. unseen, FaultKind.Reset] : [FaultKind.OldCopy, FaultKind.Reset];
             WorldReport report = new World(seed, shorter with { Faults = faults }).Run();
             Assert.Null(report.Violation);
             unseen.RemoveWhere(kind => report.Faults.GetValueOrDefault(kind) > 0);
