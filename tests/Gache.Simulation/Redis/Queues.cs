@@ -28,7 +28,8 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
     {
         if (!hasBegun) Array.ForEach(queues, Hire);
         hasBegun = true;
-        return PushAsync(connection, queues[focus % queues.Length], 1 + random.Next(MostPushes));
+        JobQueue queue = queues[focus % queues.Length];
+        return redis.HasOnlyRaces ? TryCreateAsync(connection, queue) : PushAsync(connection, queue, 1 + random.Next(MostPushes));
     }
 
     /// <inheritdoc/>
@@ -55,7 +56,7 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
 
     private void Hire(JobQueue queue)
     {
-        for (int left = queue.Kind == QueueKind.Log || random.Chance(0.5) ? 1 : 3; left > 0; left--)
+        for (int left = queue.Kind == QueueKind.Log || redis.HasOnlyRaces || random.Chance(0.5) ? 1 : 3; left > 0; left--)
         {
             workers.Add(queue);
             WorkAfter(MostRest, queue);
@@ -88,8 +89,8 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
 
     private async Task WorkAsync(RedisSocket connection, JobQueue queue)
     {
-        if (random.Chance(RacesWithWait)) Race(queue);
-        if (random.Chance(IsInterrupted))
+        if (redis.HasOnlyRaces || random.Chance(RacesWithWait)) Race(queue);
+        if (!redis.HasOnlyRaces && random.Chance(IsInterrupted))
         {
             TimeSpan most = random.Chance(RacesWithWait) ? MostUntilWait : MostRest;
             connection.InterruptAfter(random.Between(TimeSpan.Zero, most), random.Pick(Interruptions));

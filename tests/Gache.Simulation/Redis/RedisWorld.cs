@@ -54,6 +54,9 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
             new ExpiringKeys(this, random.Fork(), losses), new Flushes(this));
     }
 
+    /// <summary>True in the plot <see cref="RedisPlot.Races"/>.</summary>
+    public bool HasOnlyRaces => plot == RedisPlot.Races;
+
     /// <summary>False if no feature of the world needs Redis clients.</summary>
     public bool HasClients => workloads.Count > 0;
 
@@ -81,7 +84,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     /// <inheritdoc/>
     public void Begin() => World.Scheduler.After(random.Between(TimeSpan.Zero, MostGap), () =>
     {
-        if (plot == RedisPlot.Calm) World.Network.Conditions = NetworkConditions.Healed;
+        if (plot is RedisPlot.Calm or RedisPlot.Races) World.Network.Conditions = NetworkConditions.Healed;
         bool isHealing = World.IsHealed && Now < World.CalmSince; // with the default times, that may take minutes
         if (!isStopped && (!isHealing || random.Chance(0.1))) Burst();
         if (!isStopped || isBusy.Contains(true) || slowReader is { IsBusy: true }) Begin();
@@ -102,7 +105,8 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     /// <summary>Returns true if no fault excuses a delay of a request that was sent at <paramref name="began"/>.</summary>
     public bool IsUndisturbed(Machine asked, TimeSpan began) =>
         began >= World.CalmSince
-        || (plot == RedisPlot.Calm && World.Machines.Count(one => !one.IsUp || one.RestartedAt > began) < 2) // upgrades may overlap
+        || (plot is RedisPlot.Calm or RedisPlot.Races
+            && World.Machines.Count(one => !one.IsUp || one.RestartedAt > began) < 2) // upgrades may overlap
         || losses?.HasSpared(asked, began) is true;
 
     /// <summary>Returns the tag of a random slot. In a cluster it is one of those that move.</summary>
@@ -214,4 +218,7 @@ internal enum RedisPlot
 
     /// <summary>Leaders are frozen together with their clocks. Only leased reads may go wrong.</summary>
     FrozenClocks,
+
+    /// <summary>As <see cref="Calm"/>, but each job comes just as its only worker begins to wait. No later job hides a miss.</summary>
+    Races,
 }
