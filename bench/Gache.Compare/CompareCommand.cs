@@ -72,7 +72,8 @@ internal static class CompareCommand
             if (name is "large" or "backup") word.Options.Add(items);
             if (name == "commands") Array.ForEach<Option>([items, works, beside], word.Options.Add);
             if (name == "network") word.Options.Add(roundTrips);
-            if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup" or "web" or "failover") word.Options.Add(works);
+            if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup" or "web" or "failover")
+                word.Options.Add(works);
             if (name is "redis" or "deployed" or "secured" or "followers" or "stalls" or "web" or "failover") word.Options.Add(beside);
             if (name is "deployed" or "secured" or "slowdisk" or "failover") word.Options.Add(profile);
             word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";

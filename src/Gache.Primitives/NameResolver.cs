@@ -146,7 +146,7 @@ sealed class NameResolver(Func<string, Task<IPAddress[]>> lookUp, TimeProvider t
 
     private sealed record Waiter(TaskCompletionSource Woken, TimeSpan Limit);
 
-    /// <summary>What is known of one name. Hold <see cref="Gate"/> to use it.</summary>
+    /// <summary>The look-up state of one name. Hold <see cref="Gate"/> to use it.</summary>
     private sealed class Name
     {
         private bool isGone; // it stays so while later look-ups get no answer

@@ -374,7 +374,9 @@ public sealed class ClusterTests
 
         Assert.Equal(["127.0.0.1:8001"], await ResolveAsync("127.0.0.1:8001"));
         Assert.Equal(["[::1]:8001"], await ResolveAsync("[::1]:8001"));
-        Assert.All(await ResolveAsync("localhost:8001"), address => Assert.Contains(address, (string[])["127.0.0.1:8001", "[::1]:8001", "localhost:8001"]));
+        Assert.All(
+            await ResolveAsync("localhost:8001"),
+            address => Assert.Contains(address, (string[])["127.0.0.1:8001", "[::1]:8001", "localhost:8001"]));
         Assert.Empty(await ResolveAsync("nobody.invalid:8001"));
         Assert.Empty(await ResolveAsync("nonsense"));
 

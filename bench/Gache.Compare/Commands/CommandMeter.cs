@@ -78,7 +78,7 @@ internal sealed class CommandMeter(MeasuredServer server, int port) : IDisposabl
         for (int waits = 0; ; waits++)
         {
             TimeSpan used = server.ExactProcessorTime;
-            Thread.Sleep(QuietMilliseconds);
+            Thread.Sleep(QuietMilliseconds); // the interval that is measured
             TimeSpan then = server.ExactProcessorTime;
             if (then - used < QuietTime || waits == MaxWaits) return then;
         }

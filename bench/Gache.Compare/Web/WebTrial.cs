@@ -107,7 +107,7 @@ internal sealed class WebTrial(string title, NetworkCluster cluster, bool usesLo
         {
             // The times do not depend on the replies, so a slow server gets as many commands as a fast one.
             due += TimeSpan.FromSeconds(2 * Random.Shared.NextDouble() * OtherClients / OtherCommandsPerSecond);
-            if (due - clock.Elapsed is { Ticks: > 0 } wait) Thread.Sleep(wait);
+            if (due - clock.Elapsed is { Ticks: > 0 } wait) Thread.Sleep(wait); // paces the load
             if (Random.Shared.Next(AppClient.ReadsPerWrite + 1) == 0) client.Set();
             else client.Get();
         }

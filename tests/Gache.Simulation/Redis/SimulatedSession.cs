@@ -6,7 +6,7 @@ using Gache.Node.Sessions;
 
 namespace Gache.Simulation.Redis;
 
-/// <summary>What may happen to a client while its commands run.</summary>
+/// <summary>The ways in which a client is interrupted while its commands run.</summary>
 internal enum Interruption
 {
     /// <summary>Its process dies, and the connection is reset.</summary>
