@@ -35,6 +35,9 @@ public enum ReplicaRole
 /// While nobody leads, it is false for members without a connection. Null if unknown.</param>
 public sealed record MemberStatus(NodeId Node, string RaftAddress, string ApiAddress, string Role, ulong? LagEntries, bool? IsReachable)
 {
+    /// <summary>True if the member has a vote. The leader has one, too.</summary>
+    public bool IsVoter => Role != "learner";
+
     /// <summary>True if the leader has not heard the member for a minute. Only the leader knows this.</summary>
     public bool IsMissing { get; init; }
 

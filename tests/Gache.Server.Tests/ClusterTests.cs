@@ -240,6 +240,7 @@ public sealed class ClusterTests
             [
                 new(new NodeId(9), "n1:8000", true, default, null), new(new NodeId(9), "n1:8000", true, default, "n2:8000"),
                 new(new NodeId(9), "n1:8000", false, new ShardId(5), "n2:8000"), new(new NodeId(9), "", false, default, null),
+                new(new NodeId(9), "n1:8000", true, default, "n2:8000") { IsManual = true, HasInit = true },
                 new(new NodeId(9), "n1:8000", true, default, "n2:8000") { Objection = "it listens", Consent = new(new ShardId(5), new NodeId(4), "n2:8000") },
             ])
         {

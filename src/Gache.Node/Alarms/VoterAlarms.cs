@@ -22,14 +22,14 @@ internal sealed class VoterAlarms(TimeProvider time)
     /// <param name="cluster">The other nodes; null without gossip.</param>
     public IEnumerable<Alarm> Of(ReplicaStatus status, GossipView? cluster)
     {
-        int voters = status.Members.Count(static member => member.Role != "learner");
+        int voters = status.Members.Count(static member => member.IsVoter);
         int surplus = status.Size == 0 ? 0 : Math.Sign(voters - status.Size);
         TimeSpan lasted = Measure(surplus);
 
         // During a swap, the old and the new voter both count. They are often in the same zone.
         if ((surplus <= 0 || lasted >= ChangeTime) && ZoneAlarm.Of(status, cluster) is { } risk) yield return risk;
 
-        bool hasCandidate = status.Members.Any(static member => member is { Role: "learner", IsGone: false, Priority: > 0 });
+        bool hasCandidate = status.Members.Any(static member => member is { IsVoter: false, IsGone: false, Priority: > 0 });
         if (surplus >= 0 || !status.IsLeaderHeard || lasted < (hasCandidate ? CopyTime : ChangeTime)) yield break;
         string share = string.Create(CultureInfo.InvariantCulture, $"{voters} of its {status.Size} voters");
         yield return new Alarm(

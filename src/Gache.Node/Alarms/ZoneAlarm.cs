@@ -17,7 +17,7 @@ internal static class ZoneAlarm
     /// <param name="cluster">The other nodes; null without a cluster port.</param>
     public static Alarm? Of(ReplicaStatus status, GossipView? cluster)
     {
-        MemberStatus[] voters = [.. status.Members.Where(static member => member.Role != "learner")];
+        MemberStatus[] voters = [.. status.Members.Where(static member => member.IsVoter)];
         if (voters.Length < LeastVoters || status.Own is null) return null;
         MemberStatus[][] zones = [.. voters.GroupBy(static voter => Hosts.Canonical(voter.Zone), static (_, all) => all.ToArray())];
         MemberStatus[] largest = zones.MaxBy(static zone => zone.Length)!;

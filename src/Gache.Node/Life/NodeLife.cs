@@ -347,7 +347,7 @@ internal sealed class NodeLife : IAsyncDisposable
     /// </summary>
     private async Task ListenAtNewAddressAsync(ReplicaStatus status)
     {
-        if (options.RaftAddress is null || status.Members.Where(member => member.Role != "learner").ToArray() is not [{ } only]) return;
+        if (options.RaftAddress is null || status.Members.Where(static member => member.IsVoter).ToArray() is not [{ } only]) return;
         if (only.Node != Identity.Node || only.RaftAddress == options.RaftAddress) return;
         Waiting.Text = "listening whether this address belongs to another shard";
         await AwakeDelay.WaitAsync(ShardSeeker.Listen, options.Time, stopping.Token).ConfigureAwait(false);

@@ -105,7 +105,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
             NodeStateMachine.Phase phase = life.Phase;
             if (phase.Member is not { } member) return StatusOutside(phase);
             ReplicaStatus status = member.Replica.Status;
-            if (life.Seeker.FirstVoters.AreLacking(status)) status = status with { Unplaced = FirstVoters.Reason };
+            FirstVoters first = life.Seeker.FirstVoters;
+            if (first.IsCreator && first.AreLacking(status)) status = status with { Unplaced = FirstVoters.Reason };
             (Alarm? announced, Alarm? succeeded) = (member.Announcement?.Alarm, member.Lineage.Successors.Alarm);
             if (announced is null && succeeded is null) return status; // each request reads this, so it must not allocate
             return status with { Alarms = [.. status.Alarms, .. new[] { announced, succeeded }.OfType<Alarm>()] };
@@ -131,6 +132,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         {
             Objection = now.Shard.IsNone ? seeker.Objection : null,
             Consent = seeker.Consent,
+            IsManual = now.Shard.IsNone && options.BootstrapsManually,
+            HasInit = now.Shard.IsNone && seeker.Gate.HasInit,
             Cluster = now.Cluster,
             ShortPastDate = status is null ? 0 : phase.Member!.Past.ShortDateOf(status),
             Plan = options.Plan?.Text,
@@ -179,13 +182,14 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     /// <inheritdoc/>
     public InitAnswer Init()
     {
-        ReplicaStatus status = Status;
+        NodeStateMachine.Phase phase = life.Phase;
+        ReplicaStatus status = phase.Member?.Replica.Status ?? StatusOutside(phase);
         if (life.Seeker.FirstVoters.AreLacking(status)) return new InitAnswer(default, FirstVoters.Reason);
         ClusterId cluster = life.Identity.Cluster.IsNone ? status.Cluster : life.Identity.Cluster;
         if (!cluster.IsNone) return new InitAnswer(cluster, "");
         life.Seeker.Gate.NoteInit();
         string? creator = options.Plan is null or { AddTo.Count: 0 } && options.BootstrapList is [var first, _, ..] ? first : null;
-        return new InitAnswer(default, WhyOutside(life.Phase).Text)
+        return new InitAnswer(default, WhyOutside(phase).Text)
         {
             Creator = creator is null || BootstrapRule.Same(creator, options.ApiAddress) ? null : creator,
         };

@@ -26,7 +26,7 @@ internal sealed class ReplicaWaits
     }
 
     /// <summary>The number of followers that make a majority with the leader of this node's shard.</summary>
-    private int OfMajority => (own()?.Status.Members.Count(static member => member.Role != "learner") ?? 0) / 2;
+    private int OfMajority => (own()?.Status.Members.Count(static member => member.IsVoter) ?? 0) / 2;
 
     /// <summary>Returns how many followers are known to have an acknowledged write, without a question (P1).</summary>
     /// <remarks>At most one: this node may know too many voters, such as both the old and the new ones of a replacement.</remarks>

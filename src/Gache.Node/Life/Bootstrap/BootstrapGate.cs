@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Replication.Node.Founding;
 using Gache.Replication.Transport;
 
 namespace Gache.Node.Life.Bootstrap;
@@ -11,17 +12,24 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
     public static readonly TimeSpan Validity = TimeSpan.FromSeconds(10);
 
     private volatile Message? init;
+    private volatile Message? listedInit;
     private volatile Message? probe;
 
-    /// <summary>Says which living shard had a member at this address; null if no probe has said so recently.</summary>
-    public string? Objection => IsValid(probe) ? probe!.Text : null;
+    /// <summary>True if this node has got an init recently.</summary>
+    public bool HasInit => IsValid(init);
+
+    /// <summary>Why this node must not consent to a new cluster now; null if it may. An init at any node of its list counts.</summary>
+    public string? ConsentVeto => IsValid(listedInit) ? Objection : Veto;
 
     /// <summary>Why this node must not create a cluster now; null if it may.</summary>
     public string? Veto => Objection ?? (AwaitsInit ? InitAdvice(options.ClusterCreator!) : null);
 
+    /// <summary>Says which living shard had a member at this address; null if no probe has said so recently.</summary>
+    private string? Objection => IsValid(probe) ? probe!.Text : null;
+
     private bool AwaitsInit =>
         options is { BootstrapsManually: true, ClusterCreator: not null }
-        && !IsValid(init)
+        && !HasInit
         && !(init is not null && Planted.Is(PlantedFault.InitNeverExpires))
         && !Planted.Is(PlantedFault.ClusterCreatedWithoutInit);
 
@@ -32,6 +40,15 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
 
     /// <summary>Notes that an operator wants a new cluster.</summary>
     public void NoteInit() => init = new Message(options.Time.GetTimestamp(), "");
+
+    /// <summary>Notes whether a listed node has an init. The first node may lack the option, and so not wait for one.</summary>
+    public void NoteList(IEnumerable<FolderReport> reports)
+    {
+        bool hasInit = reports.Any(report => report is { HasInit: true, First: { } first } && IsCreator(first));
+        listedInit = hasInit ? new Message(options.Time.GetTimestamp(), "") : null;
+
+        bool IsCreator(string address) => options.ClusterCreator is { } creator && BootstrapRule.Same(address, creator);
+    }
 
     /// <summary>Notes the probe for a listed member that was at this address. It counts if this node has that list, or none.</summary>
     /// <param name="dialler">The member that probes.</param>

@@ -3,7 +3,7 @@ using Gache.Replication;
 namespace Gache.Node.Life.Bootstrap;
 
 /// <summary>
-/// Keeps the node that has created a shard from a list unready until the other listed nodes vote. Before that, one disk is the majority.
+/// Waits until the listed nodes of a new shard vote. Before that, one disk is the majority: no init is done, and the creator is not ready.
 /// </summary>
 /// <remarks>Any thread may use this.</remarks>
 /// <param name="listed">How many addresses the list has.</param>
@@ -14,22 +14,25 @@ internal sealed class FirstVoters(int listed, int votersOption, TimeProvider tim
     /// <summary>The longest wait. A listed node may be a spare, or may have died since its consent.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <summary>What <c>/readyz</c> says meanwhile.</summary>
-    public const string Reason = "this node has created its shard, and waits until the other listed nodes vote";
+    /// <summary>What <c>/readyz</c> and an init say meanwhile.</summary>
+    public const string Reason = "the shard is new, and waits until the listed nodes vote";
 
     private readonly int wanted = Math.Min(listed, votersOption == 1 ? 1 : 3);
-    private long createdAt;
+    private long beganAt;
     private volatile bool isWaiting;
 
-    /// <summary>Begins the wait.</summary>
-    public void NoteCreated() => (createdAt, isWaiting) = (time.GetTimestamp(), true);
+    /// <summary>True if this process has created the shard.</summary>
+    public bool IsCreator { get; private set; }
+
+    /// <summary>Begins the wait, when this node has created or joined a shard.</summary>
+    public void Begin(bool isCreator) => (IsCreator, beganAt, isWaiting) = (isCreator, time.GetTimestamp(), true);
 
     /// <summary>Returns true while the wait lasts.</summary>
     public bool AreLacking(ReplicaStatus status)
     {
         if (!isWaiting) return false;
-        int voters = Math.Max(1, status.Members.Count(static member => member.Role != "learner"));
-        if (voters < wanted && time.GetElapsedTime(createdAt) < Patience) return true;
+        int voters = Math.Max(1, status.Members.Count(static member => member.IsVoter));
+        if (voters < wanted && time.GetElapsedTime(beganAt) < Patience) return true;
         isWaiting = false;
         return false;
     }

@@ -10,6 +10,7 @@ internal static class PlannedCluster
     public static string ObjectionsToCreating(ClusterPlan plan, IReadOnlyList<ListedEntry> heard) =>
         Describe(heard, (entry, report) =>
             !report.IsEmpty ? NotEmpty(report)
+            : report.IsManual && !ReportsOf(heard).Any(static one => one.HasInit) ? BootstrapGate.InitAdvice(plan.List[0])
             : ClusterPlan.Disagreement(plan.Text, report.Plan) ?? (BootstrapRule.Same(report.ApiAddress, entry) ? null
                 : $"the node there calls itself {report.ApiAddress} (--advertise), and the list must have exactly that address"));
 

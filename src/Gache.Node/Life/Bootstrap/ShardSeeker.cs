@@ -46,7 +46,7 @@ internal sealed class ShardSeeker
     /// <summary>Gets the inits and the probes that reach this node.</summary>
     public BootstrapGate Gate { get; }
 
-    /// <summary>Knows whether a shard that this node has just created still lacks voters.</summary>
+    /// <summary>Knows whether a shard that this node has just created or joined still lacks voters.</summary>
     public FirstVoters FirstVoters { get; }
 
     /// <summary>Keeps the options of the cluster; null for a node that no other one can call.</summary>
@@ -68,7 +68,7 @@ internal sealed class ShardSeeker
     public void Meet(PeerIdentity dialler) => met ??= dialler;
 
     /// <summary>Why this node agrees to no founding at the moment; null if nothing prevents it.</summary>
-    public string? Objection => SignOfShard ?? Gate.Objection ?? objection;
+    public string? Objection => SignOfShard ?? Gate.ConsentVeto ?? objection;
 
     /// <summary>This node's consent to a founding by another node; null if it gave none.</summary>
     public FoundingConsent? Consent => consent;
@@ -167,6 +167,7 @@ internal sealed class ShardSeeker
             bool hasListened = listening.IsCompleted;
             DateTimeOffset asked = options.Time.GetUtcNow();
             IReadOnlyList<ListedEntry> heard = await AskAsync(options.JoinAddresses).ConfigureAwait(false);
+            Gate.NoteList(PlannedCluster.ReportsOf(heard));
             IReadOnlyList<ListedEntry> others =
                 await AskAsync(OtherAddresses(choosesShard ? unlisted?.List ?? known : known)).ConfigureAwait(false);
             IReadOnlyList<ListedEntry> ofList = unlisted is null ? heard : [.. others.Where(one => unlisted.List.Contains(one.Address))];
@@ -328,7 +329,7 @@ internal sealed class ShardSeeker
         ReplicaStart.Found(options.Files, folder, who, alone, permit.FirstCommand, options.Log, options.Random, options.BootstrapLevel);
         if (permit.CreatesCluster) OptionsFile?.Publish(options.Time.GetUtcNow());
         folder.WriteIdentity(who);
-        FirstVoters.NoteCreated();
+        FirstVoters.Begin(isCreator: true);
         return who;
     }
 
@@ -347,6 +348,7 @@ internal sealed class ShardSeeker
         if (options.Replica.Past is not null) PastWatch.NoteJoin(folder, who.Shard, now);
         folder.WriteIdentity(who);
         options.LearnFrom(member);
+        FirstVoters.Begin(isCreator: false);
         return who;
     }
 

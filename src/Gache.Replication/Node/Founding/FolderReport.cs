@@ -36,6 +36,12 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     /// <summary>Why the node agrees to no founding at the moment, without a full stop; null if nothing prevents it.</summary>
     public string? Objection { get; init; }
 
+    /// <summary>True if the node has no shard, and runs with <c>--bootstrap manual</c>.</summary>
+    public bool IsManual { get; init; }
+
+    /// <summary>True if the node has no shard, and has got an init in the last seconds.</summary>
+    public bool HasInit { get; init; }
+
     /// <summary>Describes the node's <c>--shards</c> or <c>--add-to</c> with its list; null if it has neither.</summary>
     public string? Plan { get; init; }
 

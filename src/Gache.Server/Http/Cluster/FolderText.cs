@@ -50,6 +50,8 @@ internal static class FolderText
             if (report.IsGossiping) json.WriteBoolean("gossips", true);
             if (report.OtherShards.Count > 0) json.WriteStrings("otherShards", report.OtherShards);
             if (EncodeSettings(report.Settings) is { } settings) json.WriteString("settings", settings);
+            if (report.IsManual) json.WriteBoolean("manual", true);
+            if (report.HasInit) json.WriteBoolean("init", true);
             if (report.Objection is { } objection) json.WriteString("objection", objection);
             if (report.Consent is { } consent)
             {
@@ -91,6 +93,7 @@ internal static class FolderText
         {
             Objection = Text(root, "objection"), Consent = consent,
             Cluster = ClusterId.TryParse(Text(root, "cluster"), out ClusterId cluster) ? cluster : default,
+            IsManual = IsTrue(root, "manual"), HasInit = IsTrue(root, "init"),
             ShortPastDate = Number(root, "shortPast"),
             Plan = Text(root, "plan"), IsGossiping = IsTrue(root, "gossips"), Settings = ClusterSettings.FromBase64(Text(root, "settings")),
             CallAddress = Text(root, "calls") is { } calls && Addresses.TryParse(calls, out _) ? calls : null,

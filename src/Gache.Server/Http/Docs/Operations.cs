@@ -680,6 +680,7 @@ internal static class Operations
         new("conflict", "string", "acknowledged data that it has and its shard continues without"), new("stopped", "string", "why its shard accepts no more writes"),
         new("stoppedFor", "string", "the shard for which it accepts no more writes"), new("outlived", "array", "the shards that were recovered from its own while that one served"),
         new("plan", "string", "its --shards or --add-to, with a checksum of its list"),
+        new("manual", "boolean", "whether it waits with --bootstrap manual"), new("init", "boolean", "whether it has just got an init"),
         new("calls", "string", "where it takes the calls of other shards"), new("gossips", "boolean", "whether it gossips there"),
         new("otherShards", "array", "with --shards: the API addresses of some living nodes of each other shard"),
         new("cluster", "string", "the id of the node's cluster"),

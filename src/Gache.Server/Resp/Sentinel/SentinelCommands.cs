@@ -119,7 +119,7 @@ internal static class SentinelCommands
             ("config-epoch", $"{status.Term}"),
             ("num-slaves", $"{sentinel.MembersBeside(master).Count}"),
             ("num-other-sentinels", $"{sentinel.Others.Count}"),
-            ("quorum", $"{(status.Members.Count(static member => member.Role != "learner") / 2) + 1}"),
+            ("quorum", $"{(status.Members.Count(static member => member.IsVoter) / 2) + 1}"),
         ];
         WriteRecord(master, sentinel.Name, "master", more, reply);
     }

@@ -2,6 +2,7 @@ using Gache.Node.Life;
 using Gache.Node.Life.Bootstrap;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Node.Founding;
 using Gache.Replication.Transport;
 using Xunit;
 using static Gache.Node.Tests.Life.Bootstrap.ListedWorld;
@@ -28,7 +29,40 @@ public sealed class SecondDatabaseTests
 
         world.Until("all have a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
         Assert.Single(world.Shards);
+        world.Pass(FirstVoters.Patience);
         Assert.Equal(world.Node(1).Report().Cluster, world.Node(count).Init().Cluster);
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(2)]
+    public async Task Manual_nodes_consent_only_after_an_init_even_if_the_first_node_is_automatic(int asked)
+    {
+        await using var world = new ListedWorld(3, seed: 1) { Change = static (n, given) => given with { BootstrapsManually = n > 1 } };
+        foreach (int node in world.All) world.Start(node, world.List);
+        world.Pass(Long);
+        Assert.Empty(world.Shards);
+        Assert.Contains($"{Api(3)}: its data folder is empty, but with --bootstrap manual", world.Words(1), StringComparison.Ordinal);
+        Assert.Null(world.Node(3).Agree(new FoundingConsent(new ShardId(9), new NodeId(9), Api(1))).Consent);
+
+        world.Node(asked).Init(); // only at n2 if n1 runs a version without this request
+
+        world.Until("all have a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+    }
+
+    [Fact]
+    public void A_manual_node_of_another_shard_holds_the_first_node_back_until_an_init()
+    {
+        var plan = ClusterPlan.OfNewCluster([Api(1), Api(2)], shards: 2, Api(1));
+        ListedEntry Empty(int node, bool hasInit) => new(Api(node), [new(Api(node), new(new((byte)node), Api(node), true, default, null)
+        {
+            Plan = plan.Text, IsManual = node == 2, HasInit = hasInit,
+        })]);
+
+        string objections = PlannedCluster.ObjectionsToCreating(plan, [Empty(1, hasInit: false), Empty(2, hasInit: false)]);
+
+        Assert.StartsWith($"{Api(2)}: with --bootstrap manual", objections, StringComparison.Ordinal);
+        Assert.Empty(PlannedCluster.ObjectionsToCreating(plan, [Empty(1, hasInit: true), Empty(2, hasInit: false)]));
     }
 
     [Fact]
@@ -53,10 +87,12 @@ public sealed class SecondDatabaseTests
 
         world.Pass(FirstVoters.Patience / 2);
         Assert.Equal((true, FirstVoters.Reason), (world.Node(1).Status.IsLeaderHeard, world.Node(1).Status.Unplaced));
+        Assert.False(world.ShardOf(3).IsNone);
+        Assert.All(world.All, node => Assert.Equal(new InitAnswer(default, FirstVoters.Reason), world.Node(node).Init()));
 
         world.Pass(FirstVoters.Patience);
         Assert.Null(world.Node(1).Status.Unplaced);
-        Assert.False(world.Node(1).Init().Cluster.IsNone);
+        Assert.All(world.All, node => Assert.False(world.Node(node).Init().Cluster.IsNone));
     }
 
     [Theory]
@@ -67,7 +103,7 @@ public sealed class SecondDatabaseTests
     public void The_first_node_waits_for_three_voters_at_most(int listed, int option, int enough)
     {
         var first = new FirstVoters(listed, option, new SteppedTime());
-        first.NoteCreated();
+        first.Begin(isCreator: true);
         int[] all = [.. Enumerable.Range(1, listed)];
 
         int voters = all.First(count => !first.AreLacking(RenewalTests.StatusOf(
