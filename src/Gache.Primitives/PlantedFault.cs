@@ -225,6 +225,12 @@ public enum PlantedFault
 
     /// <summary>A session writes all replies of a pipeline, although its client has not read the earlier ones (breaks P10).</summary>
     SlowReaderNotAwaited,
+
+    /// <summary>A leader proposes a forwarded plain write in a later term than its sender has named (breaks P11).</summary>
+    WriteProposedInLaterTerm,
+
+    /// <summary>A member forgets the applied writes of a request if the term ends before the other ones (breaks P11).</summary>
+    PartOfRequestForgotten,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -275,20 +275,20 @@ public sealed class Replica : ITransportEvents
     /// <summary>Proposes a command and waits until it is committed and applied here.</summary>
     /// <param name="command">Encoded by <see cref="Command"/>. Do not change it after this call: the replica stamps the time into it and keeps it as a log entry.</param>
     /// <returns>The result or a refusal. It completes on a thread that has other work: do not block after awaiting it.</returns>
-    public ValueTask<WriteAnswer> WriteAsync(byte[] command) => WriteUnlessAbandonedAsync(command, term: 0, CancellationToken.None);
+    public ValueTask<WriteAnswer> WriteAsync(byte[] command) => WriteUnlessAbandonedAsync(command, ticket: default, CancellationToken.None);
 
     /// <summary>Writes as <see cref="WriteAsync(byte[])"/> does, unless the caller gives up before the command is proposed.</summary>
     /// <param name="command">The command. Do not change it after this call.</param>
-    /// <param name="term">The only term in which the command may be proposed; 0 for any.</param>
+    /// <param name="ticket">The ticket of a forwarded write; the default for any other.</param>
     /// <param name="abandoned">Cancelled when the caller gives up. The command then cannot overwrite what its client writes next.</param>
-    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(byte[] command, ulong term, CancellationToken abandoned) =>
-        Write(command, outlastsLeadership: false, term, abandoned);
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(byte[] command, TermTicket ticket, CancellationToken abandoned) =>
+        Write(command, outlastsLeadership: false, ticket, abandoned);
 
     /// <summary>
     /// Writes as <see cref="WriteAsync(byte[])"/> does. If leadership is lost meanwhile, waits for the outcome in the log.
     /// </summary>
     /// <param name="command">The command. Do not change it after this call.</param>
-    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(byte[] command) => Write(command, outlastsLeadership: true, term: 0, default);
+    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(byte[] command) => Write(command, outlastsLeadership: true, default, default);
 
     /// <summary>Runs commands on the store, and waits until their results are committed or confirmed.</summary>
     /// <param name="request">The commands. Leave it alone until the task has completed.</param>
@@ -309,7 +309,7 @@ public sealed class Replica : ITransportEvents
     }
 
     /// <inheritdoc cref="Receipts.Expect"/>
-    public ReceiptWait ExpectReceipt(ulong term) => receipts.Expect(term);
+    public ReceiptWait ExpectReceipt(ulong term, int parts = 1) => receipts.Expect(term, parts);
 
     /// <inheritdoc cref="Receipts.Find"/>
     public Receipt FindReceipt(in ForeignRequest request, out Task? later) => receipts.Find(request, out later);
@@ -319,13 +319,14 @@ public sealed class Replica : ITransportEvents
     /// <param name="permit">The permit for the write. It is checked again right before the write is proposed (P13).</param>
     /// <param name="command">A conditional command. Do not change it after this call.</param>
     /// <param name="wait">The longest wait. At its end the condition is checked once more, and the result is the answer.</param>
+    /// <param name="ticket">The ticket of a forwarded write; the default for any other.</param>
     /// <param name="gone">Cancelled when the client has gone. The request then gives up its place. A write that was already proposed
     /// continues.</param>
-    public async ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command, TimeSpan wait, CancellationToken gone)
+    public async ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command, TimeSpan wait, TermTicket ticket, CancellationToken gone)
     {
         WriteOperation operation = WriteOperation.Rent(command, Command.NeedsSpace(command));
         var request = new WaitingWrite(operation, permit, command, wait);
-        operation.Waiting = request;
+        (operation.Waiting, operation.Ticket) = (request, ticket);
         ValueTask<WriteAnswer> answer = operation.AsValueTask();
         CancellationTokenRegistration losing = GiveUpWhen(request, gone);
         if (Enqueue(operation) && !holdsWrites) guard.Signal();
@@ -625,10 +626,10 @@ public sealed class Replica : ITransportEvents
         };
     }
 
-    private ValueTask<WriteAnswer> Write(byte[] command, bool outlastsLeadership, ulong term, CancellationToken abandoned)
+    private ValueTask<WriteAnswer> Write(byte[] command, bool outlastsLeadership, TermTicket ticket, CancellationToken abandoned)
     {
         WriteOperation operation = WriteOperation.Rent(command, Command.NeedsSpace(command));
-        (operation.Abandoned, operation.OutlastsLeadership, operation.OnlyTerm) = (abandoned, outlastsLeadership, term);
+        (operation.Abandoned, operation.OutlastsLeadership, operation.Ticket) = (abandoned, outlastsLeadership, ticket);
         ValueTask<WriteAnswer> answer = operation.AsValueTask();
         if (Enqueue(operation)) SignalWrites(1);
         return answer;

@@ -155,12 +155,13 @@ internal sealed class MemoryShard : IShard, IDisposable
         }
     }
 
-    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, ulong term, CancellationToken abandoned) =>
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(
+        Permit permit, byte[] command, TermTicket ticket, CancellationToken abandoned) =>
         abandoned.IsCancellationRequested ? GiveUpAsync(abandoned) : WriteAsync(permit, command);
 
     public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command) => WriteAsync(permit, command);
 
-    public ReceiptWait? ExpectReceipt(ulong term) => null;
+    public ReceiptWait? ExpectReceipt(ulong term, int parts) => null;
 
     public Receipt FindReceipt(in ForeignRequest request, out Task? later)
     {
@@ -297,7 +298,7 @@ internal sealed class MemoryShard : IShard, IDisposable
     private readonly TaskCompletionSource waitBegan = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource gone = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
-    public ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command, TimeSpan wait, CancellationToken gone)
+    public ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command, TimeSpan wait, TermTicket ticket, CancellationToken gone)
     {
         LastWait = (wait, null);
         gone.Register(() => this.gone.TrySetResult());

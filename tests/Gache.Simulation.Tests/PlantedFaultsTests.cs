@@ -88,7 +88,9 @@ public class PlantedFaultsTests
         RevokedTokenWorks => MixedWorld.Of(Features.Users),
         RightsFromBeforePause => MixedWorld.Of(Features.Users | Features.Shards) with { Faults = [FaultKind.Pause], MovesSlots = false },
         >= UnansweredEntriesRepeated and <= EquallySlowHeirTaken => SickLeaderSeedsTests.Options,
-        RequestRunInLaterTerm => MixedWorld.Of(Features.Tallies, seconds: 120) with { Faults = [], Machines = 3 },
+        PartOfRequestForgotten => RedisSeedsTests.OfBatches(Features.None),
+        RequestRunInLaterTerm or WriteProposedInLaterTerm =>
+            MixedWorld.Of(Features.Tallies, seconds: 120) with { Faults = [], Machines = 3 },
         ImportDropsItems => MixedWorld.Of(Features.Tallies | Features.Workers | Features.Shards) with { Faults = [] },
         WaitMissesEarlierPush => MixedWorld.Of(Features.Workers, seconds: 15) with { Faults = [], Plot = RedisPlot.Races },
         LeftWorkerTakesJob or DeadWorkerKeepsTurn or SlowReaderNotAwaited =>

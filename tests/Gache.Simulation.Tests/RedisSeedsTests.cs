@@ -64,6 +64,23 @@ public class RedisSeedsTests
         MetFailovers(PlayedSeeds.Play(options, 2));
     }
 
+    [Fact]
+    public void Batches_at_a_living_node_see_no_failover()
+    {
+        IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(OfBatches(Features.Shards), 1);
+        MetFailovers(reports);
+        reports.HaveEach(5, RedisCounts.Batches);
+    }
+
+    /// <summary>Returns a world of the latest feature level, whose only faults are lost leaders.</summary>
+    internal static WorldOptions OfBatches(Features layout) => MixedWorld.Of(Features.Tallies | layout, seconds: 70) with
+    {
+        Faults = [],
+        Plot = RedisPlot.LostLeaders,
+        MovesSlots = false,
+        Replica = Options.Replica with { MaxReceiptBytes = new ReplicaOptions().MaxReceiptBytes },
+    };
+
     private static void MetFailovers(IReadOnlyList<WorldReport> reports) =>
         reports.HaveEach(5, RedisCounts.LostLeaders, RedisCounts.ThroughFailover);
 }

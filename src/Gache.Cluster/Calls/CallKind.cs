@@ -110,13 +110,16 @@ public enum CallKind : byte
 
     /// <summary>The links of a slot that is being moved. It needs feature level 5.</summary>
     ImportLinks = 36,
+
+    /// <summary>Like <see cref="StepsInTerm"/>, with an id that names the writes in the log. It needs feature level 7.</summary>
+    TaggedSteps = 37,
 }
 
 /// <summary>Properties of call kinds.</summary>
 public static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.ImportLinks;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.TaggedSteps;
 
     /// <summary>Returns the most bytes in the body of a request of this kind, and of its answer.</summary>
     public static int MaxBodyBytes(this CallKind kind) =>
@@ -134,12 +137,12 @@ public static class CallKinds
     /// </summary>
     public static bool EndsWithCaller(this CallKind kind) =>
         kind is CallKind.ForwardWait or CallKind.Steps or CallKind.StepsOfLevel3 or CallKind.Commands or CallKind.AwaitItems
-            or CallKind.StepsInTerm or CallKind.StepsOfLevel4 or CallKind.LongCommands;
+            or CallKind.StepsInTerm or CallKind.StepsOfLevel4 or CallKind.LongCommands or CallKind.TaggedSteps;
 
     /// <summary>Returns true if the bodies may be large. Such calls go over a connection of their own.</summary>
     public static bool IsBulk(this CallKind kind) =>
         kind is CallKind.Forward or CallKind.ScanKeys or CallKind.ScanOwnKeys or CallKind.Steps or CallKind.JoinedReads
             or CallKind.Commands or CallKind.Subscribers or CallKind.WatchRead or CallKind.StepsOfLevel3 or CallKind.ScanWithTypes
             or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop or CallKind.ScanInOrder
-            or CallKind.StepsOfLevel4 or CallKind.Question or CallKind.ImportBundle or CallKind.ImportLinks;
+            or CallKind.StepsOfLevel4 or CallKind.Question or CallKind.ImportBundle or CallKind.ImportLinks or CallKind.TaggedSteps;
 }

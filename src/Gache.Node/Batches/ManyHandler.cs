@@ -57,7 +57,7 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
     private static List<ShardOperation>? StepsOf(CallKind kind, ReadOnlySpan<byte> body) => kind switch
     {
         CallKind.Steps or CallKind.StepsOfLevel3 or CallKind.StepsOfLevel4 => ManyWire.ReadSteps(Grant.Forwarded, body),
-        CallKind.StepsInTerm => ManyWire.ReadInTerm(Grant.Forwarded, body),
+        CallKind.StepsInTerm or CallKind.TaggedSteps => ManyWire.ReadInTerm(Grant.Forwarded, body, hasId: kind == CallKind.TaggedSteps),
         CallKind.JoinedReads => ManyWire.ReadJoined(Grant.Forwarded, body),
         _ => null,
     };

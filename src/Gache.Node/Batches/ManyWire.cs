@@ -6,6 +6,7 @@ using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
@@ -221,21 +222,31 @@ internal static class ManyWire
         return reader.Remaining == 0 ? steps : null;
     }
 
-    /// <summary>Encodes steps that have a term: the term (8 bytes), and then the steps.</summary>
-    public static ReadOnlyMemory<byte> EncodeInTerm(IReadOnlyList<ShardOperation> steps)
+    /// <summary>Encodes steps with a ticket: the term (8 bytes), the id if there is one (16), and then the steps.</summary>
+    public static ReadOnlyMemory<byte> EncodeInTerm(IReadOnlyList<ShardOperation> steps, TermTicket ticket)
     {
-        var term = new ByteWriter();
-        term.WriteUInt64(steps[0].Term);
-        return (byte[])[.. term.Written, .. Encode(steps).Span];
+        var head = new ByteWriter();
+        head.WriteUInt64(ticket.Term);
+        if (ticket.Id != default)
+        {
+            head.WriteUInt64(ticket.Id.Process);
+            head.WriteUInt64(ticket.Id.Number);
+        }
+
+        return (byte[])[.. head.Written, .. Encode(steps).Span];
     }
 
-    /// <summary>Reads steps that have a term. Returns null as <see cref="ReadSteps"/> does.</summary>
-    public static List<ShardOperation>? ReadInTerm(Permit permit, ReadOnlySpan<byte> bytes)
+    /// <summary>Reads steps with a ticket. Returns null as <see cref="ReadSteps"/> does.</summary>
+    public static List<ShardOperation>? ReadInTerm(Permit permit, ReadOnlySpan<byte> bytes, bool hasId)
     {
         var reader = new ByteReader(bytes);
         ulong term = reader.ReadUInt64();
-        List<ShardOperation>? steps = reader.IsValid ? ReadSteps(permit, bytes[sizeof(ulong)..]) : null;
-        steps?.ForEach(step => step.Term = term);
+        ReceiptId id = hasId ? new ReceiptId(reader.ReadUInt64(), reader.ReadUInt64()) : default;
+        List<ShardOperation>? steps = reader.IsValid ? ReadSteps(permit, bytes[^reader.Remaining..]) : null;
+        ushort position = 0;
+        foreach (ShardOperation step in steps ?? [])
+            if (!step.IsRead) step.Ticket = new TermTicket(id, term, position++);
+
         return steps;
     }
 

@@ -2,8 +2,10 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Routing;
 using Gache.Cluster.Slots;
 using Gache.Node.Requests;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Store.Commands;
 using Gache.Store.Scans;
@@ -59,7 +61,33 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
             if (!Array.Exists(ends, static end => end.Kind == ShardResultKind.Refused)) return ends;
         }
 
-        return await ForwardAsync(peer, steps, gone).ConfigureAwait(false);
+        TermTicket given = steps[0].Ticket;
+        bool isTagged = given == default && steps.Any(static step => !step.IsRead) && router.TagsWrites(own, peer);
+        return await (isTagged ? ForwardTaggedAsync(own, peer, steps, gone) : ForwardAsync(peer, steps, given, gone)).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns the steps before the first write of a key that was read. That read could not be repeated after it.</summary>
+    private static ShardOperation[] TakeRepeatable(IReadOnlyList<ShardOperation> steps)
+    {
+        var readKeys = new HashSet<ReadOnlyMemory<byte>>(ByteKeys.Instance);
+        return [.. steps.TakeWhile(step =>
+        {
+            if (step.IsRead) readKeys.Add(step.Key);
+            return step.IsRead || !readKeys.Contains(step.Key);
+        })];
+    }
+
+    /// <summary>Sends steps with writes. If the answer is lost, the shard's log tells their results. The others are deferred.</summary>
+    private async Task<ShardResult[]> ForwardTaggedAsync(
+        IShard own, ClusterPeer peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone)
+    {
+        ShardOperation[] sent = TakeRepeatable(steps);
+        bool[] areWrites = Array.ConvertAll(sent, static step => !step.IsRead);
+        ShardResult[] ends = await router.WritePlainAsync(
+            own, peer, areWrites, (ticket, until) => ForwardAsync(peer, sent, ticket ?? default, until), new(timeout), gone)
+            .ConfigureAwait(false);
+        Array.Resize(ref ends, steps.Count);
+        return ends;
     }
 
     private bool ReadsInsteadOf(ClusterPeer leader, IShard own) => leader.Node == own.Status.Leader && router.ReadsAsFollower(own);
@@ -100,9 +128,15 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
     }
 
     /// <summary>Sends steps in the latest kind of call that they need. If the peer does not know it, an earlier one follows.</summary>
-    private async Task<ShardResult[]> ForwardAsync(ClusterPeer peer, IReadOnlyList<ShardOperation> steps, CancellationToken gone)
+    private async Task<ShardResult[]> ForwardAsync(
+        ClusterPeer peer, IReadOnlyList<ShardOperation> steps, TermTicket ticket, CancellationToken gone)
     {
-        if (steps[0].Term != 0) return EndsOf(await AskAsync(CallKind.StepsInTerm, ManyWire.EncodeInTerm(steps)).ConfigureAwait(false));
+        if (ticket.Term != 0)
+        {
+            CallKind inTerm = ticket.Id == default ? CallKind.StepsInTerm : CallKind.TaggedSteps;
+            return EndsOf(await AskAsync(inTerm, ManyWire.EncodeInTerm(steps, ticket)).ConfigureAwait(false));
+        }
+
         if (steps.Any(static step => step.IsJoined))
         {
             CallResult joined = await AskAsync(CallKind.JoinedReads, ManyWire.EncodeJoined(steps)).ConfigureAwait(false);
@@ -110,7 +144,8 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
 
             // A leader of an earlier version reads the keys one by one. The reads that do not fit into its call are deferred.
             ShardOperation[] first = [.. steps.Take(ManyLimits.LinesAtOnce).Select(Plain)];
-            return [.. await ForwardAsync(peer, first, gone).ConfigureAwait(false), .. new ShardResult[steps.Count - first.Length]];
+            ShardResult[] ofFirst = await ForwardAsync(peer, first, ticket, gone).ConfigureAwait(false);
+            return [.. ofFirst, .. new ShardResult[steps.Count - first.Length]];
         }
 
         if (steps.Any(static step => step.Write is { } command && Command.IsNumbered(command)))
@@ -130,8 +165,8 @@ internal sealed class ManyWork(Router router, TimeSpan timeout)
         static ShardOperation Plain(ShardOperation one) =>
             new(one.Permit, one.Write is { } write ? Command.Unnumbered(write) : null, one.Key);
 
-        Task<CallResult> AskAsync(CallKind how, ReadOnlyMemory<byte> bytes) =>
-            router.CallAsync(peer, steps[0].Slot, how, bytes, isRead: steps.All(static step => step.IsRead), gone, timeout);
+        Task<CallResult> AskAsync(CallKind how, ReadOnlyMemory<byte> bytes) => router.CallAsync(
+            peer, steps[0].Slot, how, bytes, isRead: ticket.IsForeign || steps.All(static step => step.IsRead), gone, timeout);
 
         ShardResult[] EndsOf(CallResult ended) =>
             (ended.Outcome == CallOutcome.Answered ? ManyWire.ReadEnds(ended.Body, steps.Count) : null)

@@ -46,8 +46,8 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
     /// <summary>True for a part of a call that was split. The parts have no order among each other.</summary>
     public bool IsPart { get; init; }
 
-    /// <summary>The only term in which the write may be proposed; 0 for any. All operations for one leader have the same.</summary>
-    public ulong Term { get; set; }
+    /// <summary>Binds the write to a term; the default for any. All operations for one leader have the same term and id.</summary>
+    public TermTicket Ticket { get; set; }
 
     /// <summary>True if it keeps its order with all operations of its shard (P14). Otherwise it does so with those of its key.</summary>
     public virtual bool KeepsOrderInShard => false;

@@ -71,7 +71,7 @@ internal static class ShardWork
                 for (int i = from; i < end; i++)
                 {
                     if (steps[i].Write is { } command)
-                        writes[i - from] = shard.WriteUnlessAbandonedAsync(steps[i].Permit, command, steps[i].Term, abandoned).AsTask();
+                        writes[i - from] = shard.WriteUnlessAbandonedAsync(steps[i].Permit, command, steps[i].Ticket, abandoned).AsTask();
                     else reads.Add(steps[i].Key, Slot.Of(steps[i].Key.Span), steps[i].SkipsValue);
                 }
 

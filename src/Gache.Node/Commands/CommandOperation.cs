@@ -53,6 +53,23 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         }
     }
 
+    /// <summary>Defers the calls that a leader has handed back, and renews the time of those that a busy shard has refused.</summary>
+    /// <returns>The index of the first call that was handed back, or the number of results if there is none.</returns>
+    public static int DeferHandedBack(IReadOnlyList<ShardOperation> operations, Span<ShardResult> ends, out ShardResult reason)
+    {
+        (int first, reason) = (ends.Length, default);
+        for (int i = ends.Length - 1; i >= 0; i--)
+        {
+            if (ends[i].Kind == ShardResultKind.Replied) continue;
+            var operation = (CommandOperation)operations[i];
+            operation.MustRunLong = ends[i].Kind == ShardResultKind.MustRunLong;
+            if (ends[i].IsHandedBack || ends[i].NeedsCompat) (first, reason, ends[i]) = (i, ends[i], default);
+            else if (operation.Deadline is { } deadline) ends[i] = deadline.RenewIfBusy(ends[i]);
+        }
+
+        return first;
+    }
+
     /// <summary>Makes this the operation of a single command.</summary>
     /// <param name="permit">The permit for the command.</param>
     /// <param name="command">The command.</param>

@@ -4,22 +4,35 @@ using Gache.Commands;
 using Gache.Node.Batches;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Commands.Compat;
-using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
-using Gache.Store.Commands;
 using Gache.Store.Effects;
 
 namespace Gache.Node.Commands;
 
-/// <summary>Takes the commands of a Redis connection to the leaders of their shards, also through a failover.</summary>
+/// <summary>What a caller allows the operations that it gives to the <see cref="CommandRunner"/>.</summary>
+/// <param name="MayGoOn">Returns false if no further operation may be sent to a leader, for lack of time or memory.</param>
+internal readonly record struct RunOptions(Func<bool> MayGoOn)
+{
+    /// <summary>The promise of reads. Null if the caller has tried this node's replica already.</summary>
+    public ReadLevel? Level { get; init; } = ReadLevel.Linearizable;
+
+    /// <summary>True if this node's replica answers reads when it loses its leader while they are forwarded.</summary>
+    public bool IsStaleWithoutLeader { get; init; }
+
+    /// <summary>Ends running operations, perhaps with an unknown outcome. If it is null, their session's deadline does that.</summary>
+    public CancellationToken? Until { get; init; }
+}
+
+/// <summary>Decides for every Redis command whether it runs here or at a leader, and takes it there, also through a failover.</summary>
 internal sealed class CommandRunner
 {
     private static readonly ShardResult TooOld = ShardResult.Refused(new(RefusalCode.MemberTooOld, "the shard is below feature level 3"));
     private static readonly ShardResult NoMemory = ShardResult.Refused(RedisErrors.NoReplyMemory);
+    private static readonly TimeSpan LeaderCheckInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Router router;
     private readonly TimeSpan timeout;
@@ -38,7 +51,7 @@ internal sealed class CommandRunner
         (this.router, this.timeout, Replies, this.parts) = (router, timeout, replies, parts);
         batch = new BatchRun(RunAtLeaderAsync, router, followsLeader: true);
         computed = new ComputedRun(router, timeout, this);
-        shared = new SharedRequests(router, timeout);
+        shared = new SharedRequests(router, timeout, replies);
         Blocking = new BlockedCalls(this, router, parts);
     }
 
@@ -54,82 +67,42 @@ internal sealed class CommandRunner
     /// <summary>Runs the tries and waits of blocked commands.</summary>
     public BlockedCalls Blocking { get; }
 
-    /// <summary>Executes the open operations of one connection in their order (P14).</summary>
+    /// <summary>Executes the open operations of one connection in their order (P14), here or at their leaders.</summary>
+    /// <remarks>Operations that have not begun stay open. If the first one does, <see cref="RunOptions.MayGoOn"/> has stopped it.</remarks>
+    /// <returns>A task that completes on a thread that must not block.</returns>
+    public async ValueTask RunAsync(IShard own, List<CommandOperation> open, RunOptions options)
+    {
+        foreach (CommandOperation operation in open) operation.MakeCall();
+        await ShardOperation.AuthorizeAsync(open).ConfigureAwait(false);
+        if (open.Exists(static one => one.IsDone)) open = open.FindAll(static one => !one.IsDone);
+        if (open.Count == 0) return;
+
+        bool onlyReads = open.TrueForAll(static one => one.IsRead);
+        ReadLevel? level = options.Level is { } wanted ? router.LevelHere(own, onlyReads, wanted) : null;
+        if (level is not null) await TryOwnReplicaAsync(own, open, level.Value, options.Until ?? default).ConfigureAwait(false);
+        else if (!onlyReads && options.MayGoOn()) await shared.TryAsync(own, open).ConfigureAwait(false);
+
+        // This node's replica stops when the replies are many. The caller sends them, and comes back with the other operations.
+        bool needsLeaders = level is null ? open.Exists(static one => !one.IsDone) : !open[0].IsDone;
+        if (needsLeaders && options.MayGoOn())
+        {
+            using CancellationTokenSource? limit = options.Until is null ? open[0].Deadline!.LimitCalls() : null;
+            CancellationToken until = options.Until ?? limit!.Token;
+            bool mayTurnStale = onlyReads && options.IsStaleWithoutLeader && !open.Exists(one => router.IsOfOtherShard(one.Slot));
+            if (mayTurnStale) await ReadAtLeaderOrStaleAsync(own, open, options.MayGoOn, until).ConfigureAwait(false);
+            else await RunAtLeadersAsync(own, open, options.MayGoOn, until).ConfigureAwait(false);
+        }
+
+        await ShardOperation.AuthorizeAsync(open).ConfigureAwait(false);
+    }
+
+    /// <summary>Runs the last stage of <see cref="RunAsync"/>: rounds at the leaders. The parts of a split call begin here.</summary>
     /// <param name="own">This node's shard.</param>
-    /// <param name="operations">The operations.</param>
-    /// <param name="mayGoOn">Returns false if no further operation may begin. Operations that have not begun then stay open.</param>
-    /// <param name="gone">Cancelled when the client no longer waits. Running operations then end, perhaps with an unknown outcome.</param>
-    public Task RunAsync(IShard own, IReadOnlyList<CommandOperation> operations, Func<bool>? mayGoOn, CancellationToken gone)
-    {
-        foreach (CommandOperation operation in operations)
-            if (!operation.IsDone) operation.MakeCall();
-
-        return batch.RunAsync(own, operations, mayGoOn, waitsForLeaders: true, gone);
-    }
-
-    /// <summary>Gives open operations straight to this node's replica, if its shard has all their slots. It uses no other thread.</summary>
-    /// <remarks>If an operation stays open, all later ones do (P14). They need <see cref="RunAsync"/>.</remarks>
-    /// <returns>A task that completes on a thread that must not block.</returns>
-    public async ValueTask TryOwnReplicaAsync(
-        IShard own, List<CommandOperation> operations, ReadLevel level, CancellationToken gone = default)
-    {
-        var calls = new CommandCall[operations.Count];
-        for (int i = 0; i < calls.Length; i++)
-        {
-            if (router.RouteOf(operations[i].Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return;
-            if (level == ReadLevel.LinearizableAtAnyMember && operations[i].Command.Row is { UsesLeadersState: true }) return;
-            operations[i].MakeCall();
-            calls[i] = operations[i].Call!;
-            if (RequestWire.IsLarge(calls[i])) return;
-        }
-
-        using var share = new BudgetShare(Replies);
-        ShardRequest request = RequestOf(calls, share, level, isLong: false, gone);
-        await request.RunAsync(own, operations[0].Permit).ConfigureAwait(false);
-        ShardResult[] ends = request.End();
-        int handedBack = DeferHandedBack(operations, ends, out _);
-        for (int i = 0; i < handedBack; i++)
-        {
-            // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.
-            if (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown)) return;
-            operations[i].End(ends[i]);
-        }
-    }
-
-    /// <summary>Does <see cref="TryOwnReplicaAsync"/> for one small call if this node leads, with the checks of its rights (P13).</summary>
-    /// <returns>A task that completes on a thread that must not block. An operation that stays open needs <see cref="RunAsync"/>.</returns>
-    public async ValueTask TryAsLeaderAsync(IShard own, CommandOperation operation, CancellationToken gone)
-    {
-        operation.MakeCall();
-        if (own.Status.Role != ReplicaRole.Leader || operation.Bytes > SharedRequests.MaxBytes) return;
-        List<CommandOperation> alone = [operation];
-        await ShardOperation.AuthorizeAsync(alone).ConfigureAwait(false);
-        if (!operation.IsDone) await TryOwnReplicaAsync(own, alone, ReadLevel.Linearizable, gone).ConfigureAwait(false);
-        await ShardOperation.AuthorizeAsync(alone).ConfigureAwait(false);
-    }
-
-    /// <summary>Sends a few open operations to this follower's leader, in one request with those of other connections.</summary>
-    /// <remarks>It tries once. Operations that stay open need <see cref="RunAsync"/>.</remarks>
-    /// <returns>A task that completes on a thread that must not block.</returns>
-    public async ValueTask TryOwnLeaderAsync(IShard own, List<CommandOperation> operations)
-    {
-        if (own.Status is not { Role: not ReplicaRole.Leader, FeatureLevel: >= FeatureLevels.Fifth }) return;
-        if (operations.Count > ManyLimits.LinesAtOnce || Replies.Taken > Replies.LimitBytes) return;
-        await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false);
-        long bytes = 0;
-        foreach (CommandOperation operation in operations)
-        {
-            if (operation.IsDone || operation.MustRunLong || router.RouteOf(operation.Slot).Kind != RouteKind.Here) return;
-            operation.MakeCall();
-            if ((bytes += operation.Bytes) > SharedRequests.MaxBytes) return;
-            if (SplitCall.ByLeader(router, own, operation.Call!) is not null) return;
-        }
-
-        Memory<ShardResult> ends = await shared.SendAsync(own, operations, (int)bytes).ConfigureAwait(false);
-        _ = DeferHandedBack(operations, ends.Span, out _);
-        if (BatchRun.Settle(operations, ends.Span, mayGoElsewhere: true) is not Declined why) return;
-        foreach (CommandOperation operation in operations) operation.WaitsBecause = why;
-    }
+    /// <param name="operations">The operations, with their calls.</param>
+    /// <param name="mayGoOn">Returns false if no further round may begin.</param>
+    /// <param name="until">Ends the running operations, perhaps with an unknown outcome.</param>
+    public Task RunAtLeadersAsync(IShard own, IReadOnlyList<CommandOperation> operations, Func<bool>? mayGoOn, CancellationToken until) =>
+        batch.RunAsync(own, operations, mayGoOn, waitsForLeaders: true, until);
 
     /// <summary>Runs calls at this node's replica. The task completes on a thread that must not block.</summary>
     public async ValueTask<ShardResult[]> RunHereAsync(
@@ -144,21 +117,57 @@ internal sealed class CommandRunner
     private ShardRequest RequestOf(CommandCall[] calls, BudgetShare share, ReadLevel level, bool isLong, CancellationToken gone) =>
         new(calls, share, level, term: 0, isLong, gone) { Outdated = router.Cluster?.Outdated, Parts = parts };
 
-    /// <summary>Defers the calls that a leader has handed back, and renews the time of those that a busy shard has refused.</summary>
-    /// <returns>The index of the first call that was handed back, or the number of results if there is none.</returns>
-    private static int DeferHandedBack(IReadOnlyList<ShardOperation> operations, Span<ShardResult> ends, out ShardResult reason)
+    /// <summary>Gives operations straight to this node's replica, if its shard has all their slots. It uses no other thread.</summary>
+    /// <remarks>If an operation stays open, all later ones do (P14).</remarks>
+    private async ValueTask TryOwnReplicaAsync(IShard own, List<CommandOperation> operations, ReadLevel level, CancellationToken until)
     {
-        (int first, reason) = (ends.Length, default);
-        for (int i = ends.Length - 1; i >= 0; i--)
+        var calls = new CommandCall[operations.Count];
+        for (int i = 0; i < calls.Length; i++)
         {
-            if (ends[i].Kind == ShardResultKind.Replied) continue;
-            var operation = (CommandOperation)operations[i];
-            operation.MustRunLong = ends[i].Kind == ShardResultKind.MustRunLong;
-            if (ends[i].IsHandedBack || ends[i].NeedsCompat) (first, reason, ends[i]) = (i, ends[i], default);
-            else if (operation.Deadline is { } deadline) ends[i] = deadline.RenewIfBusy(ends[i]);
+            calls[i] = operations[i].Call!;
+            if (router.RouteOf(operations[i].Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return;
+            if (level == ReadLevel.LinearizableAtAnyMember && UsesLeadersState(calls[i])) return;
+            if (RequestWire.IsLarge(calls[i])) return;
         }
 
-        return first;
+        using var share = new BudgetShare(Replies);
+        ShardRequest request = RequestOf(calls, share, level, isLong: false, until);
+        await request.RunAsync(own, operations[0].Permit).ConfigureAwait(false);
+        ShardResult[] ends = request.End();
+        int handedBack = CommandOperation.DeferHandedBack(operations, ends, out _);
+        for (int i = 0; i < handedBack; i++)
+        {
+            // A request goes on after a call only if that call has ended for good. So the first one that has not is the last to look at.
+            if (ends[i].MayGoElsewhere && !ends.Skip(i).Any(static end => end.IsUnknown)) return;
+            operations[i].End(ends[i]);
+        }
+    }
+
+    private static bool UsesLeadersState(CommandCall call)
+    {
+        for (int i = 0; i < call.Commands.Count; i++)
+            if (call.Commands[i].Row.UsesLeadersState) return true;
+
+        return false;
+    }
+
+    /// <summary>Forwards reads. If this node becomes leaderless meanwhile, its own replica answers them.</summary>
+    private async Task ReadAtLeaderOrStaleAsync(IShard own, List<CommandOperation> open, Func<bool> mayGoOn, CancellationToken until)
+    {
+        using var calls = CancellationTokenSource.CreateLinkedTokenSource(until);
+        Task forwarding = MayForward() ? RunAtLeadersAsync(own, open, MayForward, calls.Token) : Task.CompletedTask;
+        while (!forwarding.IsCompleted && !own.Status.IsLeaderless)
+        {
+            await forwarding.WaitAsync(LeaderCheckInterval, router.Time, CancellationToken.None)
+                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        }
+
+        if (!forwarding.IsCompleted) calls.Cancel(); // a silent leader would hold its call until the deadline
+        await forwarding.ConfigureAwait(false);
+        if (own.Status.IsLeaderless && open.FindAll(static one => !one.IsDone) is [_, ..] left)
+            await TryOwnReplicaAsync(own, left, ReadLevel.Stale, default).ConfigureAwait(false);
+
+        bool MayForward() => !calls.IsCancellationRequested && !own.Status.IsLeaderless && mayGoOn();
     }
 
     /// <summary>Runs the first operations, as many as make one request. The others are deferred.</summary>
@@ -186,7 +195,7 @@ internal sealed class CommandRunner
         ShardResult[] first = head.MustRunLong || RequestWire.IsLarge(calls[0]) ? [new ShardResult(ShardResultKind.MustRunLong)]
             : isKnownOld ? [TooOld]
             : await AskAsync(calls, isLong: false).ConfigureAwait(false);
-        int at = DeferHandedBack(operations, first, out ShardResult reason);
+        int at = CommandOperation.DeferHandedBack(operations, first, out ShardResult reason);
         Array.Copy(first, ends, at);
         if (at == first.Length) return ends;
         ends[at] = reason;

@@ -48,7 +48,8 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         (long began, TimeSpan left) = (router.Time.GetTimestamp(), timeout);
         bool isRead = calls.TrueForAll(static call => call.IsReadOnly);
         if (isRead) return await SendAsync(null, gone).ConfigureAwait(false);
-        (ShardResult[] ends, Receipt logged) = await router.WriteInTermAsync(own, peer, SendAsync, timeout, gone).ConfigureAwait(false);
+        (ShardResult[] ends, Receipt logged) =
+            await router.WriteInTermAsync(own, peer, SendAsync, new(timeout), parts: 1, gone).ConfigureAwait(false);
         return logged.Kind switch
         {
             ReceiptKind.Executed => RequestWire.ReadEnds(logged.Content, calls) ?? ends,
@@ -62,8 +63,8 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
                 router.CallAsync(peer, calls[0].Slot, kind, body, isRead || ticket is { IsForeign: true }, until, left);
 
             bool tellsSplit = calls.Exists(static call => call is { IsOnOneSlot: false, Commands: [{ Row.Merge: ReplyMerge.Ok }] })
-                && LevelOf(router, own.Status, peer) >= FeatureLevels.Fifth;
-            bool tellsLease = isRead && calls[0].Options.MayUseLease && LevelOf(router, own.Status, peer) >= FeatureLevels.Seventh;
+                && router.LevelOf(own.Status, peer) >= FeatureLevels.Fifth;
+            bool tellsLease = isRead && calls[0].Options.MayUseLease && router.LevelOf(own.Status, peer) >= FeatureLevels.Seventh;
             var request = new ForwardedCalls(calls, ticket?.Term ?? 0, ticket?.Id)
             {
                 IsLong = isLong, TellsSplit = tellsSplit, TellsLease = tellsLease,
@@ -99,10 +100,6 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     public void Handle(
         Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
         _ = AnswerAsync(kind, body, tellsKinds: !from.ReadsErrorsAsText, answer, abandoned);
-
-    /// <summary>Returns the feature level of a leader's shard, or null if it is not known. A single shard may have no gossip.</summary>
-    private static uint? LevelOf(Router router, ReplicaStatus own, ClusterPeer leader) =>
-        Router.IsOfOwnShard(leader, own) ? own.FeatureLevel : router.Cluster?.View.Find(leader.Node)?.Record.FeatureLevel;
 
     /// <summary>Returns the first calls that fit into a request together with their scripts, and adds these scripts.</summary>
     private static List<CommandCall> TakeWithTexts(List<CommandCall> calls, HashSet<Script> texts, long maxBytes)

@@ -1,29 +1,53 @@
+using Gache.Cluster.Routing;
 using Gache.Commands;
 using Gache.Node.Batches;
+using Gache.Node.Problems;
 using Gache.Node.Requests;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Requests;
+using Gache.Store.Commands;
 
 namespace Gache.Node.Commands;
 
 /// <summary>Forwards the writes of several connections to this follower's leader as one request. See DESIGN.md.</summary>
 /// <param name="router">Finds and calls the leader.</param>
 /// <param name="timeout">How long the leader may take.</param>
-internal sealed class SharedRequests(Router router, TimeSpan timeout)
+/// <param name="replies">The memory of replies. Nothing is sent while it is exceeded.</param>
+internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget replies)
 {
     /// <summary>The most bytes of the calls of a request. With their heads, the leader should still find the request small.</summary>
-    public const int MaxBytes = 10 * 1024;
+    private const int MaxBytes = 10 * 1024;
 
     private readonly Lock gate = new();
     private readonly Dictionary<(CallerThread? Caller, IShard Own), List<Part>> gathering = [];
 
-    /// <summary>Sends a connection's operations once, with those that others bring meanwhile.</summary>
-    /// <param name="own">This node's shard. It has all their slots.</param>
-    /// <param name="operations">The operations, with their calls. They fit into one request.</param>
-    /// <param name="bytes">The size of their calls.</param>
-    /// <returns>A result for each operation. The task completes on a thread that must not block.</returns>
-    public Task<Memory<ShardResult>> SendAsync(IShard own, List<CommandOperation> operations, int bytes)
+    /// <summary>Sends a connection's operations once, with those that others bring meanwhile, if they are few and of this shard.</summary>
+    /// <param name="own">This node's shard.</param>
+    /// <param name="operations">The open operations, with their calls. Any of them may stay open.</param>
+    /// <returns>A task that completes on a thread that must not block.</returns>
+    public async ValueTask TryAsync(IShard own, List<CommandOperation> operations)
+    {
+        if (own.Status is not { Role: not ReplicaRole.Leader, FeatureLevel: >= FeatureLevels.Fifth }) return;
+        if (operations.Count > ManyLimits.LinesAtOnce || replies.Taken > replies.LimitBytes) return;
+        long bytes = 0;
+        foreach (CommandOperation operation in operations)
+        {
+            if (operation.MustRunLong || router.RouteOf(operation.Slot).Kind != RouteKind.Here) return;
+            if (operation.Options.Arrival != 0) return; // the leader holds the request of a woken command until its turn has come
+            if ((bytes += operation.Bytes) > MaxBytes) return;
+            if (SplitCall.ByLeader(router, own, operation.Call!) is not null) return;
+        }
+
+        Memory<ShardResult> ends = await SendAsync(own, operations, (int)bytes).ConfigureAwait(false);
+        _ = CommandOperation.DeferHandedBack(operations, ends.Span, out _);
+        if (BatchRun.Settle(operations, ends.Span, mayGoElsewhere: true) is not Declined why) return;
+        foreach (CommandOperation operation in operations) operation.WaitsBecause = why;
+    }
+
+    /// <summary>Adds operations to the next request, and returns a result for each.</summary>
+    private Task<Memory<ShardResult>> SendAsync(IShard own, List<CommandOperation> operations, int bytes)
     {
         var part = new Part(operations, bytes);
         CallerThread? caller = CallerThread.Current;

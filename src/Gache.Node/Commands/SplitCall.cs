@@ -46,7 +46,7 @@ internal static class SplitCall
             new CommandOperation { IsPart = true, Deadline = deadline }.Begin(whole.Permit, PartOf(call, part, watched)))];
         using var share = new BudgetShare(runner.Replies);
         RespError? stopped = null;
-        await runner.RunAsync(own, operations, () => (stopped = Reserve(operations, share, call.Options, gone)) is null, gone)
+        await runner.RunAtLeadersAsync(own, operations, () => (stopped = Reserve(operations, share, call.Options, gone)) is null, gone)
             .ConfigureAwait(false);
         await runner.Router.Yield(); // the last answer may have gone to a socket loop, and the others may be large
 

@@ -206,8 +206,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         Replica is { } replica ? replica.WriteAsync(command) : new(new WriteAnswer(Outside()));
 
     /// <inheritdoc/>
-    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, ulong term, CancellationToken abandoned) =>
-        Replica is { } replica ? replica.WriteUnlessAbandonedAsync(command, term, abandoned) : new(new WriteAnswer(Outside()));
+    public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(
+        Permit permit, byte[] command, TermTicket ticket, CancellationToken abandoned) =>
+        Replica is { } replica ? replica.WriteUnlessAbandonedAsync(command, ticket, abandoned) : new(new WriteAnswer(Outside()));
 
     /// <inheritdoc/>
     public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command) =>
@@ -223,7 +224,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public ReceiptWait? ExpectReceipt(ulong term) => Replica?.ExpectReceipt(term);
+    public ReceiptWait? ExpectReceipt(ulong term, int parts) => Replica?.ExpectReceipt(term, parts);
 
     /// <inheritdoc/>
     public Receipt FindReceipt(in ForeignRequest request, out Task? later)
@@ -252,8 +253,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command, TimeSpan wait, CancellationToken gone) =>
-        Replica is { } replica ? replica.WriteAsync(permit, command, wait, gone) : new(new WriteAnswer(Outside()));
+    public ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command, TimeSpan wait, TermTicket ticket, CancellationToken gone) =>
+        Replica is { } replica ? replica.WriteAsync(permit, command, wait, ticket, gone) : new(new WriteAnswer(Outside()));
 
     /// <inheritdoc/>
     public ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadTerms terms, CancellationToken gone) =>

@@ -42,13 +42,13 @@ internal sealed class OtherShardWrites
 
     /// <inheritdoc cref="Router.WriteInTermAsync"/>
     public async Task<(ShardResult[] Ends, Receipt Receipt)> WriteAsync(
-        ClusterPeer peer, SendInTerm send, TimeSpan timeout, CancellationToken gone)
+        ClusterPeer peer, SendInTerm send, WriteTime time, int parts, CancellationToken gone)
     {
         long began = router.Time.GetTimestamp();
         Task<NodeReply> asking = AskPositionAsync(peer, began);
 
         // Each waiter needs a task of its own. Those of a shared task would continue on threads that nobody has handed in.
-        await ((Task)asking.WaitAsync(timeout, router.Time, gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        await ((Task)asking.WaitAsync(time.Timeout, router.Time, gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool isInTime = asking.IsCompleted && !gone.IsCancellationRequested;
         NodeReply position = isInTime ? await asking.ConfigureAwait(false) : new(peer.ApiAddress, default, "it is late");
         if (position.IsTooOld) return (await send(null, gone).ConfigureAwait(false), default);
@@ -64,13 +64,14 @@ internal sealed class OtherShardWrites
         if (Array.Exists(ends, static end => end.IsUnknown || end.Answer.Refusal?.Code == RefusalCode.Superseded)) Forget(peer, asking);
         if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);
 
-        ReadOnlyMemory<byte> question = EncodeQuestion(owner, new ForeignRequest(id, term, index));
+        ReadOnlyMemory<byte> question = EncodeQuestion(owner, new ForeignRequest(id, term, index, (ushort)parts));
+        TimeSpan lostAfter = router.Time.GetElapsedTime(began);
         return (ends, await router.Loop.RunAsync<Receipt>(TryAsync, gone).ConfigureAwait(false));
 
         async ValueTask<Attempt<Receipt>> TryAsync(bool _)
         {
             Receipt? told = await AskMembersAsync(owner, question).ConfigureAwait(false);
-            bool hasTime = router.Time.GetElapsedTime(began) < timeout;
+            bool hasTime = router.Time.GetElapsedTime(began) < lostAfter + time.LeftAfter(lostAfter);
             return new(told ?? default, WantsRetry: told is null && hasTime, MadeProgress: true);
         }
     }
@@ -99,6 +100,7 @@ internal sealed class OtherShardWrites
         foreach (ulong number in (ulong[])[request.Id.Process, request.Id.Number, request.Term, request.AfterIndex])
             writer.WriteUInt64(number);
 
+        if (request.Parts != 1) writer.WriteUInt16(request.Parts); // only from feature level 7 on
         return writer.WrittenMemory;
     }
 
@@ -107,6 +109,7 @@ internal sealed class OtherShardWrites
         var reader = new ByteReader(body);
         var owner = new ShardId(reader.ReadUInt128());
         var request = new ForeignRequest(new ReceiptId(reader.ReadUInt64(), reader.ReadUInt64()), reader.ReadUInt64(), reader.ReadUInt64());
+        if (reader.Remaining > 0) request = request with { Parts = reader.ReadUInt16() };
         return reader.IsValid ? (owner, request) : null;
     }
 

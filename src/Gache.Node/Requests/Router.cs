@@ -5,13 +5,15 @@ using Gache.Cluster.Gossip.Records;
 using Gache.Cluster.Routing;
 using Gache.Cluster.Slots;
 using Gache.Node.Batches;
+using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
 using Gache.Replication.Requests;
-using Gache.Store.Effects;
+using Gache.Store.Commands;
 using Gache.Store.Slots;
 
 namespace Gache.Node.Requests;
@@ -22,11 +24,14 @@ namespace Gache.Node.Requests;
 /// <remarks>If both are null, ask this node.</remarks>
 internal readonly record struct SlotLeader(ClusterPeer? Peer = null, Declined? Nowhere = null);
 
-/// <summary>Binds writes to one term, and names the receipt that tells their outcome.</summary>
-internal readonly record struct TermTicket(ReceiptId Id, ulong Term)
+/// <summary>How long forwarded writes may take, from their start until their outcome is known.</summary>
+/// <param name="Timeout">The time for the leader's answer and the log together.</param>
+/// <param name="Wait">The time that a write may wait at the leader for its condition. Only the part that it has used counts.</param>
+internal readonly record struct WriteTime(TimeSpan Timeout, TimeSpan Wait = default)
 {
-    /// <summary>True if the leader is of another shard. The sender cannot see in its own log that the term is over.</summary>
-    public bool IsForeign => (Id.Number & ForeignRequest.KeptFlag) != 0;
+    /// <summary>Returns the time that is left for the log, if the answer was lost after this time.</summary>
+    public TimeSpan LeftAfter(TimeSpan elapsed) =>
+        TimeSpan.FromTicks(Math.Clamp((Timeout + Wait - elapsed).Ticks, 0, Timeout.Ticks));
 }
 
 /// <summary>Sends writes to a leader. The ticket is null if nobody could tell their outcome after a failover.</summary>
@@ -161,6 +166,17 @@ internal sealed class Router
     /// <remarks>A read index says nothing about slots. So this node must know by itself which ones are outdated (P9).</remarks>
     public bool ReadsAsFollower(IShard own) => own.Status.AnswersReadsAsFollower && Cluster is null or { HasComparedAsVoter: true };
 
+    /// <summary>Returns the level at which this node's replica gets commands first; null if they go to the leader.</summary>
+    /// <param name="own">This node's shard.</param>
+    /// <param name="onlyReads">True if all the commands only read.</param>
+    /// <param name="wanted">The promise that the client wants for reads.</param>
+    public ReadLevel? LevelHere(IShard own, bool onlyReads, ReadLevel wanted) =>
+        own.Status.Role == ReplicaRole.Leader ? (onlyReads ? wanted : ReadLevel.Linearizable)
+        : !onlyReads ? null
+        : wanted == ReadLevel.Stale ? ReadLevel.Stale
+        : ReadsAsFollower(own) ? ReadLevel.LinearizableAtAnyMember
+        : null;
+
     /// <summary>Returns the API address of the leader of this node's shard; null if this node leads, or if no leader is known.</summary>
     public static string? OtherLeaderOf(IShard own) => OtherLeaderOf(own.Status);
 
@@ -252,28 +268,29 @@ internal sealed class Router
     /// <param name="own">This node's shard.</param>
     /// <param name="peer">The leader; null for this node.</param>
     /// <param name="send">Sends the writes.</param>
-    /// <param name="timeout">How long the answer and the log may take together.</param>
+    /// <param name="time">How long the answer and the log may take.</param>
+    /// <param name="parts">The number of parts of their receipt: 1 for Redis commands, and 1 for each plain write.</param>
     /// <param name="gone">Cancelled when the caller no longer needs the answer.</param>
     /// <returns>
     /// The results. They count only if the receipt is <see cref="ReceiptKind.Unknown"/>. If nothing was sent, there is at most one,
     /// which says why.
     /// </returns>
     public async Task<(ShardResult[] Ends, Receipt Receipt)> WriteInTermAsync(
-        IShard own, ClusterPeer? peer, SendInTerm send, TimeSpan timeout, CancellationToken gone)
+        IShard own, ClusterPeer? peer, SendInTerm send, WriteTime time, int parts, CancellationToken gone)
     {
         (ReplicaStatus status, long began) = (own.Status, Time.GetTimestamp());
         bool isOwn = IsOfOwnShard(peer, status);
         if (!isOwn && Cluster is not null && OtherShards is { } others)
-            return await others.WriteAsync(peer!, send, timeout, gone).ConfigureAwait(false);
+            return await others.WriteAsync(peer!, send, time, parts, gone).ConfigureAwait(false);
 
-        using ReceiptWait? wait = status.MayServe && isOwn ? own.ExpectReceipt(status.Term) : null;
+        using ReceiptWait? wait = status.MayServe && isOwn ? own.ExpectReceipt(status.Term, parts) : null;
         if (wait is null) return (await send(null, gone).ConfigureAwait(false), default);
         if (wait.TermOver.IsCancellationRequested) return ([], new Receipt(ReceiptKind.NotExecuted));
         using var ending = CancellationTokenSource.CreateLinkedTokenSource(gone, peer is null ? default : wait.TermOver);
         ShardResult[] ends = await send(new TermTicket(wait.Id, wait.Term), ending.Token).ConfigureAwait(false);
         if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);
 
-        var left = TimeSpan.FromTicks(Math.Max(0, (timeout - Time.GetElapsedTime(began)).Ticks));
+        TimeSpan left = time.LeftAfter(Time.GetElapsedTime(began));
         do
         {
             await ((Task)wait.Outcome.WaitAsync(left, Time, gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
@@ -283,6 +300,38 @@ internal sealed class Router
 
         await Yield(); // this thread may have run the replica's step
         return (ends, wait.Outcome.IsCompleted ? await wait.Outcome.ConfigureAwait(false) : default);
+    }
+
+    /// <summary>Returns the feature level of a leader's shard, or null if it is not known. A single shard may have no gossip.</summary>
+    public uint? LevelOf(ReplicaStatus own, ClusterPeer leader) =>
+        IsOfOwnShard(leader, own) ? own.FeatureLevel : Cluster?.View.Find(leader.Node)?.Record.FeatureLevel;
+
+    /// <summary>Returns true if a leader can name plain writes in its log, as <see cref="WritePlainAsync"/> needs it.</summary>
+    public bool TagsWrites(IShard own, ClusterPeer leader) => LevelOf(own.Status, leader) >= FeatureLevels.Seventh;
+
+    /// <summary>Sends plain writes in one term. If their answer is lost, it takes their results from the shard's log (P11).</summary>
+    /// <param name="own">This node's shard.</param>
+    /// <param name="peer">A leader that <see cref="TagsWrites"/>.</param>
+    /// <param name="areWrites">Says for each operation of the request whether it is a write.</param>
+    /// <param name="send">Sends the request, and returns a result for each operation.</param>
+    /// <param name="time">How long the answer and the log may take.</param>
+    /// <param name="gone">Cancelled when the caller no longer needs the answer.</param>
+    /// <returns>A result for each operation. It is unknown only if the log cannot tell.</returns>
+    public async Task<ShardResult[]> WritePlainAsync(
+        IShard own, ClusterPeer peer, bool[] areWrites, SendInTerm send, WriteTime time, CancellationToken gone)
+    {
+        int writes = areWrites.AsSpan().Count(true);
+        (ShardResult[] ends, Receipt logged) = await WriteInTermAsync(own, peer, send, time, writes, gone).ConfigureAwait(false);
+        if (logged.Kind == ReceiptKind.Unknown) return ends;
+        if (ends.Length < areWrites.Length) return Array.ConvertAll(areWrites, _ => ends is [var why] ? why : RequestWire.NoEffect);
+        if (WriteResults.Read(logged.Content.Span, writes) is not { } answers) return ends;
+        for (int i = 0, position = 0; i < ends.Length; i++)
+        {
+            WriteAnswer? answer = areWrites[i] ? answers[position++] : null;
+            if (ends[i].IsUnknown) ends[i] = answer is { } applied ? ShardResult.Of(applied) : RequestWire.NoEffect;
+        }
+
+        return ends;
     }
 
     /// <summary>Returns the refusal of a request whose call has no answer that can be read.</summary>

@@ -106,15 +106,8 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
     private async Task RunAsync(IShard own, CommandOperation operation, ReadLevel level, CancellationToken gone)
     {
         long began = router.Time.GetTimestamp();
-        List<CommandOperation> operations = [operation];
-        if (level == ReadLevel.Linearizable && router.ReadsAsFollower(own)) level = ReadLevel.LinearizableAtAnyMember;
-        if (level != ReadLevel.Linearizable)
-        {
-            await runner.TryOwnReplicaAsync(own, operations, level, default).ConfigureAwait(false);
-            await router.Yield(); // this thread has run the replica's step
-        }
-
-        if (!operation.IsDone) await runner.RunAsync(own, operations, MayGoOn, gone).ConfigureAwait(false);
+        await runner.RunAsync(own, [operation], new(MayGoOn) { Level = level, Until = gone }).ConfigureAwait(false);
+        await router.Yield(); // this thread may have run the replica's step
 
         // A running call has its own timeout, which is longer for a long request.
         bool MayGoOn() => !gone.IsCancellationRequested && router.Time.GetElapsedTime(began) < settings.RedisTimeout;

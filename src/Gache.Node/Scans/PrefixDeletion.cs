@@ -115,8 +115,8 @@ internal sealed class PrefixDeletion(
     {
         if (!hidesFailovers) return (await SendAsync(null, gone).ConfigureAwait(false))[0];
         (ShardResult[] ends, Receipt logged) =
-            await router.WriteInTermAsync(own, peer, SendAsync, CallLimits.MaxTimeout, gone).ConfigureAwait(false);
-        if (ends is [{ NeedsCompat: true }] && slice.Term != 0) ends = await SendAsync(null, gone).ConfigureAwait(false);
+            await router.WriteInTermAsync(own, peer, SendAsync, new(CallLimits.MaxTimeout), parts: 1, gone).ConfigureAwait(false);
+        if (ends is [{ NeedsCompat: true }] && slice.Ticket.Term != 0) ends = await SendAsync(null, gone).ConfigureAwait(false);
 
         // A slice leaves no receipt. So the log tells only that an entry of a later term is applied.
         if (logged.Kind != ReceiptKind.NotExecuted) return ends[0];
@@ -125,7 +125,7 @@ internal sealed class PrefixDeletion(
 
         Task<ShardResult[]> SendAsync(TermTicket? ticket, CancellationToken until)
         {
-            slice.Term = ticket?.Term ?? 0;
+            slice.Ticket = new TermTicket(Id: default, ticket?.Term ?? 0);
             return work.RunAsync(own, peer, [slice], until);
         }
     }

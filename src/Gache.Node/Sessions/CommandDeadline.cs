@@ -30,6 +30,9 @@ internal sealed class CommandDeadline(SessionHost host, IClientConnection connec
     /// <summary>True if a call that begins now ends in time by its own timeout, without <see cref="LimitCalls"/>.</summary>
     public bool IsFresh => Left(host.Settings.RedisTimeout / 32) > TimeSpan.Zero;
 
+    /// <summary>True if <see cref="LimitCalls"/> has ended calls since the time was started.</summary>
+    public bool HasEndedCalls { get; private set; }
+
     /// <summary>The address of the client, for the log.</summary>
     public string Client => connection.Address;
 
@@ -48,7 +51,11 @@ internal sealed class CommandDeadline(SessionHost host, IClientConnection connec
     public static TimeSpan CallTimeoutOf(TimeSpan timeout) => timeout * 15 / 16;
 
     /// <summary>Starts the time. A command that may take any time starts it again whenever it has made progress.</summary>
-    public void Start() => Volatile.Write(ref startedAt, progressAt = host.NowMilliseconds);
+    public void Start()
+    {
+        HasEndedCalls = false;
+        Volatile.Write(ref startedAt, progressAt = host.NowMilliseconds);
+    }
 
     /// <summary>Returns true if a command may still be sent to a leader.</summary>
     public bool MayStart() => LeftToStart > TimeSpan.Zero;
@@ -157,7 +164,7 @@ internal sealed class CommandDeadline(SessionHost host, IClientConnection connec
     {
         protected override void Dispose(bool disposing)
         {
-            lock (owner.gate) owner.calls = null;
+            lock (owner.gate) (owner.calls, owner.HasEndedCalls) = (null, IsCancellationRequested);
             base.Dispose(disposing);
         }
     }

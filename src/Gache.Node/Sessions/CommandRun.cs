@@ -20,8 +20,6 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     /// <summary>The store copies values up to this size for a plain read. Larger ones stay in its own memory.</summary>
     private const int MaxCopyBytes = 2 * 1024;
 
-    private static readonly TimeSpan LeaderCheckInterval = TimeSpan.FromMilliseconds(50);
-
     private readonly PlainRun plain = new(host);
     private readonly List<PlannedCommand> commands = []; // empty while plain commands need no operations
     private readonly List<CommandOperation> operations = []; // of the commands that are not refused
@@ -32,6 +30,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
     private bool isPlain, hasWrites;
     private bool isDeadlineStarted; // by the search for the first command's script
     private long? blockingTimeout; // if the run is one command that may wait for items
+    private Func<bool>? mayGoOn;
     private int waits; // how often the connection had waited for the client when the rights were checked
 
     private PlannedCommand NextCommand => commands[session.Next - first];
@@ -165,8 +164,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         for (int i = first; i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), plain.Permit, session.ReadOptions);
         ReadLevel? again = plain.LevelForItems;
         plain.End(operations);
-        if (again is { } level) await ArmIfWaiting(host.Runner.TryOwnReplicaAsync(plain.Own, operations, level)).ConfigureAwait(false);
-        if (!operations[0].IsDone) await ArmIfWaiting(RunAtLeadersAsync(plain.Own, operations)).ConfigureAwait(false);
+        if (!operations[0].IsDone) await ArmIfWaiting(ExecuteAsync(plain.Own, operations, again)).ConfigureAwait(false);
         HoldReplies(operations);
         await RunRoundsAsync(began).ConfigureAwait(false);
     }
@@ -192,16 +190,12 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
                 if (Planted.Is(PlantedFault.WriteOvertakesLocalRead) && host.Router.ReadsAsFollower(own)
                     && open is [{ Command.Row.IsWrite: false }, { Command.Row.IsWrite: true }, ..])
                 {
-                    await ArmIfWaiting(RunAtLeadersAsync(own, open[1..])).ConfigureAwait(false);
+                    await ArmIfWaiting(ExecuteAsync(own, open[1..], level: null)).ConfigureAwait(false);
                     (open, hasWrites) = ([open[0]], false);
                 }
 
-                ReadLevel? level = session.LevelOf(own, onlyReads: !hasWrites);
-                if (level is not null) await ArmIfWaiting(host.Runner.TryOwnReplicaAsync(own, open, level.Value)).ConfigureAwait(false);
-                else if (hasWrites && MayGoOn()) await ArmIfWaiting(host.Runner.TryOwnLeaderAsync(own, open)).ConfigureAwait(false);
-
-                bool needsRunner = level is null ? open.Exists(static one => !one.IsDone) : !open[0].IsDone;
-                if (needsRunner) await ArmIfWaiting(RunAtLeadersAsync(own, open)).ConfigureAwait(false);
+                ReadLevel level = hasWrites ? ReadLevel.Linearizable : session.LevelOfReads(own);
+                await ArmIfWaiting(ExecuteAsync(own, open, level)).ConfigureAwait(false);
                 HoldReplies(open);
             }
 
@@ -253,48 +247,26 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
         return null;
     }
 
-    /// <summary>Executes open operations at their leaders, or refuses them. At least the first one is done afterwards.</summary>
-    private async ValueTask RunAtLeadersAsync(IShard own, List<CommandOperation> open)
+    /// <summary>Executes open operations, or refuses them. At least the first one is done afterwards.</summary>
+    private async ValueTask ExecuteAsync(IShard own, List<CommandOperation> open, ReadLevel? level)
     {
-        using CancellationTokenSource calls = session.Deadline.LimitCalls();
-        bool hasMemory = session.TryReserve(LeastShare);
-        bool mayTurnStale = !hasWrites && session.AcceptsStaleReads && !open.Exists(IsOfOtherShard);
-        if (hasMemory && mayTurnStale) await ReadAtLeaderOrStaleAsync(own, open, calls.Token).ConfigureAwait(false);
-        else if (hasMemory && MayGoOn()) await host.Runner.RunAsync(own, open, MayGoOn, calls.Token).ConfigureAwait(false);
+        CommandDeadline deadline = session.Deadline;
+        var options = new RunOptions(mayGoOn ??= MayGoOn) { Level = level, IsStaleWithoutLeader = !hasWrites && session.AcceptsStaleReads };
+        await host.Runner.RunAsync(own, open, options).ConfigureAwait(false);
 
         // The replies of later commands may fill the memory. They cannot be sent before that of the first one.
-        if (hasMemory && !open[0].IsDone && session.Deadline.MayStart())
-            await host.Runner.RunAsync(own, [open[0]], session.Deadline.MayStart, calls.Token).ConfigureAwait(false);
+        bool hasMemory = open[0].IsDone || session.TryReserve(LeastShare);
+        if (hasMemory && !open[0].IsDone && deadline.MayStart())
+            await host.Runner.RunAsync(own, [open[0]], new(deadline.MayStart) { Level = null }).ConfigureAwait(false);
 
         // Slots may keep moving, and a leader may stay silent. After the deadline the outcome of the rest would be "unknown".
-        if (open[0].IsDone && !calls.IsCancellationRequested) return;
+        if (open[0].IsDone && !deadline.HasEndedCalls) return;
         foreach (CommandOperation operation in operations.Where(static one => !one.IsDone))
         {
             if (hasMemory || operation.WaitsBecause is not null) operation.FailAsLate();
             else operation.Fail(new(ProblemTable.Overloaded, "this node is forwarding too many large values at once"));
         }
     }
-
-    /// <summary>Forwards reads after READONLY. If this node becomes leaderless meanwhile, its own replica answers them.</summary>
-    private async Task ReadAtLeaderOrStaleAsync(IShard own, List<CommandOperation> open, CancellationToken late)
-    {
-        using var calls = CancellationTokenSource.CreateLinkedTokenSource(late);
-        Task forwarding = MayForward() ? host.Runner.RunAsync(own, open, MayForward, calls.Token) : Task.CompletedTask;
-        while (!forwarding.IsCompleted && !own.Status.IsLeaderless)
-        {
-            await forwarding.WaitAsync(LeaderCheckInterval, host.Router.Time, CancellationToken.None)
-                .ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        }
-
-        if (!forwarding.IsCompleted) calls.Cancel(); // a silent leader would hold its call until the deadline
-        await forwarding.ConfigureAwait(false);
-        if (own.Status.IsLeaderless && open.FindAll(static one => !one.IsDone) is [_, ..] left)
-            await host.Runner.TryOwnReplicaAsync(own, left, ReadLevel.Stale, default).ConfigureAwait(false);
-
-        bool MayForward() => !calls.IsCancellationRequested && !own.Status.IsLeaderless && MayGoOn();
-    }
-
-    private bool IsOfOtherShard(CommandOperation operation) => host.Router.IsOfOtherShard(operation.Slot);
 
     /// <summary>Returns true if there is time and memory for further operations. Reserves memory for the replies so far (P10).</summary>
     private bool MayGoOn() => session.Deadline.MayStart()

@@ -162,14 +162,11 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         return command.IsOnKeys && Queue is null ? FindScriptAsync(command) : NodeAnswer.RunAsync(this, command, Arrived[Next]);
     }
 
-    /// <summary>Returns the level at which this node's own replica is tried first; null if the commands go to the leader.</summary>
-    /// <param name="own">This node's shard.</param>
-    /// <param name="onlyReads">True if all planned commands only read. None of them waits for items.</param>
-    public ReadLevel? LevelOf(IShard own, bool onlyReads) =>
-        own.Status.Role == ReplicaRole.Leader ? (onlyReads && UsesLease ? ReadLevel.Leased : ReadLevel.Linearizable)
-        : onlyReads && AcceptsStaleReads && (host.Settings.HasStaleReplicaReads || own.Status.IsLeaderless) ? ReadLevel.Stale
-        : onlyReads && host.Router.ReadsAsFollower(own) ? ReadLevel.LinearizableAtAnyMember
-        : null;
+    /// <summary>Returns the promise that this client's reads need at the moment.</summary>
+    public ReadLevel LevelOfReads(IShard own) =>
+        own.Status.Role == ReplicaRole.Leader ? (UsesLease ? ReadLevel.Leased : ReadLevel.Linearizable)
+        : AcceptsStaleReads && (host.Settings.HasStaleReplicaReads || own.Status.IsLeaderless) ? ReadLevel.Stale
+        : ReadLevel.Linearizable;
 
     /// <summary>Ends the next command, whose reply is written. Every command ends here, whichever route it took.</summary>
     public void End(RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds)
@@ -240,7 +237,7 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     public string? MovedTo(int slot) =>
         host.Shard is { } own && host.Router.Find(own, slot).Peer is { } peer ? $"MOVED {slot} {peer.ApiAddress}" : null;
 
-    /// <summary>Executes a call of the running command at its leader, within that command's deadline.</summary>
+    /// <summary>Executes a call of the running command, within that command's deadline.</summary>
     public async Task<CommandOperation> CallAsync(Permit permit, CommandCall call)
     {
         CommandOperation operation = new CommandOperation { Deadline = Deadline }.Begin(permit, call);
@@ -325,20 +322,14 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     private bool IsOnlyForReply(RedisCommand? command) =>
         Queue is null && Watch.Count == 0 && command is { IsOnKeys: true, IsWrite: false, Blocking: null, Script: ScriptArgument.None };
 
-    /// <summary>Executes a call while there is time. A transaction first tries the short ways that single commands take.</summary>
     private async ValueTask RunAsync(IShard own, CommandOperation operation)
     {
+        if (!Deadline.MayStart()) return;
         using CancellationTokenSource calls = Deadline.LimitCalls();
-        if (operation.Call!.IsTransaction && Deadline.IsFresh)
-        {
-            await host.Runner.TryAsLeaderAsync(own, operation, calls.Token).ConfigureAwait(false);
-            if (!operation.IsDone) await host.Runner.TryOwnLeaderAsync(own, [operation]).ConfigureAwait(false);
-            if (operation.CopiedBytes > host.FlushAt) await host.Router.Yield(); // the reply is copied twice more
-            await ShardOperation.AuthorizeAsync([operation]).ConfigureAwait(false);
-        }
+        await host.Runner.RunAsync(own, [operation], new(Deadline.MayStart) { Until = calls.Token }).ConfigureAwait(false);
 
-        if (operation.IsDone || !Deadline.MayStart()) return;
-        await host.Runner.RunAsync(own, [operation], Deadline.MayStart, calls.Token).ConfigureAwait(false);
+        // This thread has other requests. A large reply is copied twice more, and the reply to a node's own call may be a script.
+        if (!operation.Call!.IsTransaction || operation.CopiedBytes > host.FlushAt) await host.Router.Yield();
     }
 
     private async ValueTask FindScriptAsync(RedisCommand command)

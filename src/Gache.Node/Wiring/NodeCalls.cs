@@ -41,6 +41,7 @@ internal sealed class NodeCalls : ICallHandler
             [CallKind.StepsOfLevel3] = many,
             [CallKind.StepsInTerm] = many,
             [CallKind.StepsOfLevel4] = many,
+            [CallKind.TaggedSteps] = many,
             [CallKind.JoinedReads] = many,
             [CallKind.CountKeys] = many,
             [CallKind.Commands] = commands,

@@ -177,7 +177,7 @@ internal sealed class Applier(
 
         proposer.Applied(entry, result);
         rehearser.Applied(entry);
-        receipts.Applied(entry, before);
+        receipts.Applied(entry, result, before);
     }
 
     private void NoteAdoption(in Entry entry)

@@ -54,7 +54,7 @@ public interface IShard
     ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command);
 
     /// <summary>Proposes a command, unless the caller gives up before; see <see cref="Replica.WriteUnlessAbandonedAsync"/>.</summary>
-    ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, ulong term, CancellationToken abandoned);
+    ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(Permit permit, byte[] command, TermTicket ticket, CancellationToken abandoned);
 
     /// <summary>
     /// Proposes a command, and waits for its outcome through a failover; see <see cref="Replica.WriteThroughFailoverAsync"/>.
@@ -67,7 +67,7 @@ public interface IShard
     /// <summary>
     /// Looks for the outcome of a forwarded request in the log; see <see cref="Replica.ExpectReceipt"/>. Null if it cannot.
     /// </summary>
-    ReceiptWait? ExpectReceipt(ulong term);
+    ReceiptWait? ExpectReceipt(ulong term, int parts);
 
     /// <summary>Looks for the outcome of a request that a node of another shard has sent; see <see cref="Replica.FindReceipt"/>.</summary>
     Receipt FindReceipt(in ForeignRequest request, out Task? later);
@@ -78,8 +78,8 @@ public interface IShard
     /// <summary>Reads several keys at a level, on one state. Each has its answer when the task completes.</summary>
     ValueTask ReadAsync(Permit permit, KeyReads reads, ReadLevel level);
 
-    /// <summary>Waits until the command's condition holds, then proposes it; see <see cref="Replica.WriteAsync(Permit, byte[], TimeSpan, CancellationToken)"/>.</summary>
-    ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command, TimeSpan wait, CancellationToken gone);
+    /// <inheritdoc cref="Replica.WriteAsync(Permit, byte[], TimeSpan, TermTicket, CancellationToken)"/>
+    ValueTask<WriteAnswer> WriteAsync(Permit permit, byte[] command, TimeSpan wait, TermTicket ticket, CancellationToken gone);
 
     /// <summary>Reads a key, and first waits for the revision and the condition that the terms name.</summary>
     ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadTerms terms, CancellationToken gone);

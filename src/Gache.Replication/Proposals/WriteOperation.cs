@@ -1,5 +1,6 @@
 using System.Threading.Tasks.Sources;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Replication.Requests;
 
 namespace Gache.Replication.Proposals;
@@ -29,8 +30,8 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
     /// <summary>The term in which the command was proposed.</summary>
     public ulong Term { get; set; }
 
-    /// <summary>The only term in which the command may be proposed; 0 for any.</summary>
-    public ulong OnlyTerm { get; set; }
+    /// <summary>Binds a forwarded command to a term, and names it in the log.</summary>
+    public TermTicket Ticket { get; set; }
 
     /// <summary>True if the write still waits for its outcome in the log after this node has lost leadership.</summary>
     public bool OutlastsLeadership { get; set; }
@@ -46,7 +47,8 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
         operation.queuedBytes = command.Length;
         operation.NeedsSpace = needsSpace;
         operation.IsKeyed = Store.Commands.Command.IsKeyed(command);
-        operation.Index = operation.Term = operation.OnlyTerm = 0;
+        operation.Index = operation.Term = 0;
+        operation.Ticket = default;
         operation.Waiting = null;
         operation.OutlastsLeadership = false;
         return operation;
@@ -62,11 +64,14 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
     /// <summary>Removes the number of an Idempotency-Key from the command, for a shard whose feature level knows none.</summary>
     public void DropNumber() => Command = Store.Commands.Command.Unnumbered(Command);
 
+    /// <summary>Adds the id of the ticket to the command. Its sender has seen the feature level for that committed.</summary>
+    public void AddTag() => Command = new WriteTag(Ticket.Id, Ticket.Position, IsTry: Waiting is not null).AddTo(Command);
+
     public ValueTask<WriteAnswer> AsValueTask() => new(this, source.Version);
 
     public override void Refuse(Refusal refusal) => answer = new WriteAnswer(refusal);
 
-    public void Answer(in ApplyResult result) => answer = new WriteAnswer(null, result.Revision, result.Existed, result.Status, result.Number, result.Body);
+    public void Answer(in ApplyResult result) => answer = WriteResults.AnswerOf(result);
 
     public override void Complete() => source.SetResult(answer);
 

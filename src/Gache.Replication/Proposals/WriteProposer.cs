@@ -46,6 +46,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
             }
 
             Invariant.Holds(write.Index == 0, $"the bytes of entry {write.Index} would be proposed once more, and change where they stand");
+            if (write.Ticket.Id != default) write.AddTag();
             Command.StampTime(write.Command, time);
             write.Index = core.Propose(write.Command);
             write.Term = core.Term;
@@ -101,7 +102,6 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
 
         // "Not applied" needs proof (P11): a committed entry of another term stands there, or apply itself refused the command.
         if (write.Term != entry.Term) write.Refuse(Refusals.Superseded(entry));
-        else if (result.Status is ApplyStatus.NotServed or ApplyStatus.Outdated) write.Refuse(result.Status == ApplyStatus.NotServed ? Refusals.NotServed : Refusals.Outdated);
         else write.Answer(result);
         if (result.Body is not null && TxnCommand.SpansSlots(entry.Payload.Span)) state.Counters.CommandsAcrossSlots++;
         if (write.Waiting is { } request) waits.Decided(request);
@@ -146,7 +146,8 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     private Refusal? RefusalOf(WriteOperation write, ulong time, bool isShort)
     {
         if (write.Abandoned.IsCancellationRequested) return Refusals.DeadlineInQueue;
-        if (write.OnlyTerm != 0 && write.OnlyTerm != core.Term) return Refusals.OtherTerm;
+        bool isOtherTerm = write.Ticket.Term != 0 && write.Ticket.Term != core.Term;
+        if (isOtherTerm && !Planted.Is(PlantedFault.WriteProposedInLaterTerm)) return Refusals.OtherTerm;
         if (write.Waiting is { IsLost: true } or WaitingWrite { Permit.Ended.IsCancellationRequested: true }) return Refusals.ClientGone;
         if (isShort && write.NeedsSpace && space.RefusalOf(write.Command) is { } full) return full;
         if (write.IsKeyed && levels.Proposed < FeatureLevels.Fourth) write.DropNumber();

@@ -39,6 +39,9 @@ internal static class Headers
     /// </summary>
     public const string Login = "Gache-Login";
 
+    /// <summary>Binds a forwarded write to a term, and names it in the log. From a client it is ignored.</summary>
+    public const string Ticket = "Gache-Ticket";
+
     /// <summary>Marks a read whose user may get a string, but no hash or list. A client that sets it only restricts itself.</summary>
     public const string OnlyStrings = "Gache-Only-Strings";
 

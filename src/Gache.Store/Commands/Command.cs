@@ -13,7 +13,7 @@ namespace Gache.Store.Commands;
 /// to the end.
 /// In format 2 the length of the options (2) comes before the key, and the options (<see cref="WriteOptions"/>) come after it. The time has a fixed place, so that the
 /// leader can write it into a finished command.
-/// A <see cref="WriteNumber"/> may follow a command with an Idempotency-Key.
+/// A <see cref="WriteNumber"/> may follow a command with an Idempotency-Key. A <see cref="WriteTag"/> comes last.
 /// For commands on slots see <see cref="SlotCommand"/> and <see cref="SlotsCommand"/>.
 /// </remarks>
 public static class Command
@@ -21,6 +21,7 @@ public static class Command
     internal const byte Format = 1;
     internal const byte FormatWithOptions = 2;
     internal const byte NumberedFlag = 0x80; // in the byte of the format
+    internal const byte TaggedFlag = 0x40; // in the same byte
     internal const int TimeOffset = 2;
     internal const int HeadBytes = TimeOffset + sizeof(ulong);
     internal const int KeyOffset = HeadBytes + sizeof(ushort);
@@ -61,7 +62,8 @@ public static class Command
     public static bool TryParse(ReadOnlySpan<byte> command, out CommandView view)
     {
         view = default;
-        if (command.Length < HeadBytes) return false;
+        if (command.Length < HeadBytes || (IsTagged(command) && command.Length <= HeadBytes + WriteTag.Bytes)) return false;
+        command = WithoutTag(command);
         if (!IsNumbered(command)) return TryParseUnnumbered(command, out view);
         if (command.Length <= HeadBytes + WriteNumber.Bytes || !TryParseUnnumbered(command[..^WriteNumber.Bytes], out view)) return false;
         view = view with { Number = new WriteNumber(command) };
@@ -70,6 +72,12 @@ public static class Command
 
     /// <summary>Returns true if the command has a numbered Idempotency-Key, and so releases the answers of earlier writes.</summary>
     public static bool IsNumbered(ReadOnlySpan<byte> command) => (command[1] & NumberedFlag) != 0;
+
+    /// <summary>Returns true if a <see cref="WriteTag"/> follows the command.</summary>
+    internal static bool IsTagged(ReadOnlySpan<byte> command) => (command[1] & TaggedFlag) != 0;
+
+    /// <summary>Returns the bytes of a command up to its <see cref="WriteTag"/>, or all of them if it has none.</summary>
+    internal static ReadOnlySpan<byte> WithoutTag(ReadOnlySpan<byte> command) => IsTagged(command) ? command[..^WriteTag.Bytes] : command;
 
     /// <summary>Returns the command as it is below <see cref="FeatureLevels.Fourth"/>: it has the same answer, and releases none.</summary>
     public static byte[] Unnumbered(byte[] command)
@@ -103,7 +111,7 @@ public static class Command
         _ => false,
     };
 
-    private static byte FormatOf(ReadOnlySpan<byte> command) => (byte)(command[1] & ~NumberedFlag);
+    private static byte FormatOf(ReadOnlySpan<byte> command) => (byte)(command[1] & ~(NumberedFlag | TaggedFlag));
 
     private static bool TryParseUnnumbered(ReadOnlySpan<byte> command, out CommandView view)
     {
@@ -179,7 +187,7 @@ public static class Command
     /// <summary>Returns true if bytes from another node are a valid command that a client may send: on one key, on keys of one slot, or to delete a range.</summary>
     public static bool IsOfClient(ReadOnlySpan<byte> command)
     {
-        if (command.Length <= HeadBytes) return false;
+        if (command.Length <= HeadBytes || IsTagged(command)) return false; // only a leader adds a tag
         var kind = (CommandKind)command[0];
         byte format = FormatOf(command);
         bool isKnown = kind.IsOfKey()

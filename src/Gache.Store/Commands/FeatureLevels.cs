@@ -30,7 +30,7 @@ public static class FeatureLevels
     /// <summary>Adds the formats and the rules of membership of version 0.4.</summary>
     public const uint Sixth = 6;
 
-    /// <summary>Adds the leader lease, and the formats of version 0.5.</summary>
+    /// <summary>Adds the leader lease, the tags of forwarded writes, and the other formats of version 0.5.</summary>
     public const uint Seventh = 7;
 
     /// <summary>The latest level that this version can apply.</summary>
@@ -39,6 +39,7 @@ public static class FeatureLevels
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
     {
+        _ when Command.IsTagged(command) => Seventh,
         _ when command.Length > StoreLimits.MaxKeyBytes && IsOverReleasedLimits(command) => Fifth,
         _ when Command.IsNumbered(command) => Fourth,
         CommandKind.Adopt => Second,

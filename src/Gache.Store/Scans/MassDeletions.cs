@@ -19,7 +19,7 @@ public sealed class MassDeletions
     {
         if (EffectsEntry.TryOpen(command, out EffectsEntry effects)) return effects.IsFlush ? "a flush" : null;
         if ((CommandKind)command[0] != CommandKind.DeleteRange) return null;
-        DeleteRangeCommand slice = DeleteRangeCommand.Parse(command[Command.HeadBytes..])!;
+        DeleteRangeCommand slice = DeleteRangeCommand.Parse(Command.WithoutTag(command)[Command.HeadBytes..])!;
         ulong prefix = XxHash3.HashToUInt64(slice.Prefix.Span);
         ulong time = Command.TimeOf(command);
         bool continues = lastSlices.TryGetValue(prefix, out var last)

@@ -1,6 +1,8 @@
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Replication.Proposals;
+using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Xunit;
 
@@ -59,6 +61,43 @@ public sealed class KeptReceiptsTests
     }
 
     [Fact]
+    public async Task The_plain_writes_of_a_request_are_open_until_all_or_a_later_term_are_applied()
+    {
+        ForeignRequest foreign = Request(1) with { Parts = 2 };
+        using ReceiptWait whole = receipts.Expect(term: 2, parts: 2), partial = receipts.Expect(term: 2, parts: 2);
+        foreach (ReceiptId id in (ReceiptId[])[whole.Id, partial.Id, foreign.Id]) ApplyWrite(term: 2, new(id, Position: 1, IsTry: false));
+        Assert.False(whole.Outcome.IsCompleted);
+
+        ApplyWrite(term: 2, new(whole.Id, Position: 0, IsTry: false));
+        Assert.Equal([13, 10], RevisionsOf(await whole.Outcome, 2));
+        Assert.Equal((false, ReceiptKind.Unknown), (partial.Outcome.IsCompleted, KindOf(foreign)));
+
+        Apply(term: 3);
+        Assert.Equal([null, 11], RevisionsOf(await partial.Outcome, 2));
+        Assert.Equal([null, 12], RevisionsOf(receipts.Find(foreign, out _), 2));
+    }
+
+    [Fact]
+    public async Task A_failed_condition_is_no_result_of_a_write_that_waits()
+    {
+        using ReceiptWait wait = receipts.Expect(term: 2, parts: 1);
+        ApplyWrite(term: 2, new(wait.Id, Position: 0, IsTry: true), ApplyStatus.ConditionFailed);
+        Assert.False(wait.Outcome.IsCompleted);
+
+        ApplyWrite(term: 2, new(wait.Id, Position: 0, IsTry: true));
+        Assert.Equal([11], RevisionsOf(await wait.Outcome, 1));
+    }
+
+    [Fact]
+    public void A_request_stays_unknown_if_the_ring_has_dropped_one_of_its_writes()
+    {
+        ForeignRequest request = Request(1) with { Parts = 20 };
+        for (ushort position = 0; position < request.Parts; position++) ApplyWrite(term: 2, new(request.Id, position, IsTry: false));
+        Apply(term: 3);
+        Assert.Equal(ReceiptKind.Unknown, KindOf(request));
+    }
+
+    [Fact]
     public void A_member_that_has_ended_knows_nothing()
     {
         receipts.End();
@@ -80,6 +119,18 @@ public sealed class KeptReceiptsTests
             written.WriteBlob([(byte)id.Number]);
         }
 
-        receipts.Applied(new Entry(index + 1, term, EntryKind.Command, EffectsEntry.Encode(default, 0, written.Written, [])), index++);
+        Apply(term, EffectsEntry.Encode(default, 0, written.Written, []), default);
+    }
+
+    private void Apply(ulong term, byte[] command, ApplyResult result) =>
+        receipts.Applied(new Entry(index + 1, term, EntryKind.Command, command), result, index++);
+
+    private void ApplyWrite(ulong term, WriteTag tag, ApplyStatus status = ApplyStatus.Done) =>
+        Apply(term, tag.AddTo(Command.EncodeSet("k"u8, "v"u8)), new ApplyResult(status, Revision: index, Existed: false));
+
+    private static ulong?[] RevisionsOf(Receipt receipt, int writes)
+    {
+        Assert.Equal(ReceiptKind.Executed, receipt.Kind);
+        return [.. WriteResults.Read(receipt.Content.Span, writes)!.Select(static answer => answer?.Revision)];
     }
 }

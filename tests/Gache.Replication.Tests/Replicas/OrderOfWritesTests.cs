@@ -19,7 +19,7 @@ public sealed class OrderOfWritesTests
         Seat leader = room.Leader;
         Task<WriteAnswer> next = Write(leader, "new");
         Task<WriteAnswer> late = leader.Replica
-            .WriteUnlessAbandonedAsync(Command.EncodeSet("k"u8, "old"u8), term: 0, new CancellationToken(canceled: true)).AsTask();
+            .WriteUnlessAbandonedAsync(Command.EncodeSet("k"u8, "old"u8), default, new CancellationToken(canceled: true)).AsTask();
         Assert.Equal((null, RefusalCode.DeadlineInQueue), (room.Answered(next).Refusal, room.Answered(late).Refusal?.Code));
         Assert.True(leader.Store.TryGet("k"u8, out Store.ValueRef value));
         Assert.Equal("new", Encoding.UTF8.GetString(value.Bytes));
@@ -44,7 +44,8 @@ public sealed class OrderOfWritesTests
         Assert.Equal("in time", Encoding.UTF8.GetString(value.Bytes));
 
         Task<WriteAnswer> WriteInTerm(string text) =>
-            first.Replica.WriteUnlessAbandonedAsync(Command.EncodeSet("k"u8, Encoding.UTF8.GetBytes(text)), term, default).AsTask();
+            first.Replica.WriteUnlessAbandonedAsync(Command.EncodeSet("k"u8, Encoding.UTF8.GetBytes(text)), new(default, term), default)
+                .AsTask();
     }
 
     [Fact]

@@ -411,7 +411,8 @@ public sealed class WaitingTests
         Encoding.ASCII.GetBytes(key, draft.Key);
         Encoding.ASCII.GetBytes(value, draft.Value.Span);
         draft.Seal();
-        return at.Replica.WriteAsync(permit ?? TestPermit.Instance, draft.Bytes, wait, gone?.Token ?? TestContext.Current.CancellationToken).AsTask();
+        CancellationToken until = gone?.Token ?? TestContext.Current.CancellationToken;
+        return at.Replica.WriteAsync(permit ?? TestPermit.Instance, draft.Bytes, wait, default, until).AsTask();
     }
 
     private static Task<ReadAnswer> Changed(Seat at, string key, ulong revision, TimeSpan wait, ReadLevel level = ReadLevel.Linearizable) => at.Replica.ReadAsync(

@@ -49,8 +49,11 @@ public sealed class FailoverBoundsTests
         RespClient[] workers = await Task.WhenAll(Enumerable.Range(0, Workers).Select(_ => RespClient.OpenAsync(node.EndPoint)));
         try
         {
+            // The keys are so long that no two tries share a call.
+            string[] keys = [.. "abcdef".Select(static letter => new string(letter, 1_000))];
+
             // A command that finds no place in time counts as blocked. One whose first try is under way does not.
-            foreach (RespClient worker in workers) await worker.SendAsync(RespClient.Encode("BLPOP", "jobs", "0"));
+            foreach (RespClient worker in workers) await worker.SendAsync(RespClient.Encode(["BLPOP", .. keys, "0"]));
             using RespClient other = await RespClient.OpenAsync(node.EndPoint);
             await Polling.UntilAsync(() => calls.Count >= BlockedCalls.MaxTriesOfShard);
             await Polling.UntilAsync(async () => calls.Count >= Workers

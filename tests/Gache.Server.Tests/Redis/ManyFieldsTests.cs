@@ -135,7 +135,7 @@ public sealed class ManyFieldsTests
         var call = new CommandCall([new Invocation(CommandTable.Find(args.Span(0))!, args)]) { Options = new(false, 100, 1_000) };
         CommandOperation step = new CommandOperation().Begin(TestNode.Free, call);
         Task run = Task.CompletedTask;
-        Thread socket = RunToEnd(() => run = runner.RunAsync(shard, [step], null, CancellationToken.None));
+        Thread socket = RunToEnd(() => run = runner.RunAtLeadersAsync(shard, [step], null, CancellationToken.None));
         await run;
         Assert.Null(step.Error);
         Assert.NotNull(reading);

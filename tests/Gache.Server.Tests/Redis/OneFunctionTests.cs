@@ -98,7 +98,7 @@ public sealed class OneFunctionTests
 
     private static Task RunAsync(TestNode node, ILogger log, params CommandOperation[] steps) =>
         new CommandRunner(node.Host.Parts.Router, TimeSpan.FromMinutes(1), new ByteBudget(1 << 20), new(new ByteBudget(0), log))
-            .RunAsync(node.Shard, steps, null, TestContext.Current.CancellationToken);
+            .RunAsync(node.Shard, [.. steps], new(static () => true) { Until = TestContext.Current.CancellationToken }).AsTask();
 
     private sealed class Faults : List<Exception?>, ILogger
     {

@@ -52,7 +52,7 @@ public sealed class SharedRequestTests
         Assert.True(MemoryMarshal.TryGetArray(pipelines[0][0].Result.Value, out ArraySegment<byte> held));
         Assert.InRange(held.Array!.Length, 1, 100);
         foreach (List<CommandOperation> pipeline in pipelines)
-            await runner.RunAsync(node.Node.Shard, pipeline, null, TestContext.Current.CancellationToken);
+            await runner.RunAtLeadersAsync(node.Node.Shard, pipeline, null, TestContext.Current.CancellationToken);
 
         Assert.Equal([":1", "$600000 :2", ":3"], pipelines.Select(RepliesOf));
     }
@@ -62,7 +62,7 @@ public sealed class SharedRequestTests
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
         node.Leader!.ChangeAnswer = static _ => RequestWire.ScriptsWanted;
-        List<CommandOperation>[] pipelines = [Pipeline("GET a"), Pipeline("EVAL return 1 a")];
+        List<CommandOperation>[] pipelines = [Pipeline("INCR a"), Pipeline("EVAL return 1 a")];
 
         await TryTogetherAsync(node, pipelines);
 
@@ -91,10 +91,17 @@ public sealed class SharedRequestTests
         router.Attach(null, node.Leader, () => node.Node.Shard.Status);
         var memory = new ByteBudget(1 << 30);
         var runner = new CommandRunner(router, router.CallTimeout, memory, new CommandParts(memory, NullLogger.Instance));
-        Task[] tries = [.. pipelines.Select(pipeline => runner.TryOwnLeaderAsync(node.Node.Shard, pipeline).AsTask())];
+        Task[] tries = [.. pipelines.Select(pipeline => runner.RunAsync(node.Node.Shard, pipeline, OneTry()).AsTask())];
         sends.ForEach(static send => send());
         await Task.WhenAll(tries);
         return runner;
+    }
+
+    /// <summary>Allows the shared request, and no round after it.</summary>
+    private static RunOptions OneTry()
+    {
+        int asked = 0;
+        return new(() => ++asked == 1);
     }
 
     private static List<CommandOperation> Pipeline(params string[] lines) => [.. lines.Select(OperationOf)];

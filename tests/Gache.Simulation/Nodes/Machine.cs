@@ -271,7 +271,7 @@ internal sealed class Machine : IEndpoint
         if (Elsewhere(Slot.Of(keyBytes), isTried: false) is { } away) return new WriteAnswer(away);
         byte[] command = Encode(write, keyBytes, value);
         WriteAnswer answer = write.Wait > TimeSpan.Zero
-            ? await Run.Shard!.WriteAsync(SimulatedPermit.Lasting, command, write.Wait, gone).ConfigureAwait(false)
+            ? await Run.Shard!.WriteAsync(SimulatedPermit.Lasting, command, write.Wait, default, gone).ConfigureAwait(false)
             : await Run.Shard!.WriteAsync(SimulatedPermit.Lasting, command).ConfigureAwait(false);
         if (answer.Refusal?.Code != RefusalCode.NotServed) return answer;
         if (value.Length > 0) Shard.SeeRefusedByApply(ValueCodec.Decode(value));

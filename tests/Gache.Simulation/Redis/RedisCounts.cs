@@ -10,6 +10,7 @@ internal static class RedisCounts
     public const string Conflicts = "conflicts of WATCH";
     public const string Tallies = "tallies";
     public const string SumsAcrossSlots = "sums across slots";
+    public const string Batches = "batches of plain writes";
     public const string Scripts = "transfers by scripts";
     public const string Messages = "messages received";
     public const string Notifications = "notifications received";

@@ -62,6 +62,10 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
         return AskAsync(commands, commands.Length, mayWait: true);
     }
 
+    /// <summary>Sends commands as <see cref="BatchLines"/>, beside this connection.</summary>
+    public Task<RedisReply[]> SendAsBatchAsync(string[] commands) =>
+        AskAsync(commands, commands.Length, run: () => BatchLines.RunAsync(node, commands));
+
     /// <summary>Interrupts the client after a time, if its commands are running then.</summary>
     public void InterruptAfter(TimeSpan delay, Interruption how) => node.Process.After(delay, () => session.Interrupt(how));
 
@@ -119,7 +123,7 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     }
 
     /// <summary>Runs a pipeline in the process, and returns its last replies. The task continues outside of all processes.</summary>
-    private Task<RedisReply[]> AskAsync(string[] commands, int count, bool mayWait = false)
+    private Task<RedisReply[]> AskAsync(string[] commands, int count, bool mayWait = false, Func<Task<RedisReply[]>>? run = null)
     {
         var done = new TaskCompletionSource<RedisReply[]>();
         (long sent, TimeSpan began) = (redis.NextPlace(), redis.Now);
@@ -132,7 +136,7 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
         node.Process.Killed += Break;
         node.Process.After(random.Between(TimeSpan.Zero, MostWay), () => redis.Launch(async () =>
         {
-            RedisReply[] replies = await session.RunAsync(commands.Select(Encode)).ConfigureAwait(false);
+            RedisReply[] replies = await (run?.Invoke() ?? session.RunAsync(commands.Select(Encode))).ConfigureAwait(false);
             node.Process.Killed -= Break;
             if (node.Process.IsAlive) Answer(replies[^count..]);
         }));

@@ -1,6 +1,9 @@
+using Gache.Store.Commands;
+
 namespace Gache.Simulation.Redis;
 
 /// <summary>All clients add to the same few keys and read them: by single commands, pipelines and transactions, also under WATCH.</summary>
+/// <remarks>They also add to the number by the lines of HTTP batches.</remarks>
 internal sealed class Tallies(RedisWorld redis, SeededRandom random) : IRedisWorkload
 {
     private const int MostCommands = 4;
@@ -10,6 +13,7 @@ internal sealed class Tallies(RedisWorld redis, SeededRandom random) : IRedisWor
 
     private readonly CountedKey[] open = [.. Enum.GetValues<TallyKind>().Select(kind => new CountedKey(redis.NewKey(), kind))];
     private readonly string filler = redis.NewKey();
+    private readonly string lastOfBatches = redis.NewKey();
     private readonly Queue<(CountedKey Key, TimeSpan Since)> full = new();
     private readonly List<CountedKey> inUse = []; // once for each client that uses it
 
@@ -21,6 +25,7 @@ internal sealed class Tallies(RedisWorld redis, SeededRandom random) : IRedisWor
 
         (CountedKey hot, bool isTransaction) = (Open(focus), random.Chance(0.2));
         if (hot.Kind == TallyKind.Text && random.Chance(0.5)) await AddUnderWatchAsync(connection, hot).ConfigureAwait(false);
+        else if (hot.Kind == TallyKind.Number && MaySendBatch(connection)) await SendBatchAsync(connection, hot).ConfigureAwait(false);
         else await SendAsync(connection, Draw(focus, isTransaction), isTransaction).ConfigureAwait(false);
     }
 
@@ -72,6 +77,25 @@ internal sealed class Tallies(RedisWorld redis, SeededRandom random) : IRedisWor
         for (int i = 0; i < replies.Length; i++) commands[i].Key?.Record(commands[i].Command, replies[i]);
         foreach (CountedKey tally in used) inUse.Remove(tally);
         return replies;
+    }
+
+    /// <summary>Below feature level 7 a batch sees a failover, and some worlds allow that to no client.</summary>
+    private bool MaySendBatch(RedisSocket connection) => random.Chance(0.6) && connection.Node.Shard is not null
+        && redis.World.Machines.TrueForAll(static machine => machine.Run?.Store is null or { FeatureLevel: >= FeatureLevels.Seventh });
+
+    private async Task SendBatchAsync(RedisSocket connection, CountedKey tally)
+    {
+        var commands = new TallyCommand[1 + random.Next(MostCommands - 1)];
+        for (int i = 0; i < commands.Length; i++) commands[i] = random.Chance(0.75) ? tally.Add() : tally.Read;
+        inUse.Add(tally);
+
+        // The leader proposes a write behind a read only after the earlier writes. A failover between them leaves a part of the request.
+        string[] rest = random.Chance(0.7) ? [tally.Read.Line, $"INCRBY {lastOfBatches} 1"] : [];
+        RedisReply[] replies =
+            await connection.SendAsBatchAsync([.. commands.Select(static one => one.Line), .. rest]).ConfigureAwait(false);
+        for (int i = 0; i < commands.Length; i++) tally.Record(commands[i], replies[i]);
+        inUse.Remove(tally);
+        redis.Count(RedisCounts.Batches);
     }
 
     /// <summary>Reads a string and sets it again. If WATCH misses a change, the addition of another client is lost.</summary>

@@ -77,8 +77,7 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
         try
         {
             if (!hasPlace || Array.Exists(ends, static end => end.IsCancellationRequested)) operation.Fail(NoTurn);
-            else await runner.TryAsLeaderAsync(own, operation, late).ConfigureAwait(false);
-            if (!operation.IsDone) await runner.RunAsync(own, [operation], mayGoOn, late).ConfigureAwait(false);
+            else await runner.RunAsync(own, [operation], new(mayGoOn) { Until = late }).ConfigureAwait(false);
         }
         finally
         {

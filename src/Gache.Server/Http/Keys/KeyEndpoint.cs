@@ -112,18 +112,19 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
     private Task Write(HttpContext context, IShard shard, KeyWrite write, KeyPath key) =>
         router.Leaders.RouteOf(write.Slot).Kind == RouteKind.Here
             ? WriteHere(context, shard, write, key)
-            : WriteElsewhere(context, shard, write);
+            : WriteElsewhere(context, shard, write, writes.RepeatOf(context, shard, write, key.ToArray()));
 
     /// <summary>Only the leader takes a write. It is asked before the body is read, because the client may have to send the body there anyway.</summary>
     private Task WriteHere(HttpContext context, IShard shard, KeyWrite write, KeyPath key) => Router.OtherLeaderOf(shard) is { } leader
-        ? router.SendToLeaderAsync(context, write.Permit, leader, body: null)
+        ? router.SendToLeaderAsync(context, write.Permit, leader, body: null, repeat: writes.RepeatOf(context, shard, write, key.ToArray()))
         : writes.AnswerAsync(context, shard, write, key);
 
-    private Task WriteElsewhere(HttpContext context, IShard shard, KeyWrite write) => router.SendToOwnerAsync(context, write.Permit, write.Slot, null, () =>
-    {
-        _ = Check(context, Target.Parse(RawTarget.Of(context)).Path[Dispatcher.KeyPrefix.Length..], out KeyPath key); // the key was checked before
-        return WriteHere(context, shard, write, key);
-    });
+    private Task WriteElsewhere(HttpContext context, IShard shard, KeyWrite write, Repeatable repeat) =>
+        router.SendToOwnerAsync(context, write.Permit, write.Slot, null, () =>
+        {
+            _ = Check(context, Target.Parse(RawTarget.Of(context)).Path[Dispatcher.KeyPrefix.Length..], out KeyPath key); // as before
+            return WriteHere(context, shard, write, key);
+        }, repeat: repeat);
 
     /// <summary>Checks the key in the path. Only another node can name the key with the rights, which begins with byte 0.</summary>
     private static Problem? Check(HttpContext context, ReadOnlySpan<char> rawKey, out KeyPath key)

@@ -23,12 +23,12 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
             ? AnswerHere(context, read)
             : AnswerElsewhere(context, read.Permit, ToForward(context, read));
 
-    private Task AnswerElsewhere(HttpContext context, Permit permit, ForwardedRead read) =>
-        router.SendToOwnerAsync(context, permit, read.Slot, ReadOnlyMemory<byte>.Empty, read.ServeHere, read: read);
+    private Task AnswerElsewhere(HttpContext context, Permit permit, Repeatable read) =>
+        router.SendToOwnerAsync(context, permit, read.Slot, ReadOnlyMemory<byte>.Empty, () => read.ServeHere(default), repeat: read);
 
     // A method of its own, because a closure's variables are allocated where the method begins. Local reads do not pay for them.
-    private ForwardedRead ToForward(HttpContext context, KeyRead read) =>
-        new(read.Slot, () => AnswerHere(context, read with { IsPacking = false }), read.Level == ReadLevel.Stale);
+    private Repeatable ToForward(HttpContext context, KeyRead read) =>
+        new(read.Slot, _ => AnswerHere(context, read with { IsPacking = false }), read.Level == ReadLevel.Stale);
 
     /// <summary>Asks this node's replica. It does not await if the replica answers at once.</summary>
     private Task AnswerHere(HttpContext context, in KeyRead read)
@@ -75,7 +75,8 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
         }
 
         if (answer.Refusal is { } refusal)
-            return router.FollowAsync(context, read.Permit, refusal, read.Slot, ReadOnlyMemory<byte>.Empty, read: ToForward(context, read));
+            return router.FollowAsync(
+                context, read.Permit, refusal, read.Slot, ReadOnlyMemory<byte>.Empty, repeat: ToForward(context, read));
         if (context.Request.Headers.IfMatch.Count > 0 && AnswerUnlessMatched(context, answer) is { } declined) return declined;
         if (!answer.IsFound)
         {

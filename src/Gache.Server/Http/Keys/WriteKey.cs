@@ -52,6 +52,13 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         return Propose(context, shard, write, command);
     }
 
+    /// <summary>Returns what a write needs to outlast the loss of the leader to which it is forwarded.</summary>
+    public Repeatable RepeatOf(HttpContext context, IShard shard, KeyWrite write, byte[] key) =>
+        new(write.Slot, body => Propose(context, shard, write, key, body.Span))
+        {
+            Write = new LoggedWrite(shard, answer => SendResult(context, shard, write, answer, key)),
+        };
+
     private static CommandDraft Begin(KeyWrite write, KeyPath key, int valueLength)
     {
         var command = new CommandDraft(write.Kind, key.Length, valueLength, write.Options);
@@ -114,6 +121,16 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         await Propose(context, shard, write, command).ConfigureAwait(false);
     }
 
+    /// <summary>Proposes a write whose body was read to be forwarded.</summary>
+    private Task Propose(HttpContext context, IShard shard, KeyWrite write, byte[] key, ReadOnlySpan<byte> body)
+    {
+        if (write.Kind == CommandKind.Delete) body = default;
+        if (!write.HasValue && !body.IsEmpty) return RefuseBody(context);
+        CommandDraft command = Begin(write, key, body.Length);
+        body.CopyTo(command.Value.Span);
+        return Propose(context, shard, write, command);
+    }
+
     /// <summary>Proposes the command if the client still has the right to it. The body may have taken long to arrive.</summary>
     private Task Propose(HttpContext context, IShard shard, KeyWrite write, CommandDraft command)
     {
@@ -129,7 +146,8 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         if (!isAllowed) return Refused.OfEnded(write.Permit).SendAsync(context);
         command.Seal();
         if (write.Wait is { } wait) return ProposeWaitingAsync(context, shard, write, wait, command);
-        ValueTask<WriteAnswer> answer = shard.WriteAsync(write.Permit, command.Bytes);
+        ValueTask<WriteAnswer> answer =
+            shard.WriteUnlessAbandonedAsync(write.Permit, command.Bytes, ForwardedHop.TicketOf(context), CancellationToken.None);
         return answer.IsCompletedSuccessfully ? Send(context, shard, write, answer.Result, command) : AwaitAsync(context, shard, write, answer, command);
     }
 
@@ -141,12 +159,13 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         CancellationToken gone = context.RequestAborted;
         using CancellationTokenSource? link = write.Permit.LinkTo(ref gone);
         ReplicaStatus before = shard.Status;
-        WriteAnswer answer = await shard.WriteAsync(write.Permit, command.Bytes, wait.Left, gone).ConfigureAwait(false);
+        TermTicket ticket = ForwardedHop.TicketOf(context);
+        WriteAnswer answer = await shard.WriteAsync(write.Permit, command.Bytes, wait.Left, ticket, gone).ConfigureAwait(false);
 
         // The request had found its leader, so it is in no loop. A long wait may follow any number of handovers.
         // Other nodes hear of a new leader a moment before its own status shows it. So a later term counts, too.
         bool hasLed = before.Role == ReplicaRole.Leader || shard.Status.Term > before.Term;
-        if (hasLed && ForwardedHop.CountOf(context) > 1) context.Features.Set(new ForwardedHop(1));
+        if (hasLed && ForwardedHop.CountOf(context) > 1) context.Features.Set(new ForwardedHop(1, ticket));
         if (answer.Refusal is { Code: RefusalCode.DeadlineInQueue } && write.Permit.Ended.IsCancellationRequested)
         {
             await Refused.OfEnded(write.Permit).SendAsync(context).ConfigureAwait(false); // it gave up before anything was proposed
@@ -158,8 +177,15 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
 
     private Task Send(HttpContext context, IShard shard, KeyWrite write, WriteAnswer answer, CommandDraft command)
     {
-        // The command still contains the value: the replica changed only its head.
-        if (answer.Refusal is { } refusal) return router.FollowAsync(context, write.Permit, refusal, write.Slot, command.Value);
+        // The command still contains the key and the value: the replica changed only its head.
+        ReadOnlyMemory<byte> key = Command.KeyOf(command.Bytes);
+        if (answer.Refusal is not { } refusal) return SendResult(context, shard, write, answer, key);
+        Repeatable repeat = RepeatOf(context, shard, write, key.ToArray());
+        return router.FollowAsync(context, write.Permit, refusal, write.Slot, command.Value, repeat: repeat);
+    }
+
+    private Task SendResult(HttpContext context, IShard shard, KeyWrite write, WriteAnswer answer, ReadOnlyMemory<byte> key)
+    {
         if (answer.Status != ApplyStatus.Done) return DeclinedAnswer.SendAsync(context, answer);
 
         HttpResponse response = context.Response;
@@ -170,7 +196,7 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
             return Task.CompletedTask;
         }
 
-        if (write.ReadsValue) return SendValueAsync(context, write.Permit, shard, command);
+        if (write.ReadsValue) return SendValueAsync(context, write.Permit, shard, key);
         if (write.Kind == CommandKind.Put && !answer.Existed) response.StatusCode = StatusCodes.Status201Created;
         EntityTags.Set(response.Headers, answer.Revision);
         if (write.Kind == CommandKind.Add) return SendNumber(response, answer.Number);
@@ -180,9 +206,8 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
 
     /// <summary>Answers a touch with the value of the key.</summary>
     /// <remarks>The local state has the touch applied, and so everything that was acknowledged before the request came (P6). No quorum needs to be asked again.</remarks>
-    private async Task SendValueAsync(HttpContext context, Permit permit, IShard shard, CommandDraft command)
+    private async Task SendValueAsync(HttpContext context, Permit permit, IShard shard, ReadOnlyMemory<byte> key)
     {
-        ReadOnlyMemory<byte> key = Command.KeyOf(command.Bytes);
         ReadAnswer answer = await shard.ReadAsync(permit, key, ReadLevel.Stale).ConfigureAwait(false);
         using BudgetShare? share = answer.Collection is { HasPackedForm: true } ? packed.NewShare() : null;
         if (share is not null)

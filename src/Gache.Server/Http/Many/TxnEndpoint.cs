@@ -99,10 +99,13 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         under.MayChange = txn.Then.Concat(txn.Else).Any(static one => one.Kind != TxnOperationKind.Get);
         under.Passed = new PassedTxn(txn.Reads);
         Task ProposeHere() => ProposeAsync(context, permit, shard, txn, slot, body, under);
-        under.Read = under.MayChange ? null : new ForwardedRead(slot, ProposeHere);
+        under.Repeat = new Repeatable(slot, _ => ProposeHere())
+        {
+            Write = under.MayChange ? new LoggedWrite(shard, answer => TakeResultAsync(context, txn, slot, answer, under)) : null,
+        };
         await (router.Leaders.RouteOf(slot).Kind == RouteKind.Here
             ? ProposeHere()
-            : router.SendToOwnerAsync(context, permit, slot, body, ProposeHere, under.Passed, under.Read)).ConfigureAwait(false);
+            : router.SendToOwnerAsync(context, permit, slot, body, ProposeHere, under.Passed, under.Repeat)).ConfigureAwait(false);
     }
 
     /// <summary>Checks the rights for all that the transaction may do, in both branches.</summary>
@@ -149,13 +152,18 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
             return;
         }
 
-        WriteAnswer answer = unseen is null ? await shard.WriteAsync(permit, txn.Encode()).ConfigureAwait(false) : new WriteAnswer(unseen);
-        if (answer.Refusal is { } refusal)
-        {
-            await router.FollowAsync(context, permit, refusal, slot, body, under.Passed, under.Read).ConfigureAwait(false);
-            return;
-        }
+        TermTicket ticket = ForwardedHop.TicketOf(context);
+        WriteAnswer answer = unseen is null
+            ? await shard.WriteUnlessAbandonedAsync(permit, txn.Encode(), ticket, CancellationToken.None).ConfigureAwait(false)
+            : new WriteAnswer(unseen);
+        await (answer.Refusal is { } refusal
+            ? router.FollowAsync(context, permit, refusal, slot, body, under.Passed, under.Repeat)
+            : TakeResultAsync(context, txn, slot, answer, under)).ConfigureAwait(false);
+    }
 
+    /// <summary>Keeps the answer of an applied transaction, or sends the reason why apply has declined it.</summary>
+    private async Task TakeResultAsync(HttpContext context, TxnCommand txn, int slot, WriteAnswer answer, UnderWay under)
+    {
         if (answer.Status is ApplyStatus.SlotElsewhere or ApplyStatus.SlotMoving)
         {
             int other = (int)answer.Number;
@@ -239,8 +247,8 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
 
         public PassedTxn? Passed { get; set; }
 
-        /// <summary>Lets a transaction that only reads go to the next leader; null for one that may change keys.</summary>
-        public ForwardedRead? Read { get; set; }
+        /// <summary>Lets the transaction go to the next leader.</summary>
+        public Repeatable? Repeat { get; set; }
 
         public TxnAnswer? Done { get; set; }
 

@@ -3,12 +3,15 @@ using System.Globalization;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Node.Access;
+using Gache.Node.Batches;
 using Gache.Node.Clients;
+using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Proposals;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Access;
 using Gache.Server.Http.Bodies;
@@ -20,8 +23,8 @@ namespace Gache.Server.Http.Routing;
 
 /// <summary>Passes a client's request on to another node, and returns that node's answer.</summary>
 /// <remarks>
-/// It uses no HTTP client, because that may send a write again by itself. A write that was sent and not answered gets 504. Only one that
-/// surely did not arrive gets 503 (P11).
+/// It uses no HTTP client, because that may send a write again by itself. A write that was sent and not answered gets its result
+/// from the log. If that cannot tell, it gets 504. Only a write that surely had no effect goes to the next leader, or gets 503 (P11).
 /// </remarks>
 internal sealed class ForwardClient(Router router, ApiSettings settings, SlowClients clients)
 {
@@ -32,7 +35,10 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
     ];
 
     private static readonly Problem[] OfLostLeader =
-        [ProblemTable.NoLeader, ProblemTable.NoQuorum, ProblemTable.NotServing, ProblemTable.ShuttingDown, ProblemTable.RoutingLoop];
+    [
+        ProblemTable.NoLeader, ProblemTable.NoQuorum, ProblemTable.NotServing, ProblemTable.ShuttingDown, ProblemTable.RoutingLoop,
+        ProblemTable.Superseded,
+    ];
 
     /// <summary>
     /// How long the answer to a waiting request is awaited after its right has ended. Two nodes hear of that at nearly the same time.
@@ -49,11 +55,19 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
     /// <param name="taken">The body if it was read already, else null.</param>
     /// <param name="txn">Keeps the answer for <see cref="PassBackAsync(HttpContext, PassedTxn, object)"/>. If it is null, the answer is
     /// sent at once.</param>
-    /// <param name="read">Lets a read go to the next leader if this one fails; null for a request that must not be repeated.</param>
+    /// <param name="repeat">Lets the request go to the next leader if this one fails; null if it must not be repeated.</param>
     public async Task SendAsync(
         HttpContext context, Permit permit, ClusterPeer peer, ReadOnlyMemory<byte>? taken, PassedTxn? txn = null,
-        ForwardedRead? read = null)
+        Repeatable? repeat = null)
     {
+        // The sender looks for this write in one log and in one term. Anywhere else it would have an effect that the sender cannot see.
+        if (ForwardedHop.TicketOf(context) != default)
+        {
+            await ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, "the key's leader has changed; try again", Router.MovingRetry)
+                .ConfigureAwait(false);
+            return;
+        }
+
         int hops = ForwardedHop.CountOf(context) + 1;
         if (hops > ForwardedHop.Most)
         {
@@ -64,7 +78,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         }
 
         HttpRequest request = context.Request;
-        bool isRead = read is not null || request.Method == HttpMethods.Get || request.Method == HttpMethods.Head;
+        bool isRead = repeat is { Write: null } || request.Method == HttpMethods.Get || request.Method == HttpMethods.Head;
         using var share = new BudgetShare(bodies);
         if ((taken ?? await TakeBodyAsync(context, share).ConfigureAwait(false)) is not { } body) return;
         if (txn is not null)
@@ -94,21 +108,27 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         string target = Target.OriginForm(RawTarget.Of(context)).ToString();
         var passed = new ForwardedRequest(hops, request.Method, target, HeadersOf(context, wait), body);
         (long asked, long began, TimeSpan? left) = (RequestTime.Now, router.Time.GetTimestamp(), wait?.Left);
-        (ForwardedAnswer? answer, CallResult result) =
-            await AskAsync(permit, peer, passed, wait, read, context.RequestAborted).ConfigureAwait(false);
-        if (read is not null && AttemptOf(new Reply(peer, answer, result), left - wait?.Left) is { WantsRetry: true } failed)
+        Reply reply = await TryAsync(context, permit, peer, passed, repeat).ConfigureAwait(false);
+        if (repeat is not null && AttemptOf(reply, repeat, left - wait?.Left) is { WantsRetry: true } failed)
         {
-            if (await RetryAsync(context, permit, passed, read, failed, began).ConfigureAwait(false) is not { } reply)
+            if (await RetryAsync(context, permit, passed, repeat, failed, began).ConfigureAwait(false) is not { } last)
             {
-                await read.ServeHere().ConfigureAwait(false);
+                await repeat.ServeHere(body).ConfigureAwait(false);
                 return;
             }
 
-            (peer, answer, result) = reply;
-            span?.SetTag("server.address", peer.ApiAddress);
+            reply = last;
+            span?.SetTag("server.address", reply.Peer.ApiAddress);
         }
 
         if (wait is null) RequestTime.Note(context, RequestTime.Spent.Forwarded, asked);
+        if (reply.Logged is { } logged)
+        {
+            await repeat!.Write!.Answer(logged).ConfigureAwait(false);
+            return;
+        }
+
+        (peer, ForwardedAnswer? answer, CallResult result) = reply;
         if (isRead && !await permit.HoldsAsync().ConfigureAwait(false))
         {
             await Refused.OfEnded(permit).SendAsync(context).ConfigureAwait(false);
@@ -134,7 +154,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
             return;
         }
 
-        bool mayHaveArrived = result.Outcome is CallOutcome.Unknown or CallOutcome.Answered;
+        bool mayHaveArrived = reply.MayHaveArrived;
         bool hasEnded = permit.Ended.IsCancellationRequested;
         if (hasEnded && !mayHaveArrived)
         {
@@ -157,11 +177,11 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
     /// <param name="peer">The peer.</param>
     /// <param name="request">The request to forward.</param>
     /// <param name="wait">How long the request may wait there for its condition; null if it does not wait.</param>
-    /// <param name="read">Gives the call up when another node leads; null for a request that must not be repeated.</param>
+    /// <param name="repeat">Gives the call up when another node leads; null if only the peer's answer can tell the outcome.</param>
     /// <param name="gone">Cancelled when the client of a waiting request is gone. The peer is told.</param>
     /// <returns>The answer, or null if there is none; and how the call ended.</returns>
     public async Task<(ForwardedAnswer? Answer, CallResult Result)> AskAsync(
-        Permit permit, ClusterPeer peer, ForwardedRequest request, WaitTime? wait = null, ForwardedRead? read = null,
+        Permit permit, ClusterPeer peer, ForwardedRequest request, WaitTime? wait = null, Repeatable? repeat = null,
         CancellationToken gone = default)
     {
         (CallKind kind, TimeSpan waited) = wait is null ? (CallKind.Forward, TimeSpan.Zero) : (CallKind.ForwardWait, wait.Left);
@@ -172,7 +192,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
             ? default
             : permit.Ended.UnsafeRegister(static source => ((CancellationTokenSource)source!).CancelAfter(PatienceAfterEnd), givingUp);
         CallResult result = await router.CallAsync(
-            peer, read?.Slot ?? Router.NoSlot, kind, request.Encode(), isRead: read is not null, givingUp?.Token ?? CancellationToken.None,
+            peer, repeat?.Slot ?? Router.NoSlot, kind, request.Encode(), isRead: repeat is not null, givingUp?.Token ?? default,
             waited + router.CallTimeout).ConfigureAwait(false);
         return (result.Outcome == CallOutcome.Answered ? ForwardedAnswer.Parse(result.Body) : null, result);
     }
@@ -199,37 +219,77 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
     /// <param name="held">A second budget of which the request holds a part meanwhile; null for none.</param>
     public Task PassBackAsync(HttpContext context, PassedTxn txn, object? held) => PassBackAsync(context, txn.Answer!, answers, held);
 
-    /// <summary>Returns true if a read failed because the peer is gone or does not lead. Another leader may answer it.</summary>
-    private static bool HasLostLeader(ForwardedAnswer? answer, CallResult result)
+    /// <summary>Returns true if a request had no effect because the peer is gone or does not lead. Another leader may answer it.</summary>
+    private static bool HasLostLeader(Reply reply, Repeatable repeat)
     {
-        if (answer is null) return !result.IsOverBound;
+        if (reply.Logged is not null) return false;
+        if (reply.Answer is not { } answer) return !reply.Result.IsOverBound && (repeat.Write is null || !reply.MayHaveArrived);
         if (answer.Status is not (StatusCodes.Status503ServiceUnavailable or StatusCodes.Status508LoopDetected)) return false;
         return answer.Body.IsEmpty // the answer to HEAD has no code
             || Array.IndexOf(OfLostLeader, Declined.Read(answer.Status, answer.Body).Problem) >= 0;
     }
 
-    /// <summary>Judges the reply to a read. The time that it has waited for its condition does not count as a wait for a leader.</summary>
-    private Attempt<Reply?> AttemptOf(Reply reply, TimeSpan? waited) =>
-        new(reply, HasLostLeader(reply.Answer, reply.Result), MadeProgress: waited > router.LeaderTimeout);
+    /// <summary>Judges a reply. The time that the request has waited for its condition does not count as a wait for a leader.</summary>
+    private Attempt<Reply?> AttemptOf(Reply reply, Repeatable repeat, TimeSpan? waited) =>
+        new(reply, HasLostLeader(reply, repeat), MadeProgress: waited > router.LeaderTimeout);
 
-    /// <summary>Sends a failed read to the next leaders. Returns the last reply, or null if this node leads by now.</summary>
+    /// <summary>Asks a peer once. If the answer to a write is lost, it looks for the result in the log.</summary>
+    private async Task<Reply> TryAsync(HttpContext context, Permit permit, ClusterPeer peer, ForwardedRequest request, Repeatable? repeat)
+    {
+        WaitTime? wait = context.Features.Get<WaitTime>();
+        if (repeat?.Write is not { Own: var own } || !router.TagsWrites(own, peer)) return await SendOnceAsync(null).ConfigureAwait(false);
+
+        Reply? known = null; // set if the call has told the outcome
+        Reply unknown = default;
+        var time = new WriteTime(router.CallTimeout, wait?.Left ?? TimeSpan.Zero);
+        CancellationToken gone = wait is null ? default : context.RequestAborted;
+        ShardResult end = (await router.WritePlainAsync(own, peer, [true], SendInTermAsync, time, gone).ConfigureAwait(false))[0];
+        return known ?? (end.IsUnknown ? unknown
+            : end.Answer.Refusal is { } why ? new Reply(peer, null, new CallResult(CallOutcome.Refused, default, why.Detail))
+            : unknown with { Logged = end.Answer });
+
+        async Task<ShardResult[]> SendInTermAsync(TermTicket? ticket, CancellationToken _)
+        {
+            Reply reply = await SendOnceAsync(ticket).ConfigureAwait(false);
+            if (reply.Answer is null ? reply.MayHaveArrived : reply.Answer.Status == StatusCodes.Status504GatewayTimeout)
+            {
+                unknown = reply;
+                return [ShardResult.Unknown(reply.Result.Detail)];
+            }
+
+            known = reply;
+            return [HasLostLeader(reply, repeat) ? RequestWire.NoEffect : default];
+        }
+
+        async Task<Reply> SendOnceAsync(TermTicket? ticket)
+        {
+            ForwardedRequest sent = ticket is { } given
+                ? request with { Headers = [.. request.Headers, new(Headers.Ticket, ForwardedHop.Write(given))] }
+                : request;
+            Repeatable? endsWithLeader = repeat?.Write is null || ticket is not null ? repeat : null;
+            (ForwardedAnswer? answer, CallResult result) =
+                await AskAsync(permit, peer, sent, wait, endsWithLeader, context.RequestAborted).ConfigureAwait(false);
+            return new Reply(peer, answer, result);
+        }
+    }
+
+    /// <summary>Sends a request that had no effect to the next leaders. Returns the last reply, or null if this node leads now.</summary>
     private ValueTask<Reply?> RetryAsync(
-        HttpContext context, Permit permit, ForwardedRequest request, ForwardedRead read, Attempt<Reply?> last, long began) =>
+        HttpContext context, Permit permit, ForwardedRequest request, Repeatable repeat, Attempt<Reply?> last, long began) =>
         router.Loop.RunAsync<Reply?>(async isLast =>
         {
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return new(last.Result);
-            (ClusterPeer? peer, Declined? nowhere) = router.FindAgain(read.Slot);
+            (ClusterPeer? peer, Declined? nowhere) = router.FindAgain(repeat.Slot);
             if (nowhere is not null || (isLast && peer?.Node == last.Result?.Peer.Node)) return new(last.Result, WantsRetry: true);
             if (peer is null) return default;
             WaitTime? wait = context.Features.Get<WaitTime>();
             TimeSpan? left = wait?.Left;
             request = request with { Headers = HeadersOf(context, wait) };
-            (ForwardedAnswer? answer, CallResult result) =
-                await AskAsync(permit, peer, request, wait, read, context.RequestAborted).ConfigureAwait(false);
+            Reply reply = await TryAsync(context, permit, peer, request, repeat).ConfigureAwait(false);
 
             // A long wait may follow several handovers in a row. Each new leader starts the timeout again.
             bool followsHandover = left > router.LeaderTimeout && peer.Node != last.Result?.Peer.Node;
-            Attempt<Reply?> next = AttemptOf(new Reply(peer, answer, result), left - wait?.Left);
+            Attempt<Reply?> next = AttemptOf(reply, repeat, left - wait?.Left);
             return last = next with { MadeProgress = next.MadeProgress || followsHandover };
         }, context.RequestAborted, (last, began));
 
@@ -300,5 +360,12 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         return headers;
     }
 
-    private readonly record struct Reply(ClusterPeer Peer, ForwardedAnswer? Answer, CallResult Result);
+    private readonly record struct Reply(ClusterPeer Peer, ForwardedAnswer? Answer, CallResult Result)
+    {
+        /// <summary>The result of a write as the log tells it, if the peer did not.</summary>
+        public WriteAnswer? Logged { get; init; }
+
+        /// <summary>False if the peer has surely not executed the request.</summary>
+        public bool MayHaveArrived => Result.Outcome is CallOutcome.Unknown or CallOutcome.Answered;
+    }
 }

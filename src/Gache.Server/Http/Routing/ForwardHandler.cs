@@ -3,6 +3,7 @@ using Gache.Cluster.Calls;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
+using Gache.Replication.Proposals;
 using Gache.Server.Http.Problems;
 using Microsoft.AspNetCore.Http.Features;
 using Microsoft.Extensions.Primitives;
@@ -27,8 +28,10 @@ internal sealed class ForwardHandler(RequestDelegate dispatch, ByteBudget budget
     /// <summary>Answers one request. Sends no answer if the outcome must stay unknown.</summary>
     public async Task AnswerAsync(ForwardedRequest request, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned = default)
     {
+        string? ticketText = request.Headers.FirstOrDefault(static header => header.Key == Headers.Ticket).Value;
+        if ((ticketText is null ? default(TermTicket) : ForwardedHop.Read(ticketText)) is not { } ticket) return; // from a later version
         using var reply = new ForwardedReply(budget, mayBeRefused: request.Method == HttpMethods.Get) { RequestAborted = abandoned };
-        var context = new DefaultHttpContext(FeaturesOf(request, reply));
+        var context = new DefaultHttpContext(FeaturesOf(request, ticket, reply));
         await dispatch(context).ConfigureAwait(false);
         await context.Response.BodyWriter.FlushAsync(CancellationToken.None).ConfigureAwait(false);
         if (reply.IsAborted) return; // the outcome is unknown, and the caller says so after its timeout (P11)
@@ -36,7 +39,7 @@ internal sealed class ForwardHandler(RequestDelegate dispatch, ByteBudget budget
         answer(reply.Encode());
     }
 
-    private static FeatureCollection FeaturesOf(ForwardedRequest request, ForwardedReply reply)
+    private static FeatureCollection FeaturesOf(ForwardedRequest request, TermTicket ticket, ForwardedReply reply)
     {
         var head = new HttpRequestFeature
         {
@@ -53,7 +56,7 @@ internal sealed class ForwardHandler(RequestDelegate dispatch, ByteBudget budget
         features.Set<IHttpRequestLifetimeFeature>(reply);
         features.Set<IHttpResponseFeature>(reply);
         features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(reply.BodyStream));
-        features.Set(new ForwardedHop(request.Hops));
+        features.Set(new ForwardedHop(request.Hops, ticket));
         return features;
     }
 

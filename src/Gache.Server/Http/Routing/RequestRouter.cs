@@ -32,11 +32,11 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
 
     /// <summary>Sends the request to the leader of this node's own shard.</summary>
     public Task SendToLeaderAsync(
-        HttpContext context, Permit permit, string leaderApi, ReadOnlyMemory<byte>? body, PassedTxn? txn = null, ForwardedRead? read = null)
+        HttpContext context, Permit permit, string leaderApi, ReadOnlyMemory<byte>? body, PassedTxn? txn = null, Repeatable? repeat = null)
     {
         if (!leaders.CanCall || !MustPassOn(context)) return Redirect.SendAsync(context, leaderApi);
         return leaders.NodeAt(leaderApi) is { } leader
-            ? forwarding.SendAsync(context, permit, leader, body, txn, read)
+            ? forwarding.SendAsync(context, permit, leader, body, txn, repeat)
             : ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, $"this node cannot forward to {leaderApi} yet", Router.MovingRetry);
     }
 
@@ -47,10 +47,10 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
     /// <param name="body">The body if it was read already, else null.</param>
     /// <param name="serveHere">Carries out the request if this shard gets the slot meanwhile; null if that was tried already.</param>
     /// <param name="txn">Receives the answer of a transaction; null for all other requests.</param>
-    /// <param name="read">Lets a read go to the next leader; null for all other requests.</param>
+    /// <param name="repeat">Lets the request go to the next leader; null if it must not.</param>
     public async Task SendToOwnerAsync(
         HttpContext context, Permit permit, int slot, ReadOnlyMemory<byte>? body, Func<Task>? serveHere, PassedTxn? txn = null,
-        ForwardedRead? read = null)
+        Repeatable? repeat = null)
     {
         if (Cluster is null)
         {
@@ -60,7 +60,7 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
             return;
         }
 
-        bool isStaleRead = read is { IsStale: true };
+        bool isStaleRead = repeat is { IsStale: true };
         SlotRoute route = leaders.RouteOf(slot, isStaleRead);
         if (!IsDecided(route, serveHere))
         {
@@ -72,7 +72,7 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
         await (route.Kind switch
         {
             RouteKind.Elsewhere when leaders.CanCall && MustPassOn(context) =>
-                forwarding.SendAsync(context, permit, route.Peer!, body, txn, read),
+                forwarding.SendAsync(context, permit, route.Peer!, body, txn, repeat),
             RouteKind.Elsewhere => Redirect.SendAsync(context, route.Peer!.ApiAddress),
             RouteKind.Here when serveHere is not null => serveHere(),
             _ => leaders.WhyNowhere(slot, route).SendAsync(context),
@@ -82,10 +82,10 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
     /// <summary>Acts on a refusal of this node's replica: sends the request to another node, or answers with the problem.</summary>
     public Task FollowAsync(
         HttpContext context, Permit permit, Refusal refusal, int slot, ReadOnlyMemory<byte>? body, PassedTxn? txn = null,
-        ForwardedRead? read = null) => refusal switch
+        Repeatable? repeat = null) => refusal switch
         {
-            { Code: RefusalCode.NotLeader, LeaderApi: { } leader } => SendToLeaderAsync(context, permit, leader, body, txn, read),
-            { Code: RefusalCode.NotServed } => SendToOwnerAsync(context, permit, slot, body, serveHere: null, txn, read),
+            { Code: RefusalCode.NotLeader, LeaderApi: { } leader } => SendToLeaderAsync(context, permit, leader, body, txn, repeat),
+            { Code: RefusalCode.NotServed } => SendToOwnerAsync(context, permit, slot, body, serveHere: null, txn, repeat),
             _ => RefusalAnswer.SendAsync(context, refusal),
         };
 

@@ -78,7 +78,7 @@ internal sealed class DumpReader(RedisSession session, Permit permit, IShard own
 
         session.Deadline.Start();
         using (CancellationTokenSource calls = session.Deadline.LimitCalls())
-            await session.Host.Runner.RunAsync(own, open, MayGoOn, calls.Token).ConfigureAwait(false);
+            await session.Host.Runner.RunAsync(own, open, new(MayGoOn) { Until = calls.Token }).ConfigureAwait(false);
 
         session.ReplyMemory.Become(HeldBytes());
         await session.Host.Router.Yield();
