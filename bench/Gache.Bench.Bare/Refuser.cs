@@ -11,7 +11,7 @@ internal static class Refuser
 
     // As long as the server's own body, so that clients read the same amount.
     private static readonly byte[] Body =
-        """{"type":"about:blank","title":"A bounded queue is full","status":429,"code":"overloaded","outcome":"not-applied","retryable":true,"detail":"too many requests wait here; send fewer at once"}"""u8.ToArray();
+        """{"type":"about:blank","title":"The node is overloaded","status":429,"code":"overloaded","outcome":"not-applied","retryable":true,"detail":"too many requests wait here; send fewer at once"}"""u8.ToArray();
 
     /// <summary>Serves until the process is ended.</summary>
     /// <param name="args">The host's arguments, such as <c>--urls http://127.0.0.1:8001</c>.</param>

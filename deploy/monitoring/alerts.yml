@@ -7,21 +7,21 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} does not answer"
-          description: "The last line of its log has the reason if the node ended by itself. Start it again with the same line. A shard of three serves while one node is down. If Prometheus shows 401 or 403 for the target, check its login."
+          description: "The last line of its log has the reason if the node exited by itself. Start it again with the same command line. A shard of three serves while one node is down. If Prometheus shows 401 or 403 for the target, check its login."
       - alert: GacheNoLeader
         expr: gache_server_has_leader == 0
         for: 10s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} hears no leader"
+          summary: "{{ $labels.instance }} has no leader"
           description: "Its /readyz names the members that cannot be reached. Without a majority there are no writes."
       - alert: GacheLeaderServesNobody
         expr: gache_server_leader_serves == 0 and gache_server_has_leader == 1
         for: 10s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} has a leader that carries out no writes"
-          description: "Its /readyz says why. No other member could do better, or the leader would have handed over."
+          summary: "{{ $labels.instance }} has a leader that executes no writes"
+          description: "Its /readyz says why. The leader has not handed over, because no other member would be faster."
       - alert: GacheMayNotServe
         expr: gache_server_may_serve == 0
         for: 1m
@@ -34,48 +34,48 @@ groups:
         for: 1m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }} has a warning"
-          description: "Its log and gache cluster show have the text: for example a nearly full disk or memory, a move without progress, or a slot with two owners. docs/alarms.md has each remedy."
+          summary: "{{ $labels.instance }} has raised an alarm"
+          description: "Its log and gache cluster show have the text: for example a nearly full disk or memory, a move without progress, or a slot with two owners. docs/alarms.md has the fixes."
       - alert: GacheSlotsWithoutOwner
         expr: gache_slots_unassigned > 0 or gache_slots_unreachable > 0
         for: 1m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} knows slots that no shard serves"
+          summary: "{{ $labels.instance }} reports slots that no shard serves"
           description: "GET /readyz?scope=cluster names them. GET /cluster shows which shard has no leader."
       - alert: GacheNoMachineMayFail
         expr: gache_server_failures_tolerated == 0 and gache_raft_members > 1
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} knows a shard that stops if one more machine fails"
-          description: "gache cluster show names the shard. Start its silent member again, or start a new node with --raft-join, which takes its place. A shard needs three voters on three machines."
+          summary: "{{ $labels.instance }} reports a shard that loses its quorum if one more machine fails"
+          description: "gache cluster show names the shard. Start its unresponsive member again, or start a new node with --raft-join to replace it. A shard needs three voters on three machines."
       - alert: GacheBackupOld
         expr: time() - max without (instance) (gache_backup_last_timestamp_seconds) > 26 * 3600 unless max without (instance) (gache_archive_last_timestamp_seconds) > time() - 3600
         for: 1h
         labels: { severity: warning }
         annotations:
-          summary: "no backup of the cluster has ended in the last 26 hours, and it has no recent archive"
+          summary: "no backup of the cluster has completed in the last 26 hours, and it has no recent archive"
           description: "Read the log of the job that runs gache backup, or set one up."
       - alert: GacheManyLeaderChanges
         expr: increase(gache_server_leader_changes_seen_total[15m]) > 4
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} saw the leader change often"
-          description: "Members lose their connections or are too slow. Check the time of disk syncs, the processor load and the network."
+          description: "Members lose their connections or are too slow. Check the fsync latency, the CPU load and the network."
       - alert: GacheSlowSyncs
         expr: histogram_quantile(0.99, rate(gache_disk_wal_fsync_duration_seconds_bucket[5m])) > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.instance }}: one disk sync in a hundred takes over 100 ms"
+          summary: "{{ $labels.instance }}: the p99 of fsync is above 100 ms"
           description: "Every write waits for the disks of a majority. Find out what else writes to this disk, or use a faster one."
       - alert: GacheSyncHangs
         expr: gache_disk_wal_unsynced_age_seconds > 1
         for: 10s
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }}: a sync does not end"
+          summary: "{{ $labels.instance }}: an fsync hangs"
           description: "The node hands leadership over after a second. Check the disk."
       - alert: GacheMemoryNearlyFull
         expr: gache_store_size_bytes / gache_store_limit_bytes > 0.85
@@ -83,28 +83,28 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} uses more than 85 % of its memory limit"
-          description: "At the limit puts are refused with 507. Raise --max-memory on all members, delete keys, or move slots to another shard."
+          description: "At the limit, writes are refused with 507 or OOM. Raise --max-memory on all members, delete keys, or move slots to another shard."
       - alert: GacheFollowerBehind
         expr: gache_raft_member_lag > 10000
         for: 2m
         labels: { severity: warning }
         annotations:
-          summary: "{{ $labels.member }} is {{ $value }} entries behind"
-          description: "If it needs entries that are no longer in the log, it gets a snapshot without your help. If it stays behind, its disk or network is too slow."
+          summary: "{{ $labels.member }} has a replication lag of {{ $value }} entries"
+          description: "If it needs entries that are no longer in the log, it gets a snapshot automatically. If the lag stays, its disk or network is too slow."
       - alert: GacheRefuses
         expr: sum by (instance) (rate(gache_http_answers_total{status=~"429|503|504|507"}[5m])) > 1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} refuses more than one request a second"
-          description: "429: too many requests; 503: no leader, or slots that are moving; 504: no quorum in time; 507: memory or disk is full. The detail of the answers says more."
+          description: "429: too many requests; 503: no leader, or slots that are moving; 504: no quorum in time; 507: memory or disk is full. The field detail of each error says more."
       - alert: GacheRedisRefuses
         expr: increase(gache_redis_refusals_total{kind!~"unsupported-.*"}[5m]) > 0
         for: 6m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} keeps refusing Redis commands: {{ $labels.kind }}"
-          description: "Redis would not give these errors, and many libraries hide them. The node's log names the command and the remedy."
+          description: "Redis would not give these errors, and many libraries hide them. The node's log names the command and the fix."
       - alert: GacheRedisErrors
         expr: sum by (instance) (rate(gache_redis_commands_total{result="error"}[5m])) > 1 + 0.05 * sum by (instance) (rate(gache_redis_commands_total[5m]))
         for: 5m
@@ -118,7 +118,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: Redis commands take over 100 ms on average"
-          description: "gache top shows the slow commands and the large keys. If all writes are slow, check the time of disk syncs."
+          description: "gache top shows the slow commands and the large keys. If all writes are slow, check the fsync latency."
       - alert: GacheRedisStopsShard
         expr: increase(gache_redis_stops_total[10m]) > 0
         labels: { severity: warning }

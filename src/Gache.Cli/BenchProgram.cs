@@ -11,7 +11,7 @@ internal static partial class BenchProgram
     public const string Name = "bench";
 
     /// <summary>Returns the command as the help lists it.</summary>
-    public static Command Describe() => new(Name, "Measures a cluster as its clients see it.\nFor its options, type gache bench --help.");
+    public static Command Describe() => new(Name, "Measures a cluster as its clients see it.\nFor its options, run gache bench --help.");
 
     /// <summary>Executes the load tool in this process, which keeps its id, folder, environment and files.</summary>
     /// <returns>The exit code if the tool cannot be started. Otherwise this method does not return.</returns>
@@ -19,7 +19,7 @@ internal static partial class BenchProgram
     {
         string path = Path.Combine(AppContext.BaseDirectory, "gache-bench");
         if (OperatingSystem.IsWindows())
-            return terminal.Refuse(ToolExitCode.NotFound, "on Windows, type dotnet run --project src/Gache.Bench -- bench");
+            return terminal.Refuse(ToolExitCode.NotFound, "on Windows, run dotnet run --project src/Gache.Bench -- bench");
         _ = Execute(path, [path, .. args, null]);
         string why = Marshal.GetPInvokeErrorMessage(Marshal.GetLastPInvokeError());
         return terminal.Refuse(ToolExitCode.NotFound, $"{path} cannot be started: {why}. Install gache again");

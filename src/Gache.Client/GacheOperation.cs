@@ -24,7 +24,7 @@ public sealed class GacheOperation
 {
     private GacheOperation(GacheOperationKind kind, GacheBytes key, TimeSpan? ttl, GacheCondition condition)
     {
-        if (ttl <= TimeSpan.Zero) throw new ArgumentOutOfRangeException(nameof(ttl), ttl, "A time to live must be above zero.");
+        if (ttl <= TimeSpan.Zero) throw new ArgumentOutOfRangeException(nameof(ttl), ttl, "A TTL must be above zero.");
         (Kind, Key, Ttl, Condition) = (kind, key, ttl, condition);
     }
 

@@ -19,7 +19,7 @@ internal static partial class ClusterLog
     [LoggerMessage(EventId = 603, Level = LogLevel.Information, Message = "{Words}")]
     public static partial void WaitsToFound(this ILogger log, string words);
 
-    [LoggerMessage(EventId = 605, Level = LogLevel.Error, Message = "moving a slot failed because of a fault in this program. This node tries again")]
+    [LoggerMessage(EventId = 605, Level = LogLevel.Error, Message = "moving a slot failed because of a bug in gache. This node will retry")]
     public static partial void MoveFault(this ILogger log, Exception fault);
 
     [LoggerMessage(EventId = 609, Level = LogLevel.Warning, Message = "slot {Slot} had moved from shard {Shard} to the lost shard, and the recovered data may lack its last keys. This shard serves the slot with the keys that it has")]

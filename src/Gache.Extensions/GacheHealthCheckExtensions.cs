@@ -45,7 +45,7 @@ public static class GacheHealthCheckExtensions
             catch (OperationCanceledException)
             {
                 // The service would only say "a timeout occurred".
-                return new HealthCheckResult(context.Registration.FailureStatus, "no gache node said in time that it is ready");
+                return new HealthCheckResult(context.Registration.FailureStatus, "no gache node reported ready in time");
             }
             catch (GacheException error)
             {

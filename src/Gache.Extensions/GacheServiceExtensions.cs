@@ -32,6 +32,6 @@ public static partial class GacheServiceExtensions
         return services;
     }
 
-    [LoggerMessage(1, LogLevel.Information, "A request to gache failed with {Code} and is repeated: {Reason}")]
+    [LoggerMessage(1, LogLevel.Information, "A request to gache failed with {Code} and is retried: {Reason}")]
     private static partial void LogRetry(ILogger log, string code, string reason);
 }

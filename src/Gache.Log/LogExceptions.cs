@@ -6,7 +6,7 @@ namespace Gache.Log;
 public sealed class LogFailedException(string message, Exception? cause) : Exception(message, cause)
 {
     internal static LogFailedException Because(Exception cause) =>
-        new($"the log accepts no more writes, because it does not know what is on the disk: {cause.Message}", cause);
+        new($"the log accepts no more writes, because the state of the disk is unknown: {cause.Message}", cause);
 }
 
 /// <summary>Bytes in stable storage are not what was written (P4). The process must not start with them.</summary>
@@ -14,8 +14,8 @@ public sealed class LogDamagedException(string file, long offset, string what) :
     $"{file} is damaged at offset {offset}: {what}. {WayOut}")
 {
     private const string WayOut =
-        "Nothing was changed. If the other nodes of the shard work, move this data folder away and start the node with an empty one: it "
-        + "then rejoins. Otherwise restore the folder from a copy. Check the disk";
+        "Nothing was changed. If the other nodes of the shard work, move this data directory away and start the node with an empty one: it "
+        + "then rejoins. Otherwise restore the directory from a copy. Check the disk";
 
     /// <summary>The damaged file.</summary>
     public string File { get; } = file;
@@ -40,7 +40,8 @@ public sealed class LogFormatException(string file, uint found, uint known, stri
 
 /// <summary>The folder belongs to another shard or another node (P7). It was not changed.</summary>
 public sealed class LogForeignException(string file, ShardId shard, NodeId node, ShardId ownShard, NodeId ownNode) : Exception(
-    $"{file} belongs to node {node} of shard {shard}, but this is node {ownNode} of shard {ownShard}: each node needs its own data folder")
+    $"{file} belongs to node {node} of shard {shard}, but this is node {ownNode} of shard {ownShard}: each node needs "
+        + "its own data directory")
 {
     /// <summary>The shard that the file belongs to.</summary>
     public ShardId Shard { get; } = shard;

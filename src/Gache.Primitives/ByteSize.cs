@@ -41,7 +41,7 @@ public static class ByteSize
     public static string WhyNot(string text)
     {
         ArgumentNullException.ThrowIfNull(text);
-        return text.Contains('.') || text.Contains(',') ? "; it is a whole number: take the next smaller unit" : "";
+        return text.Contains('.') || text.Contains(',') ? "; fractions are not allowed: use the next smaller unit" : "";
     }
 
     /// <summary>Writes a size for people, rounded down to at most three digits: <c>1.5 GiB</c>.</summary>

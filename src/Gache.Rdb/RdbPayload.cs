@@ -53,7 +53,8 @@ public static class RdbPayload
         RdbInput input = Open(payload, bytes => (maxBytes -= bytes) >= 0);
         List<byte[]> libraries = [];
         while (input.HasMore())
-            libraries.Add((RdbCode)input.ReadByte() == RdbCode.Library ? input.ReadString() : throw input.Fault("it is no library"));
+            libraries.Add((RdbCode)input.ReadByte() == RdbCode.Library ? input.ReadString() : throw input.Fault("it is "
+                + "not a function library"));
 
         return libraries;
     }

@@ -71,10 +71,10 @@ public sealed class RdbReader(Stream file)
 
         bool isValkey = head[0] == 'V';
         if (!Recognizes(head) || !int.TryParse(head[^3..], NumberStyles.None, CultureInfo.InvariantCulture, out int version))
-            throw new RdbException(0, "it is no RDB file");
+            throw new RdbException(0, "it is not an RDB file");
         if (isValkey ? RdbVersions.IsOfValkey(version) : version is > 0 and <= RdbVersions.LatestOfRedis) return version;
         throw input.Fault(
-            $"it has version {version}; known are 1 to {RdbVersions.LatestOfRedis} of Redis, "
+            $"it has version {version}; supported versions are 1 to {RdbVersions.LatestOfRedis} of Redis, "
             + $"and {RdbVersions.FirstOfValkey} to {RdbVersions.LatestOfValkey} of Valkey");
     }
 

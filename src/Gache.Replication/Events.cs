@@ -34,13 +34,14 @@ internal static partial class Events
             + "Correct the option, or change the size with gache cluster voters")]
     public static partial void StoredSizeWins(this ILogger log, int option, int size);
 
-    [LoggerMessage(EventId = 187, Level = LogLevel.Information, Message = "handing the lead to {Heir} at {Address}, because {Reason}")]
+    [LoggerMessage(EventId = 187, Level = LogLevel.Information, Message = "transferring leadership to {Heir} at "
+        + "{Address}, because {Reason}")]
     public static partial void HandsLeadOver(this ILogger log, NodeId heir, string address, string reason);
 
     [LoggerMessage(EventId = 160, Level = LogLevel.Warning, Message = "this node leads, but {Condition}")]
     public static partial void CommitsNothing(this ILogger log, string condition);
 
-    [LoggerMessage(EventId = 146, Level = LogLevel.Information, Message = "the shard may use commands of level {Level} from now on, because an operator wants it and all members know them. Earlier versions of gache cannot run its members any more")]
+    [LoggerMessage(EventId = 146, Level = LogLevel.Information, Message = "the shard now runs at feature level {Level}, as an operator requested. Its members can no longer be downgraded to earlier versions of gache")]
     public static partial void SwitchesLevel(this ILogger log, uint level);
 
     [LoggerMessage(EventId = 111, Level = LogLevel.Error, Message = "member {Member} and this node have different states at index {Index}")]
@@ -49,25 +50,25 @@ internal static partial class Events
     [LoggerMessage(EventId = 113, Level = LogLevel.Critical, Message = "the node cannot continue")]
     public static partial void NodeFails(this ILogger log, Exception failure);
 
-    [LoggerMessage(EventId = 114, Level = LogLevel.Information, Message = "an operator removes member {Member}")]
+    [LoggerMessage(EventId = 114, Level = LogLevel.Information, Message = "an operator is removing member {Member}")]
     public static partial void Removes(this ILogger log, NodeId member);
 
     [LoggerMessage(EventId = 120, Level = LogLevel.Information, Message = "snapshot at index {Index} is on disk: {Keys} keys, {Bytes} bytes")]
     public static partial void SnapshotTaken(this ILogger log, ulong index, long keys, long bytes);
 
-    [LoggerMessage(EventId = 121, Level = LogLevel.Warning, Message = "gave up the snapshot at index {Index}: {Why}")]
+    [LoggerMessage(EventId = 121, Level = LogLevel.Warning, Message = "abandoned the snapshot at index {Index}: {Why}")]
     public static partial void SnapshotGivenUp(this ILogger log, ulong index, string why);
 
-    [LoggerMessage(EventId = 122, Level = LogLevel.Information, Message = "sends the snapshot at index {Index}, {Bytes} bytes, to {Follower}")]
+    [LoggerMessage(EventId = 122, Level = LogLevel.Information, Message = "sending the snapshot at index {Index}, {Bytes} bytes, to {Follower}")]
     public static partial void SendsSnapshot(this ILogger log, ulong index, long bytes, NodeId follower);
 
     [LoggerMessage(EventId = 123, Level = LogLevel.Information, Message = "installed the leader's snapshot at index {Index}: {Keys} keys")]
     public static partial void SnapshotInstalled(this ILogger log, ulong index, long keys);
 
-    [LoggerMessage(EventId = 125, Level = LogLevel.Warning, Message = "this node is behind, and its disk has too little space for the leader's snapshot at index {Index}: it needs {Bytes} bytes, and {Free} are free")]
+    [LoggerMessage(EventId = 125, Level = LogLevel.Warning, Message = "this node is lagging, and its disk has too little space for the leader's snapshot at index {Index}: it needs {Bytes} bytes, and {Free} are free")]
     public static partial void NoRoomForSnapshot(this ILogger log, ulong index, long bytes, long free);
 
-    [LoggerMessage(EventId = 130, Level = LogLevel.Information, Message = "founded shard {Shard} of cluster {Cluster} as node {Node}")]
+    [LoggerMessage(EventId = 130, Level = LogLevel.Information, Message = "created shard {Shard} of cluster {Cluster} as node {Node}")]
     public static partial void Founded(this ILogger log, ShardId shard, ClusterId cluster, NodeId node);
 
     [LoggerMessage(EventId = 131, Level = LogLevel.Information, Message = "joined shard {Shard} of cluster {Cluster} as node {Node}; it votes when {When}")]
@@ -79,19 +80,19 @@ internal static partial class Events
     [LoggerMessage(EventId = 134, Level = LogLevel.Warning, Message = "{Why}. This node keeps its old data in {Folder} and joins again without it")]
     public static partial void BeginsAnew(this ILogger log, string why, string folder);
 
-    [LoggerMessage(EventId = 135, Level = LogLevel.Warning, Message = "{File}: removed {Bytes} bytes at offset {Offset}. They were never synced, so they were never acknowledged")]
+    [LoggerMessage(EventId = 135, Level = LogLevel.Warning, Message = "{File}: removed {Bytes} bytes at offset {Offset}. They were never fsynced, so they were never acknowledged")]
     public static partial void TailCut(this ILogger log, string file, long offset, long bytes);
 
-    [LoggerMessage(EventId = 136, Level = LogLevel.Information, Message = "agreed that node {Founder} at {Address} founds shard {Shard}. This node agrees to no other founding")]
+    [LoggerMessage(EventId = 136, Level = LogLevel.Information, Message = "agreed that node {Founder} at {Address} creates shard {Shard}. This node will not agree to any other bootstrap")]
     public static partial void Agreed(this ILogger log, NodeId founder, string address, ShardId shard);
 
-    [LoggerMessage(EventId = 138, Level = LogLevel.Warning, Message = "--raft-join lists nodes of other shards, and this member of shard {Shard} does not ask them: {Strangers}")]
+    [LoggerMessage(EventId = 138, Level = LogLevel.Warning, Message = "--raft-join lists nodes of other shards, which this member of shard {Shard} ignores: {Strangers}")]
     public static partial void StrangersListed(this ILogger log, ShardId shard, string strangers);
 
-    [LoggerMessage(EventId = 139, Level = LogLevel.Warning, Message = "the file with old changes for watches failed, so this node keeps them in memory: {Why}")]
+    [LoggerMessage(EventId = 139, Level = LogLevel.Warning, Message = "the file with the history for watches failed, so this node keeps that history in memory: {Why}")]
     public static partial void HistoryFileFailed(this ILogger log, string why);
 
-    [LoggerMessage(EventId = 124, Level = LogLevel.Warning, Message = "sends the snapshot at index {Index} to {Follower}, although no majority confirmed its checksum. Without this snapshot the shard cannot commit")]
+    [LoggerMessage(EventId = 124, Level = LogLevel.Warning, Message = "sending the snapshot at index {Index} to {Follower}, although no majority confirmed its checksum. Without this snapshot the shard cannot commit")]
     public static partial void SendsUnconfirmed(this ILogger log, ulong index, NodeId follower);
 
     [LoggerMessage(EventId = 191, Level = LogLevel.Information,
@@ -106,10 +107,10 @@ internal static partial class Events
         Message = "{Deletion} began at {Date}. To get this shard's keys back: gache import --as-of {Place}")]
     public static partial void DeletionBegan(this ILogger log, string deletion, string date, string place);
 
-    [LoggerMessage(EventId = 194, Level = LogLevel.Warning, Message = "this node cannot look after the files of --keep-log: {Why}")]
+    [LoggerMessage(EventId = 194, Level = LogLevel.Warning, Message = "this node cannot maintain its history files (--keep-log): {Why}")]
     public static partial void PastFailed(this ILogger log, string why);
 
     [LoggerMessage(EventId = 189, Level = LogLevel.Warning, Message = "this node stops with its vote, because no waiting node ({Waiting}) "
-        + "has taken it. Keep its data directory until gache cluster show lists it as a spare, or start it again")]
+        + "has replaced it as a voter. Keep its data directory until gache cluster show lists it as a spare, or start it again")]
     public static partial void LeavesWithVote(this ILogger logger, string waiting);
 }

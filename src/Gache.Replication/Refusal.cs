@@ -70,7 +70,7 @@ public enum RefusalCode
 public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi = null, TimeSpan? RetryAfter = null)
 {
     /// <summary>The advice after an unknown outcome, for HTTP clients.</summary>
-    public const string AdviceIfUnknown = "Read the key to see whether it was carried out. Send it again only with the same Idempotency-Key, or if doing it twice does no harm";
+    public const string AdviceIfUnknown = "Read the key to see whether it was executed. Send it again only with the same Idempotency-Key, or if doing it twice does no harm";
 
     /// <summary>The refusal for a full queue. It has an instance of its own, because there may be more of these than of all other answers together.</summary>
     public static Refusal QueueIsFull { get; } = new(

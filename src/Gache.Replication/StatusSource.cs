@@ -36,7 +36,7 @@ internal sealed class StatusSource(
 
     private static readonly Alarm ImportUnfinished = new(
         AlarmCode.ImportUnfinished,
-        "an import is unfinished: keys may be missing, and none expires at its date. Type gache import --finish, or --abort");
+        "an import is unfinished: keys may be missing, and expiry dates are suspended. Run gache import --finish, or --abort");
 
     private static readonly Alarm DiskFull = new(AlarmCode.DiskFull, Refusals.DiskFull.Detail);
 
@@ -254,7 +254,7 @@ internal sealed class StatusSource(
         AlarmCode.MemberMissing,
         $"member {member.Id} at {member.ApiAddress} has not answered for over a minute"
         + DescribeRepair(member)
-        + $"type gache cluster remove {member.ApiAddress} --at {state.LeaderApi}")
+        + $"run gache cluster remove {member.ApiAddress} --at {state.LeaderApi}")
     {
         Subject = member.ApiAddress,
     };
@@ -273,7 +273,7 @@ internal sealed class StatusSource(
             && !(WaitsLong(one) && members.Peers.PriorityOf(one.Id) == 0)); // such a spare never votes
         string successor = !heals ? ""
             : next is null ? $"start a successor with --raft-join {state.LeaderApi}, or "
-            : $"wait for the node at {next.ApiAddress}, which takes its place {(WaitsLong(next) ? when : "at once")} "
+            : $"wait for the node at {next.ApiAddress}, which replaces it {(WaitsLong(next) ? when : "at once")} "
                 + "if it has caught up and has enough disk and memory, or ";
         return $"{Counts}Start it again. If it is gone for good, {successor}";
 
@@ -285,7 +285,7 @@ internal sealed class StatusSource(
     {
         if (!shard.IsMemoryFull && usedBytes < shard.LimitBytes / 100 * 85) return null;
         string limit = ByteSize.Describe(shard.LimitBytes);
-        string ofCache = state.Evictor?.Keys is { } cache ? $"No key of --evict {cache} can go. " : "";
+        string ofCache = state.Evictor?.Keys is { } cache ? $"No key of --evict {cache} can be evicted. " : "";
         return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,

@@ -135,7 +135,7 @@ public sealed class LoadTests
         LoadResult result = await RunUntilAsync(() => Volatile.Read(ref lies) > 0, Part.Mix(0.5), 4, acknowledged, server);
 
         Assert.True(result.Wrong > 0);
-        Assert.Contains("GET of key 13: 200, 100 bytes, but not those that were set", result.WrongReasons);
+        Assert.Contains("GET of key 13: 200, the value has the expected 100 bytes, but other content", result.WrongReasons);
     }
 
     [Fact]
@@ -179,7 +179,7 @@ public sealed class LoadTests
 
         Assert.Equal(0, result.Right);
         Assert.True(result.Wrong > 0);
-        Assert.StartsWith("redirected without end", result.WrongReasons[0], StringComparison.Ordinal);
+        Assert.StartsWith("too many redirects", result.WrongReasons[0], StringComparison.Ordinal);
     }
 
     [Fact]

@@ -106,7 +106,7 @@ public sealed class KeyTests : IDisposable
 
         string path = Path.Combine(folder.FullName, $"cluster.retired-{both.Digits[0]}.key");
         Assert.Contains(path, said.Output, StringComparison.Ordinal);
-        Assert.Equal(isStolen, said.Output.Contains("ends all tokens", StringComparison.Ordinal));
+        Assert.Equal(isStolen, said.Output.Contains("revokes all tokens", StringComparison.Ordinal));
         Assert.True(ClusterKey.TryRead(KeyFile, out ClusterKey? next, out _));
         Assert.Equal(isStolen, !both.Digits.Contains(Assert.Single(next.Digits)));
         Assert.True(RetiredKey.TryRead(path, out RetiredKey? retired, out string? fault), fault);

@@ -22,7 +22,7 @@ public sealed class TracedNodeTests
 
         Assert.Equal(DiskFailed, await shard.First.Process.ExitAsync(TimeSpan.FromMinutes(2)));
         string last = shard.First.Process.Errors.Lines[^1];
-        Assert.Contains("must end (DiskFailed)", last, StringComparison.Ordinal); // the last line has the reason
+        Assert.Contains("must exit (DiskFailed)", last, StringComparison.Ordinal); // the last line has the reason
         Assert.Contains("sync", last, StringComparison.Ordinal);
         await writers.StopAsync();
         await shard.First.StartReadyAsync();
@@ -40,7 +40,7 @@ public sealed class TracedNodeTests
         await using var writers = new Writers(shard.Nodes);
 
         Assert.Equal(DiskFailed, await failing.Process.ExitAsync(TimeSpan.FromMinutes(2)));
-        Assert.Contains("must end (DiskFailed)", failing.Process.Errors.Lines[^1], StringComparison.Ordinal);
+        Assert.Contains("must exit (DiskFailed)", failing.Process.Errors.Lines[^1], StringComparison.Ordinal);
         await writers.GoOnAsync();
         await failing.StartReadyAsync();
 

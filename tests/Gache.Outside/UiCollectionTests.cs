@@ -175,7 +175,7 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
         await Page.ShowsAsync("#prompt", "db 3");
         await RunAsync("""RPUSH FLUSHDB '<img src=x>' "\xff" "a\nb" ''""", "(integer) 4");
         await RunAsync("INCRBY n 9007199254740993", "(integer) 9007199254740993");
-        await RunAsync("AUTH secret", "not possible");
+        await RunAsync("AUTH secret", "not supported");
         await Page.PressAsync("ArrowUp");
         await Page.ShowsAsync("#hint", "INCRBY key");
         await Page.EnterAsync("#line", "SET n \"open");

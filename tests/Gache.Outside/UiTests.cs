@@ -35,7 +35,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         foreach (Node node in Cluster.Nodes) await page.ShowsAsync("#shards", node.Api);
         await Wait.UntilAsync("each shard has a leader", async () => await CountAsync("""[...document.querySelectorAll('[data-label="Role"]')].filter(cell => cell.innerText === 'leader')""") == 3, Long);
         await Wait.UntilAsync("the versions of all nodes are there", async () => await CountAsync("""[...document.querySelectorAll('[data-label="Version"]')].filter(cell => /\d/.test(cell.innerText))""") == 9, Long);
-        await page.ShowsAsync("#charts", "Requests a second");
+        await page.ShowsAsync("#charts", "Requests per second");
         await page.ShowsAsync("#next", $"gache cluster show --at {First.Api}");
 
         await SetAsync("seen:a:1", "one");
@@ -220,7 +220,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
 
         // The second sample begins before the first one has its answer, and does not change what that one shows.
         string? shown = (await page.RunAsync("import('/ui/charts.js').then(async charts => { const first = charts.sample(null); charts.sample(location.host); await first; return document.getElementById('charts').innerText; })")).GetString();
-        Assert.Contains("Requests a second", shown, StringComparison.Ordinal);
+        Assert.Contains("Requests per second", shown, StringComparison.Ordinal);
         Assert.DoesNotContain("Only the leader", shown, StringComparison.Ordinal);
     }
 
@@ -266,7 +266,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         // The node that the page came from.
         await First.Process.KillAsync();
         await page.ShowsAsync("#sentence", "This node does not answer.");
-        await page.ShowsAsync("#slots", "The node last said this at ");
+        await page.ShowsAsync("#slots", "The node last reported this at ");
         await page.ShowsAsync("#shards", "this node does not answer");
         Assert.DoesNotContain($"--at {First.Api}", await page.TextAsync("#next"), StringComparison.Ordinal); // it could not answer
         Assert.Contains("gache cluster show --at ", await page.TextAsync("#next"), StringComparison.Ordinal);
@@ -449,7 +449,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
 
         await using BrowserPage page = await BrowserPage.OpenAsync(folder["browser"]);
         await page.GoToAsync($"{node.Url}/ui");
-        await page.ShowsAsync("#token", "This cluster asks who you are.");
+        await page.ShowsAsync("#token", "This cluster needs a login.");
         await page.RunAsync("""
             const plain = fetch;
             const both = Promise.withResolvers();
@@ -477,7 +477,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#replies", "NOPERM");
         Assert.Equal("HTTP API", await page.TextAsync("footer"));
         await page.RunAsync("location.hash = '#prefix=other%2F'");
-        await page.ShowsAsync("#changes", "Choose a beginning that you may read.");
+        await page.ShowsAsync("#changes", "Choose a prefix that you may read.");
         await page.RunAsync("history.back()");
         await page.ShowsAsync("#value pre", "shown");
 
@@ -491,7 +491,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await LogInAsync(await ToolAsync("access", "token", "ann", "--at", node.Api, "--as", "cluster.key"));
         await page.ShowsAsync("#value pre", "shown");
         await page.ReloadByAsync(() => page.ClickAsync("[data-do=log-out]"));
-        await page.ShowsAsync("#token", "This cluster asks who you are.");
+        await page.ShowsAsync("#token", "This cluster needs a login.");
         await LogInAsync(LoginOf(writer).Split(':')[1]);
         await page.ShowsAsync("#shards", node.Api);
         await page.ShowsAsync("#value", "-K bob.curl");
@@ -522,7 +522,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await node.StartReadyAsync();
         await using BrowserPage page = await BrowserPage.OpenAsync(folder["browser"]);
         await page.GoToAsync($"{node.Url}/ui");
-        await page.ShowsAsync("#token", "This cluster asks who you are.");
+        await page.ShowsAsync("#token", "This cluster needs a login.");
         await LogInAsync(user: "ann");
         await page.ShowsAsync("#token", "The cluster does not know this password or token.");
         Assert.Equal("", await page.TextAsync("#shards"));

@@ -47,7 +47,7 @@ test "$("$gache" ls app/)" = app/color
 "$gache" export --prefix app/ >app.jsonl
 "$gache" del app/color
 test -z "$("$gache" ls app/)"
-gzip <app.jsonl | head -c -4 | "$gache" import - --dry-run 2>&1 | grep 'cut off'
+gzip <app.jsonl | head -c -4 | "$gache" import - --dry-run 2>&1 | grep 'truncated'
 gzip <app.jsonl | "$gache" import -
 "$gache" import app.jsonl --verify
 test "$("$gache" get app/color)" = blue

@@ -48,7 +48,7 @@ if [ "$shards" = 2 ]; then cluster move 0-1 --to 127.0.0.1:8004 --yes; fi
 
 if [ -n "$key" ]; then
     far "$tool" access add ann --admin --at $at $as >ann.curl
-    in_force() { far "$tool" access add ann --admin --at $at --as ann.curl 2>&1 | grep "in force at $nodes of $nodes"; }
+    in_force() { far "$tool" access add ann --admin --at $at --as ann.curl 2>&1 | grep "in effect at $nodes of $nodes"; }
     eventually in_force
     eventually far "$server" backup whole --at $at --as ann.curl
     "$tool" key new other.key

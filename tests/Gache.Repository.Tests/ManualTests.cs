@@ -57,15 +57,18 @@ public sealed partial class ManualTests
             "`GET` over TLS", "`SET` over TLS", "jobs of BullMQ", "jobs of Sidekiq",
         ];
         foreach (string work in works)
-            AssertHas(readme, $"| {Cell(work, 0)} | {Cell(work, 1)} | {Cell(work, 2)} |");
+            AssertHas(readme, $"| {Cell(work, 0)} | {Ratio(work, 1)} | {Ratio(work, 2)} |");
 
         AssertHas(readme, Measured(@"(?m)^\| this disk (\|[^|]*\|[^|]*\|[^|]*\|)"));
         AssertHas(readme, $"[{Cell("this disk", 1)} ");
         AssertHas(readme, Measured(@"\| work \| (\w+ [\d.]+)"));
         AssertHas(readme, Measured(@"`etcd3-grpc`: (etcd [\d.]+)"));
-        foreach (string method in (string[])["GET", "POST"]) AssertHas(readme, $" {Cell($@"{method} \| 64 \| gache3", 1)} ");
+        foreach (string method in (string[])["GET", "POST"]) AssertHas(readme, $" {Ratio($@"{method} \| 64 \| gache3", 1)} ");
 
         static string Cell(string firstCells, int skipped) => Measured($@"(?m)^\| {firstCells} \|(?:[^|]*\|){{{skipped}}} ([\d,.]+) ");
+
+        static string Ratio(string firstCells, int skipped) =>
+            Measured($@"(?m)^\| {firstCells} \|(?:[^|]*\|){{{skipped}}} ([\d.]+ \[[\d.-]+\]) ");
     }
 
     [Fact]
@@ -75,7 +78,7 @@ public sealed partial class ManualTests
         string killed = Measured(@"(?m)^\| the leader is killed [^|]*\| \d+ \| (\d+) \[");
         string paused = Measured(@"(?m)^\| the leader is paused [^|]*\| \d+ \| (\d+) \[");
 
-        AssertHas("README.md", $"stop for {killed} ms (median of {kills} kills). When it only falls silent, they stop for {paused} ms.");
+        AssertHas("README.md", $"stop for {killed} ms (median of {kills} kills). When it hangs, they stop for {paused} ms.");
         AssertHas("README.zh.md", $"写入中断 {killed} ms（{kills} 次的中位数）。领导者只是失去响应时，写入中断 {paused} ms。");
     }
 

@@ -73,7 +73,7 @@ public sealed class CertificateTests : IDisposable
         Write("api.pem", whole[..^100]);
         files.Look();
         Assert.Single(certificates.Of(null, null).IntermediateCertificates);
-        Assert.Contains("cut off", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
+        Assert.Contains("truncated", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -36,8 +36,8 @@ public sealed class HealthTests
     }
 
     [Theory]
-    [InlineData(ReplicaRole.Leader, LeaderCondition.WaitsForMajority, false, 503, "this node leads, but has carried out no write", "MTU")]
-    [InlineData(ReplicaRole.Follower, LeaderCondition.WaitsForDisk, false, 503, "the leader at n1:8000 has carried out no write", "disk")]
+    [InlineData(ReplicaRole.Leader, LeaderCondition.WaitsForMajority, false, 503, "this node leads, but has executed no write", "MTU")]
+    [InlineData(ReplicaRole.Follower, LeaderCondition.WaitsForDisk, false, 503, "the leader at n1:8000 has executed no write", "disk")]
     [InlineData(ReplicaRole.Follower, LeaderCondition.RefusesWrites, false, 200, "ready\nwarning: the leader at n1:8000", "refuses writes")]
     [InlineData(ReplicaRole.Follower, LeaderCondition.Serves, true, 503, "behind by", "has applied none")]
     public async Task It_says_when_the_leader_or_this_member_gets_nowhere(

@@ -130,8 +130,8 @@ public sealed class OptionsTests
     [InlineData("'/data'", "quotes")]
     [InlineData("/data\r", "control character")]
     [InlineData("/data ", "space")]
-    [InlineData("$HOME/data", "whole path")]
-    [InlineData("~/data", "whole path")]
+    [InlineData("$HOME/data", "full path")]
+    [InlineData("~/data", "full path")]
     public void A_folder_name_that_is_probably_a_mistake_is_refused_with_the_reason(string folder, string cause)
     {
         CommandLineResult refused = CommandLine.Read([], new Hashtable { ["GACHE_RAFT_DIR"] = folder }, "1.2.3");
@@ -306,11 +306,11 @@ public sealed class OptionsTests
     [InlineData("but --cluster-slot is", "--cluster-slots=0-99")]
     [InlineData("--no-such-thing is not an option of gache; see", "--no-such-thing")]
     [InlineData("a list needs commas", "--raft-addr", "127.0.0.1:7001", "--raft-join", "127.0.0.1:8001", "127.0.0.1:8002")]
-    [InlineData("whole number", "--max-value", "1.5MB")]
-    [InlineData("a folder of its own", "--temporary", "--raft-dir", "/data")]
-    [InlineData("does not go with --raft-addr", "--temporary", "--raft-addr", "127.0.0.1:7001")]
-    [InlineData("does not go with --cluster-port", "--temporary", "--cluster-port", "9001")]
-    [InlineData("--port 0 does not go with", "-p", "0", "--unix-socket", "/s", "--raft-addr", "127.0.0.1:7001")]
+    [InlineData("fractions are not allowed", "--max-value", "1.5MB")]
+    [InlineData("its own directory", "--temporary", "--raft-dir", "/data")]
+    [InlineData("cannot be combined with --raft-addr", "--temporary", "--raft-addr", "127.0.0.1:7001")]
+    [InlineData("cannot be combined with --cluster-port", "--temporary", "--cluster-port", "9001")]
+    [InlineData("--port 0 cannot be combined with", "-p", "0", "--unix-socket", "/s", "--raft-addr", "127.0.0.1:7001")]
     [InlineData("octal", "--unix-socket", "/s", "--unix-socket-mode", "680")]
     [InlineData("that is for --port", "--listen", "127.0.0.1:8001")]
     [InlineData("0.0.0.0 and :: mean all", "--listen", "*")]

@@ -63,7 +63,7 @@ public sealed class SecurityFilesTests : IDisposable
             ClusterKey both = first.WithNewPair();
             Write(both.ToSecretPem()[..^40]);
             files.Look();
-            Assert.Contains("keeps the key that it has", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
+            Assert.Contains("keeps its current key", Assert.Single(files.Alarms).Text, StringComparison.Ordinal);
             Assert.Equal(first.Digits, security.Keys!.Current.Digits);
 
             Write(both.ToSecretPem());
@@ -136,7 +136,7 @@ public sealed class SecurityFilesTests : IDisposable
     }
 
     [Theory]
-    [InlineData("with --insecure-api if this is meant", "--listen", "0.0.0.0", "--advertise", "db1.lan")]
+    [InlineData("with --insecure-api if this is intended", "--listen", "0.0.0.0", "--advertise", "db1.lan")]
     [InlineData("the password and all data", "--listen", "0.0.0.0", "--advertise", "db1.lan", "--requirepass", "a")]
     [InlineData(null, "--listen", "0.0.0.0", "--advertise", "db1.lan", "--insecure-api")]
     [InlineData("can take part in this cluster", "--raft-addr", "10.0.0.1:7001", "--insecure-cluster")]

@@ -109,7 +109,7 @@ public sealed class ValueCommandTests : IAsyncLifetime
     public async Task A_star_gets_a_hint_unless_a_key_has_it(string hint, params string[] line)
     {
         await TypeAsync(["set", "app/a", "v"]);
-        Assert.Contains($"* is no wildcard: {hint}", (await TypeAsync(line)).Errors, StringComparison.Ordinal);
+        Assert.Contains($"* is not a wildcard: {hint}", (await TypeAsync(line)).Errors, StringComparison.Ordinal);
         await TypeAsync(["set", "app/*", "v"]);
         Assert.Equal("", (await TypeAsync(line)).Errors);
     }

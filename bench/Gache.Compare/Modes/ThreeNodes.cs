@@ -41,10 +41,10 @@ internal sealed class ThreeNodes(RedisProgram peer, List<Target> targets, Target
     /// <summary>Measures the chosen works, and returns their table. The figures of another build are only printed.</summary>
     public async Task<MarkdownTable> MeasureAsync(IEnumerable<TargetWork> works, CancellationToken stop)
     {
-        string[] limitColumn = limit is null ? [] : ["the limit server ÷ that"];
+        string[] limitColumn = limit is null ? [] : ["minimal baseline, relative"];
         var table = new MarkdownTable(
         [
-            "work", $"{peer.Title}, requests a second", "gache's leader ÷ that", "a follower ÷ that", .. limitColumn,
+            "work", $"{peer.Title}, requests a second", "gache's leader, relative", "a follower, relative", .. limitColumn,
             "CPU a request, us, in this order",
         ]);
         var builds = new MarkdownTable("work", "the other leader ÷ the peer", "this leader ÷ the other", "the other's CPU a request, us");

@@ -98,7 +98,7 @@ internal static class WebMode
     {
         string[] titles = [.. results[0].Trials.Select(static trial => trial.Title)];
         var ratios = new MarkdownTable(
-            ["the web request, mean of three zones", $"{titles[0]}, ms", .. titles[1..].Select(static title => $"{title} ÷ that")]);
+            ["the web request, mean of three zones", $"{titles[0]}, ms", .. titles[1..].Select(static title => $"{title}, relative")]);
         var times = new MarkdownTable(["ms in the leader's zone; in another zone", .. titles]);
         foreach ((string disk, WebTrial[] trials) in results)
         {

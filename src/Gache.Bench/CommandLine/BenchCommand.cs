@@ -92,14 +92,14 @@ internal static class BenchCommand
             return terminal.Refuse(BenchExitCode.Unreachable, $"{at}: {ConnectFaults.Describe(failure)}");
         }
 
-        if (run.IsForwarded) terminal.Errors.WriteLine("Not all nodes can be asked at their own addresses, so requests are forwarded.");
+        if (run.IsForwarded) terminal.Errors.WriteLine("Some nodes are not reachable at their own addresses, so requests are forwarded.");
         bool writes = options.IsFilling || options.Parts.Any(part => part.ReadRatio < 1);
         if (!terminal.CanAsk || options.IsAgreed || !writes) return null;
         string? danger = await new ProgressLine(terminal).WhileAsync("check", null, _ => preflight.FindOthersKeyAsync(run.Keys))
             .ConfigureAwait(false);
         if (danger is null) return null;
         terminal.Output.WriteLine(Printable.Line(danger));
-        terminal.Output.WriteLine($"The benchmark OVERWRITES {options.KeyCount} keys from /key/{options.Prefix}0 on.");
+        terminal.Output.WriteLine($"The benchmark OVERWRITES {options.KeyCount} keys, starting at /key/{options.Prefix}0.");
         terminal.Output.Write("--prefix chooses other keys. Continue? [y/N] ");
         if (terminal.Input.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes") return null;
         return terminal.Refuse(BenchExitCode.Declined, "nothing was written");

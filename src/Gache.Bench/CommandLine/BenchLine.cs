@@ -43,7 +43,7 @@ internal sealed class BenchLine
     private readonly Option<int?> threads = NumberOption.Create(LoadThreads.OptionName, "N", "number of threads that send requests [one per processor]", 1, LoadThreads.Max);
     private readonly Option<bool> yes = new("--yes", "-y") { Description = "does not ask on a terminal before it overwrites other data" };
     private readonly Option<string?> json = Text("--json", "FILE", "writes all figures to this file");
-    private readonly Option<string?> plot = Text("--plot", "FOLDER", "draws plots into this folder, as SVG and PNG: latency over percentile, and throughput over time");
+    private readonly Option<string?> plot = Text("--plot", "FOLDER", "draws plots into this directory, as SVG and PNG: latency over percentile, and throughput over time");
 
     public BenchLine()
     {

@@ -19,7 +19,7 @@ internal struct ValueCheck(KeySpace keys)
     public readonly bool HasLength => seen == wanted;
 
     /// <summary>A description of how the value differs.</summary>
-    public readonly string Difference => seen == wanted ? $"{wanted} bytes, but not those that were set" : $"{seen} bytes, set were {wanted}";
+    public readonly string Difference => seen == wanted ? $"the value has the expected {wanted} bytes, but other content" : $"the value has {seen} bytes, but {wanted} were set";
 
     /// <summary>Prepares for the value of this key.</summary>
     public void Begin(int key)

@@ -214,7 +214,7 @@ internal sealed class LoadClient : IDisposable
 
         if (verdict == Verdict.Right && !ask.IsRead) run.Plan.Acknowledged.Add(ask.Key);
         else if (verdict is not (Verdict.Right or Verdict.Missing) && !ask.IsRead) keys.Failed(ask.Key);
-        run.Count(verdict, ask, due, began, redirects > MaxRedirects ? "redirected without end" : null, answer);
+        run.Count(verdict, ask, due, began, redirects > MaxRedirects ? "too many redirects" : null, answer);
         hasRequest = false;
         if (answer.IsLast) Close();
         step = Step.Next;

@@ -42,7 +42,7 @@ internal static class ThroughputPlot
 
         plot.Title("Throughput over time (shaded: requests refused, wrong or not answered)");
         plot.XLabel("s");
-        plot.YLabel("right answers per second");
+        plot.YLabel("correct answers per second");
         plot.Axes.AutoScale();
         plot.Axes.SetLimitsY(0, Math.Max(1, plot.Axes.GetLimits().Top));
         PlotFile.Save(plot, folder, name);

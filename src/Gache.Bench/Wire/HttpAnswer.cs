@@ -105,7 +105,7 @@ internal abstract class HttpAnswer
         int at = kept.AsSpan(from, keptLength - from).IndexOf("\r\n\r\n"u8);
         if (at < 0)
         {
-            if (keptLength == kept.Length) Break("a head of more than 16 KiB");
+            if (keptLength == kept.Length) Break("the response headers exceed 16 KiB");
             return used;
         }
 
@@ -122,7 +122,7 @@ internal abstract class HttpAnswer
         if (line.Length < 12 || !line.StartsWith("HTTP/1."u8) || line[8] != ' '
             || !Utf8Parser.TryParse(line.Slice(9, 3), out int status, out int digits) || digits != 3)
         {
-            Break("no status line of HTTP/1.1");
+            Break("the response has no HTTP/1.1 status line");
             return;
         }
 
@@ -145,7 +145,7 @@ internal abstract class HttpAnswer
         if (status is 204 or 304) left = 0;
         if (left < 0 && !isChunked)
         {
-            Break("a body without length");
+            Break("the response body has no length");
             return;
         }
 
@@ -158,7 +158,7 @@ internal abstract class HttpAnswer
         int colon = line.IndexOf((byte)':');
         if (colon <= 0)
         {
-            Break("a field without name");
+            Break("a response header has no name");
             return false;
         }
 
@@ -169,7 +169,7 @@ internal abstract class HttpAnswer
             case 14 when Ascii.EqualsIgnoreCase(name, "Content-Length"u8):
                 if (!Utf8Parser.TryParse(value, out left, out int used) || used != value.Length || left < 0)
                 {
-                    Break("a Content-Length that is no number");
+                    Break("Content-Length is not a number");
                     return false;
                 }
 
@@ -210,7 +210,7 @@ internal abstract class HttpAnswer
         ReadOnlySpan<byte> size = (semicolon < 0 ? line : line[..semicolon]).Trim((byte)' ');
         if (!Utf8Parser.TryParse(size, out left, out int digits, 'x') || digits != size.Length || left < 0)
         {
-            Break("a chunk without size");
+            Break("a chunk has no size");
             return used;
         }
 
@@ -224,14 +224,14 @@ internal abstract class HttpAnswer
         ReadOnlySpan<byte> line = KeepLine(piece, out int used, out bool isWhole);
         if (!isWhole) return used;
         if (line.IsEmpty) state = state == State.ChunkEnd ? State.ChunkLine : State.Over;
-        else if (state == State.ChunkEnd) Break("a chunk longer than it says");
+        else if (state == State.ChunkEnd) Break("a chunk is longer than its declared size");
         return used;
     }
 
     private ReadOnlySpan<byte> KeepLine(ReadOnlySpan<byte> piece, out int used)
     {
         ReadOnlySpan<byte> line = KeepLine(piece, out used, out bool isWhole);
-        if (isWhole && line.IsEmpty) Break("a chunk without size");
+        if (isWhole && line.IsEmpty) Break("a chunk has no size");
         return line;
     }
 
@@ -242,7 +242,7 @@ internal abstract class HttpAnswer
         isWhole = false;
         if (keptLength + used > MaxChunkLine)
         {
-            Break("a chunk's line without end");
+            Break("a chunk's size line does not end");
             return [];
         }
 

@@ -26,7 +26,7 @@ internal static class LockCommand
         var name = new Argument<string>("NAME") { Description = "name of the lock; it is a key in the store" };
         var command = new Argument<string[]>("COMMAND") { Description = "the command to run, after --", Arity = ArgumentArity.OneOrMore };
         Option<TimeSpan?> ttl = TimeOption.Create(
-            "--ttl", $"how long the lock lives without a renewal; it is renewed three times in that time [{LockOptions.DefaultTtl.TotalSeconds:0}s]",
+            "--ttl", $"the lock's TTL; the lock is renewed three times per TTL [{LockOptions.DefaultTtl.TotalSeconds:0}s]",
             LockOptions.LeastTtl, LockOptions.MostTtl);
         Option<TimeSpan?> wait = TimeOption.Create(
             "--wait", $"how long to wait for the lock; 0 does not wait [{LockOptions.DefaultWait.TotalMinutes:0}m]", TimeSpan.Zero, LockOptions.MostWait);
@@ -48,10 +48,10 @@ internal static class LockCommand
 
         var word = new Command(
             "lock",
-            "Runs a command while it holds a lock.\nIt ends the command when the lock is lost.\n"
+            "Runs a command while it holds a lock.\nIt kills the command if the lock is lost.\n"
             + "The command finds its fencing token in GACHE_FENCING_TOKEN. It should send the token with everything that it writes elsewhere,\n"
             + "so that the receiver can distinguish a later holder of the lock from an earlier one.\n"
-            + $"Exit codes: the command's own; {ToolExitCode.NotHad} the lock was not free in time; {ToolExitCode.LockLost} the lock was lost, and the command was ended;\n"
+            + $"Exit codes: the command's own; {ToolExitCode.NotHad} the lock was not free in time; {ToolExitCode.LockLost} the lock was lost, and the command was killed;\n"
             + $"{ToolExitCode.CannotRun} the command cannot be run; {ToolExitCode.NotFound} there is no such command; {ToolExitCode.Usage} the command line is not valid; {ToolExitCode.Unreachable} no node answers; {ToolExitCode.Failed} the cluster refused the request.")
         {
             name, command, ttl, wait,

@@ -8,15 +8,16 @@ namespace Gache.Cli.CommandLine;
 internal static class LoginOption
 {
     /// <summary>Tells a user without a login what to do.</summary>
-    public const string Advice = $"name the cluster's key or the file of a user with --as FILE, or in {Login.Variable}; "
-        + $"the password of --requirepass goes into {Passwords.Variable}, and another user's name into {Passwords.UserVariable}";
+    public const string Advice = $"log in with --as FILE or {Login.Variable} (the "
+        + $"cluster key, or a user's file). For a password, set {Passwords.Variable}, and {Passwords.UserVariable} unless "
+        + "the user is 'default'";
 
     /// <summary>Creates the option.</summary>
     public static Option<string?> Create() => new("--as")
     {
         HelpName = "FILE",
-        Description = $"your login, for TLS: the cluster's key, or a file for curl with user, cacert, cert and key [{Login.Variable}]. "
-            + $"Without a user, the password in {Passwords.Variable}, of the user in {Passwords.UserVariable}",
+        Description = $"your login, with TLS: the cluster key, or a curl config file with user, cacert, cert and key [{Login.Variable}]. "
+            + $"If it names no user, {Passwords.Variable} and {Passwords.UserVariable} are used",
     };
 
     /// <summary>Reads the file that the option or the environment names, and the password if that file has no user.</summary>

@@ -21,9 +21,9 @@ internal static class PlaygroundCommand
         var folder = new Option<string?>("--folder")
         {
             HelpName = "DIR",
-            Description = "folder for the data of the nodes; it is kept at the end [a temporary folder, removed at the end]",
+            Description = "directory for the data of the nodes; it is kept at the end [a temporary directory, removed at the end]",
         };
-        var secure = new Option<bool>("--secure") { Description = "makes a key for the cluster, so that all its ports speak TLS" };
+        var secure = new Option<bool>("--secure") { Description = "creates a cluster key, so that all ports use TLS" };
         var logs = new Option<bool>("--logs") { Description = "prints every line that the nodes log" };
         // For tests: the nodes run another program than this one.
         var server = new Option<string?>("--server") { Hidden = true };

@@ -10,14 +10,15 @@ namespace Gache.Cli.Keys;
 /// <summary>The command <c>gache key</c>.</summary>
 internal static class KeyCommand
 {
-    private const string NoAuthority = "Clients need a file for curl --cacert. This writes it: gache key show FILE --ca cluster.ca";
+    private const string NoAuthority = "Clients need the CA certificate for curl --cacert. To write it, run: gache key show "
+        + "FILE --ca cluster.ca";
 
     /// <summary>Creates the command with its subcommands.</summary>
     public static Command Create(Terminal terminal) => new(
         "key",
-        "Makes and replaces the key that secures a cluster.\n"
-        + "Everybody who has this file can run nodes and is an administrator, so keep it secret.\n"
-        + "It also makes a second file, which ends in .ca. That file is not secret: clients need it to recognise the cluster (curl --cacert).")
+        "Creates and rotates the cluster key, for TLS and logins.\nEverybody"
+        + " who has this file can run nodes and is an administrator, so keep it secret.\nThe"
+        + " CA certificate goes into a second file, which ends in .ca. It is not secret: clients verify the nodes with it (curl --cacert).")
     {
         CreateNew(terminal).WithExamples("gache key new cluster.key"),
         CreateShow(terminal).WithExamples("gache key show cluster.key --at 127.0.0.1:8001"),
@@ -28,7 +29,7 @@ internal static class KeyCommand
     {
         Argument<string> file = FileArgument("the new file, as in cluster.key");
         Option<string?> ca = AuthorityOption();
-        var word = new Command("new", "Makes a key. Copy it to every node, and start them with --cluster-key FILE.") { file, ca };
+        var word = new Command("new", "Creates a cluster key. Copy it to every node, and start them with --cluster-key FILE.") { file, ca };
         word.SetAction((parse, _) =>
         {
             string path = parse.GetValue(file)!;
@@ -38,7 +39,7 @@ internal static class KeyCommand
             if (KeyFiles.Write(path, authority, key) is { } fault) return Task.FromResult(terminal.Refuse(ToolExitCode.Failed, fault));
             TextWriter output = terminal.Beside(path, authority).Output;
             output.WriteLine($"{path}: the key {key.Digits[0]}, for nodes (--cluster-key) and administrators (--as). Keep it secret");
-            output.WriteLine(authority is null ? NoAuthority : $"{authority}: for clients (curl --cacert). It is no secret");
+            output.WriteLine(authority is null ? NoAuthority : $"{authority}: for clients (curl --cacert). It is not secret");
             return Task.FromResult(ToolExitCode.Done);
         });
         return word;
@@ -75,11 +76,12 @@ internal static class KeyCommand
         Option<string?> at = AtOption();
         var force = new Option<bool>("--force")
         {
-            Description = "After a theft: drops the old key without waiting for nodes. All tokens end, and 'anyone' loses its rights",
+            Description = "After a theft: drops the old key without waiting for nodes. All tokens are revoked, and 'anyone' "
+                + "loses its permissions",
         };
         var keep = new Option<bool>("--keep-tokens")
         {
-            Description = "With --force, if nothing was stolen: tokens stay. Running nodes must trust both keys; --at checks that",
+            Description = "With --force, if nothing was stolen: tokens stay valid. Running nodes must trust both keys; --at checks that",
         };
         var target = new Option<string?>("--out") { HelpName = "FILE", Description = "Writes the changed key to this file instead" };
         var retired = new Option<string?>("--retired-key")
@@ -90,8 +92,8 @@ internal static class KeyCommand
         Option<string?> ca = AuthorityOption();
         var word = new Command(
             "rotate",
-            "Replaces the key in two steps, without a restart. Type the command once, and copy both files: all nodes then trust the new key as well.\n"
-            + "Type it again with --at, and copy both files again: the old key is dropped. Nodes read the file every few seconds.")
+            "Rotates the key in two steps, without a restart. Run the command once, and copy both files: all nodes then trust the new key as well.\nRun"
+            + " it again with --at, and copy both files again: the old key is dropped. Nodes read the file every few seconds.")
         {
             file, at, force, keep, target, ca, retired,
         };
@@ -105,7 +107,8 @@ internal static class KeyCommand
             bool isForced = parse.GetValue(force), isStolen = isForced && !parse.GetValue(keep);
             if (ReadNode(parse, at, out string? node) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
             if (node is not null && await TrustSight.HasUnsignedUsersAsync(node, key, cancel).ConfigureAwait(false))
-                return terminal.Refuse(ToolExitCode.Failed, "the key stays, because the users are unsigned: first type gache access sign");
+                return terminal.Refuse(ToolExitCode.Failed, "the key was not rotated, because the users are unsigned: first "
+                    + "run gache access sign");
             bool asksNodes = key.Digits.Count > 1 && !isStolen && (!isForced || node is not null);
             if (asksNodes && await WhyTooEarlyAsync(node, key, isForced, cancel).ConfigureAwait(false) is { } early)
                 return terminal.Refuse(ToolExitCode.Failed, early);
@@ -132,7 +135,7 @@ internal static class KeyCommand
     private static async Task<string?> WhyTooEarlyAsync(string? at, ClusterKey key, bool isForced, CancellationToken cancel)
     {
         if (at is null) return "this drops the old key, so all nodes must trust the new one first: name any node with --at HOST:PORT, so that this command can ask them. "
-            + "After a theft, --force drops the old key at once, and ends all tokens";
+            + "After a theft, --force drops the old key at once, and revokes all tokens";
         (IReadOnlyList<NodeTrust> nodes, string? fault) = await TrustSight.LookAsync(at, key, cancel).ConfigureAwait(false);
         return fault ?? TrustSight.WhyTooEarly(nodes, isForced);
     }
@@ -142,7 +145,8 @@ internal static class KeyCommand
 
     private static Option<string?> AuthorityOption()
     {
-        var ca = new Option<string?>("--ca") { HelpName = "FILE", Description = "Writes the file for clients (curl --cacert) here" };
+        var ca = new Option<string?>("--ca") { HelpName = "FILE", Description = "Writes the CA certificate for clients (curl "
+            + "--cacert) to this file" };
         ca.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var path }] && UserFile.IsPlain(path) && ClusterKey.TryRead(path, out _, out _))

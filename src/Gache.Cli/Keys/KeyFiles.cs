@@ -19,7 +19,7 @@ internal static class KeyFiles
     public static string? Write(string? path, string? authority, ClusterKey key)
     {
         if (path is not null && authority is not null && path == authority)
-            return $"{path} cannot be both the key and the file for clients: choose two names";
+            return $"{path} cannot be both the key and the CA certificate for clients: choose two names";
         try
         {
             if (path is not null) UserFile.WriteText(path, key.ToSecretPem(), isSecret: true);

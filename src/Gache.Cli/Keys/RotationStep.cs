@@ -25,19 +25,20 @@ internal sealed record RotationStep(ClusterKey Next, RetiredKey? Retired)
         if (Retired is null)
         {
             yield return $"{path} has the old key {Next.Digits[0]} and the new one {Next.Digits[^1]}. Copy it to every node, "
-                + $"and {authority} to clients. Then type: gache key rotate {path} --at HOST:PORT";
-            yield return "Clients get two certificates now. Some read only the first of a file: give them both as separate files.";
-            yield return "After a theft, copy nothing yet, and type this command again with --force.";
+                + $"and {authority} to clients. Then run: gache key rotate {path} --at HOST:PORT";
+            yield return "The CA file now has two certificates. Some clients read only the first: give those clients two separate files.";
+            yield return "After a theft, copy nothing yet, and run this command again with --force.";
             yield break;
         }
 
         yield return $"{path} has only the new key {Next.Digits[0]}. Copy it to every node, and ten seconds later {authority} to clients";
         if (Retired.IsStolen)
         {
-            yield return "A running node that gets this file ends all tokens and the rights of 'anyone': a thief may have made them.";
-            yield return "Then look through gache access list, which must show no token, and make new ones with gache access token.";
+            yield return "When a running node gets this file, it revokes all tokens and the permissions of 'anyone': a thief "
+                + "may have created them.";
+            yield return "Then check that gache access list shows no token, and create new ones with gache access token.";
             yield return "A node of an earlier version keeps the tokens valid for all nodes. If the list still shows tokens, "
-                + "type gache access revoke NAME for each user, and gache access remove anyone.";
+                + "run gache access revoke NAME for each user, and gache access remove anyone.";
         }
 
         yield return retiredPath is not null

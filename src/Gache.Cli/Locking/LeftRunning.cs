@@ -30,7 +30,7 @@ internal sealed class LeftRunning(LockOptions options, Job job, PassedSignals si
         since ??= now;
         Pause = TimeSpan.FromTicks(Math.Clamp((now - since.Value).Ticks / 4, FirstLook.Ticks, LastLook.Ticks));
         if (signals.Which != 0) End(now, left);
-        else if (now - since > Silence) Tell(left, "Ctrl-C or SIGTERM ends them.");
+        else if (now - since > Silence) Tell(left, "Ctrl-C or SIGTERM kills them.");
         return false;
     }
 
@@ -43,7 +43,7 @@ internal sealed class LeftRunning(LockOptions options, Job job, PassedSignals si
         }
         else if (now >= killAt && !job.Send(Signal.Kill))
         {
-            Tell(left, "This user may not end them.");
+            Tell(left, "This user may not kill them.");
         }
     }
 
@@ -53,6 +53,6 @@ internal sealed class LeftRunning(LockOptions options, Job job, PassedSignals si
         isTold = true;
         string names = string.Join(", ", left.Take(MaxNamed).Select(one => string.Create(CultureInfo.InvariantCulture, $"{one.Name} ({one.Id})")));
         string more = left.Count > MaxNamed ? string.Create(CultureInfo.InvariantCulture, $" and {left.Count - MaxNamed} more") : "";
-        terminal.Errors.WriteLine(Printable.Line($"gache: the command has ended, but it left processes running: {names}{more}. The lock '{options.Name}' is held until they end. {what}"));
+        terminal.Errors.WriteLine(Printable.Line($"gache: the command has exited, but it left processes running: {names}{more}. The lock '{options.Name}' is held until they exit. {what}"));
     }
 }

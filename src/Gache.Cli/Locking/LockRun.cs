@@ -69,7 +69,7 @@ internal sealed class LockRun(LockOptions options, Terminal terminal)
             int end = await WatchAsync(held, job, signals).ConfigureAwait(false);
             signals.PassOnToNobody();
             if (job.IsOver) await ReleaseAsync(held).ConfigureAwait(false);
-            else Say($"the command could not be ended, so the lock '{options.Name}' was not released; it expires by itself");
+            else Say($"the command could not be killed, so the lock '{options.Name}' was not released; it expires by itself");
             return end;
         }
     }
@@ -110,7 +110,7 @@ internal sealed class LockRun(LockOptions options, Terminal terminal)
     {
         if (!mayReportRetry || (error.Status != 0 && error.Outcome != GacheOutcome.Unknown)) return;
         mayReportRetry = false;
-        Say($"{error.Message}; trying again until the time of --wait is over");
+        Say($"{error.Message}; retrying until --wait runs out");
     }
 
     /// <summary>Waits until the command has ended or the lock is lost.</summary>
@@ -160,9 +160,9 @@ internal sealed class LockRun(LockOptions options, Terminal terminal)
             await Task.WhenAny(job.Ended.IsCompleted ? Task.Delay(Glance) : job.Ended, Task.Delay(Glance)).ConfigureAwait(false);
         }
 
-        string except = isSent ? "" : ", except processes that this user may not end";
+        string except = isSent ? "" : ", except processes that this user may not kill";
         return terminal.Refuse(
-            ToolExitCode.LockLost, $"the lock '{options.Name}' is lost, so the command was ended{except}: {held.LostReason}");
+            ToolExitCode.LockLost, $"the lock '{options.Name}' is lost, so the command was killed{except}: {held.LostReason}");
     }
 
     private async Task ReleaseAsync(IGacheLock held)

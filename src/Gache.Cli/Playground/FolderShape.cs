@@ -25,6 +25,6 @@ internal static class FolderShape
         }
 
         string made = File.ReadAllText(file).Trim();
-        return made == asked ? null : $"{folder} was made with {made}: give the same options, or choose another folder for {asked}";
+        return made == asked ? null : $"{folder} was created with {made}: give the same options, or choose another directory for {asked}";
     }
 }

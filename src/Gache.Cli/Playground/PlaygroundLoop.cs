@@ -94,7 +94,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         await steps.Writer.WriteAsync(() =>
         {
             if (processes[node.Number] != process) return;
-            printer.Say(node, process.IsToldToEnd ? $"killed; to start it again, type {node.Number} and Enter" : $"ended by itself with exit code {code}; to start it again, type {node.Number} and Enter");
+            printer.Say(node, process.IsToldToEnd ? $"killed; to start it again, type {node.Number} and Enter" : $"exited with code {code}; to start it again, type {node.Number} and Enter");
             if (!process.IsToldToEnd && !isServed) exitCode = ToolExitCode.Failed; // the cluster was never complete; the node's log says why
         }).ConfigureAwait(false);
     }
@@ -148,7 +148,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         NodePlan[] candidates = [.. nodes.All.Where(node => !givenUp.Contains(node.Number))];
         NodePlan victim = Array.Find(candidates, node => processes[node.Number].Ended.IsCompleted) ?? candidates[0];
         if (PlanSpare(victim.Shard) is not { } spare) return;
-        printer.Say($"\n{victim.Name} is dead for good, and {spare.Name} joins as a spare. Watch it take the place in a few seconds\n");
+        printer.Say($"\n{victim.Name} is dead for good, and {spare.Name} joins as a spare. It becomes a voter in a few seconds\n");
         givenUp.Add(victim.Number);
         processes[victim.Number].Kill();
         Start(spare);
@@ -163,14 +163,14 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            printer.Say($"the folder cannot be used: {failure.Message}");
+            printer.Say($"the directory cannot be used: {failure.Message}");
         }
 
         return null;
     }
 
     private string Keys =>
-        (nodes.CanRepair ? "  r and Enter: see a repair. A node dies for good, and a new one takes its place\n" : "")
+        (nodes.CanRepair ? "  r and Enter: see a repair. A node dies for good, and a new one replaces it\n" : "")
         + $"  {(nodes.All.Count == 1 ? "1" : $"1 to {nodes.All[^1].Number}")} and Enter: kill that node (kill -9), or start it again."
         + "  q and Enter, or Ctrl-C: end everything";
 
@@ -206,7 +206,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
     /// <summary>Returns a line that says which nodes are not ready yet.</summary>
     internal static string Waiting(TimeSpan since, IReadOnlyList<(string Name, string Reason)> nodes) => string.Create(
         CultureInfo.InvariantCulture,
-        $"still starting after {since.TotalSeconds:0} s, which is normal on a busy machine: waits for {string.Join(", ", nodes.Take(MaxNamed).Select(node => $"{node.Name} ({node.Reason})"))}{(nodes.Count > MaxNamed ? $" and {nodes.Count - MaxNamed} more" : "")}");
+        $"still starting after {since.TotalSeconds:0} s, which is normal on a busy machine: waiting for {string.Join(", ", nodes.Take(MaxNamed).Select(node => $"{node.Name} ({node.Reason})"))}{(nodes.Count > MaxNamed ? $" and {nodes.Count - MaxNamed} more" : "")}");
 
     private void TellServed()
     {
@@ -230,7 +230,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
     {
         NodeProcess[] alive = [.. processes.Values.Where(process => !process.Ended.IsCompleted)];
         if (alive.Length == 0) return;
-        printer.Say(string.Create(CultureInfo.InvariantCulture, $"ending {alive.Length} nodes"));
+        printer.Say(string.Create(CultureInfo.InvariantCulture, $"stopping {alive.Length} nodes"));
         foreach (NodeProcess process in alive) process.AskToStop();
         Task all = Task.WhenAll(alive.Select(process => process.Ended));
         try
@@ -239,7 +239,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         }
         catch (Exception late) when (late is TimeoutException or OperationCanceledException)
         {
-            printer.Say("killing the nodes that have not ended; no acknowledged write is lost");
+            printer.Say("killing the nodes that have not exited; no acknowledged write is lost");
             foreach (NodeProcess process in alive) process.Kill();
             await all.ConfigureAwait(false);
         }

@@ -32,7 +32,7 @@ internal static class PlaygroundRun
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            return terminal.Refuse(ToolExitCode.Failed, $"the folder cannot be used: {failure.Message}");
+            return terminal.Refuse(ToolExitCode.Failed, $"the directory cannot be used: {failure.Message}");
         }
 
         try

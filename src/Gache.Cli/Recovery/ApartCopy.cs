@@ -20,8 +20,8 @@ internal sealed class ApartCopy(TextWriter output, Func<int, string, int> refuse
     {
         string path = Path.GetFullPath(dir);
         string made = Path.GetFullPath(target);
-        if (!Directory.Exists(path)) return refuse(ServerExitCode.FolderNotUsable, $"there is no folder {path}");
-        if (Directory.Exists(made) && Directory.EnumerateFileSystemEntries(made).Any()) return refuse(ServerExitCode.FolderNotUsable, $"{made} is not empty: choose a new folder");
+        if (!Directory.Exists(path)) return refuse(ServerExitCode.FolderNotUsable, $"there is no directory {path}");
+        if (Directory.Exists(made) && Directory.EnumerateFileSystemEntries(made).Any()) return refuse(ServerExitCode.FolderNotUsable, $"{made} is not empty: choose a new directory");
         string? inUse = FolderLock.Take(path, out FolderLock? taken);
         using (taken)
         {
@@ -37,9 +37,9 @@ internal sealed class ApartCopy(TextWriter output, Func<int, string, int> refuse
             FolderIdentity[] meant = [.. members.Where(member => wanted is null || member.Node.ToString().StartsWith(wanted, StringComparison.OrdinalIgnoreCase))];
             if (meant is [var one]) return Copy(files, folder, one, made);
 
-            foreach (FolderIdentity member in members) output.WriteLine($"{member.Node} of shard {member.Shard}, {(member.Node == present ? "the member that the folder belongs to" : "set aside")}");
+            foreach (FolderIdentity member in members) output.WriteLine($"{member.Node} of shard {member.Shard}, {(member.Node == present ? "the member that the directory belongs to" : "set aside")}");
             return members.Length == 0
-                ? refuse(ServerExitCode.FolderNotUsable, inUse is null ? $"{path} has no data of any member" : $"{path} has no data that was set aside, and a node is using the rest. To look at that, stop the node first")
+                ? refuse(ServerExitCode.FolderNotUsable, inUse is null ? $"{path} has no data of any member" : $"{path} has no data that was set aside, and a node is using the rest. To inspect that, stop the node first")
                 : refuse(ServerExitCode.Usage, "there is data of several nodes: choose one with --node and the beginning of its id");
         }
     }
@@ -50,8 +50,8 @@ internal sealed class ApartCopy(TextWriter output, Func<int, string, int> refuse
         data.CopyApart(RealFileSystem.Instance, new DataFolder(RealFileSystem.Instance, made));
         output.WriteLine(string.Create(
             CultureInfo.InvariantCulture,
-            $"done: {made} has the {data.View.KeyCount} keys of node {member.Node}. It is a separate database that no other node knows."));
-        output.WriteLine($"To look at it, start it on a free port: {OwnCommand.Typed} --raft-dir {made} -p PORT");
+            $"done: {made} has the {data.View.KeyCount} keys of node {member.Node}. It is a separate database, outside the cluster."));
+        output.WriteLine($"To inspect it, start it on a free port: {OwnCommand.Typed} --raft-dir {made} -p PORT");
         return ServerExitCode.Stopped;
     }
 }

@@ -31,18 +31,18 @@ internal sealed class RecoverSubcommand(Terminal terminal)
     {
         var dirs = new Option<string[]>("--raft-dir", "--data-dir")
         {
-            Description = "The data folder of the stopped member from which the shard continues. If you give several, they are compared, and nothing is done", HelpName = "DIR", Required = true,
+            Description = "The data directory of the stopped member from which the shard continues. If you give several, they are compared, and nothing is done", HelpName = "DIR", Required = true,
         };
-        var copy = new Option<bool>("--copy") { Description = "Says that the folder is a copy (a backup), not the member's own. Needed only if this member and the others that answer are a majority of the shard" };
-        var loses = new Option<string?>("--yes-lose") { Description = "Accepts the loss without a question. SHARD is the shard's id", HelpName = "SHARD" };
-        var apart = new Option<string?>("--apart") { Description = "Recovers nothing. Copies the data to this new folder as a separate database, so that you can look at it while the shard runs", HelpName = "NEW" };
-        var node = new Option<string?>("--node") { Description = "With --apart: the beginning of the id of the member whose data is copied, if the folder also has data that was set aside", HelpName = "ID" };
+        var copy = new Option<bool>("--copy") { Description = "Confirms that the directory is a copy (a backup), not the member's own. Needed only if this member and the reachable ones are a majority of the shard" };
+        var loses = new Option<string?>("--yes-lose") { Description = "Accepts the loss without asking. SHARD is the shard's id", HelpName = "SHARD" };
+        var apart = new Option<string?>("--apart") { Description = "Recovers nothing. Copies the data to this new directory as a separate database, so that you can inspect it while the shard runs", HelpName = "NEW" };
+        var node = new Option<string?>("--node") { Description = "With --apart: the beginning of the id of the member whose data is copied, if the directory also has data that was set aside", HelpName = "ID" };
         var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be done and lost, and does nothing" };
         Option<string?> loginFile = LoginOption.Create();
         var command = new Command(
             "recover",
-            "Recovers a shard that lost its majority for good, or a backup.\n"
-            + "The next start of this node makes a new shard from its data.\n"
+            "Recovers a shard that has lost its quorum for good.\nThe"
+            + " next start of this node makes a new shard from its data.\n"
             + "The command shows what is lost and asks for the old shard's id. If other members are only down, start them instead.")
         {
             dirs, copy, loses, dryRun, apart, node, loginFile,
@@ -101,7 +101,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
             return Try(() =>
             {
                 new RecoveryFiles(new DataFolder(new RealFileSystem(), location)).WriteWish(picture.Who);
-                output.WriteLine("done: the next start with this folder makes a new shard from its data, unless the old shard is alive then. Start the node as before. Then let other nodes join it, with empty folders.");
+                output.WriteLine("done: the next start with this directory makes a new shard from its data, unless the old shard is alive then. Start the node as before. Then let other nodes join it, with empty directories.");
                 return ServerExitCode.Stopped;
             });
         }
@@ -121,7 +121,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
 
         foreach (IGrouping<ShardId, (string Dir, RecoveryView Picture)> shard in read.GroupBy(one => one.Picture.Who.Shard))
             output.WriteLine($"The longest log of shard {shard.Key} is in {shard.MaxBy(one => (one.Picture.LastTerm, one.Picture.LastIndex)).Dir}.");
-        output.WriteLine("Nothing was done. To recover a shard, name one folder.");
+        output.WriteLine("Nothing was done. To recover a shard, name one directory.");
         return ServerExitCode.Stopped;
     }
 
@@ -131,7 +131,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
     {
         string path = Path.GetFullPath(dir);
         (picture, taken) = (null, null);
-        if (!Directory.Exists(path)) return Refuse(ServerExitCode.FolderNotUsable, $"there is no folder {path}");
+        if (!Directory.Exists(path)) return Refuse(ServerExitCode.FolderNotUsable, $"there is no directory {path}");
         if (FolderLock.Take(path, out taken) is { } words) return Refuse(ServerExitCode.FolderNotUsable, words);
         RecoveryView? read = null;
         int code = Try(() =>
@@ -172,7 +172,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
     private bool IsSaidToBeCopy()
     {
         if (!terminal.CanAsk) return false;
-        output.Write("This member and the others that answer are a majority of the shard. Is the folder a copy (a backup), not the member's own? Type yes, or press Enter for no: ");
+        output.Write("This member and the others that answer are a majority of the shard. Is the directory a copy (a backup), not the member's own? Type yes, or press Enter for no: ");
         output.Flush();
         return terminal.Input.ReadLine()?.Trim() is "yes" or "y";
     }
@@ -182,7 +182,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
     {
         if (agreed is null)
         {
-            if (!terminal.CanAsk) return $"recover needs --yes-lose {shard}, because there is no terminal to ask on";
+            if (!terminal.CanAsk) return $"recover needs --yes-lose {shard}, because there is no terminal for the confirmation";
             output.Write("To accept this loss and continue, type the shard's id: ");
             output.Flush();
             agreed = terminal.Input.ReadLine()?.Trim() ?? "";
@@ -200,7 +200,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
         foreach (Member other in picture.Configuration.Members.Where(member => member.Id != picture.Who.Node))
         {
             FolderReport? report = answers.FirstOrDefault(one => one.Address == other.ApiAddress).Report;
-            string state = report is null ? "nobody answers there" : report.Shard == picture.Who.Shard ? Text($"it answers; log up to entry {report.LastIndex} of term {report.LastTerm}") : "another node answers at this address";
+            string state = report is null ? "it does not answer" : report.Shard == picture.Who.Shard ? Text($"it answers; log up to entry {report.LastIndex} of term {report.LastTerm}") : "another node answers at this address";
             yield return $"  other member: {other.Id} at {other.ApiAddress}, {(picture.Configuration.IsVoter(other.Id) ? "voter" : "learner")}: {state}";
         }
     }
@@ -211,24 +211,24 @@ internal sealed class RecoverSubcommand(Terminal terminal)
     {
         (string Address, FolderReport Report) longest = answers.Where(one => one.Report.Shard == picture.Who.Shard).OrderByDescending(one => (one.Report.LastTerm, one.Report.LastIndex)).FirstOrDefault();
         return longest.Report is { } best && (best.LastTerm, best.LastIndex).CompareTo((picture.LastTerm, picture.LastIndex)) > 0
-            ? $"The node at {longest.Address} has a longer log. To lose less, stop it and recover from its folder instead." : null;
+            ? $"The node at {longest.Address} has a longer log. To lose less, stop it and recover from its directory instead." : null;
     }
 
     private static IEnumerable<string> Losses(string location, RecoveryView picture)
     {
-        yield return "The next start makes a new shard from this folder alone:";
+        yield return "The next start makes a new shard from this directory alone:";
         yield return $"- Writes that only the other members have are lost for good, even if they were acknowledged. Nothing can list them{(picture.HasLostData ? "; this member also lost data itself" : "")}.";
-        yield return "- Writes in this folder that were never acknowledged may become part of the data.";
+        yield return "- Writes in this directory that were never acknowledged may become part of the data.";
         if (File.Exists(Path.Combine(location, SavedAccess.Name)))
-            yield return "- Tokens that were revoked recently may be valid again: look through gache access list afterwards.";
+            yield return "- Tokens that were revoked recently may be valid again: check gache access list afterwards.";
         yield return "- Revisions and the epochs of slots jump far above those of the old shard, so that no number is used twice.";
         yield return "- If the cluster has other shards, start them first. Only they know which slots have left this shard since; without them such slots get two owners.";
         foreach (IGrouping<ShardId, int> peer in picture.Moving.GroupBy(move => move.State.Transfer.Peer, move => move.Slot).OrderBy(group => group.Key))
             yield return Text($"- {peer.Count()} slots were moving between this shard and shard {peer.Key} ({string.Join(", ", peer.Take(MaxShown))}{(peer.Count() > MaxShown ? ", …" : "")}). Start a node of that shard first. Otherwise some of these slots may get two owners, or none; /readyz of the nodes then names them.");
         if (picture.GrantsSlots)
-            yield return "- The lost writes may include a grant of slots to another shard. So the recovered shard grants no slots to new shards: start those with --cluster-slot none, and move slots to them.";
+            yield return "- The lost writes may include an assignment of slots to another shard. So the recovered shard assigns no slots to new shards: start those with --cluster-slot none, and move slots to them.";
         if (picture.Configuration.Members.Length > 1)
-            yield return "- The other members still belong to the old shard. Delete their folders; then they can join the new one.";
+            yield return "- The other members still belong to the old shard. Delete their directories; then they can join the new one.";
         yield return $"- The present data stays in {Path.Combine(location, picture.Who.Node.ToString())} until you delete it, so the disk needs space for a copy.";
     }
 

@@ -23,9 +23,11 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
     public static Command Create(Terminal terminal, TimeProvider clock)
     {
         var cluster = new ClusterOptions();
-        Option<int?> limit = NumberOption.Create("--limit", "N", $"The most rows of a table [{DefaultRows}]", 1, TopRow.MaxRows);
+        Option<int?> limit = NumberOption.Create("--limit", "N", "The maximum number of rows in each "
+            + $"table [{DefaultRows}]", 1, TopRow.MaxRows);
         Option<TimeSpan?> wait =
-            TimeOption.Create("--wait", "How long a single report waits for the sizes of all keys [10s]", Interval, TimeSpan.FromHours(1));
+            TimeOption.Create("--wait", "How long a one-off report waits until all key "
+                + "sizes are measured [10s]", Interval, TimeSpan.FromHours(1));
         var command = new Command(
             "top",
             "Shows hot and large keys, slow commands and clients.\n"

@@ -87,7 +87,7 @@ internal sealed class TopText
     {
         int most = Math.Max(1, height / 5); // the tables must stay in sight
         string[] shown = alarms.Length <= most + 1 ? alarms
-            : [.. alarms.Take(most), $"and {Number(alarms.Length - most)} more alarms: type gache cluster show"];
+            : [.. alarms.Take(most), $"and {Number(alarms.Length - most)} more alarms: run gache cluster show"];
         List<string> lines = [.. summary.Concat(shown).Prepend(warning).OfType<string>().Select(line => Cut(line, width - 1))];
         int across = width >= 2 * LeastColumnWidth ? 2 : 1;
         string[][][] bands = [.. tables.Chunk(across)];

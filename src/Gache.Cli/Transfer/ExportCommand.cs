@@ -15,7 +15,7 @@ internal static class ExportCommand
     {
         var file = new Argument<string?>("FILE")
         {
-            Description = "the file to write; it gets its name when it is complete [stdout]", Arity = ArgumentArity.ZeroOrOne,
+            Description = "the file to write; it appears only when it is complete [stdout]", Arity = ArgumentArity.ZeroOrOne,
         };
         var to = new Option<string?>("--to")
         {
@@ -29,7 +29,7 @@ internal static class ExportCommand
         var command = new Command(
             "export",
             "Writes keys as JSON lines or RDB, or copies them to Redis.\n"
-            + "It reads one key after the other. For a copy of one moment, use gache backup.")
+            + "It reads one key after the other. For a consistent snapshot, use gache backup.")
         {
             file, format, to,
         };
@@ -49,7 +49,7 @@ internal static class ExportCommand
             bool usesStdout = url is null && (path is null or "-" || UserFile.IsStdout(path));
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
                 : path is not null && url is not null ? "give one target: a FILE, or --to redis://HOST:PORT"
-                : path is [.., '/'] ? "FILE names a folder: to choose keys, use --prefix"
+                : path is [.., '/'] ? "FILE names a directory: to choose keys, use --prefix"
                 : path is [.., '.', 'g', 'z'] ? "gache export does not compress: use gache export | gzip > FILE"
                 : chosen is not (null or "jsonl" or "rdb") ? $"--format {chosen} is not known: give jsonl or rdb"
                 : chosen is not null && url is not null ? "--format is for a file, and --to writes none: give one of them"

@@ -19,8 +19,8 @@ namespace Gache.Cli.Transfer;
 internal static class ImportCommand
 {
     private const string OneSource =
-        "--as-of reads the cluster's own past or an archive, and no other source. "
-        + "Put a time with spaces in quotes, and commas between places";
+        "--as-of reads the cluster's own history or an archive, and no other source. "
+        + "Put a time with spaces in quotes, and commas between log positions";
 
     private static readonly string[] OfKeys =
         ["--prefix", "--db", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl", "--count-downtime", "--conflict-prefix"];
@@ -39,19 +39,19 @@ internal static class ImportCommand
             Description = $"read Redis or Valkey: redis[s]://[USER@]HOST[:PORT]; the password is in {RedisUrl.PasswordVariable}",
         };
         Option<TimeSpan?> leaseTtl = TimeOption.Create(
-            "--lease-ttl", "the time to live for keys with a lease of etcd; without it they are left out",
+            "--lease-ttl", "the TTL for etcd keys that have a lease; without it they are skipped",
             TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
-        var downtime = new Option<bool>("--count-downtime") { Description = "leave out the keys of a backup that have expired since" };
+        var downtime = new Option<bool>("--count-downtime") { Description = "skip keys that have expired since the backup was taken" };
         var conflictPrefix = new Option<string?>("--conflict-prefix")
         {
             HelpName = "TEXT",
-            Description = "copy keys that exist with other content under this prefix",
+            Description = "if a key already exists with other content, import it under this prefix",
         };
-        var users = new Option<bool>("--users") { Description = "copy the users of --from or of an ACL FILE, and no keys" };
+        var users = new Option<bool>("--users") { Description = "copy only the users, from --from or from an ACL FILE" };
         var command = new Command(
             "import",
             "Copies keys from a file, Redis, etcd or Consul into the cluster.\n"
-            + "Keys that exist are skipped and counted. After a break, run the same command again.")
+            + "Keys that exist are skipped and counted. After an interruption, run the same command again.")
         {
             file, from, leaseTtl, downtime, conflictPrefix, users,
         };
@@ -80,7 +80,7 @@ internal static class ImportCommand
             bool choosesKeys = OfKeys.Any(name => parse.GetResult(name) is OptionResult { Implicit: false });
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
                 : parse.GetValue(users) && (past.AreGiven(parse) || choosesKeys)
-                    ? $"--users copies no keys, so it does not go with --as-of, {string.Join(", ", OfKeys)}"
+                    ? $"--users copies no keys, so it cannot be combined with --as-of, {string.Join(", ", OfKeys)}"
                 : live.FindConflict(parse, hasFile: path is not null, hasServer: url is not null) is { } conflict ? conflict
                 : finishes || aborts ? null
                 : FaultOfConflictPrefix(parse, parse.GetValue(conflictPrefix)) is { } fault ? fault
@@ -111,7 +111,7 @@ internal static class ImportCommand
         null => null,
         "" or ['-', '-', ..] => "--conflict-prefix needs a text, such as old:",
         _ when Array.Find(["--overwrite", "--dry-run", "--verify", "--follow", "--mirror"], name => parse.GetValue<bool>(name)) is { } other
-            => $"--conflict-prefix and {other} do not go together",
+            => $"--conflict-prefix and {other} cannot be combined",
         _ => null,
     };
 
@@ -141,7 +141,7 @@ internal static class ImportCommand
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new TransferException($"{failure.Message}. The folder that TMPDIR names needs space for a backup");
+            throw new TransferException($"{failure.Message}. The directory that TMPDIR names needs space for a backup");
         }
 
         void Show(string text) => report.Progress = text;

@@ -11,13 +11,13 @@ internal sealed class LiveOptions
     private readonly Option<bool> yes = new("--yes") { Description = "do not ask before --mirror removes keys" };
 
     /// <summary>The option <c>--follow</c>.</summary>
-    public Option<bool> Follow { get; } = new("--follow") { Description = "copy as a replica does, and keep up until --finish" };
+    public Option<bool> Follow { get; } = new("--follow") { Description = "replicate the source continuously, until --finish" };
 
     /// <summary>The option <c>--finish</c>.</summary>
     public Option<bool> Finish { get; } = new("--finish") { Description = "wait for the last changes, and end --follow" };
 
     /// <summary>The option <c>--abort</c>.</summary>
-    public Option<bool> Abort { get; } = new("--abort") { Description = "give an unfinished --follow up; its keys stay" };
+    public Option<bool> Abort { get; } = new("--abort") { Description = "abort an unfinished --follow; its keys stay" };
 
     /// <summary>The option <c>--mirror</c>.</summary>
     public Option<bool> Mirror { get; } = new("--mirror") { Description = "write what differs, and remove what the source does not have" };
@@ -42,7 +42,7 @@ internal sealed class LiveOptions
         if (Array.Find([Follow, Mirror], parse.GetValue) is not { } chosen) return null;
         if (!hasServer) return $"{chosen.Name} needs a server: give --from redis://HOST:PORT";
         string[] excluded = chosen == Follow ? ["--allow-incomplete", "--overwrite", "--dry-run", "--verify"] : ["--allow-incomplete"];
-        return given.Intersect(excluded).FirstOrDefault() is { } other ? $"{chosen.Name} and {other} do not go together" : null;
+        return given.Intersect(excluded).FirstOrDefault() is { } other ? $"{chosen.Name} and {other} cannot be combined" : null;
     }
 
     /// <summary>Asks a person at a terminal before keys are removed.</summary>

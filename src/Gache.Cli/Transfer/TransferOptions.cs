@@ -19,10 +19,10 @@ internal sealed class TransferOptions
     private readonly Option<bool> verify = new("--verify") { Description = "write nothing; compare the keys of both sides" };
     private readonly Option<bool> allowIncomplete = new("--allow-incomplete")
     {
-        Description = "only warn if the source may not have shown all its keys",
+        Description = "only warn if the source may have hidden some keys",
     };
 
-    private readonly Option<string?> authority = FileOption("--redis-cacert", "the authority that has signed the certificate of Redis");
+    private readonly Option<string?> authority = FileOption("--redis-cacert", "the CA certificate that verifies the Redis server");
     private readonly Option<string?> certificate = FileOption("--redis-cert", "your certificate and its chain, if Redis asks for one");
     private readonly Option<string?> privateKey = FileOption("--redis-key", "the private key of that certificate");
 

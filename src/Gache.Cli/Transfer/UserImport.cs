@@ -15,7 +15,7 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
     private const string Withheld = "not copied, because the import takes all users or none";
 
     private const string DefaultHasMore = "gache's user 'default' has more permissions than the source gives it. "
-        + "The password of --requirepass always has all: to restrict 'default', give the nodes a cluster key (--cluster-key) in its place. "
+        + "The password of --requirepass always has all permissions. To restrict 'default', use --cluster-key instead. "
         + "If only administrators know that password, import a file without this line";
 
     private const string NeedsFile = "refused: the next start takes 'default' from the server's settings again. "
@@ -103,8 +103,8 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
         if (step.HasMore && isDefault) return step.Fail($"refused: {DefaultHasMore}. Without --requirepass, --overwrite replaces the user");
         if (step.HasMore) return step.Fail("refused: gache has a user of this name with more permissions: see --overwrite");
         return step.End(
-            admitsStrangers ? "left out, because an import gives no rights to clients without a login"
-            : isDefault ? "left out, because gache has its own, such as that of --requirepass"
+            admitsStrangers ? "skipped, because an import grants no permissions to clients without a login"
+            : isDefault ? "skipped, because gache defines this user itself, for example by --requirepass"
             : "skipped, because gache has another user of this name: see --overwrite");
     }
 

@@ -14,7 +14,7 @@ internal static class ListingCommands
     {
         Argument<string> prefix = ValueCommand.PrefixArgument();
         Option<bool> values = Switch("--values", "Also prints the values");
-        Option<bool> details = Switch("--long", "Also prints the revision, and the seconds that are left", "-l");
+        Option<bool> details = Switch("--long", "Also prints the revision, and the remaining TTL in seconds", "-l");
         Option<bool> unsorted = Switch("--unsorted", "Lists slot by slot, which is faster for many keys and works with earlier versions");
         return new Command("ls", "Lists the keys that have a prefix, in byte order.") { prefix, values, details, unsorted }
             .WithExamples("gache ls app/ --values", "gache ls session: --long")
@@ -44,7 +44,7 @@ internal static class ListingCommands
     {
         Argument<string> prefix = ValueCommand.PrefixArgument();
         var from = new Option<string?>("--from") { HelpName = "ID", Description = "Continues after an event whose id --json printed" };
-        Option<int?> count = NumberOption.Create("--count", "N", "Ends after N changes [never]", 1, int.MaxValue);
+        Option<int?> count = NumberOption.Create("--count", "N", "Exits after N changes [never]", 1, int.MaxValue);
         string description = "Prints each change of the keys that have a prefix.\nIt continues through a failover, and misses no change.";
         return new Command("watch", description) { prefix, from, count }
             .WithExamples("gache watch app/", "gache watch app/ --count 1 --json")
@@ -82,7 +82,7 @@ internal static class ListingCommands
         }
         else if (terminal.IsScreen)
         {
-            terminal.Errors.WriteLine("watching; Ctrl-C ends it");
+            terminal.Errors.WriteLine("watching; Ctrl-C stops it");
         }
     }
 

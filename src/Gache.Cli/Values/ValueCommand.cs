@@ -42,13 +42,13 @@ internal static class ValueCommand
 
     /// <summary>Creates the argument for a prefix, which is empty if it is left out.</summary>
     public static Argument<string> PrefixArgument() =>
-        new("PREFIX") { Description = "The beginning of the keys [all keys]", DefaultValueFactory = _ => "" };
+        new("PREFIX") { Description = "The key prefix [all keys]", DefaultValueFactory = _ => "" };
 
     /// <summary>Returns the hint for a prefix that was typed as a pattern, such as <c>app/*</c>; null for any other.</summary>
     /// <param name="typed">The prefix.</param>
     /// <param name="option">The option that takes the prefix, with a blank after it; empty if it stands where it was typed.</param>
     public static string? HintAtStar(string typed, string option = "") => typed.Contains('*', StringComparison.Ordinal)
-        ? $"a prefix is plain text, in which * is no wildcard: write {option}'{Printable.Line(typed.TrimStart('~').Split('*')[0])}'"
+        ? $"a prefix is plain text, and * is not a wildcard: write {option}'{Printable.Line(typed.TrimStart('~').Split('*')[0])}'"
         : null;
 
     /// <summary>Gives <see cref="HintAtStar"/> on stderr. It is no error, because a key may have a star.</summary>

@@ -12,7 +12,7 @@ namespace Gache.Cli.Values;
 internal static class WriteCommands
 {
     private const string ExitCodes =
-        "Exit codes: 0 done; 2 the condition does not hold; 1 refused; 64 the command line is not valid; 69 no node answers.";
+        "Exit codes: 0 done; 2 the condition failed; 1 refused; 64 the command line is not valid; 69 no node answers.";
 
     private static readonly TimeSpan LongestTtl = TimeSpan.FromDays(3650);
 
@@ -42,7 +42,7 @@ internal static class WriteCommands
                 if (bytes.Length > StoreLimits.MaxValueBytes)
                 {
                     string most = ByteSize.Format(StoreLimits.MaxValueBytes);
-                    return terminal.Refuse(ToolExitCode.Failed, $"the input has more than {most}, and no node takes a larger value");
+                    return terminal.Refuse(ToolExitCode.Failed, $"the input has more than {most}, which is the limit for a value");
                 }
 
                 GacheCondition condition = parse.GetValue(ifMissing) ? GacheCondition.IfMissing : ConditionOf(parse, ifRevision);
@@ -54,7 +54,8 @@ internal static class WriteCommands
     /// <summary>Creates <c>gache del</c>.</summary>
     public static Command CreateDelete(Terminal terminal)
     {
-        var keys = new Argument<string[]>("KEY") { Description = "The keys. A missing one is no error", Arity = ArgumentArity.ZeroOrMore };
+        var keys = new Argument<string[]>("KEY") { Description = "The keys. A "
+            + "missing key is not an error", Arity = ArgumentArity.ZeroOrMore };
         var prefix = new Option<string?>("--prefix") { HelpName = "PREFIX", Description = "Deletes all keys that begin with PREFIX" };
         var dryRun = new Option<bool>("--dry-run") { Description = "With --prefix: only counts the keys", Arity = ArgumentArity.Zero };
         Option<ulong?> ifRevision = RevisionOption();

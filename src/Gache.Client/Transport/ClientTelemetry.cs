@@ -11,10 +11,10 @@ internal static class ClientTelemetry
     private static readonly Meter Meter = new(GacheClient.TelemetryName);
 
     private static readonly Histogram<double> Duration = Meter.CreateHistogram(
-        "db.client.operation.duration", "s", "The time of a request, with all its tries.", tags: null,
+        "db.client.operation.duration", "s", "The duration of a request, including its retries.", tags: null,
         new InstrumentAdvice<double> { HistogramBucketBoundaries = [0.001, 0.005, 0.01, 0.05, 0.1, 0.5, 1, 5, 10] });
 
-    public static Counter<long> Retries { get; } = Meter.CreateCounter<long>("gache.client.retries", "{try}", "Tries that were repeated.");
+    public static Counter<long> Retries { get; } = Meter.CreateCounter<long>("gache.client.retries", "{try}", "Retried attempts.");
 
     public static Counter<long> LostLocks { get; } =
         Meter.CreateCounter<long>("gache.client.locks.lost", "{lock}", "Locks that were lost before their release.");

@@ -19,7 +19,8 @@ internal static partial class CallsLog
     public static partial void HandlerFailed(this ILogger log, Exception failure, CallKind kind, string peer);
 
     [LoggerMessage(EventId = 330,
-        Message = "cannot connect to the cluster port at {Address}: {Reason}. If that node is not gone for good, check it and the network")]
+        Message = "cannot connect to the cluster port at {Address}: {Reason}. Check that node and the network, unless the node "
+            + "was shut down for good")]
     public static partial void DialFailed(this ILogger log, LogLevel level, string address, string reason);
 
     [LoggerMessage(EventId = 331, Level = LogLevel.Information, Message = "lost the connection to node {Peer} at {Address} while {Calls} calls were pending: {Reason}")]

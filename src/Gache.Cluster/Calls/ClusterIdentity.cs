@@ -22,7 +22,7 @@ public readonly record struct ClusterIdentity(NodeId Node, ClusterId Cluster, ul
     {
         if (!expected.IsNone && expected != Node) return $"this address belongs to node {Node}, not to node {expected}";
         if (dialler.Cluster.IsNone || Cluster == dialler.Cluster) return null;
-        if (SeeksCluster) return $"node {Node} has not found its cluster yet, so it refuses cluster {dialler.Cluster}: it joins only the cluster of its own --cluster-members";
+        if (SeeksCluster) return $"node {Node} has not joined its cluster yet, so it refuses cluster {dialler.Cluster}: it joins only the cluster of its own --cluster-members";
         return Cluster.IsNone ? null : $"node {Node} belongs to cluster {Cluster}, but node {dialler.Node} belongs to cluster {dialler.Cluster}: two clusters never merge";
     }
 
@@ -35,6 +35,6 @@ public readonly record struct ClusterIdentity(NodeId Node, ClusterId Cluster, ul
     {
         if (met.MismatchWith(this, expected) is { } mismatch) return mismatch;
         return SeeksCluster && !met.Cluster.IsNone && !Members!.Contains(address)
-            ? $"node {met.Node} belongs to cluster {met.Cluster}, but this node has not found its own cluster yet" : null;
+            ? $"node {met.Node} belongs to cluster {met.Cluster}, but this node has not joined its own cluster yet" : null;
     }
 }

@@ -54,7 +54,7 @@ public sealed class ClusterFounding(
     {
         string[] others = [.. members.Where(address => address != ownAddress)];
         bool mayFound = members.Count == 0 || members[0] == ownAddress;
-        if (mayFound) Tell("waiting for calls from an existing cluster before founding a new one");
+        if (mayFound) Tell("waiting for calls from an existing cluster before creating a new one");
         if (mayFound) await AwakeDelay.WaitAsync(ClusterTimes.ListenBeforeFounding, time, cancel).ConfigureAwait(false);
         var learnt = new List<string>();
         while (true)
@@ -88,7 +88,7 @@ public sealed class ClusterFounding(
         bool areEmpty = node()?.Stranger is null && await AllAreEmptyAsync(others).ConfigureAwait(false);
         if (node()?.Stranger is { } met)
         {
-            Tell($"this address ({ownAddress}) belongs to cluster {met.Cluster}, because node {met.Node} of that cluster calls it. To rejoin that cluster, start this node with --cluster-members and the address of one of its nodes. To found another cluster, choose another --cluster-port");
+            Tell($"this address ({ownAddress}) belongs to cluster {met.Cluster}, because node {met.Node} of that cluster calls it. To rejoin that cluster, start this node with --cluster-members and the address of one of its nodes. To create another cluster, choose another --cluster-port");
             return false;
         }
 
@@ -109,7 +109,7 @@ public sealed class ClusterFounding(
     private async Task<FoundingPermit?> AskAsync(ShardId shard, string[] others, List<string> learnt)
     {
         bool isAdmitted = node()?.IsAdmitted is true;
-        string words = isAdmitted ? "" : $"nobody at {string.Join(", ", others)} has told of a shard yet; ";
+        string words = isAdmitted ? "" : $"no node at {string.Join(", ", others)} has reported a shard yet; ";
         foreach (string address in isAdmitted ? others.Concat(learnt).Distinct().ToArray() : [])
         {
             CallResult result = await calls.CallAsync(address, default, CallKind.Grant, new GrantRequest(shard, slots).Encode(), ClusterTimes.Ask).ConfigureAwait(false);
@@ -134,14 +134,14 @@ public sealed class ClusterFounding(
 
         Tell(others.Length > 0
             ? $"waiting for the cluster to grant slots {slots}: {words}this node keeps asking"
-            : $"the data folder belongs to cluster {Found}: start this node with --cluster-members and the address of one of that cluster's nodes");
+            : $"the data directory belongs to cluster {Found}: start this node with --cluster-members and the address of one of that cluster's nodes");
         return null;
     }
 
     private string Refusal(string why) =>
         !IsPlanned ? $"--cluster-slot {slots}: {why}"
         : slots.Count == 0 ? $"--add-to: {why}"
-        : $"--shards: {why}. At all nodes of this shard, put --add-to in the place of --shards, and list only them in --raft-join";
+        : $"--shards: {why}. On all nodes of this shard, replace --shards with --add-to, and list only them in --raft-join";
 
     private async Task<bool> AllAreEmptyAsync(string[] others)
     {
@@ -150,10 +150,10 @@ public sealed class ClusterFounding(
         {
             CallResult result = await calls.CallAsync(address, default, CallKind.FolderState, default, ClusterTimes.Ask).ConfigureAwait(false);
             if (result.Outcome != CallOutcome.Answered || !FolderAnswer.TryParse(result.Body.Span, out FolderAnswer answer)) words += $"{address}: nobody answers; ";
-            else if (!answer.IsEmpty) words += $"{address}: its folder is not empty, or it founds a cluster itself; ";
+            else if (!answer.IsEmpty) words += $"{address}: its directory is not empty, or it is creating a cluster itself; ";
         }
 
-        if (words.Length > 0) Tell($"waiting to found a cluster until all --cluster-members say that their folders are empty: {words}this node keeps asking");
+        if (words.Length > 0) Tell($"waiting to create a cluster until all --cluster-members report empty data directories: {words}this node keeps asking");
         return words.Length == 0;
     }
 

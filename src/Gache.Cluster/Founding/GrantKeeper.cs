@@ -25,7 +25,7 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
         }
         catch (OperationCanceledException)
         {
-            said = new GrantAnswer(GrantVerdict.Later, default, "", "the founding shard's leader is stopping or loading a snapshot");
+            said = new GrantAnswer(GrantVerdict.Later, default, "", "the first shard's leader is stopping or loading a snapshot");
         }
 
         answer(said.Encode());
@@ -54,7 +54,7 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
         }).ConfigureAwait(false);
         if (!isFounding) return Elsewhere(known); // at the first look it had not applied its log yet
         if (holder.IsNone && isClosed)
-            return new GrantAnswer(GrantVerdict.Taken, cluster, "", "the founding shard was recovered from one member's folder and may have forgotten grants, so it grants no slots to new shards. Start this node with --add-to or --cluster-slot none, then move slots to it");
+            return new GrantAnswer(GrantVerdict.Taken, cluster, "", "the cluster's first shard was recovered and may have lost slot assignments, so it grants no slots to new shards. Start this node with --add-to or --cluster-slot none, then move slots to it");
         if (holder.IsNone) return new GrantAnswer(GrantVerdict.Taken, cluster, "", $"shard {request.Shard} was already granted other slots, or the cluster cannot have more shards");
         return new GrantAnswer(GrantVerdict.Taken, cluster, "", Words(request, holder, slots, known));
     }
@@ -64,17 +64,17 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
         string where = string.Join(", ", known.Nodes.Where(n => n.Record.Shard == holder).Select(n => n.Record.ApiAddress));
         return $"this node asked for slots {request.Slots}, but shard {holder} "
             + $"({(where.Length > 0 ? where : "none of its nodes is known")}) was granted {slots?.ToString() ?? "some of them"} "
-            + "when it was founded. That holds even if it has lost its folders, or its nodes have other options now. "
+            + "when it was created. It keeps them even if it has lost its directories, or its nodes have other options now. "
             + "To add a shard, start its nodes with --add-to or --cluster-slot none, "
             + "then give it slots with gache cluster rebalance or move. "
-            + $"If shard {holder} is lost for good, first type gache cluster adopt {holder} --to and the shard that takes its slots";
+            + $"If shard {holder} is lost for good, first run gache cluster adopt {holder} --to and the shard that takes its slots";
     }
 
     private static GrantAnswer Elsewhere(GossipView known)
     {
         NodeView? leader = known.Nodes.FirstOrDefault(n => n is { IsAlive: true, Record: { IsFoundingShard: true, Role: NodeRole.Leader } });
         return leader is not null
-            ? new GrantAnswer(GrantVerdict.Later, known.Cluster, leader.Record.ClusterAddress, "it named the founding shard's leader, which is asked next")
-            : new GrantAnswer(GrantVerdict.Later, known.Cluster, "", "it does not know the founding shard's leader yet");
+            ? new GrantAnswer(GrantVerdict.Later, known.Cluster, leader.Record.ClusterAddress, "it named the first shard's leader, which is asked next")
+            : new GrantAnswer(GrantVerdict.Later, known.Cluster, "", "it does not know the first shard's leader yet");
     }
 }

@@ -65,7 +65,7 @@ internal sealed class SlotSender(
         bool isChecked = !isHanded || shards.LeaderOf(target) is null;
         uint level = await own.InspectAsync(static store => store.FeatureLevel).ConfigureAwait(false);
         if (isChecked && !FeatureLevels.AllowsMove(level, peer.FeatureLevel))
-            return $"this shard has feature level {level}, but that shard does not: upgrade its nodes, then type gache cluster upgrade";
+            return $"this shard has feature level {level}, but that shard does not: upgrade its nodes, then run gache cluster upgrade";
 
         var begin = new SlotCommand(CommandKind.BeginImport, slot, epoch, own.Status.Shard, stream, Checksum: isHanded ? SlotCommand.Handed : 0);
         MoveAnswer answer = await AskAsync(convoy, peer, CallKind.ImportBegin, target, begin.Encode(), options.LongCall).ConfigureAwait(false);
@@ -134,7 +134,7 @@ internal sealed class SlotSender(
     private string? WhyHeld() => IsHeld ? "a backup is being taken; the move continues after it" : null;
 
     private static string CopyWords(Replica own) =>
-        $"another shard owns the slot, but may lack its last writes, because the shard that got them was lost. This shard keeps its copy and does not serve it, until you type gache cluster move 0-16383 --drop-copy {own.Status.Shard}";
+        $"another shard owns the slot, but may lack its last writes, because the shard that got them was lost. This shard keeps its copy, but does not serve it. To delete the copy, run gache cluster move 0-16383 --drop-copy {own.Status.Shard}";
 
     /// <summary>
     /// Serves a slot here again that was handed over, after this shard was recovered. The target never owned the slot, and dropped the import of the lost
@@ -146,7 +146,7 @@ internal sealed class SlotSender(
 
         // This command would raise the level by itself, and nobody has given up the way back to the earlier version.
         if (await own.InspectAsync(static store => store.FeatureLevel).ConfigureAwait(false) < FeatureLevels.Of(adopt))
-            return "this shard can serve the slot again as soon as you type gache cluster upgrade";
+            return "this shard can serve the slot again as soon as you run gache cluster upgrade";
         return (await own.WriteAsync(adopt).ConfigureAwait(false)).Refusal?.Detail;
     }
 
@@ -244,7 +244,7 @@ internal sealed class SlotSender(
     private static string Words(MoveAnswer answer) => answer switch
     {
         MoveAnswer.Later => "that shard cannot accept the slot now: its leader is changing, its memory or disk is nearly full, or it still has the slot from older data. See its /readyz",
-        MoveAnswer.BeginAnew => "that shard asks to begin the slot again",
+        MoveAnswer.BeginAnew => "that shard asks to restart the slot's transfer",
         MoveAnswer.None => "the leader of that shard does not answer",
         MoveAnswer.HasCopy => "that shard still has an earlier copy of the slot. If that lasts, its /readyz says what to do",
         _ => $"that shard answered {answer}",

@@ -77,8 +77,8 @@ internal sealed class ContestedSlots
             .. handed.Select(pair => Of(
                 pair.Key,
                 $"this shard was started from old data: it handed slots {pair.Value} over to shard {pair.Key} later, "
-                + "so clients are sent there. What it acknowledged for these slots meanwhile is only here. "
-                + "To end this state, recover the shard from its newest folder (gache cluster recover --help)")),
+                + "so clients are sent there. Only this shard has the writes that it acknowledged for these slots since. "
+                + "To fix this, recover the shard from its newest directory (gache cluster recover --help)")),
             .. others.Select(pair => Of(
                 pair.Key,
                 $"this shard serves slots {pair.Value}, but shard {pair.Key} owns them too, at a later epoch. "

@@ -213,7 +213,7 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMark? whole = nu
             (place, offset) = (log.Unused[0], SegmentHead.Size);
         return new LogDamagedException(
             place.File.Path, offset,
-            $"there is no complete record here, but a later write says that the log was synced up to segment {proven.Segment}, offset {proven.Offset}");
+            $"there is no complete record here, but a later write says that the log was fsynced up to segment {proven.Segment}, offset {proven.Offset}");
     }
 
     private static bool BeginsWhole(Segment segment)

@@ -63,7 +63,7 @@ internal sealed class RecordReplay(RecoveredLog log, SnapshotMark? whole, LogOpt
                 break;
 
             case RecordType.BatchHead or RecordType.ClosingMark when RecordBody.TryReadBatchHead(record, out LogPosition claimed, out ulong lastWrite):
-                if (claimed > new LogPosition(segment.Number, offset)) throw Misplaced(segment, offset, "a batch head says that bytes after it were already synced");
+                if (claimed > new LogPosition(segment.Number, offset)) throw Misplaced(segment, offset, "a batch header says that bytes after it were already synced");
                 if (claimed > log.SyncedUpTo) log.SyncedUpTo = claimed;
                 tail.LastWrite = Math.Max(tail.LastWrite, lastWrite);
                 break;

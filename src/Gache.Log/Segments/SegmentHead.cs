@@ -48,7 +48,7 @@ internal readonly record struct SegmentHead(ShardId Shard, NodeId Node, ulong Nu
         uint sum = BinaryPrimitives.ReadUInt32LittleEndian(bytes[CheckedBytes..]);
         bool isWhole = Crc32C.Compute(bytes[..CheckedBytes]) == sum;
         if (version != Version && (isWhole || !IsWholeWithVersion(bytes, sum))) throw new LogFormatException(file.Path, version, Version);
-        if (!isWhole) throw new LogDamagedException(file.Path, 0, "the file's head does not match its checksum");
+        if (!isWhole) throw new LogDamagedException(file.Path, 0, "the file's header does not match its checksum");
         int size = (int)reader.ReadUInt32();
         var head = new SegmentHead(new ShardId(reader.ReadUInt128()), new NodeId(reader.ReadUInt128()), reader.ReadUInt64(), size);
         if (head.Number != number) throw new LogDamagedException(file.Path, 0, $"the file says that it is segment {head.Number}, but its name says {number}");

@@ -2,7 +2,7 @@ namespace Gache.Log.Snapshots;
 
 /// <summary>A snapshot's file is not what was written, so it is not used. An older snapshot, or another node's, may be whole.</summary>
 public sealed class SnapshotFileDamagedException(string file, long offset, string what) : Exception(
-    $"{file} is damaged at offset {offset}: {what}. The node does not use it. If there is no older snapshot with the log after it, move this data folder "
+    $"{file} is damaged at offset {offset}: {what}. The node does not use it. If there is no older snapshot with the log after it, move this data directory "
     + "away and start the node with an empty one: it then rejoins")
 {
     /// <summary>The damaged file.</summary>

@@ -95,7 +95,8 @@ public sealed class SnapshotReader : IDisposable
     private static SnapshotFileHead ReadHead(IFile file, out long end)
     {
         Span<byte> prefix = stackalloc byte[SnapshotFileHead.PrefixBytes];
-        if (file.Read(0, prefix) < prefix.Length) throw new SnapshotFileDamagedException(file.Path, 0, "the file is shorter than a head");
+        if (file.Read(0, prefix) < prefix.Length) throw new SnapshotFileDamagedException(file.Path, 0, "the file is "
+            + "shorter than its header");
         var reader = new ByteReader(prefix);
         if (!reader.ReadBytes(SnapshotFileHead.Magic.Length).SequenceEqual(SnapshotFileHead.Magic))
             throw new SnapshotFileDamagedException(file.Path, 0, "the file is not a snapshot");
@@ -109,13 +110,14 @@ public sealed class SnapshotReader : IDisposable
             // A wrong byte in the version is damage, not a newer format. In that case the checksum is right again with the known version in its place.
             if (isThere) BinaryPrimitives.WriteUInt32LittleEndian(bytes.AsSpan(SnapshotFileHead.Magic.Length), SnapshotFileHead.Version);
             if (!isThere || !IsWhole(bytes)) throw new LogFormatException(file.Path, version, SnapshotFileHead.Version);
-            throw new SnapshotFileDamagedException(file.Path, SnapshotFileHead.Magic.Length, "the head's version is not what was written");
+            throw new SnapshotFileDamagedException(file.Path, SnapshotFileHead.Magic.Length, "the version in the header is damaged");
         }
 
-        if (bytes.Length == 0) throw new SnapshotFileDamagedException(file.Path, 0, $"the head has an impossible length of {length} bytes");
-        if (!isThere) throw new SnapshotFileDamagedException(file.Path, 0, "the file ends within its head");
+        if (bytes.Length == 0) throw new SnapshotFileDamagedException(file.Path, 0, "the header has an impossible "
+            + $"length of {length} bytes");
+        if (!isThere) throw new SnapshotFileDamagedException(file.Path, 0, "the file ends within its header");
         if (!IsWhole(bytes) || !SnapshotFileHead.TryDecodeBody(bytes.AsSpan(prefix.Length..^sizeof(uint)), out SnapshotFileHead head))
-            throw new SnapshotFileDamagedException(file.Path, 0, "the head does not match its checksum");
+            throw new SnapshotFileDamagedException(file.Path, 0, "the header does not match its checksum");
         return head;
     }
 

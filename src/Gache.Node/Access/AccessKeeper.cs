@@ -38,15 +38,15 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private const int MostTries = 8;
 
     private const string NotSignedYet =
-        "the users were made without the cluster's key: when all nodes have the key, check and sign them with gache access sign";
+        "the users were created without the cluster key: when all nodes have the key, check and sign them with gache access sign";
 
     private const string NotSavedYet =
-        "the change is in force, but a restart may use the earlier users, because their copy in the data folder cannot be saved yet";
+        "the change is in effect, but a restart may use the earlier users, because their copy in the data directory cannot be saved yet";
 
-    private const string NeedsSeventhLevel = "patterns other than a name or a prefix, and rules for first arguments or for Sentinel, "
-        + "need all nodes in this version, and then 'gache cluster upgrade'";
+    private const string NeedsSeventhLevel = "glob patterns, and rules for first arguments or for Sentinel, "
+        + "need this version on all nodes. Upgrade them, then run 'gache cluster upgrade'";
 
-    private const string NeedsKey = "the users are signed with the cluster's key, which this node lacks: start it with --cluster-key";
+    private const string NeedsKey = "the users are signed with the cluster key, which this node lacks: start it with --cluster-key";
 
     private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(1); // more than one read, or the pause after it
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
@@ -159,7 +159,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// key. Null when it knows them. A node with only a password waits briefly, because it may never have had users.
     /// </summary>
     public string? WhyNotReady => rules is null && (HasKey || !HasPassword || Age < PatienceAtStart)
-        ? "this node does not know yet who may do what: the shard that keeps the rights has not answered"
+        ? "this node has not loaded the permissions yet: the shard that stores them has not answered"
         : null;
 
     /// <summary>A warning for operators; null if all is well.</summary>
@@ -173,7 +173,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
             return new Alarm(AlarmCode.RightsOutdated, string.Create(
                 CultureInfo.InvariantCulture,
-                $"the shard that keeps the rights has not answered for {(long)Age.TotalSeconds} s: this node uses the copy that it has"));
+                $"the shard that stores the permissions has not answered for {(long)Age.TotalSeconds} s: this node uses its cached copy"));
         }
     }
 
@@ -191,12 +191,12 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         if (saved is null) return (false, null);
         if (AccessDocument.ReadUnsigned(saved) is { } users)
         {
-            const string NeedsPassword = "this folder has users, and several nodes with users need a password: add --requirepass";
+            const string NeedsPassword = "this directory has users, and several nodes with users need a password: add --requirepass";
             return isJoinable ? (false, AccessDocument.Closes(saved) ? NeedsPassword : null) : (users.Users.Count > 0, null);
         }
 
         if (AccessDocument.SignersOf(saved).Count > 0) return (false, AccessDocument.Closes(saved) ? NeedsKey : null);
-        return (false, $"the file '{SavedAccess.Name}' in the data folder is damaged: remove it, and start once with --requirepass");
+        return (false, $"the file '{SavedAccess.Name}' in the data directory is damaged: remove it, and start once with --requirepass");
     }
 
     private static AccessDocument OpenAtFirst { get; } =
@@ -253,7 +253,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             {
                 return (0, new Declined(
                     ProblemTable.MemberTooOld with { IsRetryable = false },
-                    "ACL rules, and users without the cluster's key, need all nodes in this version, and then 'gache cluster upgrade'"));
+                    "ACL rules, and users without the cluster key, need this version on all nodes. Upgrade them, then run "
+                        + "'gache cluster upgrade'"));
             }
 
             bool raisesLevel = next.NeedsSeventhLevel && !present.NeedsSeventhLevel;
@@ -268,16 +269,17 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             if (bytes.Length > AccessDocument.MaxBytes)
             {
                 return (0, new Declined(
-                    ProblemTable.ValueTooLarge, $"all users and their rights together may have at most {AccessDocument.MaxBytes} bytes"));
+                    ProblemTable.ValueTooLarge, "all users and their permissions together may have at most "
+                        + $"{AccessDocument.MaxBytes} bytes"));
             }
 
-            if (!TryWake(present)) return (0, new Declined(ProblemTable.DiskFull, "the users cannot be saved in the data folder"));
+            if (!TryWake(present)) return (0, new Declined(ProblemTable.DiskFull, "the users cannot be saved in the data directory"));
             ForwardedAnswer? answer = await PutAsync(bytes, known, end.Token).ConfigureAwait(false);
             if (answer is null)
             {
                 return (0, new Declined(
                     ProblemTable.Timeout,
-                    "the shard that keeps the rights did not answer in time: gache access list shows whether it was done"));
+                    "the shard that stores the permissions did not answer in time: gache access list shows whether it was done"));
             }
 
             if (answer.Status == (int)HttpStatusCode.PreconditionFailed) continue; // another client changed the document meanwhile
@@ -291,7 +293,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             return HasOpenDefault && unsaved is not null ? (0, new Declined(ProblemTable.Timeout, NotSavedYet)) : (stored, null);
         }
 
-        return (0, new Declined(ProblemTable.Overloaded, "other clients changed the rights at the same time, again and again: try again"));
+        return (0, new Declined(ProblemTable.Overloaded, "other clients kept changing the permissions at the same time: try again"));
     }
 
     /// <summary>
@@ -465,7 +467,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         {
             if (foreignSince == 0) foreignSince = time.GetTimestamp();
             foreignWarning = !HasKey ? (isClosed ? NeedsKey : null)
-                : isUnsigned ? "the stored users do not count at this node, because they are unsigned: see gache access sign"
+                : isUnsigned ? "this node ignores the stored users, because they are unsigned: see gache access sign"
                 : WarningOfForeign(signers);
             if (document is null) Use(null); // a document with a wrong signature gives no rights
         }
@@ -535,7 +537,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     {
         ForwardedAnswer? answer = await ask(new ForwardedRequest(1, "GET", Target, [], default), cancel).ConfigureAwait(false);
         if (answer is null)
-            return (null, new Declined(ProblemTable.NoLeader, "the shard that keeps the rights does not answer; nothing was changed"));
+            return (null, new Declined(ProblemTable.NoLeader, "the shard that stores the permissions does not "
+                + "answer; nothing was changed"));
         bool isMissing = answer.Status == (int)HttpStatusCode.NotFound;
         if (!isMissing && answer.Status != (int)HttpStatusCode.OK) return (null, Declined.Read(answer.Status, answer.Body));
         (ReadOnlyMemory<byte> bytes, ulong at) = isMissing ? default : (answer.Body, RevisionOf(answer));
@@ -551,8 +554,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             ? (new(first, at, IsUnsigned: !HasKey), null)
             : (null, new Declined(
                 ProblemTable.AccessUnknown,
-                "the stored rights were signed with another key. Nodes that know them sign them again when they have the new key. "
-                + "If no node does so within a minute, you can give the rights again"));
+                "the stored permissions were signed with another key. A node that has a copy signs them again once it has the new key. "
+                + "If that does not happen within a minute, grant the permissions again"));
     }
 
     private Task<ForwardedAnswer?> PutAsync(byte[] bytes, ulong known, CancellationToken cancel) => ask(
@@ -591,15 +594,16 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     [LoggerMessage(EventId = 411, Level = LogLevel.Warning,
         Message =
-            "the shard that keeps the rights has none, or does not answer: this node uses the copy in its data folder, which may be old")]
+            "the shard that stores the permissions has none, or does not answer: this node uses the copy in its data "
+                + "directory, which may be old")]
     private static partial void LogSaved(ILogger log);
 
-    [LoggerMessage(EventId = 417, Level = LogLevel.Warning, Message = "the cluster's key was replaced at once, as after a theft: "
-        + "all tokens have ended, and 'anyone' has no rights. Look through gache access list, and make new tokens")]
+    [LoggerMessage(EventId = 417, Level = LogLevel.Warning, Message = "the cluster key was rotated with --force, as after a theft: "
+        + "all tokens are revoked, and 'anyone' has no permissions. Check gache access list, and create new tokens")]
     private static partial void LogLoginsEnded(ILogger log);
 
     [LoggerMessage(EventId = 412, Level = LogLevel.Error,
-        Message = "could not ask for the rights because of a fault in the server; this node asks again")]
+        Message = "could not fetch the permissions because of a bug in gache; this node will retry")]
     private static partial void LogFault(ILogger log, Exception fault);
 
     /// <summary>The document that a change starts from, and the revision that it replaces.</summary>

@@ -10,8 +10,8 @@ internal static class Refused
     /// <summary>Says that a login is not valid, or not any more. Unknown, revoked and expired tokens get the same answer.</summary>
     public static readonly Declined Ended = new(
         ProblemTable.LoginUnknown,
-        "no user has this name and this token or password: it was mistyped, revoked or replaced, or it has expired. "
-        + "An administrator makes a new one with gache access token NAME. A cluster that lost all its data needs gache restore");
+        "the user name, token or password is not valid: it was mistyped, revoked or replaced, or it has expired. "
+        + "An administrator creates a new token with gache access token NAME. A cluster that lost all its data needs gache restore");
 
     /// <summary>Says that a login is not valid, in the words of Redis.</summary>
     public static readonly Declined WrongPair = new(ProblemTable.LoginUnknown, "invalid username-password pair or user is disabled.");
@@ -31,12 +31,12 @@ internal static class Refused
 
     private static readonly Declined Changed = new(
         ProblemTable.AccessChanged,
-        "the rights of this user changed while the request was under way: send it again, and it is judged by the new ones");
+        "the permissions of this user changed during the request: send it again");
 
     private static readonly Declined Required = new(
         ProblemTable.LoginRequired,
         "this request needs a login: use curl -u NAME with a token or password, or the header Authorization: Bearer TOKEN. "
-        + "The password of --requirepass belongs to the user 'default'. An administrator makes a user with gache access add NAME");
+        + "The password of --requirepass belongs to the user 'default'. An administrator creates a user with gache access add NAME");
 
     /// <summary>Returns the answer to a request whose permit ended while it was under way.</summary>
     public static Declined OfEnded(Permit permit) => Grant.HasLogin(permit) ? Changed : Ended;
@@ -57,10 +57,10 @@ internal static class Refused
     {
         Rights.Read | Rights.Observe when grant.User.Rules is not null => "may not copy all keys: it needs %R~* and +sync",
         _ when grant.User.Rules is not null => "has no role: it needs +@all ~* &* without exclusions",
-        Rights.Observe => "may not look at the cluster: it needs --observe",
+        Rights.Observe => "may not view the cluster: it needs --observe",
         Rights.Operate => "may not change the cluster: it needs --operate",
         Rights.Read | Rights.Observe => "may not copy all keys: it needs --read '' and --observe",
-        _ => "is no administrator: it needs --admin",
+        _ => "is not an administrator: it needs --admin",
     });
 
     /// <summary>Returns the answer to a client whose ACL rules forbid one of the commands that a request counts as; else null.</summary>

@@ -46,7 +46,8 @@ internal sealed partial class SavedAccess(DataFolder folder, ILogger log) : ISav
     }
 
     [LoggerMessage(EventId = 415, Level = LogLevel.Warning,
-        Message = "could not use the saved copy of the rights ({Why}); if this node starts while the shard that keeps the rights is down, "
+        Message = "could not use the saved copy of the permissions ({Why}); if this node starts while the shard that stores the "
+            + "permissions is down, "
             + "it has older users or none")]
     private static partial void LogFailed(ILogger log, string why);
 }

@@ -104,7 +104,8 @@ internal static class UserRules
             case ['>' or '<' or '#' or '!', ..]: return ChangePassword(user, rule, before, now);
             default:
                 if (user is { Rules: null, Roles: not Rights.None } && !user.Has(Rights.Admin))
-                    return (null, "the user has --observe or --operate, which no rule gives: begin with reset, or use gache access add");
+                    return (null, "the user has --observe or --operate, which ACL rules cannot express: start the rules with reset, or "
+                        + "use gache access add");
 
                 (AclRules? next, string? fault) = RulesOf(user).With(rule);
                 return (next is null ? null : user.WithRules(next), fault);

@@ -36,7 +36,7 @@ internal sealed class VoterAlarms(TimeProvider time)
             AlarmCode.VotersLacking,
             $"shard {status.Shard} has only {share}, so its writes have fewer copies than they should. "
             + (hasCandidate ? "A member without a vote is still catching up, or lacks disk or memory. " : "")
-            + $"Start nodes with empty data folders and --raft-join {status.LeaderApi}, or read /readyz of those that should join");
+            + $"Start nodes with empty data directories and --raft-join {status.LeaderApi}, or read /readyz of those that should join");
     }
 
     private TimeSpan Measure(int surplus)

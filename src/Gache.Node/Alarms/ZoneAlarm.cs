@@ -31,6 +31,6 @@ internal static class ZoneAlarm
         return new Alarm(
             AlarmCode.ZoneRisk,
             $"the loss of {kind} {first.Zone} would stop a shard: it has {share} ({addresses}). "
-            + "Spread the voters over three zones or machines: start a node elsewhere, and type gache cluster replace");
+            + "Spread the voters over three zones or machines: start a node in another zone, and run gache cluster replace");
     }
 }

@@ -25,7 +25,7 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
 
     private static readonly Refusal Starting = new(RefusalCode.NotServing, "the node is starting");
 
-    private static readonly Refusal StartedFromOldData = new(RefusalCode.NotServed, "the shard was started from old data, and has handed a slot over since");
+    private static readonly Refusal StartedFromOldData = new(RefusalCode.NotServed, "the shard was started from old data, and no longer owns one of these slots");
 
     private const int BytesOfEnd = 256; // the result of a step without its value
 

@@ -103,7 +103,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
             }
 
             hasRefused = one.MayLeadToLaterOnes;
-            one.Fail(isWritten ? new(ProblemTable.Timeout, "your rights changed before the reply was sent") : Refused.OfEnded(last!));
+            one.Fail(isWritten ? new(ProblemTable.Timeout, "your permissions changed before the reply was sent") : Refused.OfEnded(last!));
         }
     }
 

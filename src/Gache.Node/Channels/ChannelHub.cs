@@ -316,7 +316,7 @@ internal sealed partial class ChannelHub
         }
 
         if (lost.Length > 0 && end != WatchEnd.ShuttingDown)
-            FeedEnded(log, lost.Length, end == WatchEnd.Compacted ? "it has fallen too far behind a shard" : "it does not hear a shard");
+            FeedEnded(log, lost.Length, end == WatchEnd.Compacted ? "it has fallen too far behind a shard" : "it cannot reach a shard");
 
         foreach (Subscriber one in lost) one.Disconnect(isStopping: end == WatchEnd.ShuttingDown);
     }

@@ -95,7 +95,8 @@ internal sealed class Announcement(
         }
 
         IReadOnlyList<ListedEntry> heard = await listed.AskAsync(options.JoinAddresses, cancel).ConfigureAwait(false);
-        List<string> said = [.. heard.Where(entry => entry.Answers.Count == 0).Select(entry => $"{entry.Address}: the name is not known")];
+        List<string> said = [.. heard.Where(entry => entry.Answers.Count == 0).Select(entry => $"{entry.Address}: the host "
+            + "name cannot be resolved")];
         List<string> foreign = [];
         if (FindOriginal(heard, status) is { } original) throw ForeignFolderException.OfCopy(options.Folder, who, original);
         ListedAnswer[] others = [.. heard.SelectMany(entry => entry.Answers).Where(answer => answer.Report?.Node != who.Node)];
@@ -120,9 +121,9 @@ internal sealed class Announcement(
         if (isHinted && isAnothers && !mayListOthers && IsOwnShardGone(status))
         {
             throw new ForeignFolderException(
-                $"the data folder {options.Folder} belongs to shard {who.Shard}, but {string.Join(", and ", foreign)}. "
+                $"the data directory {options.Folder} belongs to shard {who.Shard}, but {string.Join(", and ", foreign)}. "
                 + "Correct --raft-join, or start the other members of this node's shard. "
-                + "To join the other shard instead, move this data folder away and keep it: it may have the only copy of its data");
+                + "To join the other shard instead, move this data directory away and keep it: it may have the only copy of its data");
         }
 
         LogForeignNodes(foreign);
@@ -198,7 +199,7 @@ internal sealed class Announcement(
     {
         if (answer.Silence is { } silence) return silence;
         FolderReport report = answer.Report!;
-        if (report.IsEmpty) return "its data folder is empty";
+        if (report.IsEmpty) return "its data directory is empty";
         if (Succeeded.Any(old => old.Shard == report.Shard)) return $"it belongs to shard {report.Shard}, which this shard has replaced";
         if (!report.Shard.IsNone && report.Shard != who.Shard)
         {
@@ -232,7 +233,7 @@ internal sealed class Announcement(
         string? now = why is null
             ? null
             : $"the shard does not know yet that this member is at {request.RaftAddress} (API {request.ApiAddress}): {why}. "
-                + "This node keeps telling it. "
+                + "This node keeps retrying. "
                 + "If most members have moved, start each with --raft-join and the new addresses (-p) of the others";
         alarm = now is null ? null : new Alarm(AlarmCode.AddressNotAnnounced, now);
     }

@@ -11,10 +11,10 @@ public sealed class ForeignFolderException(string message) : Exception(message)
     /// <param name="original">The API address at which the original runs.</param>
     /// <param name="hasServed">True if this process may have acknowledged writes.</param>
     internal static ForeignFolderException OfCopy(string folder, FolderIdentity who, string original, bool hasServed = false) => new(
-        $"node {who.Node} already runs at {original}, and {folder} is a copy of its data folder. "
-        + (hasServed ? "What this process acknowledged since its start is only in that copy. " : "")
+        $"node {who.Node} already runs at {original}, and {folder} is a copy of its data directory. "
+        + (hasServed ? "Only that copy has the writes that this process has acknowledged since it started. " : "")
         + $"Move {folder} away and start this node with --raft-join {original} to join as another member. "
-        + "To look at the data of a copy while its shard runs, see gache cluster recover --help");
+        + "To inspect the data of a copy while its shard runs, see gache cluster recover --help");
 
     /// <summary>Returns the exception for a folder of a member that was replaced, which somebody started at another address.</summary>
     /// <param name="folder">The data folder.</param>
@@ -23,5 +23,5 @@ public sealed class ForeignFolderException(string message) : Exception(message)
     internal static ForeignFolderException OfReplaced(string folder, MemberStatus member, IEnumerable<string> shard) => new(
         $"{folder} has old data of node {member.Node}, which ran at {member.ApiAddress} and was replaced in its shard. "
         + $"To join as another member, move {folder} away and start this node with --raft-join {string.Join(',', shard)}. "
-        + "To look at the data, see gache cluster recover --help");
+        + "To inspect the data, see gache cluster recover --help");
 }

@@ -349,7 +349,7 @@ internal sealed class NodeLife : IAsyncDisposable
     {
         if (options.RaftAddress is null || status.Members.Where(static member => member.IsVoter).ToArray() is not [{ } only]) return;
         if (only.Node != Identity.Node || only.RaftAddress == options.RaftAddress) return;
-        Waiting.Text = "listening whether this address belongs to another shard";
+        Waiting.Text = "checking whether this address belongs to another shard";
         await AwakeDelay.WaitAsync(ShardSeeker.Listen, options.Time, stopping.Token).ConfigureAwait(false);
     }
 
@@ -468,10 +468,10 @@ internal sealed class NodeLife : IAsyncDisposable
     {
         (ShardId shard, string api) = (successor.Shard, successor.ApiAddress);
         string what = successor.IsAdopter
-            ? $"shard {Identity.Shard} was retired or declared lost, and shard {shard} at {api} has taken slots of it over"
+            ? $"shard {Identity.Shard} was retired or declared lost, and shard {shard} at {api} has taken over some of its slots"
             : $"shard {Identity.Shard} was recovered without this node and continues as shard {shard} at {api}";
         string advice = $"{what}. To join it, move {Folder.Location} away and start this node with --raft-join {api}. "
-            + "Unless gache cluster retire emptied the shard, that folder may have data that no other node has. "
+            + "Unless gache cluster retire emptied the shard, that directory may have data that no other node has. "
             + $"To see it, stop this node and run gache cluster recover --raft-dir {Folder.Location} --apart NEW";
         states.EnterRetired(successor, advice);
     }
@@ -524,23 +524,23 @@ internal sealed class NodeLife : IAsyncDisposable
     }
 
     private string ClaimOf(PeerIdentity dialler, NodeId replaced) =>
-        $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}, which has replaced its member here and goes on. "
-        + $"To rejoin it, move this node's data folder away, and start it with --raft-join {dialler.ApiAddress}. "
-        + $"For another database here, type gache cluster remove {replaced} --at {dialler.ApiAddress}, and start this node again";
+        $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}, which has replaced its member here and continues. "
+        + $"To rejoin it, move this node's data directory away, and start it with --raft-join {dialler.ApiAddress}. "
+        + $"For another database here, run gache cluster remove {replaced} --at {dialler.ApiAddress}, and start this node again";
 
     private string ClaimOf(PeerIdentity dialler) =>
         $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}: "
         + $"its member {dialler.Node} at {dialler.RaftAddress} looks for another member here. "
-        + "If that member is out of use, stop it: this node then serves. "
-        + $"To rejoin its shard instead, move this node's data folder away, and start it with --raft-join {dialler.ApiAddress}";
+        + "If that member is no longer needed, stop it: this node then serves. "
+        + $"To rejoin its shard instead, move this node's data directory away, and start it with --raft-join {dialler.ApiAddress}";
 
     private LogDamagedException Orphaned(NodeId node) => new(
         Folder.IdentityPath,
         0,
-        $"the file is missing, but the folder has the data of node {node}, so no new shard is founded there. "
-        + "Restore the file from a copy of the folder, "
+        $"the file is missing, but the directory has the data of node {node}, so no new shard is created there. "
+        + "Restore the file from a copy of the directory, "
         + $"or make a database from that data with gache cluster recover --raft-dir {options.Folder} --apart NEW. "
-        + "If gache restore was interrupted, empty the folder and repeat it");
+        + "If gache restore was interrupted, empty the directory and run it again");
 
     private List<string> WithListed(IEnumerable<string> known) => [.. options.JoinAddresses.Union(known)];
 

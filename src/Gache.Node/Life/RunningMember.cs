@@ -121,7 +121,7 @@ internal sealed class RunningMember : IDisposable
         start.Log.Dispose();
         start.Store.Dispose();
         throw new NodeMisconfiguredException(
-            $"the data folder {options.Folder} belongs to a shard with {others.Length + 1} members. Without --raft-addr, the others "
+            $"the data directory {options.Folder} belongs to a shard with {others.Length + 1} members. Without --raft-addr, the others "
             + $"({string.Join(", ", others.Select(other => other.RaftAddress))}) cannot reach this node. "
             + "Start it with its old --raft-addr");
     }

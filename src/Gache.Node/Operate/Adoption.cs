@@ -42,8 +42,9 @@ internal sealed class Adoption(
             ? new Declined(
                 ProblemTable.NodeAlive,
                 $"node {alive.Record.Node} at {alive.Record.ApiAddress} belongs to shard {alive.Record.Shard} and is alive, "
-                + "or was alive some seconds ago (then ask again). Only a shard whose nodes are all gone for good can be given up. "
-                + "If one data folder is left, recover the shard from it (gache cluster recover)")
+                + "or was alive a few seconds ago (in that case, retry). Only a shard whose nodes are all gone for good "
+                + "can be declared lost. "
+                + "If one data directory is left, recover the shard from it (gache cluster recover)")
             : null;
     }
 
@@ -60,14 +61,14 @@ internal sealed class Adoption(
             begun += taken;
             restored += back;
             if (missed > 0 && round == MaxRounds)
-                declined ??= new Declined(ProblemTable.SlotMoving, $"somebody else is giving {missed} of the slots to another shard");
+                declined ??= new Declined(ProblemTable.SlotMoving, $"another request is giving {missed} of the slots to another shard");
         }
 
         if (declined is not null && begun + restored > 0)
             declined = new Declined(
                 ProblemTable.PartlyDone,
-                $"{begun + restored} slots have a new owner, but then this happened: {declined.Detail}. Ask again: "
-                + "it continues with the rest");
+                $"{begun + restored} slots have a new owner, but the rest failed: {declined.Detail}. Retry to "
+                + "continue with the rest");
         return (restored, begun, declined);
     }
 
@@ -190,7 +191,7 @@ internal sealed class Adoption(
             string name = founders.Count == 0 ? "" : $" ({string.Join(", ", founders)})";
             return (null, new Declined(
                 ProblemTable.NoLeader,
-                $"the shard that founded the cluster{name} does not answer, and only it knows which other shards were granted slots. "
+                $"the shard that created the cluster{name} does not answer, and only it knows which other shards were granted slots. "
                 + "Start its nodes first. If it is lost for good too, name both shards, separated by a comma"));
         }
 
@@ -223,7 +224,7 @@ internal sealed class Adoption(
             ? (null, new Declined(
                 ProblemTable.NoLeader,
                 "this node does not know which slots the lost shard had, because it has just started or joined later. "
-                + "Ask again in half a minute, or ask another node"))
+                + "Retry in half a minute, or ask another node"))
             : (rest, null);
     }
 

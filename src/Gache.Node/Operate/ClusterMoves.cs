@@ -109,7 +109,7 @@ internal sealed class ClusterMoves(Router router)
             (ShardId owner, _) = map.OwnerOf(slot);
             if (owner.IsNone && former.OwnerOf(slot).Shard is { IsNone: false } before && before != to) owner = before;
             if (owner.IsNone)
-                return (parts, new Declined(ProblemTable.SlotsUnassigned, $"no shard owns slot {slot}, so nobody can give it away"));
+                return (parts, new Declined(ProblemTable.SlotsUnassigned, $"no shard owns slot {slot}, so it cannot be moved"));
             if (owner == to) continue; // there already
             if (!parts.TryGetValue(owner, out SlotSet? part)) parts.Add(owner, part = new SlotSet());
             part.Add(slot);
@@ -125,7 +125,7 @@ internal sealed class ClusterMoves(Router router)
         {
             return (0, new Declined(
                 ProblemTable.SlotsBusy,
-                $"shard {shard} was started from old data and has handed some of these slots over since; its /readyz says what to do"));
+                $"shard {shard} was started from old data and no longer owns some of these slots; its /readyz says what to do"));
         }
 
         if (to == shard) return (0, new Declined(ProblemTable.SlotsThere, $"slots {slots} would move from shard {shard} to itself"));
@@ -134,7 +134,7 @@ internal sealed class ClusterMoves(Router router)
             return (0, new Declined(
                 ProblemTable.MemberTooOld,
                 $"shard {shard} has feature level {own.Status.FeatureLevel}, but shard {taker} does not, so it could not read these slots. "
-                + "Upgrade its nodes, then type gache cluster upgrade"));
+                + "Upgrade its nodes, then run gache cluster upgrade"));
         }
 
         if (to is { } other && OptionComparison.WhyNoSlotsTo(other, router.Cluster?.View.Nodes ?? [], own.Status.Node) is { } why)
@@ -161,7 +161,7 @@ internal sealed class ClusterMoves(Router router)
         ProblemTable.PartlyDone,
         string.Create(CultureInfo.InvariantCulture, $"{count} slots are {(to is null ? "kept" : "moving")}. ")
         + $"For the others this failed, or the result is unknown: {string.Join("; ", declined.Select(one => one.Detail).Distinct())}. "
-        + "Ask again: nothing is done twice");
+        + "It is safe to retry");
 }
 
 /// <summary>The moves of all shards.</summary>

@@ -76,7 +76,8 @@ internal static class ShardAdoption
             ? (left, null)
             : (0, new Declined(
                 ProblemTable.SlotMoving,
-                $"shard {own.Status.Shard} has just got some of these slots, or is getting them. Nothing was taken over: ask again"));
+                $"shard {own.Status.Shard} has just received some of these slots, or is receiving them. Nothing was "
+                    + "taken over: try again"));
     }
 
     /// <summary>Makes this shard replace the lost ones, and take over these slots, which begin empty.</summary>
@@ -92,7 +93,7 @@ internal static class ShardAdoption
         {
             return (0, new Declined(
                 ProblemTable.SlotMoving,
-                "another shard is taking these slots over, as somebody else asked for. Nothing was taken over here"));
+                "another request is already giving these slots to another shard. Nothing was taken over here"));
         }
 
         int begun = 0;
@@ -180,7 +181,7 @@ internal static class ShardAdoption
             if (Environment.TickCount64 - began > LongestCleaning.TotalMilliseconds)
                 return new Declined(
                     ProblemTable.SlotMoving,
-                    $"{drops.Count} slots that were only partly received from a lost shard are being emptied: ask again", LongestCleaning);
+                    $"{drops.Count} slots that were only partly received from a lost shard are being emptied: try again", LongestCleaning);
             await Task.Delay(CleaningPoll).ConfigureAwait(false);
         }
     }

@@ -15,17 +15,17 @@ internal static class ProblemTable
         new("parameter-ambiguous", 400, "A parameter has an unencoded +", NotApplied, false);
     public static readonly Problem ParameterMalformed = new("parameter-malformed", 400, "A parameter is malformed", NotApplied, false);
     public static readonly Problem PrefixRequired = new("prefix-required", 400, "A deletion needs a prefix", NotApplied, false);
-    public static readonly Problem TtlMalformed = new("ttl-malformed", 400, "A time to live is malformed", NotApplied, false);
+    public static readonly Problem TtlMalformed = new("ttl-malformed", 400, "A TTL is malformed", NotApplied, false);
     public static readonly Problem ConditionMalformed = new("condition-malformed", 400, "A condition is malformed", NotApplied, false);
     public static readonly Problem IdempotencyKeyMalformed =
         new("idempotency-key-malformed", 400, "The Idempotency-Key is malformed", NotApplied, false);
     public static readonly Problem HeaderUnsupported = new("header-unsupported", 400, "A header is not supported here", NotApplied, false);
     public static readonly Problem TxnCrossSlot = new("txn-cross-slot", 400, "The keys are not in one shard", NotApplied, false);
     public static readonly Problem BodyMalformed = new("body-malformed", 400, "The body is malformed", NotApplied, false);
-    public static readonly Problem BodyIncomplete = new("body-incomplete", 400, "The body was cut off", NotApplied, true);
+    public static readonly Problem BodyIncomplete = new("body-incomplete", 400, "The body is truncated", NotApplied, true);
     public static readonly Problem LoginRequired = new("login-required", 401, "A login is needed", NotApplied, false);
     public static readonly Problem LoginUnknown = new("login-unknown", 401, "The login is not valid", NotApplied, false);
-    public static readonly Problem Forbidden = new("forbidden", 403, "A right is missing", NotApplied, false);
+    public static readonly Problem Forbidden = new("forbidden", 403, "A permission is missing", NotApplied, false);
     public static readonly Problem ClearText = new("clear-text", 403, "This node answers only over HTTPS", NotApplied, false);
     public static readonly Problem CertificateRequired =
         new("certificate-required", 403, "A valid client certificate is needed", NotApplied, false);
@@ -39,11 +39,12 @@ internal static class ProblemTable
     public static readonly Problem MethodNotAllowed = new("method-not-allowed", 405, "The method is not allowed here", NotApplied, false);
     public static readonly Problem BodyTooSlow = new("body-too-slow", 408, "The body came too slowly", NotApplied, true);
     public static readonly Problem AddressInUse = new("address-in-use", 409, "The address belongs to a live member", NotApplied, true);
-    public static readonly Problem NotReachable = new("not-reachable", 409, "The joiner does not answer at its address", NotApplied, true);
-    public static readonly Problem WrongShard = new("wrong-shard", 409, "The joiner belongs to another shard", NotApplied, false);
+    public static readonly Problem NotReachable = new("not-reachable", 409, "The joining node does not "
+        + "answer at its address", NotApplied, true);
+    public static readonly Problem WrongShard = new("wrong-shard", 409, "The joining node belongs to another shard", NotApplied, false);
     public static readonly Problem OptionsDiffer =
-        new("options-differ", 409, "The other shard would treat the keys differently", NotApplied, false);
-    public static readonly Problem SlotsThere = new("slots-there", 409, "The slots are already where they should go", NotApplied, false);
+        new("options-differ", 409, "The target shard has different options", NotApplied, false);
+    public static readonly Problem SlotsThere = new("slots-there", 409, "The target shard already owns the slots", NotApplied, false);
     public static readonly Problem SlotsBusy = new("slots-busy", 409, "The slots are moving to another shard", NotApplied, true);
     public static readonly Problem NodeAlive = new("node-alive", 409, "The node is alive", NotApplied, false);
     public static readonly Problem LastVoter = new("last-voter", 409, "The shard has no other voter", NotApplied, false);
@@ -61,20 +62,20 @@ internal static class ProblemTable
     public static readonly Problem BatchTooLarge = new("batch-too-large", 413, "The batch is too large", NotApplied, false);
     public static readonly Problem KeyTooLong = new("key-too-long", 414, "The key is too long", NotApplied, false);
     public static readonly Problem IdempotencyKeyReused =
-        new("idempotency-key-reused", 422, "The Idempotency-Key was used for something else", NotApplied, false);
+        new("idempotency-key-reused", 422, "The Idempotency-Key was used for a different request", NotApplied, false);
 
     // A limit is reached.
-    public static readonly Problem Overloaded = new("overloaded", 429, "A bounded queue is full", NotApplied, true);
+    public static readonly Problem Overloaded = new("overloaded", 429, "The node is overloaded", NotApplied, true);
     public static readonly Problem IdempotencyFull =
-        new("idempotency-full", 429, "The node cannot keep more answers for repeated requests", NotApplied, true);
+        new("idempotency-full", 429, "The limit of idempotency records is reached", NotApplied, true);
     public static readonly Problem DiskFull = new("disk-full", 507, "A disk is nearly full", NotApplied, true);
-    public static readonly Problem MemoryFull = new("memory-full", 507, "The memory bound is reached", NotApplied, true);
+    public static readonly Problem MemoryFull = new("memory-full", 507, "The memory limit is reached", NotApplied, true);
 
     // The shard could not do it, and surely nothing happened.
     public static readonly Problem NoLeader = new("no-leader", 503, "The shard has no leader", NotApplied, true);
     public static readonly Problem NoQuorum = new("no-quorum", 503, "No quorum answered", NotApplied, true);
     public static readonly Problem QueueTimeout = new("queue-timeout", 503, "The request waited too long in a queue", NotApplied, true);
-    public static readonly Problem Superseded = new("superseded", 503, "Another leader's entry took its place", NotApplied, true);
+    public static readonly Problem Superseded = new("superseded", 503, "A new leader discarded the write", NotApplied, true);
     public static readonly Problem RevisionNotReached =
         new("revision-not-reached", 503, "This replica has not reached the revision", NotApplied, true);
     public static readonly Problem HistoryUnreachable =
@@ -85,30 +86,30 @@ internal static class ProblemTable
     public static readonly Problem SlotsUnassigned = new("slots-unassigned", 503, "No shard owns the key's slot", NotApplied, true);
     public static readonly Problem MemberTooOld = new("member-too-old", 503, "The shard must be upgraded first", NotApplied, true);
     public static readonly Problem ChangeUnderWay =
-        new("change-under-way", 503, "Another change of members is under way", NotApplied, true);
+        new("change-under-way", 503, "Another membership change is in progress", NotApplied, true);
     public static readonly Problem ShuttingDown = new("shutting-down", 503, "This node is stopping", NotApplied, true);
 
     public static readonly Problem AccessUnknown =
-        new("access-unknown", 503, "This node does not know yet who may do what", NotApplied, true);
+        new("access-unknown", 503, "This node has not loaded the permissions yet", NotApplied, true);
 
-    public static readonly Problem AccessChanged = new("access-changed", 503, "The user's rights have just changed", NotApplied, true);
+    public static readonly Problem AccessChanged = new("access-changed", 503, "The user's permissions have just changed", NotApplied, true);
 
     public static readonly Problem RoutingLoop = new("routing-loop", 508, "The nodes do not agree yet who owns the slot", NotApplied, true);
 
     // The command was handed to the log and is not known to be committed. A repeat could do harm, unless the request itself prevents a
     // second execution (see ProblemAnswer.SendUnknownAsync).
-    public static readonly Problem Timeout = new("timeout", 504, "It is not known whether the request was carried out", Unknown, false);
+    public static readonly Problem Timeout = new("timeout", 504, "The request timed out, and its outcome is unknown", Unknown, false);
     public static readonly Problem LeadershipLost =
-        new("leadership-lost", 504, "The leader changed, and it is not known whether the request was carried out", Unknown, false);
+        new("leadership-lost", 504, "The leader changed, and the request's outcome is unknown", Unknown, false);
 
     /// <summary>
     /// Some shards accepted an operator's request and others did not. If the client asks again, the request continues with the others.
     /// </summary>
     public static readonly Problem PartlyDone =
-        new("partly-done", 504, "Some shards did not do it, or their result is unknown", Unknown, true);
+        new("partly-done", 504, "The request failed on some shards, or its outcome there is unknown", Unknown, true);
 
     /// <summary>A fault of this program. Nobody should ever see it.</summary>
-    public static readonly Problem Fault = new("fault", 500, "The server has a fault", Unknown, false);
+    public static readonly Problem Fault = new("fault", 500, "Internal server error", Unknown, false);
 
     /// <summary>All errors, for the documentation and the tests.</summary>
     public static IReadOnlyList<Problem> All { get; } =

@@ -50,7 +50,7 @@ internal sealed class OtherShardWrites
         // Each waiter needs a task of its own. Those of a shared task would continue on threads that nobody has handed in.
         await ((Task)asking.WaitAsync(time.Timeout, router.Time, gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool isInTime = asking.IsCompleted && !gone.IsCancellationRequested;
-        NodeReply position = isInTime ? await asking.ConfigureAwait(false) : new(peer.ApiAddress, default, "it is late");
+        NodeReply position = isInTime ? await asking.ConfigureAwait(false) : new(peer.ApiAddress, default, "it timed out");
         if (position.IsTooOld) return (await send(null, gone).ConfigureAwait(false), default);
         if (!TryReadPosition(position.Body.Span, out ShardId owner, out ulong term, out ulong index))
         {

@@ -218,11 +218,11 @@ internal sealed class Router
     public Declined WhyNowhere(int slot, SlotRoute route) => route.Kind switch
     {
         RouteKind.Unassigned when Cluster!.View.Cluster.IsNone => new Declined(ProblemTable.SlotsUnassigned,
-            $"this node has not found its cluster yet, so it does not know who owns slot {slot}; "
-            + "its /readyz says what it waits for; ask another node"),
+            $"this node has not joined its cluster yet, so it does not know who owns slot {slot}. "
+            + "Ask another node, or see this node's /readyz"),
         RouteKind.Unassigned => new Declined(ProblemTable.SlotsUnassigned,
-            $"no shard is known that owns slot {slot}: its nodes have not started yet, wait for their slots, "
-            + "or have been gone for long, or this node has just started and has not heard of them"),
+            $"slot {slot} has no known owner. Its nodes may be starting, waiting for their slots, "
+            + "or down for a long time. Or this node has just started and does not know them yet"),
         RouteKind.NoLeader when route.Shard is { } shard => new Declined(ProblemTable.NoLeader,
             $"slot {slot} belongs to shard {shard}, which has no known leader: an election is running, or its nodes cannot be reached"),
         RouteKind.NoLeader => new Declined(ProblemTable.NoLeader,
@@ -343,7 +343,7 @@ internal sealed class Router
             $"the command was forwarded to {peer.ApiAddress}, which did not answer ({result.Detail}). {Refusal.AdviceIfUnknown}"),
         { IsOfUnknownKind: true } => new(
             RefusalCode.MemberTooOld,
-            $"{peer.ApiAddress}, the leader of a shard, runs an earlier version. Upgrade all nodes, then type gache cluster upgrade"),
+            $"{peer.ApiAddress}, the leader of a shard, runs an earlier version. Upgrade all nodes, then run gache cluster upgrade"),
         _ => new(
             result.IsOverBound ? RefusalCode.Overloaded : RefusalCode.NotLeader,
             $"could not ask {peer.ApiAddress}, the leader of the shard: {result.Detail}"),

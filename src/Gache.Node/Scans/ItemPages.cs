@@ -34,7 +34,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
     private static readonly Declined NotFound = new(ProblemTable.KeyNotFound, "nothing is stored under this key");
     private static readonly Declined NoAnswer = new(ProblemTable.NoLeader, "no leader of the key's shard has answered");
     private static readonly Declined OtherType =
-        new(ProblemTable.ParameterMalformed, "the cursor is for another type than the key has: begin again without a cursor");
+        new(ProblemTable.ParameterMalformed, "the key's type does not match the cursor: start again without a cursor");
 
     private static readonly Declined LongString =
         new(ProblemTable.AnswerTooLarge, "the key holds a string above 14 MiB: read it with a Redis client, by GET or GETRANGE");
@@ -79,7 +79,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
             from = new ItemCursor(kind);
         }
 
-        return (null, new Declined(ProblemTable.Overloaded, "other clients change the type of the key all the time"));
+        return (null, new Declined(ProblemTable.Overloaded, "other clients keep changing the type of the key"));
     }
 
     /// <summary>Takes the head of the transaction's reply, and the reply to <c>TYPE</c>. Returns null for a missing key.</summary>

@@ -45,8 +45,8 @@ internal sealed class OptionComparison(LiveSettings live, Router router, Func<IS
 
         static Alarm Of(ClusterOption option, string remedy) => new(
             AlarmCode.OptionInherited,
-            $"{option.Name} is in force, but no living node was given it: the cluster has it from former nodes. "
-            + $"To keep it, add it to the nodes' options. To end it, {remedy}")
+            $"{option.Name} is in effect, but no running node was started with it: the cluster inherited it from former nodes. "
+            + $"To keep it, add it to the nodes' options. To turn it off, {remedy}")
         { Subject = option.Name };
     }
 
@@ -84,14 +84,14 @@ internal sealed class OptionComparison(LiveSettings live, Router router, Func<IS
             if (own.Traits.HasFlag(NodeTraits.DemandsPassword) && node.Traits.HasFlag(NodeTraits.IsOpen))
                 return $"its node at {node.ApiAddress} has no password. Restart it with --requirepass or --requirepass-file";
             if (OptionTexts.Differences(own.Options, node.Options, ClusterOption.Mode, ClusterOption.Evict) is { Length: > 0 } text)
-                return $"its node at {node.ApiAddress} has other options than {own.ApiAddress}: {text}. Give all nodes the same values";
+                return $"its node at {node.ApiAddress} has different options from {own.ApiAddress}: {text}. Give all nodes the same values";
         }
 
         return null;
     }
 
     private static Alarm Differ(string who, string address, string differences) =>
-        new(AlarmCode.OptionsDiffer, $"the {who} at {address} has other options: {differences}. Give all nodes the same values")
+        new(AlarmCode.OptionsDiffer, $"the {who} at {address} has different options: {differences}. Give all nodes the same values")
         {
             Subject = address,
         };

@@ -16,7 +16,7 @@ internal static class TrackingCommands
     private const string OffFirst = "before disabling tracking for this client, and then re-enabling it with a different mode.";
 
     private static readonly RespError NeedsUpgrade =
-        new(ErrorKind.FeatureLevel, "ERR client tracking needs feature level 4. Upgrade all nodes, then type gache cluster upgrade");
+        new(ErrorKind.FeatureLevel, "ERR client tracking needs feature level 4. Upgrade all nodes, then run gache cluster upgrade");
 
     private static readonly TimeSpan LevelInterval = TimeSpan.FromMilliseconds(20);
 

@@ -137,7 +137,7 @@ public static partial class UserFile
     internal static void RequireName(string path)
     {
         if (path.Length == 0) throw new IOException("the name of the file is empty");
-        if (Directory.Exists(path)) throw new IOException("it is a folder: name a file in it");
+        if (Directory.Exists(path)) throw new IOException("it is a directory: name a file in it");
     }
 
     [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]

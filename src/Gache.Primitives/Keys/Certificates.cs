@@ -24,7 +24,7 @@ static class Certificates
         X509Certificate2Collection all = [];
         all.ImportFromPem(pem);
         if (all.Count < pem.AsSpan().Count("-----BEGIN CERTIFICATE-"))
-            throw new CryptographicException("one of its certificates is cut off or damaged");
+            throw new CryptographicException("one of its certificates is truncated or damaged");
         return all.Count > 0 ? all : throw new CryptographicException("it has no certificate in the PEM format (BEGIN CERTIFICATE)");
     }
 

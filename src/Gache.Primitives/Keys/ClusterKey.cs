@@ -66,10 +66,11 @@ public sealed class ClusterKey
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            fault = e is FileNotFoundException or DirectoryNotFoundException ? "there is no such file. gache key new makes one" : e.Message;
+            fault = e is FileNotFoundException or DirectoryNotFoundException ? "there is no such file. "
+                + "gache key new creates one" : e.Message;
         }
 
-        fault = $"the cluster's key cannot be read from {path}: {fault}";
+        fault = $"the cluster key cannot be read from {path}: {fault}";
         return false;
     }
 
@@ -156,7 +157,7 @@ public sealed class ClusterKey
     /// <returns>Null if one of the pairs signed it; otherwise the reason for users, with the first digits of both keys.</returns>
     public string? FindFault(X509Certificate2? certificate)
     {
-        if (certificate is null) return "it showed no certificate, so it does not have the cluster's key";
+        if (certificate is null) return "it showed no certificate, so it does not have the cluster key";
         using var chain = new X509Chain { ChainPolicy = MakePeerPolicy() };
         bool isTrusted = chain.Build(certificate);
         foreach (X509ChainElement element in chain.ChainElements) element.Certificate.Dispose();
@@ -164,7 +165,7 @@ public sealed class ClusterKey
         string ours = string.Join(" and ", Digits);
         return PeerName.TryReadDigits(certificate) is { } theirs && !Digits.Contains(theirs)
             ? $"it has another cluster's key: {theirs}, and this one has {ours}"
-            : $"its certificate was not signed by the cluster's key {ours}";
+            : $"its certificate was not signed by the cluster key {ours}";
     }
 
     /// <summary>Returns the digits of the pair with this CA certificate, or null.</summary>

@@ -80,13 +80,13 @@ internal sealed class KeyPair
                         secrets.Add(secret);
                         break;
                     case "ENCRYPTED PRIVATE KEY":
-                        return "its private key has a passphrase, and a node starts without a person. Use a key without one";
+                        return "its private key has a passphrase, and a node cannot prompt for it. Use a key without one";
                 }
             }
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            return "a part of it is damaged, or its private key is not of the kind ECDSA";
+            return "a part of it is damaged, or its private key is not an ECDSA key";
         }
 
         return Pair(authorities, secrets, out pairs);
@@ -159,8 +159,8 @@ internal sealed class KeyPair
         if (authorities.Count > ClusterKey.MaxPairs) return $"it has more than {ClusterKey.MaxPairs} certificates";
         if (authorities.Exists(IsIntermediate))
         {
-            return "it has an intermediate CA, and the cluster's key must be self-signed. Everybody with a certificate of that CA would "
-                + "count as a node. Make a key with gache key new, and give your company's certificate to --api-certificate";
+            return "it has an intermediate CA, and the cluster key must be self-signed. Everybody with a certificate of that CA would "
+                + "count as a node. Create a key with gache key new, and give your company's certificate to --api-certificate";
         }
 
         var found = new KeyPair[authorities.Count];

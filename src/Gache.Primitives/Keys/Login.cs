@@ -55,7 +55,7 @@ public sealed class Login
             string folder = UserFile.IsPlain(path) ? Path.GetDirectoryName(Path.GetFullPath(path))! : ".";
             if (!UserLogin.TryParse(text, folder, CreateReader(), out UserLogin? user, out fault))
             {
-                fault = $"{path} {fault ?? $"is neither the cluster's key nor {UserLogin.FileForm}"}";
+                fault = $"{path} {fault ?? $"is neither the cluster key nor {UserLogin.FileForm}"}";
                 return false;
             }
 
@@ -65,7 +65,7 @@ public sealed class Login
 
         if (!ClusterKey.TryParse(text, out ClusterKey? key, out fault))
         {
-            fault = $"the cluster's key cannot be read from {path}: {fault}. "
+            fault = $"the cluster key cannot be read from {path}: {fault}. "
                 + "A client's certificate goes into a file for curl, as cert = \"FILE\"";
             return false;
         }
@@ -137,7 +137,7 @@ public sealed class Login
             string why = (handshake?.Fault ?? refusal) is { } reason
                 ? $"{ConnectFaults.RefusedCertificate}: {reason}"
                 : handshake?.Explain(failure)
-                    ?? "it does not speak TLS, or has just ended; it may run without --cluster-key and --api-certificate. "
+                    ?? "it does not speak TLS, or has just stopped; it may run without --cluster-key and --api-certificate. "
                     + $"Without TLS, log in with {Passwords.UserVariable} and {Passwords.Variable}";
             throw new AuthenticationException(why, failure);
         }

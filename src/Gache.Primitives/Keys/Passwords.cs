@@ -43,7 +43,7 @@ public sealed class Passwords
         : password.Length > MaxLength ? $"a password has at most {MaxLength} characters"
         : password.Any(char.IsControl) ? "the password has a line end or another control character in it"
         : password.Contains('\uFFFD', StringComparison.Ordinal) ? "the password is not UTF-8"
-        : IsNoPassword(password) ? $"{NoPassword} is no password: it may only stand beside one, in the file of --requirepass-file"
+        : IsNoPassword(password) ? $"{NoPassword} is not a password: it is allowed only as an extra line in the file of --requirepass-file"
         : null;
 
     /// <summary>Reads one password from an option or a variable. Blanks and one pair of quotes around it do not count.</summary>

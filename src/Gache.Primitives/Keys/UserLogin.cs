@@ -117,15 +117,15 @@ internal sealed record UserLogin(string? Secret, X509Certificate2Collection Auth
             // A node cannot know the IP address of a published port. It signs any name that a client asks for, so the name proves nothing.
             bool isOfCluster = Authorities.Count > 0
                 && chain.ChainElements[^1].Certificate.Subject.StartsWith("CN=gache cluster ", StringComparison.Ordinal);
-            return isOfCluster ? null : $"it is not made for {host}; use a name that it has";
+            return isOfCluster ? null : $"it is not valid for {host}; use a name that it has";
         }
 
         if (chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NotTimeValid)
             || Certificates.FindFaults(chain, Authorities) == X509ChainStatusFlags.NotTimeValid)
             return "it has expired, or is not valid yet; check the clocks of both machines";
         return Authorities.Count > 0
-            ? "the file that the login names as cacert did not sign it; get the present one (cluster.ca, or your own CA)"
-            : "no authority that this machine trusts has signed it; add a line cacert = \"cluster.ca\" to the login";
+            ? "it was not signed by the login's cacert; get the current CA file (cluster.ca, or your own CA)"
+            : "no CA that this machine trusts has signed it; add a line cacert = \"cluster.ca\" to the login";
     }
 
     /// <summary>Leaves the secret out.</summary>

@@ -32,7 +32,7 @@ internal sealed class TlsRecords(IDuplexPipe connection, PipeScheduler handshake
         ReadOnlySpan<byte> head = bytes.FirstSpan;
         if (head.Length < HeadBytes) head = bytes.Slice(0, HeadBytes).ToArray();
         int length = HeadBytes + BinaryPrimitives.ReadUInt16BigEndian(head[3..]);
-        if (length > MaxBytes) throw new IOException("the client has sent bytes that are no TLS record");
+        if (length > MaxBytes) throw new IOException("the client has sent bytes that are not a TLS record");
         return length <= bytes.Length ? length : 0;
     }
 

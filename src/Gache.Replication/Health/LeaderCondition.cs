@@ -23,8 +23,8 @@ public static class LeaderConditions
     public static string Describe(this LeaderCondition condition) => condition switch
     {
         LeaderCondition.Serves => "serves",
-        LeaderCondition.WaitsForDisk => "has carried out no write for 2 s, because its disk does not finish a sync. Check that disk",
-        LeaderCondition.WaitsForMajority => "has carried out no write for 2 s, because its entries do not reach the disks of a majority. "
+        LeaderCondition.WaitsForDisk => "has executed no write for 2 s, because its disk does not finish an fsync. Check that disk",
+        LeaderCondition.WaitsForMajority => "has executed no write for 2 s, because its entries do not reach the disks of a majority. "
             + "Check its network, also with large packets (MTU), and the disks of the other members",
         _ => "refuses writes. Its /readyz says why",
     };

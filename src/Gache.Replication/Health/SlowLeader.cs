@@ -144,7 +144,7 @@ internal sealed class SlowLeader(StepState state, KnownPeers peers, Stall stall,
         TimeSpan ofFollowers = sync - (state.Since(unreplicatedTick) * ReplicaOptions.Tick);
         bool isAloneBehind = core.ReplicatedIndex == core.LastIndex && core.DurableIndex < core.LastIndex;
         if (sync >= HangingSync && isAloneBehind && IsMuchFaster(ofFollowers, than: sync) && transfer.TryNow())
-            return Begin(sync, $"a sync of its disk has run for {InMilliseconds(sync)}. Check the disk");
+            return Begin(sync, $"an fsync on its disk has run for {InMilliseconds(sync)}. Check the disk");
 
         if (wins.Count == 0 || FindHeir() is not { IsNone: false } heir) return null;
         wins.Clear();

@@ -30,7 +30,7 @@ internal sealed class Joins(
 
     private static readonly Refusal NoVacancy = new(
         RefusalCode.NotServing,
-        "the leader still hears the missing member, or has given its place to another node",
+        "the missing member still responds to the leader, or another node has replaced it",
         RetryAfter: TimeSpan.FromSeconds(1));
 
     private readonly List<JoinWork> joins = [];
@@ -171,11 +171,11 @@ internal sealed class Joins(
             // The node also gets this message over the raft port. Then it sets its data aside by itself and asks again, so this refusal is
             // not final.
             peers.TellRemoved(joiner); // it may not find that port by itself
-            string words = $"node {joiner.Node} was removed from this shard. It can join again when its data folder is set aside";
+            string words = $"node {joiner.Node} was removed from this shard. It can join again when its data directory is set aside";
             join.Answer(new JoinAnswer(new Refusal(RefusalCode.NotServing, words, RetryAfter: TimeSpan.FromSeconds(1)), JoinRefusal.None, words));
         }
         else if (holder is not null && peers.IsAlive(holder.Id))
-            join.Refuse(JoinRefusal.AddressInUse, $"member {holder.Id} uses the address {holder.RaftAddress} and was heard a moment ago");
+            join.Refuse(JoinRefusal.AddressInUse, $"member {holder.Id} uses the address {holder.RaftAddress} and responded a moment ago");
         else if (same is not null && same.RaftAddress == join.Request.RaftAddress && same.ApiAddress == api && core.ConfigurationIndex <= core.CommitIndex)
             join.Answer(Welcome(joiner)); // it asked again
         else if (same is not null && same.RaftAddress != join.Request.RaftAddress)
@@ -192,12 +192,12 @@ internal sealed class Joins(
             return;
         }
 
-        string words = isHeard ? $"node {joiner.Node} was heard at {before} a moment ago. If the node at {joiner.RaftAddress} runs from a copy of its data folder, stop it" : KnownPeers.NotMovedYet(joiner, before);
+        string words = isHeard ? $"node {joiner.Node} responded at {before} a moment ago. If the node at {joiner.RaftAddress} runs from a copy of its data directory, stop it" : KnownPeers.NotMovedYet(joiner, before);
         join.Answer(new JoinAnswer(new Refusal(RefusalCode.NotServing, words, RetryAfter: TimeSpan.FromSeconds(1)), JoinRefusal.None, words));
     }
 
     private static string CopyWords(PeerIdentity copy, string original) =>
-        $"node {copy.Node} runs at {original}, so the node at {copy.RaftAddress} runs from a copy of its data folder. Stop the copy. With an empty data folder and --raft-join, it joins as another member";
+        $"node {copy.Node} runs at {original}, so the node at {copy.RaftAddress} runs from a copy of its data directory. Stop the copy. With an empty data directory and --raft-join, it joins as another member";
 
     private static bool IsFull(Configuration present) => present.Members.Length >= Configuration.MaxMembers;
 

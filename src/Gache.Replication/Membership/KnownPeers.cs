@@ -65,7 +65,7 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
         from member in core.Configuration.Members
         let known = LevelOf(member.Id)
         where known is null || known < level
-        select $"node {member.Id} at {member.ApiAddress} {(known is null ? "was not heard since the leader started" : "runs an earlier version")}";
+        select $"node {member.Id} at {member.ApiAddress} {(known is null ? "has not responded since the leader started" : "runs an earlier version")}";
 
     /// <summary>Returns true if a member was heard a moment ago.</summary>
     public bool IsAlive(NodeId member) => member == identity.Node || core.FindFollower(member) is { } follower && follower.SilentTicks < SilentTicks;
@@ -130,7 +130,7 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
 
     /// <summary>Returns the text for a member that is still expected at its old address.</summary>
     public static string NotMovedYet(PeerIdentity moved, string address) =>
-        $"node {moved.Node} was at {address}, and may still start there. For 30 seconds after a start, a member accepts it at no other address. If the node at {moved.RaftAddress} runs from a copy of its data folder, stop it";
+        $"node {moved.Node} was at {address}, and may still start there. For 30 seconds after a start, a member accepts it at no other address. If the node at {moved.RaftAddress} runs from a copy of its data directory, stop it";
 
     /// <summary>Returns the text for a node whose program does not know all commands in this shard's log.</summary>
     public static string TooOld(PeerIdentity node) =>

@@ -54,7 +54,7 @@ internal sealed class LeadershipTransfer(StepState state, MemberKeeper members, 
     {
         bool isVoter = to.IsNone || core.Configuration.IsVoter(to);
         MemberAnswer? refused =
-            to == state.Identity.Node ? MemberAnswer.Done($"node {to} leads already")
+            to == state.Identity.Node ? MemberAnswer.Done($"node {to} is already the leader")
             : IsUnderWay ? MemberAnswer.ChangeUnderWay
             : !isVoter && core.Configuration.Find(to) is null ? MemberAnswer.No(MemberRefusal.UnknownNode, $"node {to} is not a member of shard {state.Identity.Shard}")
             : !isVoter ? MemberAnswer.No(MemberRefusal.NoVoter, $"node {to} cannot lead, because it has no vote")

@@ -23,7 +23,7 @@ internal sealed class Maintenance(StepState state)
     public Alarm? Alarm => Left == TimeSpan.Zero ? null : new Alarm(
         AlarmCode.Maintenance,
         $"maintenance: dead members are not replaced for {Math.Ceiling(Left.TotalMinutes)} min more. "
-        + "To end it now, type gache cluster maintenance off");
+        + "To end it now, run gache cluster maintenance off");
 
     private ulong Date => state.Clock.MachineDate;
 

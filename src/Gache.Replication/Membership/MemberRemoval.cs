@@ -18,7 +18,7 @@ internal sealed class MemberRemoval(StepState state, KnownPeers peers, LostMembe
 
     private static readonly Refusal SuccessorNotReady = new(
         RefusalCode.NotServing,
-        "the successor cannot vote now. It must have caught up, have disk and memory for the data, and be no --spare of --priority 0",
+        "the successor cannot vote now. It must have caught up, have disk and memory for the data, and not be a --spare with --priority 0",
         RetryAfter: TimeSpan.FromSeconds(1));
 
     private readonly RaftCore core = state.Core;
@@ -37,7 +37,7 @@ internal sealed class MemberRemoval(StepState state, KnownPeers peers, LostMembe
         else if (member is null && !present.Dropped.Contains(node))
             answer.SetResult(MemberAnswer.No(MemberRefusal.UnknownNode, $"node {node} is not a member of shard {identity.Shard}"));
         else if (!successor.IsNone && (successor == node || present.Find(successor) is null))
-            answer.SetResult(MemberAnswer.No(MemberRefusal.NoVoter, $"node {successor} is no other member of shard {identity.Shard}"));
+            answer.SetResult(MemberAnswer.No(MemberRefusal.NoVoter, $"node {successor} is not another member of shard {identity.Shard}"));
         else if (VotersWithout(node, successor) is not { } voters) answer.SetResult(MemberAnswer.Not(SuccessorNotReady));
         else if (voters.Length == 0)
         {

@@ -13,10 +13,10 @@ internal sealed class OperatorChanges(StepState state, Maintenance maintenance)
         RefusalCode.Timeout, "the change is in the log, but it may not be committed. It is safe to try again");
 
     private static readonly Refusal NoRepairs = new(
-        RefusalCode.MemberTooOld, "this shard makes no repairs before gache cluster upgrade, so it has none to hold");
+        RefusalCode.MemberTooOld, "this shard makes no repairs before gache cluster upgrade, so there are none to pause");
 
     private static readonly Refusal NoStatedSize = new(
-        RefusalCode.MemberTooOld, "a shard stores a number of voters from feature level 6 on. Type gache cluster upgrade first");
+        RefusalCode.MemberTooOld, "a shard stores a number of voters from feature level 6 on. Run gache cluster upgrade first");
 
     private readonly RaftCore core = state.Core;
     private (ulong Index, string Result, TaskCompletionSource<MemberAnswer> Answer, long DeadlineTick)? change;
@@ -26,7 +26,7 @@ internal sealed class OperatorChanges(StepState state, Maintenance maintenance)
     {
         bool holds = time > TimeSpan.Zero;
         if (IsBelow(FeatureLevels.Fifth)) answer.SetResult(holds ? MemberAnswer.Not(NoRepairs) : MemberAnswer.Done(NoRepairs.Detail));
-        else Begin(core.Configuration.WithHold(maintenance.EndOf(time)), holds ? "holds its repairs" : "makes repairs again", answer);
+        else Begin(core.Configuration.WithHold(maintenance.EndOf(time)), holds ? "paused its repairs" : "resumed repairs", answer);
     }
 
     /// <summary>States the size. The votes follow in later changes.</summary>

@@ -59,7 +59,7 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
         StopServing(
             AlarmCode.DataLost,
             $"{Loss}. "
-            + "This node stays silent until the other members have replaced it, and then joins again without data. "
+            + "This node does not vote or serve until the other members have replaced it. Then it joins again without data. "
             + "If too few other members are left for that, see gache cluster recover --help");
     }
 
@@ -70,9 +70,9 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
     {
         if (Conflict is not null) return false;
         string at = core.Configuration.Find(leader) is { ApiAddress.Length: > 0 } member ? $" at {member.ApiAddress}" : "";
-        Conflict = $"node {identity.Node} at {identity.ApiAddress} has acknowledged writes, from log entry {index} on, that its leader, node {leader}{at}, lacks. Most members were started from older copies of their data folders. "
-            + $"Node {identity.Node} keeps its data, but takes no part in the shard. To look at its data, stop it and run gache cluster recover --raft-dir FOLDER --apart NEW on its machine. "
-            + "To continue with its data, stop the other members and recover the shard from its data folder. To continue without its data, move its data folder away and start it with --raft-join";
+        Conflict = $"node {identity.Node} at {identity.ApiAddress} has acknowledged writes, from log entry {index} on, that its leader, node {leader}{at}, lacks. Most members were started from older copies of their data directories. "
+            + $"Node {identity.Node} keeps its data, but takes no part in the shard. To inspect its data, stop it and run gache cluster recover --raft-dir DIR --apart NEW on its machine. "
+            + "To continue with its data, stop the other members and recover the shard from its data directory. To continue without its data, move its data directory away and start it with --raft-join";
         StopServing(AlarmCode.LogConflict, Conflict);
         return true;
     }
@@ -88,7 +88,7 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
         AlarmCode.UnconfirmedReplacement,
         $"node {from}{(apiAddress is null ? "" : $" at {apiAddress}")} says that this node was replaced in shard {shard}. "
         + $"But as far as this node knows, node {from} is not a member. "
-        + $"If node {from} is right, move this data folder away and start this node with --raft-join to join again");
+        + $"If node {from} is right, move this data directory away and start this node with --raft-join to join again");
 
     /// <summary>Tells all members why this node is silent. The leader may have changed, and the new one must replace this node as well.</summary>
     public void TellMembers(long tick)

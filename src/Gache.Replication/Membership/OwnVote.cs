@@ -22,7 +22,8 @@ internal sealed class OwnVote(StepState state, MemberWatch watch, KnownPeers pee
         : space.IsOwnLow ? "this node has no vote, and its disk has too little free space for the data. Give it a larger disk"
         : !space.HasOwnMemoryForData ? "this node has no vote, and too little memory for the data. Give it a larger --max-memory"
         : AwaitsClaim ? "this node waits to get its vote back. Stop no other node of its shard yet"
-        : state.Identity.IsSpare ? "this spare waits until all voters answer, or until it has replaced a silent one after --replace-after"
+        : state.Identity.IsSpare ? "this spare waits until all voters answer, or until it has replaced an unresponsive one "
+            + "after --replace-after"
         : "this node waits for its vote, or until all voters answer. Stop no other node of its shard yet";
 
     private bool AwaitsClaim => state.NowTick - claimTick < ClaimTicks;

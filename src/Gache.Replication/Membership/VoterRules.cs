@@ -125,7 +125,7 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
 
         if (Choose(Candidates.Where(one => MaySucceed(one, voter)), voter) is not { } successor) return null;
         string kind = Of(successor).HasSpareOption ? "spare" : "successor";
-        return new(Without(leaving, successor), $"voter {Describe(voter)}, so {kind} {Name(successor)} takes its place", isRepair);
+        return new(Without(leaving, successor), $"voter {Describe(voter)}, so {kind} {Name(successor)} replaces it", isRepair);
     }
 
     private VoteClaim ClaimOf(Member voter) =>
@@ -143,7 +143,8 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
         if (!IsSizeStated && !Of(claimant).HasSpareOption) return Promote(claimant)! with { Reason = $"node {Name(claimant)} votes again" };
         if (FindWorseVoter(claimant) is not { } worse) return MarkAsSpare(claimant with { Claim = VoteClaim.None });
         if (worse.Id == Leader) return null;
-        return new(Without(worse, claimant), $"node {Name(claimant)} takes its vote back from {Name(worse)}, because it fits better");
+        return new(Without(worse, claimant), $"node {Name(claimant)} replaces {Name(worse)} as a voter, because its zone, memory or "
+            + "priority fits better");
     }
 
     /// <summary>Returns true if a former voter will take this one's vote. With the lead, it would only have to hand that back.</summary>
@@ -272,7 +273,7 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
     private string Describe(Member member) => Name(member) + Of(member) switch
     {
         { Presence: >= Presence.Silent, SilentTicks: var ticks } =>
-            $" has been silent for {(long)(ticks * ReplicaOptions.Tick).TotalSeconds} s",
+            $" has not responded for {(long)(ticks * ReplicaOptions.Tick).TotalSeconds} s",
         { Presence: Presence.Stopping } => " is stopping",
         { IsDiskFull: true } => " has a full disk",
         _ => " runs with --spare and --priority 0",

@@ -18,7 +18,7 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
 
     private static readonly Refusal NotRaised = new(
         RefusalCode.MemberTooOld,
-        "this shard accepts only requests that the earlier version knows, so that you can return to that version. To use all features of this version and give up the return, type gache cluster upgrade",
+        "this shard accepts only requests that the earlier version knows, so that you can still downgrade. To turn on the new features, which rules out a downgrade, run gache cluster upgrade",
         RetryAfter: RetryAfter);
 
     private static readonly Refusal NotBegun = new(RefusalCode.NoQuorum, "the leader could not begin the upgrade in time. Try again", RetryAfter: TimeSpan.FromSeconds(1));
@@ -102,8 +102,8 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
         string[] without = [.. members.Peers.WithoutLevel(level)];
         return without.Length == 0 ? null : new Refusal(
             RefusalCode.MemberTooOld,
-            $"not all members of this shard are known to run a version that can do this: {string.Join("; ", without)}. "
-            + "Upgrade or start them first, then type gache cluster upgrade. If one is gone for good, type gache cluster remove",
+            $"some members of this shard may run a version that is too old for this: {string.Join("; ", without)}. "
+            + "Upgrade or start them first, then run gache cluster upgrade. If one is gone for good, run gache cluster remove",
             RetryAfter: RetryAfter);
     }
 
@@ -115,7 +115,7 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
         return leaving == 0 ? null : new Refusal(
             RefusalCode.SlotsLeaving,
             $"this shard is moving {leaving} of its slots to other shards. Wait until gache cluster show lists no moving slots, "
-            + "or stop the moves with gache cluster move 0-16383 --abort. Then type gache cluster upgrade again",
+            + "or stop the moves with gache cluster move 0-16383 --abort. Then run gache cluster upgrade again",
             RetryAfter: RetryAfter);
     }
 

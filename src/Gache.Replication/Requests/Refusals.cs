@@ -14,24 +14,24 @@ internal static class Refusals
         RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal NoQuorum = new(
-        RefusalCode.NoQuorum, "a majority of the shard's nodes did not confirm in time that this node leads. Try again", RetryAfter: TimeSpan.FromSeconds(1));
+        RefusalCode.NoQuorum, "a majority of the shard's nodes did not confirm in time that this node is the leader. Try again", RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal NoHeir = new(
         RefusalCode.NoQuorum, "this node still leads: the new leader could not be reached, or did not catch up in time. Try again", RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal DeadlineInQueue = new(
-        RefusalCode.DeadlineInQueue, "the request timeout passed before the write was handed to the log. Try again", RetryAfter: TimeSpan.FromSeconds(1));
+        RefusalCode.DeadlineInQueue, "the request timed out before the write reached the log. Try again", RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal Busy = new(
         RefusalCode.Busy, "the shard is running a large command, and has not begun this request. Try again",
         RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal TimedOut = new(
-        RefusalCode.Timeout, $"the write was handed to the log, but it may not be committed. {Refusal.AdviceIfUnknown}");
+        RefusalCode.Timeout, $"the write reached the log, but it may not be committed. {Refusal.AdviceIfUnknown}");
 
     public static readonly Refusal LeadershipLost = new(
         RefusalCode.LeadershipLost,
-        $"leadership changed after the write was handed to the log, so it may not be committed. {Refusal.AdviceIfUnknown}");
+        $"leadership changed after the write reached the log, so it may not be committed. {Refusal.AdviceIfUnknown}");
 
     public static readonly Refusal OtherTerm = new(RefusalCode.Superseded, "leadership changed, and the request had no effect. Try again");
 
@@ -41,13 +41,13 @@ internal static class Refusals
         RefusalCode.NotServing, "this node is loading a snapshot from the leader. Ask another node, or wait", RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal CatchingUp = new(
-        RefusalCode.NotServing, "this node has started or joined, and has not caught up with a leader since. Ask another node, or wait", RetryAfter: TimeSpan.FromSeconds(1));
+        RefusalCode.NotServing, "this node has just started or joined, and has not caught up with a leader yet. Ask another node, or wait", RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal DiskFull = new(
-        RefusalCode.DiskFull, "the disk of a voter is nearly full, so the shard refuses puts. Reads and deletes still work. Free disk space there");
+        RefusalCode.DiskFull, "the disk of a voter is nearly full, so the shard refuses writes. Reads and deletes still work. Free disk space there");
 
     public static readonly Refusal IdempotencyFull = new(
-        RefusalCode.IdempotencyFull, "this shard cannot keep more answers for repeated writes. Each is kept for ten minutes. Try later, or write without Idempotency-Key", RetryAfter: TimeSpan.FromSeconds(10));
+        RefusalCode.IdempotencyFull, "this shard has reached its limit of idempotency records. Each is kept for ten minutes. Try later, or write without Idempotency-Key", RetryAfter: TimeSpan.FromSeconds(10));
 
     public static readonly Refusal NotServed = new(
         RefusalCode.NotServed, "this shard does not serve the key's slot. Ask the shard that owns it", RetryAfter: TimeSpan.FromSeconds(1));
@@ -57,11 +57,11 @@ internal static class Refusals
     public static readonly Refusal TooManyWait = new(
         RefusalCode.Overloaded, "too many requests are waiting for keys at this node. Try later, or without wait", RetryAfter: TimeSpan.FromSeconds(1));
 
-    public static readonly Refusal ClientGone = new(RefusalCode.DeadlineInQueue, "the client has gone");
+    public static readonly Refusal ClientGone = new(RefusalCode.DeadlineInQueue, "the client has disconnected");
 
     /// <summary>Says that another leader's entry stands where a write was proposed.</summary>
     public static Refusal Superseded(in Entry entry) => new(
-        RefusalCode.Superseded, $"another leader's entry replaced this write at index {entry.Index}. The write was not carried out. Try again");
+        RefusalCode.Superseded, $"another leader's entry replaced this write at index {entry.Index}. The write was not executed. Try again");
 
     /// <summary>Says that this replica did not reach a revision in time.</summary>
     public static Refusal RevisionNotReached(ulong wanted, ulong reached) => new(

@@ -42,7 +42,7 @@ internal sealed class KeptFiles(
         ? new Alarm(
             AlarmCode.FileRepaired,
             $"{damage.What}. Nothing was lost: a new snapshot has all data. Check the disk. "
-            + "This message ends with the first restart after the file was deleted, which gache does by itself")
+            + "gache deletes the damaged file by itself. The next restart after that clears this message")
         {
             Subject = damage.File,
         }

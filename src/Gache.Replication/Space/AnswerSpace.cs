@@ -63,7 +63,7 @@ internal sealed class AnswerSpace(StepState state)
     }
 
     private string Describe(AlarmCode code) =>
-        $"the shard keeps {Count} answers for writes with an Idempotency-Key, and its limit is {Limit}. "
+        $"the shard keeps {Count} idempotency records for writes with an Idempotency-Key, and its limit is {Limit}. "
         + (code == AlarmCode.IdempotencyFull ? "Such writes are refused" : "At the limit, such writes are refused")
-        + $" until older answers expire; locks still work. {Remedy}";
+        + $" until older records expire; locks still work. {Remedy}";
 }

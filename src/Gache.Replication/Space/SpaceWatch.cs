@@ -115,7 +115,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     {
         bool usesReserve = (CommandKind)command[0] == CommandKind.Touch && UsedReserve < 1; // the holder of a lock must be able to renew it
         if (IsFull && !usesReserve && !Command.IsOfHandedSlot(command))
-            return new Refusal(RefusalCode.MemoryFull, $"the store uses {store.Bytes} bytes and the history of its changes at least {LeastHistoryBytes}. Their limit is {MemoryBoundBytes} bytes, so puts are refused. Reads and deletes still work. Delete keys, or raise --max-memory");
+            return new Refusal(RefusalCode.MemoryFull, $"the store uses {store.Bytes} bytes and the history of its changes at least {LeastHistoryBytes}. Their limit is {MemoryBoundBytes} bytes, so writes are refused. Reads and deletes still work. Delete keys, or raise --max-memory");
         return IsLow ? Refusals.DiskFull : null;
     }
 

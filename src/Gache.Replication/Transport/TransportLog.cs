@@ -23,7 +23,8 @@ internal static partial class TransportLog
     public static partial void RefusedStranger(this ILogger log, LogLevel level, string address, string reason);
 
     [LoggerMessage(EventId = 304,
-        Message = "cannot connect to peer {Peer} at {Address}: {Reason}. If that node is not gone for good, check it and the network")]
+        Message = "cannot connect to peer {Peer} at {Address}: {Reason}. Check that node and the network, unless the node "
+            + "was shut down for good")]
     public static partial void DialFailed(this ILogger log, LogLevel level, NodeId peer, string address, string reason);
 
     [LoggerMessage(EventId = 305, Level = LogLevel.Warning, Message = "closed a {Kind} connection from {Peer}: {Reason}")]

@@ -42,21 +42,21 @@ internal sealed class FolderLock : IDisposable
         catch (UnauthorizedAccessException)
         {
             taken?.Dispose();
-            return $"the data folder {folder} is not writable for this user; choose another with {option}, or change its owner";
+            return $"the data directory {folder} is not writable for this user; choose another with {option}, or change its owner";
         }
         catch (IOException failure)
         {
             taken?.Dispose();
             return IsHeld(folder)
-                ? $"the data folder {folder} is in use by {HolderOf(holder)}; a folder belongs to one node: "
-                    + $"stop that one, or choose another folder with {option}"
-                : $"the data folder {folder} cannot be used: {failure.Message}";
+                ? $"the data directory {folder} is in use by {HolderOf(holder)}; a directory belongs to one node: "
+                    + $"stop that one, or choose another directory with {option}"
+                : $"the data directory {folder} cannot be used: {failure.Message}";
         }
     }
 
     /// <summary>Returns a warning if other users can enter an existing data folder; else null.</summary>
     public static string? WarningOf(string folder) => PrivateFiles.IsOpenToOthers(folder)
-        ? $"other users of this machine can enter the data folder and may read it: chmod 700 {folder}"
+        ? $"other users of this machine can read the data directory: run chmod 700 {folder}"
         : null;
 
     /// <summary>Returns what is in a folder, except what a new disk has, and the files of the lock.</summary>
@@ -74,10 +74,10 @@ internal sealed class FolderLock : IDisposable
         while (part is not null && !Directory.Exists(part) && !File.Exists(part)) part = Path.GetDirectoryName(part); // a broken link exists as a file
         if (part is null || Directory.Exists(part)) return null;
         if (File.ResolveLinkTarget(part, returnFinalTarget: true) is { } target && !File.Exists(target.FullName))
-            return $"the data folder {folder} does not exist: {part} is a link to {target.FullName}, which does not exist. If that folder is on another disk, mount the disk first";
+            return $"the data directory {folder} does not exist: {part} is a link to {target.FullName}, which does not exist. If that directory is on another disk, mount the disk first";
         return part == folder
-            ? $"the data folder {folder} is a file; choose another with {option}"
-            : $"the data folder {folder} cannot exist, because {part} is a file; choose another with {option}";
+            ? $"the data directory {folder} is a file; choose another with {option}"
+            : $"the data directory {folder} cannot exist, because {part} is a file; choose another with {option}";
     }
 
     /// <summary>Returns true if a process has the lock of a folder.</summary>

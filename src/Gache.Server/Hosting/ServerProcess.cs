@@ -200,7 +200,7 @@ internal sealed partial class ServerProcess(
         string mark = Path.Combine(options.RaftDir, ConfiguredUsers.MarkName);
         if (StandIn is null && File.Exists(mark))
         {
-            return (false, "the users of this folder are in the settings of gache redis-server: add --requirepass, and bring them along "
+            return (false, "the users of this data directory are in the settings of gache redis-server: add --requirepass, and import them "
                 + $"with gache import --users. To start without them and without a password, remove {mark}");
         }
 
@@ -212,7 +212,7 @@ internal sealed partial class ServerProcess(
         }
         catch (FileFailedException failure)
         {
-            return (false, $"the users in the data folder cannot be read: {failure.Message}");
+            return (false, $"the users in the data directory cannot be read: {failure.Message}");
         }
     }
 
@@ -330,7 +330,7 @@ internal sealed partial class ServerProcess(
     {
         NodeEnd end = await node.Ended.ConfigureAwait(false);
         ended.SetResult(end);
-        notices.TellStopping($"must end ({end.Reason}): {end.Detail}");
+        notices.TellStopping($"must exit ({end.Reason}): {end.Detail}");
         try
         {
             await host.StopAsync(EndDeadline).ConfigureAwait(false);
@@ -392,7 +392,7 @@ internal sealed partial class ServerProcess(
     [LoggerMessage(EventId = 511, Level = LogLevel.Warning, Message = "{Warning}")]
     private static partial void LogOpenFolder(ILogger log, string warning);
 
-    [LoggerMessage(EventId = 502, Level = LogLevel.Information, Message = "{Signal}: stopping; a second signal, sent at least a second later, ends this node at once")]
+    [LoggerMessage(EventId = 502, Level = LogLevel.Information, Message = "{Signal}: stopping; a second signal, sent at least a second later, makes this node exit at once")]
     private static partial void LogStopping(ILogger log, PosixSignal signal);
 
     [LoggerMessage(EventId = 531, Level = LogLevel.Warning, Message = "{Warning}")]
@@ -404,9 +404,9 @@ internal sealed partial class ServerProcess(
     [LoggerMessage(EventId = 503, Level = LogLevel.Information, Message = "stopped")]
     private static partial void LogStopped(ILogger log);
 
-    [LoggerMessage(EventId = 504, Level = LogLevel.Warning, Message = "stopping took too long, so this node ends at once; no acknowledged write is lost")]
+    [LoggerMessage(EventId = 504, Level = LogLevel.Warning, Message = "stopping took too long, so this node exits at once; no acknowledged write is lost")]
     private static partial void LogCutOff(ILogger log);
 
-    [LoggerMessage(EventId = 505, Level = LogLevel.Critical, Message = "this node must end ({Reason}): {Detail}")]
+    [LoggerMessage(EventId = 505, Level = LogLevel.Critical, Message = "this node must exit ({Reason}): {Detail}")]
     private static partial void LogEnded(ILogger log, NodeEndReason reason, string detail);
 }

@@ -236,7 +236,7 @@ internal sealed partial class Dispatcher
         : ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "nodes do not forward requests for users");
 
     /// <summary>Returns the permit of a request whose row in the table names all rights that it needs.</summary>
-    private static Permit Judged(Permit? permit) => permit ?? throw new InvariantBrokenException("the rights of a request were not checked, because its row in Operations names no role");
+    private static Permit Judged(Permit? permit) => permit ?? throw new InvariantBrokenException("the permissions of a request were not checked, because its row in Operations names no role");
 
     private async Task GuardAsync(HttpContext context, Task answer, long began)
     {
@@ -291,10 +291,10 @@ internal sealed partial class Dispatcher
         }
 
         LogFault(log, fault);
-        await ProblemAnswer.SendAsync(context, ProblemTable.Fault, "the server's log has the reason; please report it").ConfigureAwait(false);
+        await ProblemAnswer.SendAsync(context, ProblemTable.Fault, "the server's log has the reason; please report this bug").ConfigureAwait(false);
     }
 
-    [LoggerMessage(EventId = 402, Level = LogLevel.Error, Message = "a request failed because of a fault in the server")]
+    [LoggerMessage(EventId = 402, Level = LogLevel.Error, Message = "a request failed because of a bug in gache")]
     private static partial void LogFault(ILogger log, Exception fault);
 
     private sealed record CaughtUp;

@@ -35,7 +35,7 @@ internal sealed class OriginRule(ApiSettings settings)
         if (!IsOurs(host) && BrowserSigns.AreIn(headers))
         {
             return Refuse(
-                context, $"a browser sent the Host '{host}', and this node does not know that name as its own; if it is, start the node with --allowed-hosts");
+                context, $"a browser sent the Host '{host}', which this node does not know. To allow that name, start the node with --allowed-hosts");
         }
 
         if (origin is not null) return isSameOrigin ? null : Refuse(context, WordsOf(origin));

@@ -9,12 +9,12 @@ internal static class AccessMetrics
     /// <summary>Registers the metrics.</summary>
     public static void AddTo(Meter meter, Authenticator logins, AccessLog log)
     {
-        meter.CreateObservableCounter("gache.access.refused", () => (Measurement<long>[])[Refused(401, log.Logins), Refused(403, log.Forbidden)], null, "requests refused because of a missing login or right, by status");
+        meter.CreateObservableCounter("gache.access.refused", () => (Measurement<long>[])[Refused(401, log.Logins), Refused(403, log.Forbidden)], null, "requests refused because of a missing login or permission, by status");
         meter.CreateObservableCounter("gache.access.anonymous", () => log.Anonymous, null, "requests without a login");
         meter.CreateObservableCounter(
             "gache.access.second_password", () => logins.Required?.SecondUses ?? 0, null, "requests and logins with the second password");
         if (logins.Keeper is not { } keeper) return;
-        meter.CreateObservableGauge("gache.access.age", () => keeper.Age.TotalSeconds, "s", "how long ago this node's copy of the rights was confirmed");
+        meter.CreateObservableGauge("gache.access.age", () => keeper.Age.TotalSeconds, "s", "how long ago this node's copy of the permissions was confirmed");
     }
 
     private static Measurement<long> Refused(int status, long count) => new(count, new KeyValuePair<string, object?>("status", status));

@@ -29,13 +29,13 @@ internal sealed class NodeMetrics
         meter.CreateObservableGauge("gache.build_info", () => new Measurement<long>(1, build), null, "1, with version, runtime and architecture as labels");
         meter.CreateObservableGauge<long>(
             "gache.server.failures_tolerated", () => node.FailuresTolerated is { } count ? [new Measurement<long>(count)] : [], null,
-            "machines that may still fail before the worst shard stops");
+            "machines that may still fail before the weakest shard stops");
         meter.CreateObservableGauge(
             "gache.backup.last_timestamp", () => node.Live.Values.LastBackupSeconds, "s",
             "when the last complete backup of the cluster ended; 0 if there was none");
         meter.CreateObservableGauge(
             "gache.archive.last_timestamp", () => (long)node.Live.Archive.Date / 1_000, "s",
-            "the newest moment that the archive of the cluster has; 0 if it has no archive");
+            "the newest restore point of the cluster's archive; 0 if there is no archive");
         AddServer();
         AddRaft();
         AddDisk();
@@ -51,11 +51,11 @@ internal sealed class NodeMetrics
     public IEnumerable<NamedHistogram> Histograms()
     {
         if (shard() is not { } ready) yield break;
-        if (ready.LogCounters is { } log) yield return new("gache_disk_wal_fsync_duration_seconds", "time that a sync of the log took", log.Syncs);
+        if (ready.LogCounters is { } log) yield return new("gache_disk_wal_fsync_duration_seconds", "duration of an fsync of the log", log.Syncs);
         if (ready.Stages is not { } stages) yield break;
         yield return new("gache_server_queue_duration_seconds", "time from the arrival of a batch's oldest write until it was proposed", stages.Queue);
         yield return new("gache_server_replicate_duration_seconds", "time from the proposal of a batch until it was known to be on the disks of a majority", stages.Replicate);
-        yield return new("gache_server_apply_duration_seconds", "time that applying committed entries took, up to 4096 at once", stages.Apply);
+        yield return new("gache_server_apply_duration_seconds", "time to apply committed entries, up to 4096 at once", stages.Apply);
         yield return new("gache_server_answer_duration_seconds", "time from the end of applying until the clients of a batch were answered", stages.Answer);
         yield return new("gache_server_write_duration_seconds", "time from the arrival of a batch's oldest write until its clients were answered", stages.Write);
     }
@@ -70,28 +70,30 @@ internal sealed class NodeMetrics
 
     private void AddServer()
     {
-        Gauge("gache.server.has_leader", "1 if a leader was heard within one election timeout", status => status.IsLeaderHeard ? 1 : 0);
-        Gauge("gache.server.leader_serves", "0 without a leader, and while it carries out no writes or refuses all; /readyz says why",
+        Gauge("gache.server.has_leader", "1 if a leader was in contact within "
+            + "one election timeout", status => status.IsLeaderHeard ? 1 : 0);
+        Gauge("gache.server.leader_serves", "0 without a leader, and while the leader executes no writes; /readyz says why",
             status => status is { IsLeaderHeard: true, LeaderCondition: LeaderCondition.Serves } ? 1 : 0);
         Gauge("gache.server.is_leader", "1 if this node leads its shard", status => status.Role == ReplicaRole.Leader ? 1 : 0);
         Gauge("gache.server.is_learner", "1 if this node follows its shard without a vote", status => status.Role == ReplicaRole.Learner ? 1 : 0);
         Gauge("gache.server.is_spare", "1 if this node is a spare", status => status.Own is { IsSpare: true } ? 1 : 0);
         Gauge("gache.server.may_serve", "0 while this node may not answer key requests", status => status.MayServe ? 1 : 0);
-        Gauge("gache.server.alarms", "warnings that an operator should look at, as in /readyz",
+        Gauge("gache.server.alarms", "alarms of this node that need action, as in /readyz",
             _ => alarms.Read().Count(static alarm => AlarmCodes.NeedsAction(alarm.Code.Name())));
         meter.CreateObservableGauge("gache.server.alarm", MeasureAlarms, null, "1 while an alarm with this code is raised");
-        Counter("gache.server.leader_changes_seen", "changes of the leader seen here", counters => counters.LeaderChanges);
+        Counter("gache.server.leader_changes_seen", "leader changes that this node has seen", counters => counters.LeaderChanges);
         Counter("gache.server.elections_won", "times this node was elected", counters => counters.ElectionsWon);
-        Counter("gache.server.commands_across_slots", "commands on keys of several slots that this node carried out as the leader",
+        Counter("gache.server.commands_across_slots", "commands on keys of several slots that this node executed as the leader",
             counters => counters.CommandsAcrossSlots);
         Counter("gache.store.evicted_keys", "keys that this node evicted as the leader", counters => counters.EvictedKeys);
         Counter("gache.server.slow_leader_handovers", "times this node handed leadership over because it was slow",
             counters => counters.SlowLeaderHandovers);
         Counter("gache.server.proposals", "commands proposed here as leader", counters => counters.Proposals);
         Counter("gache.server.entries_applied", "entries applied", counters => counters.Applied);
-        Counter("gache.server.reads", "reads served, of both levels", counters => counters.Reads);
-        Counter("gache.server.read_rounds", "rounds to the other members that confirmed reads", counters => counters.ReadRounds);
-        Counter("gache.server.leased_reads", "reads that the leader lease confirmed, without a round", counters => counters.LeasedReads);
+        Counter("gache.server.reads", "reads served, linearizable and stale", counters => counters.Reads);
+        Counter("gache.server.read_rounds", "round trips to the other members that confirmed reads", counters => counters.ReadRounds);
+        Counter("gache.server.leased_reads", "reads that the leader lease confirmed, "
+            + "without a round trip", counters => counters.LeasedReads);
         Gauge("gache.server.requests_pending", "requests that wait in the replica", status => status.QueuedRequests);
         Gauge("gache.server.requests_waiting", "requests that wait for a condition or a revision; at most 4,096", status => status.WaitingRequests);
         Counter("gache.server.requests_refused", "requests that the replica refused, of all kinds", counters => counters.Refusals);
@@ -100,16 +102,17 @@ internal sealed class NodeMetrics
     private void AddRaft()
     {
         Gauge("gache.raft.term", "term of this replica", status => (long)status.Term);
-        Gauge("gache.raft.members", "members in the configuration in force", status => status.Members.Count);
-        Gauge("gache.raft.size", "voters that the shard keeps by itself; 0 below feature level 5", status => status.Size);
-        Gauge("gache.raft.members_missing", "members that the leader has not heard from for a minute; only the leader knows", status => status.Members.Count(member => member.IsMissing));
+        Gauge("gache.raft.members", "members in the current configuration", status => status.Members.Count);
+        Gauge("gache.raft.size", "voters that the shard maintains automatically; 0 below feature level 5", status => status.Size);
+        Gauge("gache.raft.members_missing", "members that have not responded for a minute; only the leader reports this", status => status.Members.Count(member => member.IsMissing));
         Gauge("gache.raft.commit_index", "last index known to be committed", status => (long)status.CommitIndex);
         Gauge("gache.raft.applied_index", "last index applied", status => (long)status.AppliedIndex);
         Gauge("gache.raft.first_index", "first index in the log", status => (long)status.FirstIndex);
         Gauge("gache.raft.last_index", "last index in the log", status => (long)status.LastIndex);
         Gauge("gache.raft.durable_index", "last index in stable storage here", status => (long)status.DurableIndex);
         Gauge("gache.raft.snapshot_index", "index of the last snapshot", status => (long)status.SnapshotIndex);
-        meter.CreateObservableGauge("gache.raft.member_lag", Lags, null, "entries a member is behind; only the leader knows");
+        meter.CreateObservableGauge("gache.raft.member_lag", Lags, null, "replication lag of a member in entries; only the leader "
+            + "reports other members");
         Counter("gache.raft.messages_received", "messages from other members", counters => counters.MessagesReceived);
         Counter("gache.raft.messages_sent", "messages to other members", counters => counters.MessagesSent);
     }
@@ -119,11 +122,11 @@ internal sealed class NodeMetrics
         Counter("gache.disk.wal_batches", "batches handed to the log", counters => counters.LogWrites);
         meter.CreateObservableCounter("gache.disk.wal_entries", () => MeasureLog(log => log.Entries), null, "entries written to the log");
         meter.CreateObservableCounter("gache.disk.wal_write", () => MeasureLog(log => log.Bytes), "By", "bytes of records written to the log");
-        meter.CreateObservableGauge("gache.disk.wal_unsynced_age", () => MeasureLog(log => log.OldestUnsyncedAge.TotalSeconds), "s", "how long the oldest unsynced write has waited");
-        Gauge("gache.disk.damaged_files", "files of the data folder that were found damaged since the start", status => status.DamagedFiles);
+        meter.CreateObservableGauge("gache.disk.wal_unsynced_age", () => MeasureLog(log => log.OldestUnsyncedAge.TotalSeconds), "s", "how long the oldest pending write has waited for fsync");
+        Gauge("gache.disk.damaged_files", "files of the data directory that were found damaged since the start", status => status.DamagedFiles);
         Gauge("gache.past.kept_bytes", "size of the files that only --keep-log needs", status => status.PastBytes);
         Gauge(
-            "gache.past.earliest_timestamp_seconds", "the earliest moment that this node can give to --as-of; 0 if there is none",
+            "gache.past.earliest_timestamp_seconds", "this node's oldest restore point for --as-of; 0 if there is none",
             status => (long)status.EarliestDate / 1_000);
         Counter("gache.snapshot.taken", "snapshots taken", counters => counters.SnapshotsTaken);
         Counter("gache.snapshot.sent", "snapshots sent to followers", counters => counters.SnapshotsSent);
@@ -137,7 +140,7 @@ internal sealed class NodeMetrics
         Peers("gache.network.peer_sent", "By", "bytes sent over the raft port", peers => peers.BytesSent);
         Peers("gache.network.peer_received", "By", "bytes received over the raft port", peers => peers.BytesReceived);
         Peers("gache.network.peer_sent_failures", null, "messages dropped because a member was not connected or its queue was full", peers => peers.MessagesDropped);
-        Peers("gache.network.peer_dials", null, "tries to connect to a member", peers => peers.Dials);
+        Peers("gache.network.peer_dials", null, "attempts to connect to a member", peers => peers.Dials);
         Peers("gache.network.peer_refusals", null, "connections that this node or the other end refused", peers => peers.Refusals);
         Peers("gache.network.peer_bad_frames", null, "connections closed because of malformed data", peers => peers.BadFrames);
     }
@@ -147,9 +150,10 @@ internal sealed class NodeMetrics
         Gauge("gache.store.keys", "keys", status => status.KeyCount);
         meter.CreateObservableGauge("gache.store.database_keys", KeysByDatabase, null, "keys by database");
         Gauge("gache.store.size", "memory of the store", status => status.StoreBytes, "By");
-        Gauge("gache.store.limit", "limit of the store's memory that is in force", status => status.MaxStoreBytes, "By");
-        Gauge("gache.store.idempotency_answers", "answers that are kept for writes with an Idempotency-Key", status => status.KeptAnswers);
-        Gauge("gache.store.idempotency_limit", "limit of the kept answers that is in force", status => status.MaxKeptAnswers);
+        Gauge("gache.store.limit", "current limit of the store's memory", status => status.MaxStoreBytes, "By");
+        Gauge("gache.store.idempotency_answers", "idempotency records, kept for writes "
+            + "with an Idempotency-Key", status => status.KeptAnswers);
+        Gauge("gache.store.idempotency_limit", "current limit of idempotency records", status => status.MaxKeptAnswers);
         Gauge("gache.store.revision", "the store's revision", status => (long)status.Revision);
     }
 
@@ -169,7 +173,7 @@ internal sealed class NodeMetrics
         Cluster("gache.cluster.forwards_sent", null, "requests of clients forwarded to other nodes", figures => figures.Calls.Sent(CallKind.Forward));
         Cluster("gache.cluster.forwards_answered", null, "requests forwarded to other nodes that were answered", figures => figures.Calls.Answered(CallKind.Forward));
         Cluster("gache.cluster.forwards_served", null, "requests of other nodes' clients answered here", figures => figures.Calls.Served(CallKind.Forward));
-        ClusterGauge("gache.cluster.warnings", "warnings about slots that an operator should look at, as in /readyz", figures => figures.Warnings);
+        ClusterGauge("gache.cluster.warnings", "alarms about slots that need action, as in /readyz", figures => figures.Warnings);
         ClusterGauge("gache.slots.unassigned", "slots that no shard is known to own", figures => figures.SlotsUnassigned);
         ClusterGauge("gache.slots.unreachable", "slots whose shard has no known live leader", figures => figures.SlotsUnreachable);
         ClusterGauge("gache.slots.under_way", "slots that this node is moving to other shards", figures => figures.SlotsUnderWay);
@@ -186,7 +190,7 @@ internal sealed class NodeMetrics
     private void AddWatches(WatchCounters watches)
     {
         meter.CreateObservableGauge("gache.watchers", () => watches.Open, null, "watches that are open; at most 10,000");
-        meter.CreateObservableCounter("gache.watch.events", () => watches.Events, null, "changes told to watchers");
+        meter.CreateObservableCounter("gache.watch.events", () => watches.Events, null, "change events sent to watchers");
         meter.CreateObservableCounter("gache.watch.cut_off", () => watches.CutOff, null, "watches ended because their clients read too slowly");
     }
 
@@ -241,12 +245,12 @@ internal static class ProcessMetrics
     {
         meter.CreateObservableCounter("gache.process.cpu", () => Environment.CpuUsage.TotalTime.TotalSeconds, "s", "processor time used");
         meter.CreateObservableGauge("gache.process.resident_memory", () => Environment.WorkingSet, "By", "resident memory");
-        meter.CreateObservableGauge("gache.process.start_time", StartTime, "s", "when the process began, since 1970");
+        meter.CreateObservableGauge("gache.process.start_time", StartTime, "s", "start time of the process, in seconds since 1970");
         meter.CreateObservableGauge("gache.process.open_fds", OpenFiles, null, "open files and sockets");
         meter.CreateObservableGauge("gache.process.threads", () => ThreadPool.ThreadCount, null, "threads of the pool");
-        meter.CreateObservableGauge("gache.process.gc_heap", () => GC.GetTotalMemory(false), "By", "memory on the collected heap");
+        meter.CreateObservableGauge("gache.process.gc_heap", () => GC.GetTotalMemory(false), "By", "memory on the garbage-collected heap");
         meter.CreateObservableCounter("gache.process.gc_collections", () => (long)GC.CollectionCount(0), null, "garbage collections, of all generations");
-        meter.CreateObservableCounter("gache.process.gc_pause", () => GC.GetTotalPauseDuration().TotalSeconds, "s", "time that collections stopped the process");
+        meter.CreateObservableCounter("gache.process.gc_pause", () => GC.GetTotalPauseDuration().TotalSeconds, "s", "total time of GC pauses");
     }
 
     private static double StartTime()

@@ -109,7 +109,7 @@ internal static class CommandLine
             return "an argument belongs to no option. It is not shown, because it may be a part of the password: put that in quotes";
         return unknown.StartsWith('-')
             ? $"{unknown.Split('=', ' ', ':')[0]} is not an option of gache{Meant(unknown, row => row.Flag)}"
-            : $"there is no option before '{unknown}' that takes it: a list needs commas between its parts, "
+            : $"unexpected argument '{unknown}': a list needs commas between its items, "
                 + "and a switch is turned off as in --redis-flush=false";
     }
 

@@ -48,13 +48,14 @@ internal static class OptionTable
             OptionValues.Listen),
         new("advertise", "HOST[:PORT]", "the host of --raft-addr, else of --listen, else 127.0.0.1",
             "address at which clients and other nodes reach this node; redirects use it", OptionValues.Advertise),
-        new("raft-dir", "FOLDER", "./gache-data/PORT", "the data folder; it belongs to one node. Also --data-dir", OptionValues.RaftDir)
+        new("raft-dir", "DIR", "./gache-data/PORT", "the data directory; it belongs to one node. Also --data-dir", OptionValues.RaftDir)
             { IsVerbatim = true, Synonym = "--data-dir" },
-        new("temporary", null, "off", "for tests: keeps the data in a new folder that goes with the process; allows FLUSHALL and SHUTDOWN",
+        new("temporary", null, "off", "for tests: keeps the data in a temporary directory, which is deleted at exit; allows "
+            + "FLUSHALL and SHUTDOWN",
             OptionValues.Temporary),
-        new("unix-socket", "FILE", "none", "a Unix socket that serves as the API port does; with --port 0 the node opens no port",
+        new("unix-socket", "FILE", "none", "a Unix socket that serves the same API as the port; with --port 0 the node opens no TCP port",
             OptionValues.UnixSocket) { IsVerbatim = true },
-        new("unix-socket-mode", "OCTAL", "600", "rights of that socket; 660 lets the group connect, too", OptionValues.UnixSocketMode),
+        new("unix-socket-mode", "OCTAL", "600", "file mode of that socket; 660 lets the group connect, too", OptionValues.UnixSocketMode),
         // The nodes of a playground must not outlive it. However it ends, its end closes their stdin.
         new("stop-with-stdin", null, "off", "stops, as on SIGTERM, when stdin ends", OptionValues.StopWithStdin) { IsForPrograms = true },
     ];
@@ -62,44 +63,46 @@ internal static class OptionTable
     private static OptionRow[] ClusterRows() =>
     [
         new("raft-addr", "HOST:PORT", "none: a shard of one node", "address at which other members of the shard reach this node", OptionValues.RaftAddress),
-        new("raft-join", "HOST:PORT,...", "none: found a shard, or continue with the one in the data folder",
-            "API addresses of nodes of the shard to join; one DNS name may stand for several. This node asks until one of them accepts it. "
-            + "If all nodes have the same list, the node that advertises the first address founds the shard, "
-            + "after all others have said that their folders are empty. Also --join",
+        new("raft-join", "HOST:PORT,...", "none: create a shard, or continue with the one in the data directory",
+            "API addresses of nodes of the shard to join; one DNS name may stand for several. This node retries until one accepts it. "
+            + "If all nodes have the same list and empty data directories, the node that advertises the first address creates the shard."
+            + " Also --join",
             OptionValues.RaftJoin) { MayRepeat = true, Synonym = "--join" },
         new("bootstrap", "MODE", "auto",
             "auto or manual. With manual, an empty node joins a cluster or waits; only gache cluster init creates a new one",
             OptionValues.Bootstrap),
         new("voters", "NUMBER", "every node that joins votes",
-            "the number of voters of a shard, usually 3; further nodes wait without a vote. The size that a shard has stored wins",
+            "the number of voters of a shard, usually 3; further nodes wait without a vote. A number that the shard has "
+                + "already stored overrides it",
             OptionValues.Voters),
         new("priority", "NUMBER", "1",
             "0 to 255: a leader hands over to a voter with a higher one. Give a distant site 0; a --spare with 0 never votes",
             OptionValues.Priority),
-        new("spare", null, "off", "joins without a vote: the node keeps a copy and serves clients, and takes the place of a dead voter",
+        new("spare", null, "off", "joins without a vote: the node keeps a copy and serves clients, and replaces a dead voter",
             OptionValues.Spare),
-        new("zone", "NAME", "the node's host", "the rack or data centre of this node; a spare of a dead voter's zone is preferred",
+        new("zone", "NAME", "the node's host", "the rack or data centre of this node; a dead voter is replaced from its "
+            + "own zone if possible",
             OptionValues.Zone),
         new("replace-after", "TIME", "2m",
-            "a member that is silent for this long is dropped, if another node has or takes its vote; 0 for never, or at least 1s",
+            "a member that does not respond for this long is dropped, if another node can replace it; 0 for never, or at least 1s",
             OptionValues.ReplaceAfter),
         new("keep-log", "TIME", "24h",
-            "how far back backup --as-of and import --as-of should reach; deleted data stays on the disk that long. 0 keeps no past",
+            "how much history to keep for point-in-time recovery (--as-of); deleted data stays on the disk that long. 0 keeps none",
             OptionValues.KeepLog),
-        new("keep-log-size", "SIZE", "a tenth of the disk, at most 4GiB", "the most log that is kept for --keep-log",
+        new("keep-log-size", "SIZE", "a tenth of the disk, at most 4GiB", "disk space limit for the history of --keep-log",
             OptionValues.KeepLogSize),
         new("shards", "NUMBER", "1",
-            "makes a new cluster of this many shards from the nodes of --raft-join: each shard gets the same number of addresses, "
-            + "in the order of the list. Ignored unless the data folder is empty",
+            "creates a new cluster of this many shards from the nodes of --raft-join: each shard gets the same number of addresses, "
+            + "in the order of the list. Ignored unless the data directory is empty",
             OptionValues.Shards),
         new("add-to", "HOST:PORT,...", "none",
             "API address of any node of a running cluster; the nodes of --raft-join become one more shard of it, without slots",
             OptionValues.AddTo) { MayRepeat = true },
-        new("cluster-port", "PORT", "9000 with the options below, else the raft port serves", "port at which the nodes of all shards reach each other; members of one shard find each other's port by themselves", OptionValues.ClusterPort),
+        new("cluster-port", "PORT", "9000 with the options below, else the raft port is used", "port at which the nodes of all shards reach each other; members of one shard find each other's port by themselves", OptionValues.ClusterPort),
         new("cluster-slot", "SLOTS", "0-16383 for a first node",
-            "slots of a new shard, as in 0-5000, or none; with --raft-join the slots that the joined shard should have. Ignored unless the data folder is empty",
+            "slots of a new shard, as in 0-5000, or none; with --raft-join the slots that the joined shard should have. Ignored unless the data directory is empty",
             OptionValues.ClusterSlot),
-        new("cluster-members", "HOST:PORT,...", "none: found a cluster, or continue with the one in the data folder",
+        new("cluster-members", "HOST:PORT,...", "none: create a cluster, or continue with the one in the data directory",
             "cluster addresses of other nodes; without --cluster-slot and --raft-join this node only routes", OptionValues.ClusterMembers),
         new("routing", "MODE", "auto",
             "how a request gets to the owner of its key: redirect (answer 307), proxy (forward it), "
@@ -112,7 +115,7 @@ internal static class OptionTable
     [
         new("profile", "NAME", "none",
             "redis stands for --redis-mode standalone, --redis-reads lease, --redis-flush, --count-downtime, and --close-clients-after "
-            + "ten election timeouts. An option that you give wins, as in --redis-flush=false",
+            + "ten election timeouts. Your own options override it, as in --redis-flush=false",
             OptionValues.Profile),
         new("redis-mode", "MODE", "auto",
             "how Redis clients see this node: standalone (as one server with all keys, so one address is enough), cluster (as a part "
@@ -133,10 +136,10 @@ internal static class OptionTable
             "name under which clients ask a Sentinel for the master",
             OptionValues.SentinelName),
         new("sentinel-advertise", "HOST[:PORT]", "the host of --advertise",
-            "address at which clients reach the Sentinel port, if it is published under another one",
+            "address at which clients reach the Sentinel port, if it is published under a different address",
             OptionValues.SentinelAdvertise),
         new("sentinel-open", null, "off",
-            "the Sentinel port names the master without a login; keys still need one",
+            "clients may ask the Sentinel port for the master without a login; keys still need one",
             OptionValues.SentinelOpen),
         new("close-clients-after", "TIME", "ten election timeouts with --profile redis or --sentinel-port, else never",
             "a node that cannot serve for this long closes its Redis connections, and fails PING; 0 for never, or 500ms to 5m",
@@ -153,26 +156,27 @@ internal static class OptionTable
             "the password that clients, tools and joining nodes need at the API port, as in Redis; it allows everything",
             OptionValues.Password) { IsVerbatim = true, IsSecret = true },
         new("requirepass-file", "FILE", "none",
-            "reads that password from a file, and again when it changes; a second line has another valid password, or nopass",
+            "reads that password from a file, and again when it changes; a second line may hold another valid password, or nopass",
             OptionValues.PasswordFile) { IsVerbatim = true },
         new("cluster-key", "FILE", "none: clear text, for everybody who reaches a port",
-            "the cluster's key, which gache key new makes: all ports speak TLS, and only nodes with the same key take part", OptionValues.ClusterKey) { IsVerbatim = true },
-        new("api-certificate", "FILE", "made from the cluster's key",
-            "the certificate with its chain (PEM) that the API and Sentinel ports show; it turns on TLS there, also without a cluster key",
+            "the cluster key, from gache key new: all ports use TLS, and only nodes with the same key can join", OptionValues.ClusterKey) { IsVerbatim = true },
+        new("api-certificate", "FILE", "issued by the cluster key",
+            "the certificate with its chain (PEM) for the API and Sentinel ports; it turns on TLS there, also without a cluster key",
             OptionValues.ApiCertificate) { IsVerbatim = true },
         new("api-certificate-key", "FILE", "in the certificate's file", "the private key (PEM) of that certificate",
             OptionValues.ApiCertificateKey) { IsVerbatim = true, IsSecret = true },
         new("api-ca", "FILE", "none", "the CAs (PEM) that sign the certificates of clients, and of other nodes without a cluster key",
             OptionValues.ApiCa) { IsVerbatim = true },
-        new("client-certificates", "MODE", "off", "whether clients show a certificate of --api-ca: required, optional or off",
+        new("client-certificates", "MODE", "off", "mutual TLS (mTLS), with client certificates signed by --api-ca: "
+            + "required, optional or off",
             OptionValues.ClientCertificateMode),
         new("client-certificate-user", null, "off", "logs a client in as the user that the common name (CN) of its certificate names",
             OptionValues.ClientCertificateUser),
-        new("insecure-api", null, "off", "lets the API answer clear text beyond loopback, as behind a proxy that ends TLS", OptionValues.InsecureApi),
+        new("insecure-api", null, "off", "lets the API accept clear text beyond loopback, for example behind a proxy that terminates TLS", OptionValues.InsecureApi),
         new("insecure-cluster", null, "off",
-            "lets the raft and cluster ports listen beyond loopback without a key, in clear text, and trust everybody who reaches them; with --cluster-key they take both, to change a running cluster over",
+            "lets the raft and cluster ports listen beyond loopback without a key, in clear text, and trust everybody who reaches them. With --cluster-key they accept both TLS and clear text, to migrate a running cluster",
             OptionValues.InsecureCluster),
-        new("allowed-hosts", "NAMES", "none", "more names by which clients reach this node, separated by commas: browsers may use them, and its certificates have them; localhost and the advertised host always work",
+        new("allowed-hosts", "NAMES", "none", "more names by which clients reach this node, separated by commas: browsers may use them, and the node's certificates include them; localhost and the advertised host always work",
             OptionValues.AllowedHosts),
         new("allow-origin", "ORIGINS", "none", "origins whose pages may send requests, as in http://example.org:8080, separated by commas; * for all",
             OptionValues.AllowOrigin),
@@ -184,7 +188,8 @@ internal static class OptionTable
         .. SettingTable.Options(ofLimits: true),
         new("request-timeout", "TIME", "5s", "a request that takes longer is answered 503 or 504; 100ms to 5m, a plain number is seconds", OptionValues.RequestTimeout),
         new("election-timeout", "TIME", "200ms",
-            "members wait 1 to 2 times this long for a silent leader; a slow network raises it to two round trips; 200ms to 1500ms",
+            "followers start an election after 1 to 2 times this long without a leader; a slow network raises it to two round "
+                + "trips; 200ms to 1500ms",
             OptionValues.ElectionTimeout),
     ];
 

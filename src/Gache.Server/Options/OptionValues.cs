@@ -88,8 +88,8 @@ internal static class OptionValues
 
     public static string? RaftDir(OptionsDraft draft, string value)
     {
-        if (value.Length == 0) return "the folder's name is empty";
-        if (NotMeant(value) is { } mistake && !Directory.Exists(value)) return $"{mistake}. If the folder really has this name, create it first"; // an earlier version may have made it
+        if (value.Length == 0) return "the directory's name is empty";
+        if (NotMeant(value) is { } mistake && !Directory.Exists(value)) return $"{mistake}. If the directory really has this name, create it first"; // an earlier version may have made it
         draft.RaftDir = value;
         return null;
     }
@@ -102,7 +102,7 @@ internal static class OptionValues
         if (folder.Trim() != folder) return "it begins or ends with a space";
         if (folder[0] == '=') return "it begins with an equals sign";
         if (folder[0] is '"' or '\'' && folder[^1] == folder[0]) return "it contains the quotes; leave them out";
-        return folder is "~" || folder.StartsWith("~/", StringComparison.Ordinal) || folder.StartsWith('$') ? "no shell has replaced the ~ or $ at its beginning; write the whole path" : null;
+        return folder is "~" || folder.StartsWith("~/", StringComparison.Ordinal) || folder.StartsWith('$') ? "it begins with a ~ or $ that no shell has expanded; write the full path" : null;
     }
 
     public static string? RaftJoin(OptionsDraft draft, string value)
@@ -181,7 +181,7 @@ internal static class OptionValues
 
     public static string? KeepLog(OptionsDraft draft, string value)
     {
-        if (!Duration.TryParse(value, out TimeSpan time)) return "use a time, as in 24h or 7d, or 0 to keep no past";
+        if (!Duration.TryParse(value, out TimeSpan time)) return "use a time, as in 24h or 7d, or 0 to keep no history";
         draft.KeepLog = time;
         return null;
     }

@@ -24,11 +24,12 @@ internal static class OptionsCheck
             return "both --requirepass and --requirepass-file are given, as options or variables: keep one; the file takes two passwords";
         if (draft.RaftJoin.Count > 0 && draft.RaftAddress is null)
             return "--raft-join needs --raft-addr: the members must be able to reach this node";
-        if (draft.IsSpare && draft.RaftJoin.Count == 0) return "--spare needs --raft-join: a spare joins a shard, and founds none";
+        if (draft.IsSpare && draft.RaftJoin.Count == 0) return "--spare needs --raft-join: a spare joins a shard, and never creates one";
         if (draft.RaftAddress is { } raft && !LetsOthersIn(draft) && !HostNames.IsLoopback(raft.Host))
         {
             return $"--raft-addr {raft} is not loopback: anybody who reaches it could read and write everything; "
-                + "start with --cluster-key FILE (gache key new makes one), or with --insecure-cluster if only members reach that network";
+                + "start with --cluster-key FILE (gache key new creates one), or with --insecure-cluster if only "
+                + "members reach that network";
         }
 
         if (draft.RaftAddress is { } bothUse && bothUse.Port == draft.Port && IsListenedOnByApi(bothUse.Host, draft.Listen))
@@ -43,7 +44,7 @@ internal static class OptionsCheck
         var api = new HostPort(host, draft.AdvertisePort ?? draft.Port);
         if (CompletePlan(draft, api, out ClusterPlan? plan) is { } wrongPlan) return wrongPlan;
         if (plan is null && draft.RaftJoin is [var only] && only == api)
-            return $"--raft-join {only} is this node itself; name another member, or leave it out to found a shard";
+            return $"--raft-join {only} is this node itself; name another member, or leave it out to create a shard";
 
         bool hasCluster = draft.ClusterPort is not null || draft.ClusterSlots is not null || draft.ClusterMembers.Count > 0;
         if (draft.Routing == RoutingMode.Proxy && !hasCluster && draft.RaftAddress is null)
@@ -90,9 +91,10 @@ internal static class OptionsCheck
     {
         if (!draft.IsTemporary) return null;
         if (draft.RaftDir is not null)
-            return "--temporary makes a folder of its own, and deletes it: leave out either it or --raft-dir (GACHE_RAFT_DIR)";
+            return "--temporary uses its own directory, and deletes it at exit: remove either --temporary or --raft-dir (GACHE_RAFT_DIR)";
         if (OptionTable.OfClusters.FirstOrDefault(draft.Given.Contains) is { } option)
-            return $"--temporary does not go with {option}: a member of a cluster must keep its data. To try one, use gache playground";
+            return $"--temporary cannot be combined with {option}: a member of a cluster must keep its data. To try one, "
+                + "use gache playground";
 
         if (!draft.Given.Contains("--redis-flush")) draft.AllowsRedisFlush = true;
         if (!draft.Given.Contains("--keep-log")) draft.KeepLog = TimeSpan.Zero;
@@ -104,9 +106,10 @@ internal static class OptionsCheck
     {
         if (draft.UnixSocket is null && draft.Given.Contains("--unix-socket-mode")) return "--unix-socket-mode needs --unix-socket";
         if (draft.Port != 0) return null;
-        if (draft.UnixSocket is null) return "--port '0' is not valid: a port is a number from 1 to 65535, or 0 beside --unix-socket";
+        if (draft.UnixSocket is null) return "--port '0' is not valid: a port is a number from 1 to 65535, or 0 "
+            + "together with --unix-socket";
         if (OptionTable.OfClusters.Append("--sentinel-port").FirstOrDefault(draft.Given.Contains) is { } option)
-            return $"--port 0 does not go with {option}: others must be able to reach this node";
+            return $"--port 0 cannot be combined with {option}: others must be able to reach this node";
 
         draft.Listen = [];
         return null;
@@ -121,7 +124,7 @@ internal static class OptionsCheck
         if (draft.Shards is null && draft.AddTo.Count == 0) return null;
         string option = draft.Shards is null ? "--add-to" : "--shards";
         if (draft.Shards is not null && draft.AddTo.Count > 0)
-            return "--shards makes a new cluster, and --add-to adds one shard to a running one: give only one of them";
+            return "--shards creates a new cluster, and --add-to adds one shard to a running one: give only one of them";
         if (draft.ClusterSlots is not null || draft.ClusterMembers.Count > 0)
             return $"{option} finds the cluster and the slots by itself: leave out --cluster-slot and --cluster-members";
         if (draft.RaftAddress is null) return $"{option} needs --raft-addr: the other nodes must be able to reach this node";
@@ -157,7 +160,8 @@ internal static class OptionsCheck
         if (port == draft.Port || port == draft.RaftAddress?.Port || port == cluster?.Port)
             return $"--sentinel-port {port} is already another port of this node; choose a different one";
         if (draft.RedisMode == RedisMode.Cluster)
-            return "--sentinel-port does not go with --redis-mode cluster: the clients of a Sentinel expect one server with all keys";
+            return "--sentinel-port cannot be combined with --redis-mode cluster: the clients of a Sentinel expect one "
+                + "server with all keys";
 
         draft.RedisMode = RedisMode.Standalone;
         draft.Given.Add(ClusterOption.Mode.Name);

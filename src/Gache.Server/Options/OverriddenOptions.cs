@@ -19,7 +19,7 @@ internal sealed class OverriddenOptions(ServerOptions options)
                where row.Option is not null && options.GivenFlags.Contains(row.Option.Flag)
                let value = row.Show(values)
                where value is not null && !value.Equals(row.Show(own))
-               select $"{row.Option!.Flag} has no effect, because CONFIG SET has made {row.Names[0]} '{value}'. "
+               select $"{row.Option!.Flag} has no effect, because CONFIG SET has set {row.Names[0]} to '{value}'. "
                    + $"To use the option, send CONFIG SET {row.Names[0]} default",
         ];
         return [.. reported.Except(before)];

@@ -17,11 +17,12 @@ internal static class SettingTable
     [
         new(SettingId.MaxStoreBytes, ["maxmemory"], values => values.MaxStoreBytes, ParseMemory,
             new("max-memory", "SIZE", "a quarter of the machine's memory; in a container with a limit, as much as fits",
-                "limit of the store's memory; at the limit puts get 507", OptionValues.MaxMemory))
+                "limit of the store's memory; at the limit, writes get 507 or OOM", OptionValues.MaxMemory))
         { FileNames = [], NeedsObserve = true, IsLimit = true },
         new(SettingId.Evict, ["evict"], ClusterOption.Evict.Write, ParseCache,
             new("evict", "LIST", "none",
-                "keys that may go when memory is short: prefixes and databases, as in cache:,db2; with volatile-lru only those that expire",
+                "keys that may be evicted (LRU) when memory is short: prefixes and databases, as in cache:,db2; with volatile-lru "
+                    + "only those that expire",
                 OptionValues.Evict)
             { MayRepeat = true })
         { FileNames = [], NeedsObserve = true, IsLimit = true },
@@ -32,8 +33,8 @@ internal static class SettingTable
         new(SettingId.SubscriberBuffer, ["client-output-buffer-limit"],
             values => $"normal 0 0 0 slave 0 0 0 pubsub {values.SubscriberBuffer}", ParseBuffers,
             new("subscriber-buffer", "SIZE", "32MiB",
-                "a subscriber for which more waits is disconnected; 0 leaves the limit to the memory. "
-                + "With 64MiB,8MiB,60s it is also disconnected after 60s above 8MiB",
+                "disconnects a subscriber whose unread messages exceed this size; with 0, only the node's memory limits them. "
+                + "With 64MiB,8MiB,60s it also disconnects after 60s above 8MiB",
                 GiveBuffer))
         { FileNames = [] },
         new(SettingId.Events, ["notify-keyspace-events"], values => KeyspaceEvents.LettersOf(values.Events), ParseEvents,

@@ -75,7 +75,7 @@ internal static class ClientCommand
         args.Is(2, "OFF"u8) ? null
         : !args.Is(2, "ON"u8) ? CommandErrors.Syntax
         : args.Is(1, "NO-TOUCH"u8) && session.Server.Settings.Evict is not null
-            ? "ERR NO-TOUCH is not supported: with --evict each read is a use"
+            ? "ERR NO-TOUCH is not supported: with --evict, every read counts for LRU"
         : null;
 
     private static RespError? SetName(RedisSession session, in RespArgs args)

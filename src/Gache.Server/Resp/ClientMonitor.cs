@@ -80,7 +80,7 @@ internal sealed class ClientMonitor
     private static string? ErrorOfRights(RedisSession session) =>
         session.Login.Identify(out Grant grant) ?? session.Login.ErrorOfRole(Rights.Observe)
         ?? (grant.FindForbidden([AclCommand.Find("monitor")!]) is { } lost ? AclDenial.OfCommand(lost.Name).ToError(grant.Name) : null)
-        ?? (grant.ForAll(Rights.Read, []) is null ? "NOPERM MONITOR shows all keys, so it needs the right --read '', or %R~*" : null);
+        ?? (grant.ForAll(Rights.Read, []) is null ? "NOPERM MONITOR shows all keys, so it needs the permission --read '', or %R~*" : null);
 
     private async Task ReadAsync(TimeSpan pause, TimeSpan timeout)
     {

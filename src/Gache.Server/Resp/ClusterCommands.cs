@@ -27,7 +27,7 @@ internal static class ClusterCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("CLUSTER", Syntax, -2, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
-        Of("READONLY", "", 1, "lets a follower answer reads without `MOVED`, and from its own state if it has no leader", Fast) with
+        Of("READONLY", "", 1, "lets a follower answer reads without `MOVED`; without a leader, they may be stale", Fast) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
@@ -44,7 +44,7 @@ internal static class ClusterCommands
             },
         },
         Of("ASKING", "", 1, "does nothing: a node forwards commands for other nodes by itself", Fast) with { Answer = Nothing },
-        Of("ROLE", "", 1, "returns `master`, or `slave` at a follower that shows the cluster", Fast | Dangerous) with { Answer = Role },
+        Of("ROLE", "", 1, "returns `master`, or `slave` at a follower in cluster mode", Fast | Dangerous) with { Answer = Role },
     ];
 
     /// <summary>Returns the followers that a leader hears, each with the last entry that it has. WAIT counts the same ones.</summary>

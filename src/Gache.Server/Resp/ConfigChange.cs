@@ -21,7 +21,7 @@ internal sealed class ConfigChange(RedisSession session)
     private const int MaxValueBytes = 96 * 1024; // the longest list of --evict fits
 
     private const string Unconfirmed =
-        "ERR outcome unknown: not every shard has stored the setting in time. See /readyz?scope=cluster, and repeat the command";
+        "ERR outcome unknown: not every shard has stored the setting in time. See /readyz?scope=cluster, and retry the command";
 
     private static readonly RespError NeedsUpgrade = new(
         ErrorKind.FeatureLevel, "ERR a shard cannot store this setting yet. When all nodes run this version, run gache cluster upgrade");
@@ -50,8 +50,8 @@ internal sealed class ConfigChange(RedisSession session)
         : value == row.Value;
 
     private static RespError ErrorOfFixed(string name) => new(ErrorKind.UnsupportedSetting, name == "requirepass"
-        ? "ERR CONFIG has only settings without secrets here: change the file of --requirepass-file, which needs no restart"
-        : $"ERR CONFIG has only these settings to SET here: {string.Join(", ", SettingTable.Rows.Select(row => row.Names[0]))}. "
+        ? "ERR CONFIG SET cannot change secrets: change the file of --requirepass-file, which needs no restart"
+        : $"ERR CONFIG SET supports only these settings: {string.Join(", ", SettingTable.Rows.Select(row => row.Names[0]))}. "
             + "For the rest gache has options (gache --help)");
 
     private static RespError Failed(string name, string why) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {why}";
@@ -122,7 +122,7 @@ internal sealed class ConfigChange(RedisSession session)
     private RespError? ErrorOfLevel(SettingId id, ClusterSettings change) => id switch
     {
         SettingId.Events => !exchange.HasEarlierLevels && ((KeyEvents)(change.ValueOf(id) ?? 0)).HasFlag(KeyEvents.Misses)
-            ? new(ErrorKind.UnsupportedSetting, "ERR CONFIG has only notifications about changes here: leave out the letter m")
+            ? new(ErrorKind.UnsupportedSetting, "ERR CONFIG SET does not support key-miss events: leave out the letter m")
             : null,
         <= SettingId.MaxTrackedKeys => exchange.HasEarlierLevels ? NeedsUpgrade : null,
         < SettingId.FirstOfEncodings => session.Server.Settings.Levels.IsAnyBelowFifth ? NeedsUpgrade : null,

@@ -8,10 +8,10 @@ namespace Gache.Server.Resp;
 internal static class ConfigCommand
 {
     private static readonly RespError NoRewrite =
-        new(ErrorKind.UnsupportedSetting, "ERR CONFIG has only GET, SET and RESETSTAT here: a setting is stored at once");
+        new(ErrorKind.UnsupportedSetting, "ERR CONFIG supports only GET, SET and RESETSTAT: a setting is stored at once");
 
     private static readonly RespError FileWins = new(
-        ErrorKind.UnsupportedSetting, "ERR CONFIG has only GET, SET and RESETSTAT here: edit the file, or a restart forgets a setting");
+        ErrorKind.UnsupportedSetting, "ERR CONFIG supports only GET, SET and RESETSTAT: to keep a setting after a restart, edit the file");
 
     /// <summary>Answers SET and RESETSTAT, which wait for other nodes.</summary>
     public static Task AnswerLaterAsync(RedisSession session, RespArgs args, RespWriter reply) =>

@@ -22,7 +22,7 @@ internal static class FunctionCommand
     {
         Access = KeyAccess.Write,
         AccessOf = static args => IsChange(args) ? KeyAccess.Write : KeyAccess.None,
-        NeedsInManual = "[the rights of the subcommand](scripts.md#functions)",
+        NeedsInManual = "[the permissions of the subcommand](scripts.md#functions)",
         Later = AnswerAsync,
     };
 

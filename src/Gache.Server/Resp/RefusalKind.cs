@@ -12,7 +12,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
     /// <summary>All kinds.</summary>
     public static IReadOnlyList<RefusalKind> All { get; } =
     [
-        new("value-too-large", "a value is too large, so the key keeps its old one. Raise --max-value at all nodes, or store less",
+        new("value-too-large", "a value is too large, so the key keeps its old value. Raise --max-value at all nodes, or store less",
             ErrorKind.ValueTooLarge),
         new("name-length", "the name of a key, a channel or a connection is too long. Use another name; hash a long one",
             ErrorKind.NameLength),
@@ -39,18 +39,19 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
             ErrorKind.MemoryFull),
         new("disk-full", "a disk of the shard is nearly full. Free space there; /readyz names the node", ErrorKind.DiskFull),
         new("cross-shard", "its keys are in different shards. Give them the same {tag}", ErrorKind.CrossShard),
-        new("unsupported-setting", "CONFIG SET does not have this setting. Turn that off in the library, and see gache --help",
+        new("unsupported-setting", "CONFIG SET does not support this setting. Configure the client library not to send it, "
+            + "and see gache --help",
             ErrorKind.UnsupportedSetting),
         new("unsupported-command",
-            "gache does not have this command, or not in this form or place. Turn that feature of the library off; see docs/differences.md",
+            "gache does not support this command, or this use of it. Turn that feature of the library off; see docs/differences.md",
             ErrorKind.Unsupported),
         new("feature-level", "the shard or one of its nodes is too old for it. Upgrade all nodes, then run gache cluster upgrade",
             ErrorKind.FeatureLevel, ErrorKind.NeedsNewerLeader),
         new("overloaded", "the node had no memory or no time for it. Send less at once, or give the nodes more memory and faster disks",
             ErrorKind.Overloaded, ErrorKind.NoReplyMemory),
-        new("unavailable", "no leader served it in time. Let the client repeat it; /readyz?scope=cluster says what is wrong",
+        new("unavailable", "no leader served it in time. Let the client retry it; /readyz?scope=cluster says what is wrong",
             ErrorKind.Unavailable, ErrorKind.EndedLeader),
-        new("outcome-unknown", "it may or may not have taken effect. Let the client read before it repeats; look at /readyz",
+        new("outcome-unknown", "it may or may not have taken effect. Let the client read before it retries; check /readyz",
             ErrorKind.OutcomeUnknown),
     ];
 

@@ -14,7 +14,7 @@ internal static class ScriptCommand
     /// <summary>The row of the table.</summary>
     public static RedisCommand Row { get; } = new(
         "SCRIPT", CommandGroup.Scripts, "LOAD script \\| EXISTS sha1… \\| FLUSH \\| KILL", -2,
-        "keeps a script for all nodes, looks for some, or stops a long one; FLUSH and KILL need `--admin`")
+        "stores a script for all nodes, checks for scripts, or kills a running one; FLUSH and KILL need `--admin`")
     {
         Later = AnswerAsync,
     };

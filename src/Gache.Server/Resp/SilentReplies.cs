@@ -24,7 +24,7 @@ internal static class SilentReplies
     {
         RedisConnection client = session.Client;
         if (session.Queue is not null)
-            reply.Error(new(ErrorKind.Unsupported, "ERR CLIENT REPLY can be no part of a transaction here"));
+            reply.Error(new(ErrorKind.Unsupported, "ERR CLIENT REPLY is not supported inside MULTI"));
         else if (args.Is(2, "OFF"u8)) client.ReplyMode = ReplyMode.Off;
         else if (args.Is(2, "SKIP"u8)) client.ReplyMode = client.ReplyMode == ReplyMode.Off ? ReplyMode.Off : ReplyMode.Skip;
         else if (args.Is(2, "ON"u8)) TurnOn(session, "OK"u8);

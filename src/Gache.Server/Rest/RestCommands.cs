@@ -198,7 +198,7 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
         if (index > 1) return null;
         if (index == 0) row = Find(argument);
         if (index == 0 && argument.Contains((byte)' ')) return """give each argument on its own, as in ["SET","a",1]""";
-        return RemedyFor(index == 1 ? argument : default) is { } remedy ? $"{row!.Name} is not possible here: {remedy}" : null;
+        return RemedyFor(index == 1 ? argument : default) is { } remedy ? $"{row!.Name} is not supported over HTTP: {remedy}" : null;
     }
 
     private void Begin(int arguments)

@@ -116,7 +116,7 @@ internal sealed class RestEndpoint(RedisServer server)
             .ConfigureAwait(false) is not { } body) return false;
         if (body.Length > SmallBodyBytes) await server.Router.Yield();
         Declined? declined = isJson ? commands.ReadJson(body.Span) : commands.ReadTarget(Target.Parse(RawTarget.Of(context)), body);
-        if (IsRead(context) && !commands.OnlyReads) declined ??= WrongMethod(context, "POST", "a GET changes nothing here: use POST");
+        if (IsRead(context) && !commands.OnlyReads) declined ??= WrongMethod(context, "POST", "a GET request may only read: use POST");
         share.Become(0);
         var memory = new BudgetShare(bodies);
         if (declined is null && !memory.TryGrow(commands.Bytes))
@@ -189,7 +189,7 @@ internal sealed class RestEndpoint(RedisServer server)
         share.Become(text.Length);
         using CancellationTokenRegistration cutOff = connection.ConnectionClosed.Register(context.Abort);
         if (!await server.Clients.SendAsync(context, text.WrittenMemory, bodies).ConfigureAwait(false))
-            throw new OperationCanceledException("the client has gone");
+            throw new OperationCanceledException("the client has disconnected");
         text.ClearAndTrim(2 * server.FlushAt);
     }
 }

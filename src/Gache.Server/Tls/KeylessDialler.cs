@@ -12,7 +12,7 @@ namespace Gache.Server.Tls;
 /// <param name="hasPassword">True if requests will have a password.</param>
 internal sealed class KeylessDialler(ApiSecurity? security, bool hasPassword)
 {
-    private const string UseTls = "start this node with --cluster-key or --api-certificate, as the other one";
+    private const string UseTls = "start this node with --cluster-key or --api-certificate, like the other node";
 
     /// <summary>Returns a connection. It has TLS if this node has a certificate.</summary>
     public async ValueTask<Stream> ConnectAsync(SocketsHttpConnectionContext context, CancellationToken cancel)

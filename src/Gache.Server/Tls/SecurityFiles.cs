@@ -97,7 +97,7 @@ internal sealed partial class SecurityFiles : IDisposable
     public static string? ReadPasswords(string file, bool hasKey, out Passwords? read) =>
         !Passwords.TryRead(file, out read, out string? fault) ? fault
         : hasKey && read.IsOptional
-            ? "nopass does not go with --cluster-key: remove that line, and give rights to the user 'anyone' instead"
+            ? "nopass cannot be combined with --cluster-key: remove that line, and grant permissions to the user 'anyone' instead"
         : null;
 
     /// <inheritdoc/>
@@ -154,7 +154,7 @@ internal sealed partial class SecurityFiles : IDisposable
         if (Required is null || options.PasswordFile is not { } file || pipes.Contains(file)) return null;
         (Passwords? before, unconfirmed) = (unconfirmed, null);
         if (ReadPasswords(file, security?.Keys is not null, out Passwords? read) is { } fault)
-            return $"{fault.TrimEnd('.')}. This node keeps the passwords that it has, but it would not start again: repair the file";
+            return $"{fault.TrimEnd('.')}. This node keeps its current passwords, but it would fail to restart: repair the file";
         if (AreSame(read!, Required.Current)) return null;
         if (!AreSame(read!, before))
         {
@@ -170,10 +170,10 @@ internal sealed partial class SecurityFiles : IDisposable
     private string? LookAtKey(ClusterKeys keys)
     {
         if (pipes.Contains(options.ClusterKeyFile)) return null;
-        if (!ClusterKey.TryRead(options.ClusterKeyFile!, out ClusterKey? read, out string? fault)) return $"{fault}. This node keeps the key that it has";
+        if (!ClusterKey.TryRead(options.ClusterKeyFile!, out ClusterKey? read, out string? fault)) return $"{fault}. This node keeps its current key";
         if (read.ToAuthorityPem() == keys.Current.ToAuthorityPem()) return null; // a renewed certificate has the same digits
         if (security!.Certificates.Authorities?.Overlaps(read) is true)
-            return $"{ApiAuthorities.Overlap}. This node keeps the key that it has";
+            return $"{ApiAuthorities.Overlap}. This node keeps its current key";
         keys.Replace(read);
         string digits = string.Join(", ", read.Digits);
         LogKey(log, digits);
@@ -185,7 +185,7 @@ internal sealed partial class SecurityFiles : IDisposable
         if (options.Tls.AuthorityFile is not { } file) return null;
         ApiAuthorities? read = pipes.Contains(file) ? secure.Certificates.Authorities : null;
         if (read is null && !ApiAuthorities.TryRead(file, secure.Keys?.Current, out read, out string? fault))
-            return $"{fault}. This node keeps the CAs that it has";
+            return $"{fault}. This node keeps its current CAs";
         if (!read.IsSameAs(secure.Certificates.Authorities))
         {
             secure.Certificates.Authorities = read;
@@ -213,7 +213,7 @@ internal sealed partial class SecurityFiles : IDisposable
     {
         OwnCertificate? read = pipes.Contains(file) || pipes.Contains(options.Tls.KeyFile) ? certificates.Own : null;
         if (read is null && !OwnCertificate.TryRead(file, out read, out string? fault, options.Tls.KeyFile, certificates.Authorities))
-            return $"{fault}. This node keeps the certificate that it has";
+            return $"{fault}. This node keeps its current certificate";
         DateTimeOffset now = clock.GetUtcNow();
         bool keepsOld = !read.IsValidAt(now) && certificates.Own?.IsValidAt(now) is true;
         if (!keepsOld && !read.IsSameAs(certificates.Own))
@@ -222,9 +222,9 @@ internal sealed partial class SecurityFiles : IDisposable
             certificates.Own = read;
         }
 
-        string meanwhile = keepsOld ? ". This node keeps the certificate that it has"
+        string meanwhile = keepsOld ? ". This node keeps its current certificate"
             : read.IsValidAt(now) || security!.Keys is null ? ""
-            : ". Meanwhile clients get a certificate that the cluster's key has signed";
+            : ". Meanwhile clients get a certificate that the cluster key has signed";
 
         // Programs renew a short-lived certificate when a third of its time is left.
         TimeSpan lifetime = (DateTimeOffset)read.Context.TargetCertificate.NotAfter - read.Begins;
@@ -242,14 +242,14 @@ internal sealed partial class SecurityFiles : IDisposable
             if (WordsOfDates(authority.NotBefore, authority.NotAfter) is { } dates)
             {
                 yield return AlarmOf(
-                    $"dates {digits}", $"the certificate of the cluster's key {digits} {dates}; clients take only a valid one: {Rotate}");
+                    $"dates {digits}", $"the certificate of the cluster key {digits} {dates}; clients accept only a valid one: {Rotate}");
             }
 
             if (!IsStrictlyValid(authority.Extensions))
             {
                 yield return AlarmOf(
                     $"extensions {digits}",
-                    $"strict clients, such as Python 3.13, refuse the cluster's key {digits}, because its certificate lacks "
+                    $"strict clients, such as Python 3.13, refuse the cluster key {digits}, because its certificate lacks "
                     + $"keyUsage, subjectKeyIdentifier or critical basicConstraints: {Rotate}");
             }
         }
@@ -274,12 +274,12 @@ internal sealed partial class SecurityFiles : IDisposable
     [LoggerMessage(EventId = 547, Level = LogLevel.Information, Message = "the password file has changed; valid passwords: {Count}")]
     private static partial void LogPasswords(ILogger log, int count);
 
-    [LoggerMessage(EventId = 508, Level = LogLevel.Information, Message = "the cluster's key has changed; this node trusts {Digits}")]
+    [LoggerMessage(EventId = 508, Level = LogLevel.Information, Message = "the cluster key has changed; this node trusts {Digits}")]
     private static partial void LogKey(ILogger log, string digits);
 
     [LoggerMessage(EventId = 583, Level = LogLevel.Information, Message = "the file of --api-ca has changed; trusted CAs: {Count}")]
     private static partial void LogAuthorities(ILogger log, int count);
 
-    [LoggerMessage(EventId = 509, Level = LogLevel.Information, Message = "the API shows a new certificate, which expires at {Ends}")]
+    [LoggerMessage(EventId = 509, Level = LogLevel.Information, Message = "the API uses a new certificate, which expires at {Ends}")]
     private static partial void LogCertificate(ILogger log, DateTimeOffset ends);
 }

@@ -40,7 +40,7 @@ internal sealed class OpenTelemetryVariables(IReadOnlyDictionary<string, string>
         }
 
         string? exporter = Read("OTEL_TRACES_EXPORTER");
-        if (exporter is not null and not "none" and not "otlp") Ignore("OTEL_TRACES_EXPORTER", "only otlp and none are known");
+        if (exporter is not null and not "none" and not "otlp") Ignore("OTEL_TRACES_EXPORTER", "only otlp and none are supported");
         return exporter == "none";
     }
 
@@ -104,7 +104,7 @@ internal sealed class OpenTelemetryVariables(IReadOnlyDictionary<string, string>
         };
         if (root is null)
         {
-            Ignore(Name, "only always_on, always_off and traceidratio are known, each also with parentbased_ before it");
+            Ignore(Name, "only always_on, always_off and traceidratio are supported, each also with parentbased_ before it");
             (root, isParentBased) = (new AlwaysOffSampler(), true);
         }
 
@@ -126,7 +126,7 @@ internal sealed class OpenTelemetryVariables(IReadOnlyDictionary<string, string>
 
         (string compressed, string? compression) = ReadExporter("COMPRESSION");
         if (compression?.ToLowerInvariant() is null or "gzip" or "none") yield return new(Exporter + "COMPRESSION", compression);
-        else Ignore(compressed, "only gzip and none are known");
+        else Ignore(compressed, "only gzip and none are supported");
     }
 
     private double Ratio()

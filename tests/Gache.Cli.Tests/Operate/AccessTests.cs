@@ -95,7 +95,7 @@ public sealed class AccessTests : IDisposable
         Assert.True(said.ExitCode == 0, said.Errors);
         Assert.Equal(["""PUT /access/ann {"read":["app/"],"write":[""],"observe":true,"operate":false,"admin":false}""", """POST /access/ann/tokens {"ttl":"90d"}"""], node.Changes);
         Assert.Equal(["user = \"ann:gache_secret\"", "cacert = \"cluster.ca\"", "location-trusted"], said.Output.Split('\n').Where(line => line.Length > 0 && line[0] != '#'));
-        Assert.Contains("in force at 1 of 1 nodes", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("in effect at 1 of 1 nodes", said.Errors, StringComparison.Ordinal);
         Assert.DoesNotContain("secret", said.Errors, StringComparison.Ordinal);
     }
 
@@ -107,7 +107,7 @@ public sealed class AccessTests : IDisposable
         node.Revision = "9";
         node.Answers("DELETE /access/ann", 204, "").Answers("GET /access", () => (200, $$"""{"revision":{{(Interlocked.Increment(ref asked) < 4 ? 7 : 9)}},"users":[]}"""));
         Said said = await Words.TypeAsync("access", "remove", "ann", "--at", node.At);
-        Assert.Contains("in force at 1 of 1 nodes", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("in effect at 1 of 1 nodes", said.Errors, StringComparison.Ordinal);
         Assert.Equal(4, asked);
     }
 
@@ -119,11 +119,11 @@ public sealed class AccessTests : IDisposable
         Assert.True(said.ExitCode == 0, said.Errors);
         Assert.Single(node.Changes);
         Assert.Empty(said.Output);
-        Assert.Contains("ann has only these rights now: --read 'app/'", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("ann has only these permissions now: --read 'app/'", said.Errors, StringComparison.Ordinal);
 
         node.Answers("PUT /access/anyone", 200, """{"name":"anyone","tokens":[]}""");
         said = await Words.TypeAsync("access", "add", "anyone", "--at", node.At);
-        Assert.Contains("anyone has no rights now", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("anyone has no permissions now", said.Errors, StringComparison.Ordinal);
     }
 
     [Theory]

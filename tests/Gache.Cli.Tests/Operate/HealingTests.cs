@@ -61,10 +61,10 @@ public sealed class HealingTests : IDisposable
     }
 
     [Theory]
-    [InlineData("30m", "30m", "repairs are held for 30m")]
-    [InlineData(" 90 ", "90", "repairs are held for 90s")]
-    [InlineData("OFF", "0", "repairs are not held")]
-    [InlineData("0s", "0", "repairs are not held")]
+    [InlineData("30m", "30m", "repairs are paused for 30m")]
+    [InlineData(" 90 ", "90", "repairs are paused for 90s")]
+    [InlineData("OFF", "0", "repairs are not paused")]
+    [InlineData("0s", "0", "repairs are not paused")]
     public async Task Maintenance_goes_to_every_shard_without_a_question(string typed, string sent, string words)
     {
         node.Answers(Maintenance, (404, """{"title":"No such path","code":"path-unknown"}"""), (200, "{}"));

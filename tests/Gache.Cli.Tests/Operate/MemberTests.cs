@@ -49,8 +49,8 @@ public sealed partial class MemberTests : IDisposable
 
     [Theory]
     [InlineData("true", "true", null)]
-    [InlineData("true", "false", "2 of 3 voters are not reachable: start them again. Only if their folders are lost for good, see gache cluster recover --help")]
-    [InlineData("false", "false", "3 of 3 voters are not reachable: start them again. Only if their folders are lost for good, see gache cluster recover --help if one folder is left, or gache cluster adopt --help if none is left")]
+    [InlineData("true", "false", "2 of 3 voters are not reachable: start them again. Only if their directories are lost for good, see gache cluster recover --help")]
+    [InlineData("false", "false", "3 of 3 voters are not reachable: start them again. Only if their directories are lost for good, see gache cluster recover --help if one directory is left, or gache cluster adopt --help if none is left")]
     public async Task Show_says_what_to_do_if_a_majority_is_not_reachable(string first, string second, string? words)
     {
         node.Answers("GET /cluster", 200, $$"""
@@ -225,7 +225,7 @@ public sealed partial class MemberTests : IDisposable
     public async Task A_shard_that_can_be_upgraded_is_shown_with_the_command(int level, int known, bool isTold)
     {
         node.Answers("GET /cluster", 200, $$"""[{"leader":"{{node.At}}","shard":"{{A}}","slots":[[0,16383]],"featureLevel":{{level}},"members":[{"id":"11110000000000000000000000000001","apiAddr":"{{node.At}}","role":"leader","reachable":true,"version":"0.1.0","featureLevel":{{known}}}]}]""");
-        Assert.Equal(isTold, (await TypeAsync("show")).Output.Contains("type gache cluster upgrade", StringComparison.Ordinal));
+        Assert.Equal(isTold, (await TypeAsync("show")).Output.Contains("run gache cluster upgrade", StringComparison.Ordinal));
     }
 
     [Theory]
@@ -271,7 +271,7 @@ public sealed partial class MemberTests : IDisposable
 
         Assert.Contains($"from shard {shard}0000", said.Output, StringComparison.Ordinal);
         Assert.Equal(isLast, said.Output.Contains("or the shard would be lost", StringComparison.Ordinal));
-        Assert.DoesNotContain("hands over", said.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("transfers leadership", said.Output, StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -288,7 +288,7 @@ public sealed partial class MemberTests : IDisposable
 
         Assert.Equal((0, ""), (said.ExitCode, said.Errors));
         Assert.Equal(Enumerable.Repeat($$"""POST /cluster/members {"remove":"11110000000000000000000000000001","shard":"{{A}}"}""", 5), node.Changes);
-        Assert.Contains("it leads, so it hands over to another voter first", said.Output, StringComparison.Ordinal);
+        Assert.Contains("it is the leader, so it transfers leadership to another voter first", said.Output, StringComparison.Ordinal);
         Assert.Contains("done: 11110000 (127.0.0.1:8101) is no longer a member", said.Output, StringComparison.Ordinal);
         foreach (string reason in (string[])["an election is under way", "Another change of members is under way", "HTTP 504"]) Assert.Contains(reason, said.Output, StringComparison.Ordinal);
     }
@@ -332,7 +332,7 @@ public sealed partial class MemberTests : IDisposable
         Assert.Equal(1, said.ExitCode);
         Assert.InRange(node.Changes.Count, atLeast, atLeast == 1 ? 1 : 80);
         Assert.Contains($"({code})", said.Errors, StringComparison.Ordinal);
-        Assert.Equal(status == 503, said.Errors.Contains("type the same line again to continue", StringComparison.Ordinal));
+        Assert.Equal(status == 503, said.Errors.Contains("run the same command again to continue", StringComparison.Ordinal));
     }
 
     /// <summary>The answer to the removal was lost, and the next node no longer knows the member.</summary>

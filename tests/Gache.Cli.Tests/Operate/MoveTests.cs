@@ -106,7 +106,7 @@ public sealed class MoveTests : IDisposable
         Said said = await TypeAsync("move", "0-1", "--to", B, "--yes");
 
         Assert.Equal(1, said.ExitCode);
-        Assert.Contains("the moves continue, but this command cannot follow them", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("the moves continue, but this command cannot show their progress", said.Errors, StringComparison.Ordinal);
         Assert.Contains("no-leader", said.Errors, StringComparison.Ordinal);
     }
 
@@ -310,9 +310,9 @@ public sealed class MoveTests : IDisposable
 
         Said uneven = await TypeAsync("rebalance", "--weight", "aaaa=3", "--dry-run");
         Assert.Contains("slots 10000-16383 (6384) have no owner", uneven.Output, StringComparison.Ordinal);
-        Assert.Contains("--weight and --drain count this time only", uneven.Output, StringComparison.Ordinal);
+        Assert.Contains("--weight and --drain apply only to this run", uneven.Output, StringComparison.Ordinal);
         node.Answers("GET /cluster", 200, ThreeShards);
-        Assert.DoesNotContain("count this time only", (await TypeAsync("rebalance", "--dry-run")).Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("apply only to this run", (await TypeAsync("rebalance", "--dry-run")).Output, StringComparison.Ordinal);
     }
 
     [Fact]

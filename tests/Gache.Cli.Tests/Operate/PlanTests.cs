@@ -44,9 +44,9 @@ public sealed class PlanTests : IDisposable
         Said split = await PlanAsync("rebalance", "--split");
 
         Assert.Equal((1, 0), (said.ExitCode, node.Changes.Count));
-        AssertHas(said.Output, "too little is left to move", "EVAL", "jobs:", "{tag}");
+        AssertHas(said.Output, "too few slots can move", "EVAL", "jobs:", "{tag}");
         Assert.Equal(8_192, MovedTo(split, B).Length);
-        AssertHas(split.Output, "WARNING: this parts");
+        AssertHas(split.Output, "WARNING: this separates");
     }
 
     [Fact]
@@ -94,7 +94,7 @@ public sealed class PlanTests : IDisposable
         Assert.Equal([5, 6, 700], MovedTo(whole, B));
         AssertHas(whole.Output, "also moves slots 700", "WARNING: this moves");
         Assert.Equal([5, 6], MovedTo(split, B));
-        AssertHas(split.Output, "WARNING: this parts");
+        AssertHas(split.Output, "WARNING: this separates");
         Assert.DoesNotContain("WARNING", (await PlanAsync("move", "6", "--to", B)).Output, StringComparison.Ordinal);
     }
 

@@ -164,7 +164,7 @@ public sealed class ReplaceTests : IDisposable
 
         Assert.Equal(1, said.ExitCode);
         Assert.InRange(node.Changes.Count, atLeast, atLeast == 1 ? 1 : 40);
-        Assert.Contains($"({code}). Nothing is lost: type the same line again to continue", said.Errors, StringComparison.Ordinal);
+        Assert.Contains($"({code}). Nothing is lost: run the same command again to continue", said.Errors, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -177,7 +177,7 @@ public sealed class ReplaceTests : IDisposable
         Said said = await TypeAsync("--yes");
 
         Assert.Equal(1, said.ExitCode);
-        Assert.Contains("15550000 (127.0.0.1:8010) is not heard", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("15550000 (127.0.0.1:8010) does not respond", said.Errors, StringComparison.Ordinal);
         Assert.Empty(node.Changes);
     }
 

@@ -7,7 +7,7 @@ namespace Gache.Cli.Tests.Operate;
 public sealed class RetireTests : IDisposable
 {
     private const string MovesOfC = $"GET /cluster/moves?shard={C}";
-    private const string NextSteps = $"Ten seconds later, type: gache cluster retire {C} --at aaaa:1";
+    private const string NextSteps = $"Ten seconds later, run: gache cluster retire {C} --at aaaa:1";
 
     private static readonly string Full = Page(Shard(A, "[[0,8189]]"), Shard(B, "[[8190,16379]]"), Shard(C, "[[16380,16383]]"));
     private static readonly string Others = $"{Shard(B, "[[8190,16381]]")},{Shard(A, "[[0,8189],[16382,16383]]")}";

@@ -19,7 +19,7 @@ public sealed class StartTests
         Said said = await Words.TypeAsync("playground", "--server", BuiltPrograms.Server, "--shards", "2", "--folder", folder);
 
         Assert.Equal(64, said.ExitCode);
-        Assert.Contains($"{folder} was made with --shards 1 --replicas 3", said.Errors, StringComparison.Ordinal);
+        Assert.Contains($"{folder} was created with --shards 1 --replicas 3", said.Errors, StringComparison.Ordinal);
         Assert.Equal(["playground"], Directory.GetFileSystemEntries(folder).Select(Path.GetFileName));
         Directory.Delete(folder, recursive: true);
     }
@@ -42,7 +42,7 @@ public sealed class StartTests
     [InlineData("2026-01-31 12:00:00.000Z debug a thing", true)]
     [InlineData("2026-01-31 12:00:00.000Z warn  a thing with info in it", false)]
     [InlineData("2026-01-31 12:00:00.000Z error a thing", false)]
-    [InlineData("gache: the data folder is a file", false)]
+    [InlineData("gache: the data directory is a file", false)]
     [InlineData("", false)]
     public void Lines_below_a_warning_are_routine(string line, bool isRoutine) => Assert.Equal(isRoutine, NodeLine.IsRoutine(line));
 
@@ -52,9 +52,9 @@ public sealed class StartTests
         (string Name, string Reason)[] nodes = [.. Enumerable.Range(1, 5).Select(n => ($"node{n}", "does not answer"))];
         Assert.Equal(
             "still starting after 12 s, which is normal on a busy machine: "
-            + "waits for node1 (does not answer), node2 (does not answer), node3 (does not answer) and 2 more",
+            + "waiting for node1 (does not answer), node2 (does not answer), node3 (does not answer) and 2 more",
             PlaygroundLoop.Waiting(TimeSpan.FromSeconds(12), nodes));
         Assert.EndsWith(
-            "waits for node1 (does not answer)", PlaygroundLoop.Waiting(TimeSpan.FromSeconds(12), nodes[..1]), StringComparison.Ordinal);
+            "waiting for node1 (does not answer)", PlaygroundLoop.Waiting(TimeSpan.FromSeconds(12), nodes[..1]), StringComparison.Ordinal);
     }
 }

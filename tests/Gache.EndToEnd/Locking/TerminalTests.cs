@@ -81,7 +81,7 @@ public sealed class TerminalTests
         await terminal.ShowsAsync("Stopped");
         node.Pause();
         terminal.Type("fg\n");
-        await terminal.ShowsAsync("is lost, so the command was ended: it could not be renewed in time");
+        await terminal.ShowsAsync("is lost, so the command was killed: it could not be renewed in time");
     }
 
     [Fact]
@@ -112,7 +112,7 @@ public sealed class TerminalTests
         await terminal.ShowsAsync("running");
         int child = int.Parse(await File.ReadAllTextAsync(node["child"], TestContext.Current.CancellationToken), null);
         await node.TakeAwayAsync("a");
-        await terminal.ShowsAsync("is lost, so the command was ended");
+        await terminal.ShowsAsync("is lost, so the command was killed");
         Assert.False(IsAlive(child));
         terminal.Type("echo code-$?\n");
         await terminal.ShowsAsync("code-79");

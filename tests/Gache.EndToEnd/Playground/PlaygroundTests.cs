@@ -160,7 +160,7 @@ public sealed class PlaygroundTests
         Assert.Equal(1, await playground.ExitAsync());
         playground.LeavesNoProcess();
         Assert.Contains(playground.Lines, line => line.StartsWith("node2 | gache: ", StringComparison.Ordinal));
-        await playground.SaysAsync("node2 | ended by itself with exit code 73");
+        await playground.SaysAsync("node2 | exited with code 73");
         Directory.Delete(folder, recursive: true);
     }
 

@@ -52,7 +52,7 @@ public sealed class DiskTests
         await shard.First.StartReadyAsync();
 
         for (int i = 0; i < 20; i++) Assert.Equal($"value-{i}-of-twenty", await shard.ReadAsync(shard.First, $"k{i}"));
-        await Wait.UntilAsync("it reports the cut", () => shard.First.Process.Log.Contains("They were never synced"));
+        await Wait.UntilAsync("it reports the cut", () => shard.First.Process.Log.Contains("They were never fsynced"));
     }
 
     [Fact]

@@ -21,7 +21,7 @@ public sealed class FirstNodeTests
         shard.First.Start();
         string advice = await shard.First.RaisesAsync("address-claimed");
 
-        string[] line = advice.Split("type gache ")[1].Split(',')[0].Split(' ');
+        string[] line = advice.Split("run gache ")[1].Split(',')[0].Split(' ');
         await using var tool = new ChildProcess("tool", ServerBinary.Cli, [.. line, "--yes"], Path.GetTempPath());
         Assert.Equal(0, await tool.ExitAsync());
         await shard.First.StopAsync();

@@ -40,7 +40,7 @@ public sealed class JoinListTests
 
         Assert.Equal(shard, await three.OneShardAsync());
         Assert.Equal("v", await three.ReadAsync("k"));
-        Assert.False(three.Nodes[0].Process.Log.Contains("founded shard"), three.Nodes[0].Process.Log.ToString());
+        Assert.False(three.Nodes[0].Process.Log.Contains("created shard"), three.Nodes[0].Process.Log.ToString());
     }
 
     /// <summary>None of the other listed nodes answers at the moment, and their folders are not empty.</summary>
@@ -78,7 +78,7 @@ public sealed class JoinListTests
             await Listed.WaitsForAsync(three.Nodes[1], three.Nodes[2]);
         }
 
-        Assert.All(three.Nodes.Take(2), node => Assert.False(node.Process.Log.Contains("founded shard"), node.Process.Log.ToString()));
+        Assert.All(three.Nodes.Take(2), node => Assert.False(node.Process.Log.Contains("created shard"), node.Process.Log.ToString()));
         await Wait.UntilAsync("the second says whom it waits for", () =>
             three.Nodes[1].Process.Log.Contains($"waiting for {three.Nodes[0].Api}, the first address in --raft-join"));
 
@@ -106,11 +106,11 @@ public sealed class JoinListTests
 
     /// <summary>Kills a node at a certain line of its log and restarts it. At the end, all nodes must be in one shard.</summary>
     [Theory]
-    [InlineData(0, "listening for an existing shard before founding one", 0)]
+    [InlineData(0, "listening for an existing shard before creating one", 0)]
     [InlineData(1, "agreed that node", 0)]
     [InlineData(1, "agreed that node", 1)]
-    [InlineData(0, "founded shard", 0)]
-    [InlineData(0, "founded shard", 1)]
+    [InlineData(0, "created shard", 0)]
+    [InlineData(0, "created shard", 1)]
     [InlineData(1, "joined shard", 0)]
     [InlineData(1, "joined shard", 1)]
     public async Task A_node_that_is_killed_while_the_shard_is_founded_makes_no_second_one(int watched, string moment, int killed)

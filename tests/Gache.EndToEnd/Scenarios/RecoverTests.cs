@@ -36,7 +36,7 @@ public sealed class RecoverTests
         (int Code, string Text) unasked = await RecoverAsync(kept);
         Assert.Equal((64, 0, 64, 64), (wrong.Code, dry.Code, part.Code, unasked.Code));
         foreach (string text in new[] { wrong.Text, part.Text }) Assert.Contains($"is not the shard's id. Type the whole id: {id}", text, StringComparison.Ordinal);
-        Assert.Contains($"nothing was done: recover needs --yes-lose {id}, because there is no terminal to ask on", unasked.Text, StringComparison.Ordinal);
+        Assert.Contains($"nothing was done: recover needs --yes-lose {id}, because there is no terminal for the confirmation", unasked.Text, StringComparison.Ordinal);
         foreach (string text in new[] { wrong.Text, dry.Text }) Assert.Contains("are lost for good", text, StringComparison.Ordinal);
         Assert.Contains($"gache cluster recover --raft-dir {kept.Folder} --yes-lose {id}", dry.Text, StringComparison.Ordinal);
         (int Code, string Text) done = await RecoverAsync(kept, "--yes-lose", id);
@@ -329,7 +329,7 @@ public sealed class RecoverTests
         // The copy starts at another address beside the living node. It is refused, and the living node continues.
         await using var copy = new Node("copy", folder["backup"]) { HasRaft = false, From = folder.Path };
         Assert.Equal(73, await copy.Start().ExitAsync());
-        Assert.Contains($"is a copy of its data folder", copy.Process.Log.ToString(), StringComparison.Ordinal);
+        Assert.Contains($"is a copy of its data directory", copy.Process.Log.ToString(), StringComparison.Ordinal);
         (int Code, string Text) alive = await RecoverAsync(copy, "--copy", "--yes-lose", id);
         Assert.Equal(73, alive.Code);
 
@@ -375,7 +375,7 @@ public sealed class RecoverTests
             Assert.Equal(slot is > 5500 and <= 10000 ? "old" : "new", await cluster.ReadAsync(cluster.Nodes[2], key));
         }
 
-        await Wait.UntilAsync("it says why", () => Task.FromResult(lost.Process.Log.Contains("gave up slots 5001-5500: another shard took them over after this data folder was written")));
+        await Wait.UntilAsync("it says why", () => Task.FromResult(lost.Process.Log.Contains("gave up slots 5001-5500: another shard took them over after this data directory was written")));
     }
 
     [Fact]

@@ -78,7 +78,7 @@ public sealed class ReplaceMemberTests
             await Wait.UntilAsync("it reports its progress", () => Task.FromResult(typed.Output.Contains("\"state\":")));
             typed.Send(UnixSignal.Interrupt);
             Assert.Equal(1, await typed.ExitAsync());
-            Assert.Contains("type the same line again to continue", typed.Errors.ToString(), StringComparison.Ordinal);
+            Assert.Contains("run the same command again to continue", typed.Errors.ToString(), StringComparison.Ordinal);
         }
 
         fresh.Process.Send(UnixSignal.Continue);
@@ -88,7 +88,7 @@ public sealed class ReplaceMemberTests
         (int code, string output, string errors) = await TypeUntilTakenAsync(shard.Folder.Path, line, "not-reachable");
         Assert.True(code == 0, output + errors);
         Assert.Equal(Removed, await old.Process.ExitAsync());
-        Assert.Single(old.Process.Errors.Lines, one => one.Contains("must end (Removed)", StringComparison.Ordinal));
+        Assert.Single(old.Process.Errors.Lines, one => one.Contains("must exit (Removed)", StringComparison.Ordinal));
         Node[] members = [shard.Nodes[0], shard.Nodes[1], fresh];
         await VotersAsync(shard.First, members);
         await writers.GoOnAsync();

@@ -19,7 +19,7 @@ public sealed class SharedOptionsTests
         foreach (Node node in shard.Nodes)
         {
             Assert.Contains(
-                $"warning: the member at {odd.Api} has other options: --max-value is 2MiB there and 1MiB here; "
+                $"warning: the member at {odd.Api} has different options: --max-value is 2MiB there and 1MiB here; "
                 + "--max-command-time is 9000ms there and 5000ms here; --redis-mode is standalone there and cluster here; "
                 + "--redis-flush is on there and off here; --redis-notify is xE there and off here; "
                 + "--sentinel-name is jobs there and none (no --sentinel-port) here; --requirepass is set there and not set here. ",

@@ -54,7 +54,7 @@ public sealed class ShardingTests
             (await first.Client.SendAsync(HttpMethod.Get, $"{first.Url}/readyz")).Text.Contains("belongs to cluster", StringComparison.Ordinal));
         Answer refused = await first.Client.SendAsync(HttpMethod.Post, first.Key("a"), "v"u8.ToArray());
         Assert.Equal(503, refused.Status);
-        Assert.DoesNotContain("founded shard", first.Process.Log.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("created shard", first.Process.Log.ToString(), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -119,7 +119,7 @@ public sealed partial class UpgradeTests
         }
 
         // All nodes can still return to the old version here. The last one does, and is upgraded again.
-        await IsRefusedAsync(shard, "/txn", touch, "type gache cluster upgrade");
+        await IsRefusedAsync(shard, "/txn", touch, "gache cluster upgrade");
         Node last = shard.Nodes[^1];
         Assert.Equal(0, await last.StopAsync());
         await released.StartReadyAsync(last);

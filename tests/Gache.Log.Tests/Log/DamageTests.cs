@@ -31,7 +31,7 @@ public sealed class DamageTests
             {
                 Assert.Equal(path, e.File);
                 Assert.InRange(offset - e.Offset, 0, 600); // the record that holds the byte, and not an earlier one
-                Assert.Contains("move this data folder away", e.Message, StringComparison.Ordinal);
+                Assert.Contains("move this data directory away", e.Message, StringComparison.Ordinal);
                 named++;
                 return;
             }

@@ -25,7 +25,7 @@ public sealed class NewAddressTests
         var alone = new Configuration([OldMember.Three.Members[0]], [new(1)]);
         world.Put(4, isToRecover ? OldMember.DiskToRecover(configuration: alone) : OldMember.Disk(1, configuration: alone));
         Start();
-        if (!isToRecover) world.UntilSays(4, "listening whether this address belongs to another shard");
+        if (!isToRecover) world.UntilSays(4, "checking whether this address belongs to another shard");
         for (int starts = 0; starts < 2; starts++)
         {
             Assert.Null(world.Node(4).Replica);
@@ -60,7 +60,7 @@ public sealed class NewAddressTests
         await using var world = new ListedWorld(4, seed: 1);
         world.Put(4, OldMember.Disk(1, configuration: new Configuration([OldMember.Three.Members[0]], [new(1)])));
         world.Start(4);
-        world.UntilSays(4, "listening whether this address belongs to another shard");
+        world.UntilSays(4, "checking whether this address belongs to another shard");
         world.Node(4).Judge(new PeerIdentity(new NodeId(77), new ShardId(78), new ClusterId(79), 7, "n3:7000", "n3:8000"), new NodeId(76));
 
         Task<ReadAnswer>? first = null;

@@ -144,7 +144,7 @@ public sealed class RecoveryStartTests
         world.Put(2, OldMember.DiskToRecover(member: 1, configuration: alone));
         world.Start(2);
         world.Until("n2 ends", () => world.Node(2).Ended.IsCompleted);
-        Assert.Contains("hears its leader", (await world.Node(2).Ended).Detail, StringComparison.Ordinal);
+        Assert.Contains("is in contact with its leader", (await world.Node(2).Ended).Detail, StringComparison.Ordinal);
     }
 
     /// <summary>Three machines are restored from one backup and started together, each with the wish to recover.</summary>

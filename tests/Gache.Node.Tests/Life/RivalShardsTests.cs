@@ -202,7 +202,7 @@ public sealed class RivalShardsTests
         world.Start(1);
 
         world.Pass(TimeSpan.Zero);
-        Assert.Contains("Set the clock right", world.Words(1), StringComparison.Ordinal);
+        Assert.Contains("Correct the clock", world.Words(1), StringComparison.Ordinal);
         world.Pass(TimeSpan.FromSeconds(40));
         Assert.False(world.Node(1).Status.IsLeaderHeard);
         world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);

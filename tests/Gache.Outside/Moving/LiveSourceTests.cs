@@ -28,20 +28,20 @@ public sealed class LiveSourceTests
         await Wait.UntilAsync("the first date has passed", async () => await source.AskLineAsync("EXISTS clock") == ":0");
         await CatchUpAsync(tool = move.Follow("--prefix", "p"), source, gache);
         Assert.Equal([":3", ":0"], await gache.AskLinesAsync("EXISTS own p:renewed p:gone", "EXISTS p:old skipped"));
-        Assert.False(tool.Log.Contains("copied anew"));
+        Assert.False(tool.Log.Contains("copied again"));
 
         await tool.KillAsync();
         await source.AskLinesAsync(["DEL p:gone", .. Enumerable.Repeat($"APPEND p:long {new string('x', 1_000)}", 200)]);
         await CatchUpAsync(tool = move.Follow("--prefix", "p"), source, gache);
         await move.VerifyAsync("--prefix", "p");
-        Assert.True(tool.Log.Contains("copied anew"));
+        Assert.True(tool.Log.Contains("copied again"));
 
         await source.AskLinesAsync("MULTI", "INCR p:before", "FLUSHALL", "INCR p:after", "EXEC");
         await CatchUpAsync(tool, source, gache);
         await source.AskLinesAsync("MULTI", "INCR p:after", "SWAPDB 0 1", "EXEC");
         await EndsAsync(tool, 1, "SWAPDB \"0\" cannot be applied");
         Assert.Equal(["[\"1\" \"1\"]", ":3"], await gache.AskLinesAsync("MGET own p:after", "DBSIZE"));
-        await move.ImportAsync(0, "is given up", "--abort");
+        await move.ImportAsync(0, "is aborted", "--abort");
         await move.ImportAsync(1, "no import is unfinished", "--finish");
     }
 
@@ -100,7 +100,7 @@ public sealed class LiveSourceTests
         await source.AskLinesAsync("FLUSHALL", "SWAPDB 1 2", "MSET p:same 1 p:gone 1 p:typed 1", "SET p:renewed 1 PXAT 4000000000000");
         await source.AskLinesAsync("SETRANGE large 2000000 x", "XINFO STREAM none");
         ChildProcess dry = move.Start("import", move.Source, "--dry-run");
-        await EndsAsync(dry, 0, "has not shown: none");
+        await EndsAsync(dry, 0, "Checks skipped: none");
         Assert.Contains("lacks:\n  SWAPDB (calls: 1)\nThe nodes need", dry.Output.ToString(), StringComparison.Ordinal);
         Assert.All(
             ["--max-memory 32MiB", "--max-value 2MiB", "--profile redis", "--redis-flush", "--evict", "notify-keyspace-events xE"],

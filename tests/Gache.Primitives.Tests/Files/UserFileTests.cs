@@ -110,7 +110,7 @@ public sealed class UserFileTests : IDisposable
 
     [Theory]
     [InlineData("/dev/zero", "too large")]
-    [InlineData("/", "a folder")]
+    [InlineData("/", "a directory")]
     [InlineData("", "empty")]
     [InlineData("/dev/fd/999999", "no such descriptor")]
     public void The_reason_why_a_file_cannot_be_read_is_named(string path, string reason) =>

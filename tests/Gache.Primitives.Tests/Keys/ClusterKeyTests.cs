@@ -58,7 +58,7 @@ public sealed class ClusterKeyTests
         byte[] serial = [1];
         using X509Certificate2 forged = request.Create(
             ours.Authorities[0].SubjectName, X509SignatureGenerator.CreateForECDsa(secret), DateTimeOffset.UnixEpoch, DateTimeOffset.MaxValue, serial);
-        Assert.Contains("not signed by the cluster's key", ours.FindFault(forged), StringComparison.Ordinal);
+        Assert.Contains("not signed by the cluster key", ours.FindFault(forged), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -36,7 +36,7 @@ public sealed class FeatureLevelTests
         Assert.Null(Write(room, Plain));
         Refusal? refusal = Write(room, Touch);
         Assert.Equal(RefusalCode.MemberTooOld, refusal?.Code);
-        Assert.Contains("type gache cluster upgrade", refusal!.Detail, StringComparison.Ordinal);
+        Assert.Contains("run gache cluster upgrade", refusal!.Detail, StringComparison.Ordinal);
         Assert.All(room.Seats, seat => Assert.Equal(FeatureLevels.First, seat.FeatureLevel));
         Restart(room, room.Seats[2], FeatureLevels.First);
 
@@ -65,7 +65,7 @@ public sealed class FeatureLevelTests
         only.Start();
         other.Start();
         room.Until("one leads", () => room.Seats.Any(seat => seat.Leads && seat.Core.HasCommittedInTerm));
-        AssertNames(old, "was not heard", room.Answered(room.Leader.Replica.UpgradeAsync()).Refusal);
+        AssertNames(old, "has not responded", room.Answered(room.Leader.Replica.UpgradeAsync()).Refusal);
         Assert.All([only, other], seat => Assert.Equal(FeatureLevels.First, seat.FeatureLevel));
     }
 

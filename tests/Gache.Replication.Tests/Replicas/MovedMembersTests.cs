@@ -39,7 +39,7 @@ public sealed class MovedMembersTests
         JoinAnswer answer = room.Answered(leader.Replica.JoinAsync(new JoinRequest(copy.RaftAddress, copy.Node, copy.ApiAddress, copy.Cluster, copy.Shard)));
 
         Assert.Equal(JoinRefusal.AddressInUse, answer.Verdict);
-        Assert.Contains($"runs at {original.RaftAddress}, so the node at copy:7000 runs from a copy of its data folder", answer.Detail, StringComparison.Ordinal);
+        Assert.Contains($"runs at {original.RaftAddress}, so the node at copy:7000 runs from a copy of its data directory", answer.Detail, StringComparison.Ordinal);
         Assert.Equal(original.RaftAddress, leader.Core.Configuration.Find(original.Node)!.RaftAddress);
         Assert.Equal(3, leader.Core.Configuration.Members.Length);
     }

@@ -63,7 +63,7 @@ public sealed class AclClusterTests
         at = [.. at, "--as", key];
         await RestartAsync("--cluster-key", key, "--insecure-cluster");
         await File.WriteAllTextAsync(file, "user default on nopass ~* &* +@all", TestContext.Current.CancellationToken);
-        await TypeAsync(0, "default: left out", ["import", "--users", file, "--overwrite", .. at]);
+        await TypeAsync(0, "default: skipped", ["import", "--users", file, "--overwrite", .. at]);
         await PlayAsync(PortOf(nodes, 0), Holds);
         await TypeAsync(1, "default: different", ["import", "--users", file, "--verify", .. at]);
         await TypeAsync(1, "gache access sign", ["key", "rotate", key, "--at", nodes.Api(0)]);

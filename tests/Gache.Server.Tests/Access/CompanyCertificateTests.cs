@@ -199,7 +199,7 @@ public sealed class CompanyCertificateTests : IDisposable
 
         Assert.Equal("CN=second", security.Certificates.Of(null, null).TargetCertificate.Subject);
         Assert.Equal("CN=next", Assert.Single(security.Certificates.Authorities!.All).Subject);
-        Assert.Matches("keeps the CAs.*belongs to another certificate", string.Concat(files.Alarms.Select(alarm => alarm.Text)));
+        Assert.Matches("keeps its current CAs.*belongs to another certificate", string.Concat(files.Alarms.Select(alarm => alarm.Text)));
 
         void Mount(string version, X509Certificate2 certificate, X509Certificate2 authority)
         {

@@ -112,7 +112,7 @@ public sealed class ForwardedLoginTests : IAsyncLifetime
         reads.SetResult();
         RawAnswer told = await answer.WaitAsync(Patience, TestContext.Current.CancellationToken);
         AssertProblem.Is(told, 504, "timeout", "unknown");
-        Assert.Contains("the rights of this user changed", told.Text, StringComparison.Ordinal);
+        Assert.Contains("the permissions of this user changed", told.Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -24,7 +24,7 @@ public sealed class PasswordOptionTests
     [InlineData(" \r\n", "the file is empty")]
     [InlineData("sesame\n\"\"", "the password is empty")]
     [InlineData("sesame\nb\nc", "has 3 lines")]
-    [InlineData("nopass", "is no password")]
+    [InlineData("nopass", "is not a password")]
     [InlineData("sesame\n#nopass", "comment")]
     [InlineData("# our password\nsesame", "comment")]
     [InlineData("requirepass sesame", "setting")]

@@ -13,7 +13,7 @@ namespace Gache.Server.Tests.Alarms;
 /// <summary>Operators see the alarms of all nodes, and a caller without the right sees only their number (P13).</summary>
 public sealed class AlarmPagesTests
 {
-    private const string LogIn = "log in with the password or the right --observe to see why";
+    private const string LogIn = "log in with the password or the permission --observe to see why";
 
     [Theory]
     [InlineData("/readyz", "")]

@@ -54,8 +54,8 @@ public sealed class GrowthTests
         ProcessTests.Run first = Start(group, 0, "--evict", "cache:");
         ProcessTests.Run added = Start(group, 1, "--add-to", group.Api(0), "--evict", "other:", "--redis-mode", "standalone");
         await AllReadyAsync(first, added);
-        await UntilSaysAsync(first, $"the node of another shard at {group.Api(1)} has other options: {Text}");
-        await UntilSaysAsync(added, $"the node of another shard at {group.Api(0)} has other options");
+        await UntilSaysAsync(first, $"the node of another shard at {group.Api(1)} has different options: {Text}");
+        await UntilSaysAsync(added, $"the node of another shard at {group.Api(0)} has different options");
 
         using var output = new StringWriter();
         string[] move = ["cluster", "move", SlotOfA, "--to", group.Api(1), "--yes", "--at", group.Api(0)];
@@ -128,7 +128,7 @@ public sealed class GrowthTests
         Directory.Delete(group.FolderOf(1), recursive: true);
         ProcessTests.Run emptied = Start(group, 1, line);
         Assert.Equal(64, await emptied.Ended);
-        Assert.Matches("type gache cluster adopt .* put --add-to in the place of --shards", emptied.EndLine);
+        Assert.Matches("run gache cluster adopt .* replace --shards with --add-to", emptied.EndLine);
     }
 
     [Fact]
@@ -140,7 +140,7 @@ public sealed class GrowthTests
 
         await apart.StopAsync();
 
-        await UntilSaysAsync(Start(group, 1, "--add-to", group.Api(0)), "If this shard was founded without --add-to by mistake");
+        await UntilSaysAsync(Start(group, 1, "--add-to", group.Api(0)), "If this shard was created without --add-to by mistake");
     }
 
     [Theory]

@@ -115,7 +115,7 @@ public sealed class RestTests
         foreach (string path in RedisCommands.All.Where(one => one.IsWrite).Select(one => $"{one.Name}/a/1").Concat(others))
             Assert.Equal((path, 405), (path, (await node.AskAsync("GET", $"/redis/{path}")).Status));
 
-        Assert.Contains("not possible here", (await node.AskAsync("GET", "/redis/shutdown")).Text, StringComparison.Ordinal);
+        Assert.Contains("not supported over HTTP", (await node.AskAsync("GET", "/redis/shutdown")).Text, StringComparison.Ordinal);
         Assert.Equal(405, (await node.AskAsync("HEAD", "/redis/incr/a")).Status);
         Assert.Equal("{\"result\":0}\n", (await node.AskAsync("GET", "/redis/exists/a")).Text);
     }

@@ -15,7 +15,7 @@ public sealed class SilentRepliesTests
     [InlineData("CLIENT REPLY OFF|SUBSCRIBE|INCR a|RESET", "RESET")]
     [InlineData("CLIENT REPLY OFF|UNSUBSCRIBE a|INCR a|RESET", "[\"unsubscribe\" \"a\" :0]|RESET")]
     [InlineData("CLIENT REPLY NEVER", "-ERR syntax error")]
-    [InlineData("MULTI|CLIENT REPLY OFF|EXEC", "OK|QUEUED|[-ERR CLIENT REPLY can be no part of a transaction here]")]
+    [InlineData("MULTI|CLIENT REPLY OFF|EXEC", "OK|QUEUED|[-ERR CLIENT REPLY is not supported inside MULTI]")]
     public async Task A_pipeline_gets_only_the_replies_that_it_wants(string commands, string replies)
     {
         await using TestNode node = await TestNode.StartRealAsync();

@@ -29,7 +29,7 @@ public sealed class RoutingNodeTests
         node.Host.Parts.Router.Attach(nodes.Router, null!, () => node.Shard.Status);
         RawAnswer answer = await node.AskAsync("GET", "/key/a");
         AssertProblem.Is(answer, 503, "slots-unassigned", isRetryable: true);
-        Assert.Contains("have been gone for long", answer.Text, StringComparison.Ordinal);
+        Assert.Contains("down for a long time", answer.Text, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -43,7 +43,7 @@ public sealed class RoutingNodeTests
         {
             RawAnswer answer = await node.AskAsync("GET", path);
             AssertProblem.Is(answer, 503, "slots-unassigned", isRetryable: true);
-            Assert.Contains("this node has not found its cluster yet", answer.Text, StringComparison.Ordinal);
+            Assert.Contains("this node has not joined its cluster yet", answer.Text, StringComparison.Ordinal);
         }
     }
 

@@ -188,7 +188,7 @@ public sealed class DumpAndBackupTests
                 "LLEN queue", "LLEN old:queue", "GET next", "GET old:next", "PERSIST old:next", "SELECT 2", "HLEN old:h"));
         Assert.Equal("renamed=3 skipped=151 failed=1", (await rig.ImportAsync(backup, "--conflict-prefix", "old:")).Counts);
         TransferResult both = await rig.ImportAsync(backup, "--conflict-prefix", "old:", "--overwrite");
-        Assert.Contains("do not go together", both.Errors, StringComparison.Ordinal);
+        Assert.Contains("cannot be combined", both.Errors, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -215,7 +215,7 @@ public sealed class DumpAndBackupTests
         Assert.Equal([":0", ":1", ":1"], await rig.Client.AskLinesAsync(reads));
         Assert.Equal("copied=1 replaced=2", (await rig.ImportAsync(backup, "--overwrite")).Counts);
         Assert.Equal([":1", ":2", ":0"], await rig.Client.AskLinesAsync(reads));
-        Assert.Contains("is for a backup", (await rig.ImportAsync("{}", "--count-downtime")).Errors, StringComparison.Ordinal);
+        Assert.Contains("only to a gache backup", (await rig.ImportAsync("{}", "--count-downtime")).Errors, StringComparison.Ordinal);
 
         using var restored = new KeyValueStore();
         var loader = new BackupLoader(restored, SlotSet.All, DateTimeOffset.UtcNow) { DowntimeMilliseconds = 3_600_000 };

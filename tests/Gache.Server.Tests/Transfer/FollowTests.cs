@@ -123,7 +123,7 @@ public sealed class FollowTests
         await UntilAsync(first, async () => await client.AskLineAsync("GET c") == "\"2\"");
         Assert.Contains("the key has 70001 bytes", (await ImportAsync(at, "--finish")).Errors, StringComparison.Ordinal);
         Task<TransferResult> second = ImportAsync(at, follow);
-        Assert.Contains("key \"b\" in database 0 is left out", (await first).Errors, StringComparison.Ordinal);
+        Assert.Contains("key \"b\" in database 0 is skipped", (await first).Errors, StringComparison.Ordinal);
         await client.AskLinesAsync("DEL a", "DEL b"); // the first process has copied them, but they may have changed since
         Assert.Contains("the key has 70001 bytes", (await ImportAsync(at, "--finish")).Errors, StringComparison.Ordinal);
 

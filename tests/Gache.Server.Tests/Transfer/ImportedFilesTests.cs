@@ -73,7 +73,7 @@ public sealed class ImportedFilesTests
     [InlineData("""{"key":"k","value":"v","expires":"2099-01-01T00:00:00"}""", "with its time zone")]
     [InlineData("""{"key":"k","type":"zset","value":[["a","1,5"]]}""", "a score is not a number")]
     [InlineData("""{"key":"k","type":"set","value":[]}""", "the set is empty")]
-    [InlineData("""{"key":"k","type":"stream","value":[["2-0","f","v"],["1-0","f","v"]]}""", "the ids of the entries must rise")]
+    [InlineData("""{"key":"k","type":"stream","value":[["2-0","f","v"],["1-0","f","v"]]}""", "the ids of the entries must increase")]
     public async Task A_bad_line_is_named_by_its_number_and_the_others_come_over(string line, string reason)
     {
         await using TransferRig rig = await TransferRig.StartAsync();
@@ -88,7 +88,7 @@ public sealed class ImportedFilesTests
         await using TransferRig rig = await TransferRig.StartAsync();
         (byte[] File, string Cause)[] cases =
         [
-            (Gzip(Encoding.UTF8.GetBytes(Lines))[..^12], "the gzip archive is damaged or cut off"),
+            (Gzip(Encoding.UTF8.GetBytes(Lines))[..^12], "the gzip archive is damaged or truncated"),
             (Encoding.Latin1.GetBytes(Lines), "line 1: the text is not UTF-8"),
             (Encoding.UTF8.GetBytes(Consul[..Consul.LastIndexOf(']')]), "line 12: the JSON is not valid: the input ends too early"),
             (Encoding.UTF8.GetBytes(Etcd.Replace("\"count\"", "\"more\":true,\"count\"", StringComparison.Ordinal)), "without --limit"),

@@ -21,7 +21,7 @@ public sealed class WholeSourceTests
     [Theory]
     [InlineData("role:slave master_link_status:down", "not in sync with its primary")]
     [InlineData($"{Replica} master_sync_in_progress:1", "not in sync with its primary")]
-    [InlineData($"{Replica} slave_repl_offset:7", "has got nothing from its primary")]
+    [InlineData($"{Replica} slave_repl_offset:7", "has received nothing from its primary")]
     [InlineData("loading:1", "is still loading")]
     [InlineData("async_loading:1", "is still loading")]
     public async Task A_source_without_its_data_is_refused_before_a_key_is_written(string status, string reason)

@@ -57,7 +57,7 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
 
     private int? AskConsent()
     {
-        if (!terminal.CanAsk) return terminal.Refuse(ToolExitCode.Usage, "nothing was done: there is no terminal to ask on. To make the change, add --yes");
+        if (!terminal.CanAsk) return terminal.Refuse(ToolExitCode.Usage, "nothing was done: there is no terminal for the confirmation. To make the change, add --yes");
         terminal.Output.Write("continue? [y/N] ");
         if (terminal.Input.ReadLine()?.Trim() is "y" or "Y" or "yes") return null;
         terminal.Output.WriteLine("nothing was done");
@@ -77,13 +77,13 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
             }
             catch (OperationCanceledException)
             {
-                return (last, terminal.Refuse(ToolExitCode.Failed, "this command ends, but the cluster may still carry out the request: to see the result, type gache cluster show"));
+                return (last, terminal.Refuse(ToolExitCode.Failed, "interrupted, but the cluster may still execute the request: to see the result, run gache cluster show"));
             }
 
             last = reply;
             if (reply.IsSuccess) continue;
-            string rest = sent > 0 ? $"; the cluster accepted {sent} of {intention.Requests.Count} requests before this one, and carries them out" : "";
-            string doubt = reply.Status is 0 or 504 ? "; the cluster may still have accepted the request: to see the result, type gache cluster show" : "";
+            string rest = sent > 0 ? $"; the cluster accepted {sent} of {intention.Requests.Count} requests before this one, and is executing them" : "";
+            string doubt = reply.Status is 0 or 504 ? "; the cluster may still have accepted the request: to see the result, run gache cluster show" : "";
             return (last, terminal.Refuse(reply.ExitCode, reply.Words + rest + doubt));
         }
 

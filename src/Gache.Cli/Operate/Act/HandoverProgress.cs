@@ -36,14 +36,14 @@ internal sealed class HandoverProgress(ClusterClient client, Terminal terminal, 
                 string why = reply.IsSuccess ? $"{client.At} shows another leader" : reply.Words;
                 code = terminal.Refuse(
                     reply.IsSuccess ? ToolExitCode.Failed : reply.ExitCode,
-                    $"{handover.To.Api} has not become the leader of shard {shard}: {why}. Type the same line again later");
+                    $"{handover.To.Api} has not become the leader of shard {shard}: {why}. Run the same command again later");
             }
 
             return code;
         }
         catch (OperationCanceledException)
         {
-            return terminal.Refuse(ToolExitCode.Failed, "this command ends before the leaders are spread: type the same line again");
+            return terminal.Refuse(ToolExitCode.Failed, "interrupted before the leaders were spread: run the same command again");
         }
     }
 

@@ -30,7 +30,7 @@ internal sealed class MoveProgress(ClusterClient client, Terminal terminal, Time
         }
         catch (OperationCanceledException)
         {
-            return terminal.Refuse(ToolExitCode.Failed, "this command ends, but the moves continue in the cluster: to see them, type gache cluster show");
+            return terminal.Refuse(ToolExitCode.Failed, "interrupted, but the moves continue in the cluster: to see them, run gache cluster show");
         }
     }
 
@@ -60,11 +60,11 @@ internal sealed class MoveProgress(ClusterClient client, Terminal terminal, Time
     }
 
     private int RefuseStanding(int left) => terminal.Refuse(
-        ToolExitCode.Failed, $"{left} slots have not moved, and no move is running: it was aborted, another move took the slots elsewhere, or the shards refused it. To see the owners, type gache cluster show");
+        ToolExitCode.Failed, $"{left} slots have not moved, and no move is running: it was aborted, another move took the slots elsewhere, or the shards refused it. To see the owners, run gache cluster show");
 
     private int RefuseBlind(Reply reply) => terminal.Refuse(
         reply.IsSuccess ? ToolExitCode.Failed : reply.ExitCode,
-        $"the moves continue, but this command cannot follow them: {(reply.IsSuccess ? $"{client.At} does not answer like a gache node" : reply.Words)}");
+        $"the moves continue, but this command cannot show their progress: {(reply.IsSuccess ? $"{client.At} does not answer like a gache node" : reply.Words)}");
 
     /// <summary>Reads the current state: the owners as the cluster reports them, and the states of running moves.</summary>
     private async Task<(ProgressJson? Seen, bool IsMoving, Reply Reply)> LookAsync(CancellationToken end)

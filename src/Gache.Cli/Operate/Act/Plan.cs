@@ -55,5 +55,5 @@ internal sealed record Intention
     public bool NeedsConsent { get; init; } = true;
 
     /// <summary>Returns the final message from the last answer, if all requests were accepted and there is nothing to wait for.</summary>
-    public Func<Reply?, string> Afterwards { get; init; } = _ => "done; to see the result, type gache cluster show";
+    public Func<Reply?, string> Afterwards { get; init; } = _ => "done; to see the result, run gache cluster show";
 }

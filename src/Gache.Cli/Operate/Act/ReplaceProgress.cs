@@ -17,7 +17,7 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
     private static readonly TimeSpan StandstillBound = TimeSpan.FromSeconds(30);
 
     private const int MaxCaughtUpPolls = 20;
-    private const string Again = ". Nothing is lost: type the same line again to continue";
+    private const string Again = ". Nothing is lost: run the same command again to continue";
 
     private readonly ShardSight sight = new(asked, goal.Shard, goal.Staying);
     private readonly ProgressLines lines = new(terminal, clock);
@@ -41,7 +41,7 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
         }
         catch (OperationCanceledException)
         {
-            return terminal.Refuse(ToolExitCode.Failed, $"this command ends, and the cluster does not remove {goal.OldName} without it{Again}");
+            return terminal.Refuse(ToolExitCode.Failed, $"interrupted; the cluster does not remove {goal.OldName} without this command{Again}");
         }
     }
 
@@ -89,7 +89,7 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
     private static ReplaceJson Seen(string state, MemberJson fresh, string? waits) => new(state, fresh.Id, fresh.Lag, fresh.Reachable, waits);
 
     private static string? Unheard(MemberJson fresh) => fresh.Reachable is false
-        ? $"the new member {ClusterView.Name(fresh)} is not heard: it must run, and have been started with --raft-join of a member that is alive"
+        ? $"the new member {ClusterView.Name(fresh)} does not respond: check that it runs, and that its --raft-join names a live member"
         : null;
 
     private Task<(ReplaceJson Last, Reply? Refused)> DrawAsync(CancellationToken end) => Screen.Of(terminal).Status().StartAsync(

@@ -13,14 +13,14 @@ internal sealed record Retirement(string Shard, string NextSteps)
     /// <summary>Returns the next steps for the emptied shard. Without its last entries, the archive would have a hole.</summary>
     public string Advise(ShardJson? shard) => shard?.ArchivedUntil is not { } archived ? NextSteps
         : $"Warning: the archive ends at {archived}, and lacks the last entries of this shard. Keep its nodes running, "
-            + "see that gache backup --follow runs, and type this command again";
+            + "check that gache backup --follow runs, and run this command again";
 }
 
 /// <summary>Follows a shard until its nodes may stop. Updates a line on a terminal. Elsewhere writes JSON lines.</summary>
 /// <remarks>A node may show the new owner of a slot before that owner has confirmed it. So only the shard's own log counts.</remarks>
 internal sealed class RetireProgress(ClusterClient client, Terminal terminal, TimeProvider clock, Retirement goal)
 {
-    private const string Repeat = "Keep the shard's nodes running, and type the same command again";
+    private const string Repeat = "Keep the shard's nodes running, and run the same command again";
 
     /// <summary>How long the shard may be silent, or seem to have slots after its last move. Gossip lags behind the logs.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(30);
@@ -58,7 +58,7 @@ internal sealed class RetireProgress(ClusterClient client, Terminal terminal, Ti
         }
         catch (OperationCanceledException)
         {
-            return terminal.Refuse(ToolExitCode.Failed, $"this command ends, but the moves continue. {Repeat}");
+            return terminal.Refuse(ToolExitCode.Failed, $"interrupted, but the moves continue. {Repeat}");
         }
     }
 
@@ -72,7 +72,7 @@ internal sealed class RetireProgress(ClusterClient client, Terminal terminal, Ti
             string? fault = null;
             if (moves is null)
             {
-                fault = $"this command cannot follow the shard: {reply.Words}";
+                fault = $"this command cannot get the shard's status: {reply.Words}";
             }
             else if (Math.Max(moves.Left, moves.Moves.Length) is > 0 and var unfinished)
             {
@@ -93,7 +93,7 @@ internal sealed class RetireProgress(ClusterClient client, Terminal terminal, Ti
     {
         Reply reply = await client.GetAsync("/cluster", end).ConfigureAwait(false);
         if (!reply.IsSuccess || reply.Read(Wire.Default.ShardJsonArray) is not { } shards)
-            return $"this command cannot follow the shard: {reply.Words}";
+            return $"this command cannot get the shard's status: {reply.Words}";
         shard = Array.Find(shards, candidate => candidate.Shard == goal.Shard);
         return shard is { Slots.Length: > 0 } ? $"shard {ClusterView.Name(shard)} still has slots" : null;
     }

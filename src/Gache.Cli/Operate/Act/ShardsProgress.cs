@@ -39,7 +39,7 @@ internal sealed class ShardsProgress(ClusterClient client, Terminal terminal, Ti
         catch (OperationCanceledException)
         {
             return terminal.Refuse(
-                ToolExitCode.Failed, "this command ends before it has asked all shards: type the same line again to continue");
+                ToolExitCode.Failed, "interrupted before all shards were asked: run the same command again to continue");
         }
     }
 

@@ -16,16 +16,17 @@ internal static class LinkText
         foreach (string shard in spread.Stuck.Where(survey.HasUnknownLinks))
         {
             yield return $"WARNING: shard {ClusterView.Short(shard)} keeps all its slots, because its clients use keys of several slots in "
-                + $"one command ({survey.CommandsAcrossSlotsOf(shard)} so far). Its leader runs an earlier version, and cannot say which: "
-                + "upgrade its nodes. --split moves its slots all the same, and such commands then FAIL unless their keys share a {tag}";
+                + $"one command ({survey.CommandsAcrossSlotsOf(shard)} so far). Its leader runs an earlier version, and cannot "
+                + "report which slots: "
+                + "upgrade its nodes. --split moves its slots anyway, and such commands then FAIL unless their keys share a {tag}";
         }
 
         if (spread.Left.Count == 0) yield break;
         yield return $"leaves {Describe(spread.Left, survey)}";
         foreach (string shard in spread.Stuck.Where(shard => !survey.HasUnknownLinks(shard)))
-            yield return $"WARNING: too little is left to move, so shard {ClusterView.Short(shard)} keeps all its slots";
+            yield return $"WARNING: too few slots can move, so shard {ClusterView.Short(shard)} keeps all its slots";
 
-        yield return $"{Cure(spread.Left)}. --split moves these slots all the same, and such commands then FAIL";
+        yield return $"{Cure(spread.Left)}. --split moves these slots anyway, and such commands then FAIL";
     }
 
     /// <summary>Returns the warnings about the linked slots that a plan moves.</summary>
@@ -39,7 +40,7 @@ internal static class LinkText
         HashSet<string?> divided = [.. givers.Where(giver => EndApart(ClusterView.SlotsOf(giver))).Select(giver => giver.Shard)];
         SlotGroup[] parted = [.. survey.Required.Where(IsParted)];
         SlotGroup[] whole = [.. survey.Required.Where(group => !IsParted(group) && PartsOf(group).Any(part => part.Any(goal.ContainsKey)))];
-        if (parted.Length > 0) yield return $"WARNING: this parts {Describe(parted, survey)}. Such commands FAIL from then on";
+        if (parted.Length > 0) yield return $"WARNING: this separates {Describe(parted, survey)}. Such commands FAIL from then on";
         if (whole.Length > 0)
         {
             yield return $"WARNING: this moves {Describe(whole, survey)}. Slots that belong together go to one shard, "
@@ -49,8 +50,8 @@ internal static class LinkText
         if (parted.Length + whole.Length > 0) yield return Cure([.. parted, .. whole]);
         if (survey.Atomic.Where(IsParted).ToArray() is { Length: > 0 } sets)
         {
-            yield return $"WARNING: MSETs lose their atomicity, because this parts {Describe(sets, survey)}. "
-                + "They go on working, atomic for each shard. Keys with the same {tag} always stay together";
+            yield return $"WARNING: MSETs lose their atomicity, because this separates {Describe(sets, survey)}. "
+                + "They keep working, but are atomic only within each shard. Keys with the same {tag} always stay together";
         }
 
         foreach (string line in givers.Select(giver => OfUnknown(giver.Shard, survey)).OfType<string>()) yield return line;
@@ -67,8 +68,8 @@ internal static class LinkText
     private static string? OfUnknown(string shard, SlotSurvey survey) => survey.ReportOf(shard) switch
     {
         { FeatureLevel: >= FeatureLevels.Fifth } => null,
-        { } => $"WARNING: of the slots that clients use together, shard {ClusterView.Short(shard)} knows only those that its leader has "
-            + "seen since its start. It remembers them for a month after gache cluster upgrade",
+        { } => $"WARNING: shard {ClusterView.Short(shard)} knows which slots clients use together only since its leader started. "
+            + "After gache cluster upgrade it remembers them for a month",
         null when survey.CommandsAcrossSlotsOf(shard) is > 0 and var count =>
             $"WARNING: clients of shard {ClusterView.Short(shard)} use keys of several slots in one command ({count} so far). "
             + "Such commands FAIL while their keys are in different shards. Keys with the same {tag} always stay together",
@@ -87,7 +88,7 @@ internal static class LinkText
 
     private static string Cure(IReadOnlyList<SlotGroup> groups) =>
         (groups.Any(group => group.IsGrowing) ? "the names of these keys keep changing, so the next one may be in any slot. " : "")
-        + "The cure: give the keys of one command the same {tag}, as in {jobs}:waiting and {jobs}:17. "
+        + "To fix this, give the keys of one command the same {tag}, as in {jobs}:waiting and {jobs}:17. "
         + "Job queues and session stores have a setting for such a prefix. New names without a tag are not protected";
 
     private static string List(IEnumerable<string> names) => names.Distinct().ToArray() switch

@@ -52,7 +52,8 @@ internal sealed record ShardMemory(string Shard, SlotReportJson? Report, long? A
         string name = ClusterView.Short(Shard);
         if (Report is null)
         {
-            yield return $"shard {name} does not report its memory and its linked slots: it has no leader now, or runs an earlier version";
+            yield return $"shard {name} does not report its memory and which slots are used together: it has no leader now, or "
+                + "runs an earlier version";
             yield break;
         }
 
@@ -61,7 +62,7 @@ internal sealed record ShardMemory(string Shard, SlotReportJson? Report, long? A
         if (Report.Evicts && Reaches(EvictionPercent))
         {
             yield return $"WARNING: shard {name} will evict keys to stay below {EvictionPercent} %. "
-                + $"If the keys that it may not evict fill {MaxPercent} %, the moves stand still";
+                + $"If the keys that it may not evict fill {MaxPercent} %, the moves stall";
         }
     }
 
@@ -69,7 +70,7 @@ internal sealed record ShardMemory(string Shard, SlotReportJson? Report, long? A
     public string WhyNot() =>
         $"the slots do not fit: shard {ClusterView.Short(Shard)} would use {Describe(BytesAfter)} of "
         + $"{ByteSize.Describe(Report!.MaxStoreBytes)}, and a shard takes slots only below {MaxPercent} %. Nothing was moved. "
-        + "Raise its --max-memory, delete keys, or move less to it: gache cluster rebalance --by memory spreads the bytes";
+        + "Raise its --max-memory, delete keys, or move less to it: gache cluster rebalance --by memory balances the memory";
 
     private bool Reaches(int percent) => Takes && PercentOf(BytesAfter, Report!) >= percent;
 

@@ -24,12 +24,12 @@ internal sealed class AccessCommand
     private readonly Terminal terminal;
     private readonly TimeProvider clock;
     private readonly ClusterOptions cluster = new();
-    private readonly Argument<string> name = new("NAME") { Description = "The user: a name without blanks; 'anyone' is everybody without a login" };
-    private readonly Option<string?> ttl = new("--ttl") { HelpName = "TIME", Description = "The time after which the token ends, as in 90d [never]" };
+    private readonly Argument<string> name = new("NAME") { Description = "The user: a name without spaces; 'anyone' is everybody without a login" };
+    private readonly Option<string?> ttl = new("--ttl") { HelpName = "TIME", Description = "The time after which the token expires, as in 90d [never]" };
     private readonly Option<string?> output = new("--out")
     {
         HelpName = "FILE",
-        Description = "Writes the file with the token here, so that only you can read it. Without a new token FILE stays as it is [stdout]",
+        Description = "Writes the token to this file, which only you can read. FILE is not changed if no token is created [stdout]",
     };
 
     private readonly Option<string?> passwordFile = new("--password-file")
@@ -49,19 +49,20 @@ internal sealed class AccessCommand
 
     private Command Create() => new(
         "access",
-        "Shows and changes users and their rights.\nSeveral nodes need --requirepass or a key. For rules on commands, use ACL SETUSER.\n"
-        + "A change takes effect at all nodes within a second. Requests that use a right end when you take it away.\n"
-        + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
+        "Shows and changes users and their permissions.\nSeveral nodes need --requirepass or a key. For rules on "
+            + "commands, use ACL SETUSER.\n"
+        + "A change takes effect at all nodes within a second. Revoking a permission also cancels the requests that use it.\nExit"
+        + " codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
     {
-        Subcommand("list", "Lists the users with their rights and their tokens: id, and when each was made",
+        Subcommand("list", "Lists the users with their permissions and the id and creation time of each token",
             (_, client, cancel) => ListAsync(client, cancel)).WithExamples("gache access list --as cluster.key"),
         Add().WithExamples("gache access add shop --read shop/ --write shop/ --out shop.curl --as cluster.key"),
-        Subcommand("token", "Makes another token for a user, and prints a file for curl -K and --as", TokenAsync, name, ttl, output, passwordFile)
+        Subcommand("token", "Creates another token for a user, and prints a file for curl -K and --as", TokenAsync, name, ttl, output, passwordFile)
             .WithExamples("gache access token shop --ttl 90d --out shop.curl --as cluster.key"),
         Revoke().WithExamples("gache access revoke shop --as cluster.key"),
         Subcommand("remove", "Removes a user with all its tokens", (parse, client, cancel) => ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}", null, "removed", cancel), name)
             .WithExamples("gache access remove shop --as cluster.key"),
-        Subcommand("sign", "Lists the users that were made without the cluster's key, and signs them with it", SignAsync, yes)
+        Subcommand("sign", "Lists the users that were created without the cluster key, and signs them with it", SignAsync, yes)
             .WithExamples("gache access sign --as cluster.key"),
     };
 
@@ -69,11 +70,11 @@ internal sealed class AccessCommand
     {
         var read = new Option<string[]>("--read") { HelpName = "PREFIX", Description = "The user may read keys that begin with PREFIX; may be repeated; '' stands for all keys" };
         var write = new Option<string[]>("--write") { HelpName = "PREFIX", Description = "The user may write keys that begin with PREFIX; may be repeated" };
-        var observe = new Option<bool>("--observe") { Description = "The user may look at the cluster and its metrics" };
+        var observe = new Option<bool>("--observe") { Description = "The user may view the cluster and its metrics" };
         var operate = new Option<bool>("--operate") { Description = "The user may change the cluster: members, leaders, slots" };
-        var admin = new Option<bool>("--admin") { Description = "The user may do everything, and give rights to others" };
+        var admin = new Option<bool>("--admin") { Description = "The user may do everything, and grant permissions to others" };
         return Subcommand(
-            "add", "Makes a user, and prints a file for curl -K and --as. If the user has a token already, replaces only its rights",
+            "add", "Creates a user, and prints a file for curl -K and --as. If the user has a token already, replaces only its permissions",
             async (parse, client, cancel) =>
             {
                 var rights = new RightsRequest(parse.GetValue(read) ?? [], parse.GetValue(write) ?? [], parse.GetValue(observe), parse.GetValue(operate), parse.GetValue(admin));
@@ -86,12 +87,12 @@ internal sealed class AccessCommand
                 if (!made.IsSuccess) return terminal.Refuse(made.ExitCode, made.Words);
                 if (made.Read(Wire.Default.UserJson) is not { } now) return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
                 foreach (string prefix in rights.Read.Concat(rights.Write).Distinct().Where(HasNoEnd))
-                    await terminal.Errors.WriteLineAsync($"Note: '{Printable.Line(prefix)}' also allows keys such as '{Printable.Line(prefix)}2'. To allow one folder only, end the prefix with /").ConfigureAwait(false);
+                    await terminal.Errors.WriteLineAsync($"Note: '{Printable.Line(prefix)}' also allows keys such as '{Printable.Line(prefix)}2'. To avoid that, end the prefix with /").ConfigureAwait(false);
                 if (password is not null || (now.Tokens.Length == 0 && user != Anyone))
                     return await TokenAsync(parse, client, cancel).ConfigureAwait(false);
                 if (user != Anyone)
                     await terminal.Errors.WriteLineAsync(NoteOfKeptTokens(user, parse.GetValue(output))).ConfigureAwait(false);
-                return await TellForceAsync(client, made.Revision, $"{user} has {RightsOf(now) switch { "" => "no rights now", var all => $"only these rights now: {all}" }}", cancel).ConfigureAwait(false);
+                return await TellForceAsync(client, made.Revision, $"{user} has {RightsOf(now) switch { "" => "no permissions now", var all => $"only these permissions now: {all}" }}", cancel).ConfigureAwait(false);
             },
             name, read, write, observe, operate, admin, ttl, output, passwordFile);
     }
@@ -99,7 +100,7 @@ internal sealed class AccessCommand
     private Command Revoke()
     {
         var id = new Argument<string?>("ID") { Description = "The token, as list shows it [all tokens of the user]", Arity = ArgumentArity.ZeroOrOne };
-        return Subcommand("revoke", "Takes back one token of a user, or all of them", (parse, client, cancel) =>
+        return Subcommand("revoke", "Revokes one token of a user, or all of them", (parse, client, cancel) =>
         {
             string one = parse.GetValue(id) is { } token ? $"/{Uri.EscapeDataString(token)}" : "";
             return ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}/tokens{one}", null, "revoked", cancel);
@@ -176,7 +177,7 @@ internal sealed class AccessCommand
     {
         password = null;
         if (parse.GetValue(passwordFile) is not { } path) return null;
-        if (parse.GetValue(output) is not null) return "--out is for a random token, so it does not go with --password-file";
+        if (parse.GetValue(output) is not null) return "--out is for a random token, so it cannot be combined with --password-file";
         if (parse.GetValue(name) == Anyone) return $"'{Anyone}' is everybody without a login, and can have no password";
         if (!Passwords.TryRead(path, out Passwords? read, out string? fault)) return fault;
         if (read is not { All: [var only], IsOptional: false }) return $"{path} has two lines: add one password at a time";
@@ -263,13 +264,13 @@ internal sealed class AccessCommand
         string authority = login.EndsWith(".key", StringComparison.Ordinal)
             ? System.IO.Path.GetFileName(login[..^"key".Length] + "ca")
             : "cluster.ca";
-        return $"{head} In the folder with {authority}: curl -K THIS-FILE https://{at}/...\n"
+        return $"{head} In the directory with {authority}: curl -K THIS-FILE https://{at}/...\n"
             + $"{line}\ncacert = \"{authority}\"\nlocation-trusted\n";
     }
 
     private static string NoteOfKeptTokens(string user, string? path) =>
         $"Note: {user} keeps its tokens, so {(path is null ? "nothing is printed" : $"{path} is not written")}. "
-        + $"For another one, type: gache access token {user} --out FILE";
+        + $"For another one, run: gache access token {user} --out FILE";
 
     private async Task<int> ChangeAsync(ClusterClient client, HttpMethod method, string path, byte[]? body, string done, CancellationToken cancel)
     {
@@ -303,7 +304,7 @@ internal sealed class AccessCommand
         }
 
         string missing = have == nodes.Length ? "" : "; a node that does not answer now gets the change before it serves again";
-        await terminal.Errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{done}: in force at {have} of {nodes.Length} nodes{missing}")).ConfigureAwait(false);
+        await terminal.Errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{done}: in effect at {have} of {nodes.Length} nodes{missing}")).ConfigureAwait(false);
         return ToolExitCode.Done;
     }
 

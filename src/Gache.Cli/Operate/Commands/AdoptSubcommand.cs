@@ -11,7 +11,7 @@ internal static class AdoptSubcommand
 {
     public static Command Create(ClusterCommand common)
     {
-        var lost = new Argument<string>("SHARD") { Description = "A shard whose nodes and folders are all gone for good. Give its whole id if it is not listed. Separate several shards with commas" };
+        var lost = new Argument<string>("SHARD") { Description = "The lost shard, whose nodes and data are all gone for good. Give its whole id if it is not listed. Separate several shards with commas" };
         var to = new Option<string>("--to") { HelpName = "SHARD", Description = "The shard that takes over its slots", Required = true };
         return common.Acting("adopt", "Gives the slots of a shard that is lost for good to another shard", (parse, _, view) => Adopt(view, parse.GetRequiredValue(lost), parse.GetRequiredValue(to)), lost, to);
     }
@@ -41,13 +41,14 @@ internal static class AdoptSubcommand
             ],
             Needs =
             [
-                "that every node of a lost shard is gone, with its folder; if one folder is left, gache cluster recover saves its data",
+                "confirmation that all nodes and data directories of a lost shard are gone; if one is left, gache cluster "
+                    + "recover saves its data",
                 "a leader in every other shard, because each must first say which slots it has",
             ],
             Requests = [Request.Post("/cluster/adopt", new AdoptRequest(string.Join(',', ids), target.Shard), Wire.Default.AdoptRequest)],
             Afterwards = answer => answer?.Read(Wire.Default.AdoptedJson) is { Restored: { } restored, Begun: { } begun }
                 ? string.Create(CultureInfo.InvariantCulture, $"done: {restored} slots are back at their old shard, and {begun} start empty in shard {ClusterView.Short(target.Shard)}")
-                : "done; to see who owns the slots, type gache cluster show",
+                : "done; to see who owns the slots, run gache cluster show",
         };
     }
 }

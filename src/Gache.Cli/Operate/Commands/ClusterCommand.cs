@@ -16,7 +16,7 @@ internal sealed class ClusterCommand
 
     private readonly ClusterOptions cluster = new();
     private readonly Option<bool> dryRun = new("--dry-run") { Description = "Shows what the command would do, and changes nothing" };
-    private readonly Option<bool> yes = new("--yes", "-y") { Description = "Makes the change without asking; required if there is no terminal to ask on" };
+    private readonly Option<bool> yes = new("--yes", "-y") { Description = "Makes the change without asking; required without a terminal" };
 
     private ClusterCommand(Terminal terminal, TimeProvider clock)
     {

@@ -21,14 +21,14 @@ internal static class ForgetSubcommand
 
         string id = unknown is null ? node.Member.Id : name;
         List<string> does = [$"tells every node to forget the addresses and the state of node {(unknown is null ? ClusterView.Name(node.Member) : id)}, and to stop looking for it"];
-        if (unknown is null) does.Add($"it stays a member of shard {ClusterView.Name(node.Shard)}: to end that, see gache cluster remove --help");
+        if (unknown is null) does.Add($"it stays a member of shard {ClusterView.Name(node.Shard)}: to remove it, see gache cluster remove --help");
         if (unknown is null && node.Member.Reachable is true) does.Add("it is reachable now, so it will announce itself to the cluster again");
         if (unknown is null && node.Shard.Slots.Length > 0 && node.Shard.Members.All(member => member.Reachable is false))
-            does.Add($"nobody may know any more which slots shard {ClusterView.Name(node.Shard)} had. First give them to another shard: see gache cluster adopt --help");
+            does.Add($"the cluster may forget which slots shard {ClusterView.Name(node.Shard)} had. First give them to another shard: see gache cluster adopt --help");
         return new Intention
         {
             Does = does,
-            Needs = ["that the node does not run: a running node announces itself again"],
+            Needs = ["a stopped node: a running node announces itself again"],
             Requests = [Request.Post("/cluster/forget", new ForgetRequest(id), Wire.Default.ForgetRequest)],
         };
     }

@@ -18,7 +18,7 @@ internal static class MaintenanceSubcommand
     {
         var time = new Argument<string>("TIME") { Description = "How long, as in 30m, up to 7d; off ends it", CustomParser = ReadTime };
         return common.Acting(
-            "maintenance", "Holds the repairs of all shards for a time, so that a planned reboot starts no copying",
+            "maintenance", "Pauses automatic repairs, so that a planned reboot does not replace a node",
             (parse, _, view) => Hold(view, parse.GetRequiredValue(time)), time);
     }
 
@@ -38,13 +38,14 @@ internal static class MaintenanceSubcommand
         string span = char.IsAsciiLetter(time[^1]) ? time : $"{time}s";
         return new Intention
         {
-            Does = [ends ? "lets all shards replace silent members again" : $"for {span}, no member is dropped and no --spare gets a vote"],
-            Needs = ["a leader in every shard; a shard without one stays as it is, and you can repeat the command"],
+            Does = [ends ? "lets all shards replace "
+                + "unresponsive members again" : $"for {span}, no member is dropped and no --spare gets a vote"],
+            Needs = ["a leader in every shard; a shard without one stays as it is, and you can run the command again"],
             Requests = [],
             NeedsConsent = false,
             OfShards = new ShardsChange(
                 [.. view.Shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard, time)))],
-                _ => ends ? "repairs are not held" : $"repairs are held for {span}",
+                _ => ends ? "repairs are not paused" : $"repairs are paused for {span}",
                 "stays as it is"),
         };
     }

@@ -16,7 +16,7 @@ internal static class MemberSubcommands
 
     /// <summary>Describes what a node needs before it can become a member.</summary>
     public const string WaitingNode =
-        "a node that waits at this address: start it with an empty folder, with this address as --raft-addr, and with the address of a live member as --raft-join";
+        "a node that waits at this address: start it with an empty directory, with this address as --raft-addr, and with the address of a live member as --raft-join";
 
     public static Command Add(ClusterCommand common)
     {
@@ -65,7 +65,7 @@ internal static class MemberSubcommands
     private static Intention RemoveDropped(ShardJson shard, NodeId node) => new()
     {
         Does = [$"removes former member {node} from shard {ClusterView.Name(shard)}: it cannot come back, and its address is free"],
-        Needs = ["that this shard has dropped the node for its silence"],
+        Needs = ["a node that this shard has dropped as unresponsive"],
         Requests = [Request.Post(Path, new MembersRequest(Remove: node.ToString(), Shard: shard.Shard), Wire.Default.MembersRequest)],
     };
 
@@ -82,7 +82,8 @@ internal static class MemberSubcommands
         List<string> does = [$"removes {who}, from shard {ClusterView.Name(node.Shard)}; its copy of the shard no longer counts"];
         int voters = node.Shard.Members.Count(IsVoter);
         if (voters > 1 && node.Member.Api is { Length: > 0 } api && api == node.Shard.Leader)
-            does.Add("it leads, so it hands over to another voter first, and the new leader removes it; requests wait during the change");
+            does.Add("it is the leader, so it transfers leadership to another voter first, and the new leader removes it; requests "
+                + "wait during the change");
         if (IsVoter(node.Member)) does.Add(Left(voters - 1, voters));
         foreach (MemberJson silent in node.Shard.Members.Where(one => IsVoter(one) && one.Reachable == false && one.Id != node.Member.Id))
             does.Add($"voter {ClusterView.Name(silent)} does not answer, so it has already failed");
@@ -94,7 +95,7 @@ internal static class MemberSubcommands
     }
 
     private static string DescribeSize(int size, int membersLeft) => membersLeft < size
-        ? "the shard's size falls: it no longer waits for a successor of this member"
+        ? "the shard's number of voters falls: it no longer waits for a replacement of this member"
         : string.Create(CultureInfo.InvariantCulture, $"the shard keeps its size of {size}; a spare gets a vote if a voter is missing");
 
     /// <summary>Returns a line that says how many voters are left, and how many of them may fail.</summary>

@@ -18,7 +18,7 @@ internal static class MoveSubcommand
         Argument<IReadOnlyList<int>> slots = SlotsArgument.Create();
         var to = new Option<string?>("--to") { HelpName = "SHARD", Description = "The shard that gets the slots" };
         var abort = new Option<bool>("--abort") { Description = "Stops the moves of these slots. Slots that already have their new owner stay with it" };
-        var dropCopy = new Option<string?>("--drop-copy") { HelpName = "SHARD", Description = "Deletes the copies of these slots that this shard kept because their new owner was recovered from an older folder; /readyz says so if there are any" };
+        var dropCopy = new Option<string?>("--drop-copy") { HelpName = "SHARD", Description = "Deletes the leftover copies of these slots that this shard kept after their new owner was recovered from older data. Its /readyz reports such copies" };
         Option<bool> split = SplitOption();
         Command word = common.Acting(
             "move", "Moves slots to another shard. Clients can use the slots meanwhile",
@@ -31,7 +31,7 @@ internal static class MoveSubcommand
         {
             int given = (result.GetResult(to) is not null ? 1 : 0) + (result.GetValue(abort) ? 1 : 0) + (result.GetResult(dropCopy) is not null ? 1 : 0);
             if (given != 1) result.AddError("give one of --to SHARD, --abort and --drop-copy SHARD");
-            else if (result.GetValue(split) && result.GetResult(to) is null) result.AddError("--split goes only with --to SHARD");
+            else if (result.GetValue(split) && result.GetResult(to) is null) result.AddError("--split needs --to SHARD");
         });
         return word;
     }
@@ -62,7 +62,7 @@ internal static class MoveSubcommand
             .. transfers.Select(transfer =>
                 $"moves {transfer.Slots.Count} slots from shard {Name(view, transfer.From)} to shard {Name(view, transfer.To)}: {SlotRanges.Text(transfer.Slots, 8)}"),
             "keys, revisions, expiry times and idempotency records move too; while a slot changes its owner, "
-                + "its HTTP requests get a 503 for a moment, and clients must send them again",
+                + "its HTTP requests briefly get 503, and clients must retry them",
             "the moves continue without this command, also after crashes and failovers; gache cluster move SLOTS --abort stops those whose slots have not changed their owner yet",
             .. FewerDisks(view, transfers),
             .. HiddenMoves(view, transfers),
@@ -91,7 +91,7 @@ internal static class MoveSubcommand
 
     /// <summary>Creates the option that lets a plan part linked slots.</summary>
     public static Option<bool> SplitOption() =>
-        new("--split") { Description = "Also parts slots that clients have used in one command. Such commands then fail" };
+        new("--split") { Description = "Also separates slots that clients have used in one command. Such commands then fail" };
 
     private static async Task<Plan> MoveAsync(
         ClusterClient client, ClusterView view, TimeProvider clock, IReadOnlyList<int> named, string to, bool splits)
@@ -130,7 +130,7 @@ internal static class MoveSubcommand
         {
             0 => "none of these slots was moving",
             { } kept => $"done: {kept} {(kept == 1 ? "slot stays" : "slots stay")} with {(kept == 1 ? "its owner" : "their owners")}",
-            null => "done; to see the progress, type gache cluster show",
+            null => "done; to see the progress, run gache cluster show",
         },
     };
 
@@ -138,7 +138,7 @@ internal static class MoveSubcommand
         view.Find(keeper, out ShardJson shard) is { } unknown ? Plan.Refused(unknown) : new Intention
         {
             Does = [$"DELETES the copies of slots {SlotRanges.Text(slots, 8)} that shard {ClusterView.Name(shard)} kept: writes that the new owner lacks are then gone for good"],
-            Needs = ["slots whose new owner was recovered from a folder; all other slots stay as they are"],
+            Needs = ["slots whose new owner was recovered from a directory; all other slots stay as they are"],
             Requests = [new Request(HttpMethod.Delete, Path, JsonSerializer.SerializeToUtf8Bytes(new DropCopiesRequest(SlotRanges.Pairs(slots), shard.Shard), Wire.Default.DropCopiesRequest))],
             Afterwards = answer => answer?.Read(Wire.Default.DroppedJson)?.Dropped switch
             {
@@ -167,7 +167,7 @@ internal static class MoveSubcommand
         ];
         if (hiding.Length == 0) yield break;
         string named = string.Join(", ", hiding.Take(MaxNamedNodes)) + (hiding.Length > MaxNamedNodes ? " and more" : "");
-        yield return $"WARNING: Redis clients in cluster mode do not learn of this move, because they get no MOVED from {named}. "
+        yield return $"WARNING: Redis clients in cluster mode will not notice this move, because they get no MOVED from {named}. "
             + "Their SCAN, KEYS, DBSIZE and FLUSHALL may then miss keys. If you have such clients, first restart the nodes with "
             + "--routing redirect, or restart the clients afterwards";
     }

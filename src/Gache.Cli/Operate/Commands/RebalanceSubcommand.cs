@@ -34,7 +34,7 @@ internal static class RebalanceSubcommand
         var by = new Option<string?>("--by")
         {
             HelpName = "slots|memory",
-            Description = "What to spread evenly: the number of slots, which is the default, or the used part of each shard's memory",
+            Description = "What to balance: the number of slots (the default), or the share of each shard's memory that is in use",
         };
         Option<bool> split = MoveSubcommand.SplitOption();
         Command command = common.Acting(
@@ -58,7 +58,7 @@ internal static class RebalanceSubcommand
             SpreadGoal? goal = GoalOf(result.GetResult(by)?.Tokens is [.., var token] ? token.Value : null);
             if (goal is null) result.AddError("--by is slots or memory");
             else if (goal == SpreadGoal.Memory && result.GetResult(tidy) is { Implicit: false })
-                result.AddError("--tidy counts slots, so it does not go with --by memory");
+                result.AddError("--tidy counts slots, so it cannot be combined with --by memory");
         });
         return command;
     }
@@ -91,7 +91,7 @@ internal static class RebalanceSubcommand
         {
             if (view.Find(name, out ShardJson shard) is { } unknown) return Plan.Refused(unknown);
             if (shard.Leader.Length == 0)
-                return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so its slots cannot leave it: start its nodes. If all their folders are lost, see gache cluster adopt --help");
+                return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so its slots cannot leave it: start its nodes. If all their directories are lost, see gache cluster adopt --help");
             weights[shard.Shard] = 0;
         }
 
@@ -142,7 +142,7 @@ internal static class RebalanceSubcommand
         int[] shares = [.. loads.Select(load => load.Slots.Count + transfers.Sum(move => GainOf(load.Id, move)))];
         IEnumerable<string> before = loads.Select((load, i) =>
             string.Create(CultureInfo.InvariantCulture, $"shard {ClusterView.Short(load.Id)} has {load.Slots.Count} slots and will have {shares[i]}"));
-        if (weighted.Length + drained.Length > 0) before = before.Append("--weight and --drain count this time only: the next rebalance without them spreads the slots evenly again");
+        if (weighted.Length + drained.Length > 0) before = before.Append("--weight and --drain apply only to this run: the next rebalance without them spreads the slots evenly again");
         if (leaderless.Length > 0) before = before.Append(WordsOfLeaderless(leaderless));
         if (onTheirWay > 0) before = before.Append(WordsOfMoves(onTheirWay));
         if (holes.Length > 0) before = before.Append(unowned);

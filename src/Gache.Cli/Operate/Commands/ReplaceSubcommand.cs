@@ -10,7 +10,7 @@ namespace Gache.Cli.Operate.Commands;
 /// <remarks>The command stores nothing. It reads the remaining steps from the cluster, so it continues if the same line is typed again.</remarks>
 internal static class ReplaceSubcommand
 {
-    private const string GoesOn = "time for the new member to catch up; if this command ends before that, type the same line again to continue";
+    private const string GoesOn = "how long to wait for the new member to catch up; after a timeout, run the same command again to continue";
 
     public static Command Create(ClusterCommand common)
     {
@@ -29,7 +29,7 @@ internal static class ReplaceSubcommand
         {
             return there is [var settled] && MemberSubcommands.IsVoter(settled.Member) && !view.Members.Any(pair => ClusterView.Means(pair.Member, name))
                 ? Plan.Nothing($"{address} is {ClusterView.Name(settled.Member)}, a voter of shard {ClusterView.Name(settled.Shard)}, and there is no member '{name}' any more: there is nothing to do")
-                : Plan.Refused($"{unknown}. Nodes of other shards forget a node that is gone for long: name a member of its own shard with --at");
+                : Plan.Refused($"{unknown}. Nodes of other shards forget a node that has been down for a long time: name a member of its own shard with --at");
         }
 
         (ShardJson Shard, MemberJson Member)[] others = [.. there.Where(pair => pair.Member.Id != old.Member.Id)];
@@ -37,7 +37,7 @@ internal static class ReplaceSubcommand
             return Plan.Refused($"{address} is {ClusterView.Name(others[0].Member)}, a member of shard {ClusterView.Name(others[0].Shard)}: name a node that is in no shard yet");
         bool isSameAddress = old.Member.Raft == address;
         if (isSameAddress && old.Member.Reachable is true)
-            return Plan.Refused($"{address} is the address of {ClusterView.Name(old.Member)} itself, which is running: stop it, and start the new node there with an empty folder");
+            return Plan.Refused($"{address} is the address of {ClusterView.Name(old.Member)} itself, which is running: stop it, and start the new node there with an empty directory");
 
         MemberJson? present = others.FirstOrDefault().Member;
         Removal going = Removal.Of(old.Shard, old.Member);
@@ -54,7 +54,7 @@ internal static class ReplaceSubcommand
     {
         yield return present is null ? $"adds the node at {address} to shard {ClusterView.Name(shard)} as a learner; it becomes a voter when it has caught up"
             : MemberSubcommands.IsVoter(present) ? $"{address} is {ClusterView.Name(present)} already, which votes in shard {ClusterView.Name(shard)}"
-            : present.Spare ? $"{address} is {ClusterView.Name(present)} already, a spare: it gets the vote of the old member"
+            : present.Spare ? $"{address} is {ClusterView.Name(present)} already, a spare: it replaces the old member as a voter"
             : $"{address} is {ClusterView.Name(present)} already, a learner of shard {ClusterView.Name(shard)}: waits until it votes";
         string what = $"removes {ClusterView.Name(old)}, {ClusterView.RoleOf(old)}, from the shard; its copy of the shard no longer counts";
         yield return present is not null && MemberSubcommands.IsVoter(present) ? what : $"when the new member votes, {what}";

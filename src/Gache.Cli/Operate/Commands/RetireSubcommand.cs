@@ -19,7 +19,7 @@ internal static class RetireSubcommand
         Option<bool> split = MoveSubcommand.SplitOption();
         return common.Acting(
             "retire",
-            "Takes a shard out of the cluster.\nIt moves all slots to the other shards. Then stop the shard's nodes, and type it again.",
+            "Takes a shard out of the cluster.\nIt moves all slots to the other shards. Then stop the shard's nodes, and run it again.",
             (parse, client, view) => PlanAsync(client, view, common.Clock, parse.GetRequiredValue(shard), parse.GetValue(split)),
             shard, split);
     }
@@ -43,7 +43,7 @@ internal static class RetireSubcommand
         ShardJson[] others = [.. view.Shards.Where(other => other.Shard != shard.Shard)];
         ShardJson[] takers = [.. others.Where(other => other.Leader.Length > 0).OrderByDescending(other => other.Founding)];
         if (WhyNever(shard, others) is { } reason) return Plan.Refused(reason);
-        if (takers.Length == 0) return Plan.Refused("no other shard has a leader now: start their nodes, and type the command again");
+        if (takers.Length == 0) return Plan.Refused("no other shard has a leader now: start their nodes, and run the command again");
 
         MovesJson? all = await ClusterCommand.MovesAsync(client).ConfigureAwait(false);
         if (all?.Moves.FirstOrDefault(move => move.To == shard.Shard && move.State != "cleaning") is { } arriving)
@@ -57,7 +57,7 @@ internal static class RetireSubcommand
         if (shard.Slots.Length > 0)
         {
             return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so its slots cannot leave it: start its nodes. "
-                + "If all their folders are lost, see gache cluster adopt --help");
+                + "If all their directories are lost, see gache cluster adopt --help");
         }
 
         return shard.Members.Any(member => member.Reachable is not false)
@@ -68,7 +68,7 @@ internal static class RetireSubcommand
     private static string? WhyNever(ShardJson shard, ShardJson[] others)
     {
         string name = ClusterView.Short(shard.Shard);
-        if (others.Length == 0) return $"shard {name} is the last one, and its keys would have no place. Add another shard first";
+        if (others.Length == 0) return $"shard {name} is the last one, and its keys would have nowhere to go. Add another shard first";
         return shard.Founding switch
         {
             true => $"shard {name} is the cluster's first shard, and no new shard can join without it. Retire another shard. "
@@ -85,7 +85,8 @@ internal static class RetireSubcommand
         string name = ClusterView.Short(shard.Shard);
         (MovesJson? moves, Reply reply) = await RetireProgress.MovesOfAsync(client, shard.Shard, default).ConfigureAwait(false);
         if (moves is null)
-            return Plan.Refused($"shard {name} does not tell its moves: {reply.Words}. If you have just stopped it, wait ten seconds");
+            return Plan.Refused($"shard {name} does not report its slot moves: {reply.Words}. If you have just stopped "
+                + "it, wait ten seconds");
         if (moves.Left > 0)
         {
             return new Intention
@@ -133,7 +134,8 @@ internal static class RetireSubcommand
         {
             Does =
             [
-                $"removes shard {name}, which has no slots, from the cluster; shard {ClusterView.Short(successor.Shard)} notes that",
+                $"removes shard {name}, which has no slots, from the cluster; shard "
+                    + $"{ClusterView.Short(successor.Shard)} records the removal",
                 .. shard.Members.Select(member => $"tells every node to forget node {ClusterView.Name(member)}"),
             ],
             Needs = ["a leader in every other shard"],
@@ -143,7 +145,8 @@ internal static class RetireSubcommand
                 .. shard.Members.Select(
                     member => Request.Post("/cluster/forget", new ForgetRequest(member.Id), Wire.Default.ForgetRequest)),
             ],
-            Afterwards = _ => $"done: shard {name} is retired. Its data folders hold the only past of its slots, which --as-of reads "
+            Afterwards = _ => $"done: shard {name} is retired. Its data directories hold the only history of its slots, "
+                + "which --as-of reads "
                 + "with --raft-dir. Keep one of them for --keep-log (a day by default), and delete the others",
         };
     }
@@ -154,5 +157,5 @@ internal static class RetireSubcommand
     private static string NextSteps(ShardJson shard, ShardJson staying) =>
         "Take its addresses out of your clients and of --cluster-members. Stop its nodes: "
         + $"{string.Join(", ", shard.Members.Select(ClusterView.Name))}. "
-        + $"Ten seconds later, type: gache cluster retire {shard.Shard} --at {staying.Leader}";
+        + $"Ten seconds later, run: gache cluster retire {shard.Shard} --at {staying.Leader}";
 }

@@ -18,9 +18,9 @@ internal static class ShowSubcommand
 
     public static Command Create(ClusterCommand common)
     {
-        var check = new Option<bool>("--check") { Description = "Ends with 1 if an alarm needs action, or if a voter does not answer" };
+        var check = new Option<bool>("--check") { Description = "Exits with 1 if an alarm needs action, or if a voter does not answer" };
         return common.Looking(
-            "show", "Shows the shards with their slots and members, how full these are, moving slots, and the alarms of all nodes",
+            "show", "Shows the health, shards, members, memory use, slot moves and alarms of the cluster",
             (parse, client, view) => ShowAsync(client, view, common.Terminal, parse.GetValue(check)), check)
             .WithExamples("gache cluster show", "gache cluster show --check", "gache cluster show --json | jq -r '.shards[].leader'");
     }

@@ -11,7 +11,7 @@ internal static class TransferSubcommand
     public static Command Create(ClusterCommand common)
     {
         var shard = new Argument<string>("SHARD") { Description = "The shard that gets a new leader" };
-        var to = new Option<string?>("--to") { HelpName = "NODE", Description = "The member that becomes the leader [the member that has most of the log]" };
+        var to = new Option<string?>("--to") { HelpName = "NODE", Description = "The member that becomes the leader [the member with the longest log]" };
         return common.Acting(
             "transfer", "Makes another member the leader of a shard",
             (parse, _, view) => Transfer(view, parse.GetRequiredValue(shard), parse.GetValue(to)), shard, to);
@@ -20,7 +20,7 @@ internal static class TransferSubcommand
     private static Plan Transfer(ClusterView view, string name, string? to)
     {
         if (view.Find(name, out ShardJson shard) is { } unknown) return Plan.Refused(unknown);
-        string successor = "the member that has most of the log";
+        string successor = "the member with the longest log";
         string? id = null;
         if (to is not null)
         {

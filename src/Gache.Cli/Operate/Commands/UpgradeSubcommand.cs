@@ -10,7 +10,7 @@ namespace Gache.Cli.Operate.Commands;
 internal static class UpgradeSubcommand
 {
     public static Command Create(ClusterCommand common) => common.Acting(
-        "upgrade", "Ends an upgrade: turns on the new features in every shard. After that there is no way back to the earlier version", (_, _, view) => Upgrade(view));
+        "upgrade", "Completes a rolling upgrade: turns on the new features in every shard. After that you cannot downgrade", (_, _, view) => Upgrade(view));
 
     private static Plan Upgrade(ClusterView view) => view.Shards.Count == 0 ? Plan.Refused("this node is in no shard yet, and knows none") : new Intention
     {
@@ -19,7 +19,7 @@ internal static class UpgradeSubcommand
             $"turns on the features that earlier versions of gache do not know, in {(view.Shards.Count == 1 ? "the shard" : $"all {view.Shards.Count} shards")}",
             "after that, earlier versions cannot run the members any more: THERE IS NO WAY BACK",
         ],
-        Needs = ["the new version on every member, and a leader in every shard; a shard that lacks this stays as it is, and you can repeat the command"],
+        Needs = ["the new version on every member, and a leader in every shard; a shard that lacks this stays as it is, and you can run the command again"],
         Requests = [],
         OfShards = new ShardsChange(
             [.. view.Shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard)))],

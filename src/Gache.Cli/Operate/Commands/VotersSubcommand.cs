@@ -40,7 +40,7 @@ internal static class VotersSubcommand
         return new Intention
         {
             Does = [.. shards.Select(shard => Describe(shard, size))],
-            Needs = ["a leader in every shard; a shard without one stays as it is, and you can repeat the command"],
+            Needs = ["a leader in every shard; a shard without one stays as it is, and you can run the command again"],
             Requests = [],
             OfShards = new ShardsChange(
                 [.. shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard, size)))],

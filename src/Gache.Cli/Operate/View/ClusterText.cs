@@ -55,14 +55,14 @@ internal static class ClusterText
 
             if (WordsOfLostMajority(shard) is { } lost) yield return $"      {lost}";
             if (shard.Members.Any(member => member.Importing) && !IsRaised(AlarmCode.ImportUnfinished))
-                yield return "      an import is unfinished: type gache import --finish, or --abort";
+                yield return "      an import is unfinished: run gache import --finish, or --abort";
             if (shard.FeatureLevel is { } level && shard.Members.All(member => member.FeatureLevel > level))
-                yield return "      new features are off until you type gache cluster upgrade (no way back)";
+                yield return "      new features are off until you run gache cluster upgrade (no way back)";
         }
 
         foreach (string line in DescribePast(view)) yield return Printable.Line(line);
         if (view.Shards.Select(shard => shard.ArchivedUntil).Max(StringComparer.Ordinal) is { } archived)
-            yield return Printable.Line($"latest moment in the archive: {archived}");
+            yield return Printable.Line($"newest restore point in the archive: {archived}");
         if (DescribeTolerance(view) is { } tolerance) yield return tolerance;
         ShardJson?[] owners = view.Owners();
         int[] holes = [.. Enumerable.Range(0, owners.Length).Where(slot => owners[slot] is null)];
@@ -97,7 +97,7 @@ internal static class ClusterText
                 .OrderBy(shard => shard.Moment, StringComparer.Ordinal),
         ];
         if (shards is [] or [{ Moment: null }, ..]) yield break;
-        yield return $"earliest moment for --as-of: {shards[^1].Moment}";
+        yield return $"oldest restore point for --as-of: {shards[^1].Moment}";
         if (shards[0].Moment == shards[^1].Moment) yield break;
         yield return $"      and from {shards[0].Moment} on, for as long as {ClusterView.Short(shards[0].Shard)} had all slots";
     }
@@ -127,16 +127,16 @@ internal static class ClusterText
         int voters = shard.Members.Count(MemberSubcommands.IsVoter);
         int silent = shard.Members.Count(member => MemberSubcommands.IsVoter(member) && member.Reachable == false);
         if (shard.Leader.Length > 0 || voters == 0 || voters - silent > voters / 2) return null;
-        string word = silent == voters ? "recover --help if one folder is left, or gache cluster adopt --help if none is left" : "recover --help";
-        return Invariant($"{silent} of {voters} voters are not reachable: start them again. Only if their folders are lost for good, see gache cluster {word}");
+        string word = silent == voters ? "recover --help if one directory is left, or gache cluster adopt --help if none is left" : "recover --help";
+        return Invariant($"{silent} of {voters} voters are not reachable: start them again. Only if their directories are lost for good, see gache cluster {word}");
     }
 
     private static string Note(MemberJson member, ShardJson shard)
     {
         if (member.Missing && shard.Size is not null && MemberSubcommands.IsVoter(member))
-            return "not heard for over a minute: start it again, or start a new node with --raft-join to take its place";
-        if (member.Missing && shard.Size is not null) return "not heard for over a minute; it has no vote";
-        if (member.Missing) return $"not heard for over a minute: start it again. If it is gone for good, type gache cluster remove {member.Api}";
+            return "no response for over a minute: start it again, or start a new node with --raft-join to replace it";
+        if (member.Missing && shard.Size is not null) return "no response for over a minute; it has no vote";
+        if (member.Missing) return $"no response for over a minute: start it again. If it is gone for good, run gache cluster remove {member.Api}";
         List<string> notes = [];
         bool leads = member.Role == "leader"; // a leader's lag is only what it has not synced itself yet
         if (member.Late == true) notes.Add("slow: over a second behind");

@@ -20,7 +20,7 @@ internal sealed record FileStart(byte[] Head, Stream Whole)
 
     /// <summary>Returns the reason why a read has failed, for a message.</summary>
     public static string ReasonOf(Exception failure) =>
-        failure is InvalidDataException ? "the gzip archive is damaged or cut off" : failure.Message;
+        failure is InvalidDataException ? "the gzip archive is damaged or truncated" : failure.Message;
 
     /// <summary>A stream whose first bytes were read already.</summary>
     private sealed class Rejoined(ReadOnlyMemory<byte> head, Stream rest) : SequentialStream(FileAccess.Read)

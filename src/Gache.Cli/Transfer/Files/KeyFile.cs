@@ -12,7 +12,8 @@ namespace Gache.Cli.Transfer.Files;
 internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvider clock)
 {
     /// <summary>The message for <c>--count-downtime</c> with another source than a backup.</summary>
-    public const string DowntimeNeedsBackup = "--count-downtime is for a backup of gache. Other sources have dates, which always count";
+    public const string DowntimeNeedsBackup = "--count-downtime applies only to a gache backup. Keys from other sources always "
+        + "keep their expiry dates";
 
     private const string Name = "the RDB file";
 

@@ -28,11 +28,11 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
             SourceKey key = line.Key;
             IEnumerable<KeyItem> items = key.Type == KeyType.Stream ? StreamRules.Check(ItemsFrom(line)) : ItemsFrom(line);
             if (line.Part == 1) yield return key with { Items = items };
-            else if (!IsSameKey(last, key)) yield return Bad(key, $"this is its part {line.Part}, and the earlier ones are missing");
+            else if (!IsSameKey(last, key)) yield return Bad(key, $"this line is part {line.Part}, and the earlier ones are missing");
             last = key; // nobody has asked for the further parts of a key that was left out
         }
 
-        if (last is null && report[KeyOutcome.Failed] == 0) report.Warn("the input has no keys: check the command that has written it");
+        if (last is null && report[KeyOutcome.Failed] == 0) report.Warn("the input has no keys: check the command that wrote it");
     }
 
     private static bool IsSameKey(SourceKey? one, SourceKey other) =>
@@ -87,7 +87,7 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
         catch (Exception failure) when (failure is IOException or InvalidDataException or DecoderFallbackException)
         {
             string reason =
-                failure is DecoderFallbackException ? "its UTF-16 or UTF-32 is damaged or cut off" : FileStart.ReasonOf(failure);
+                failure is DecoderFallbackException ? "its UTF-16 or UTF-32 is damaged or truncated" : FileStart.ReasonOf(failure);
             throw new TransferException($"the input cannot be read after line {records?.Current.Line ?? 0}: {reason}");
         }
     }
@@ -133,7 +133,7 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
         byte[] name = KeyLine.FromBase64(KeyLine.Field(record, "key") ?? default, "key");
         if (KeyLine.Field(record, "lease")?.ToString() is null or "0") return StringOf(name, KeyLine.Field(record, "value"));
         return leaseExpiresAt is null
-            ? new KeyLine(SourceKey.Bad(0, name, "it has a lease, whose time etcdctl does not write: give it one with --lease-ttl"))
+            ? new KeyLine(SourceKey.Bad(0, name, "it has a lease, whose TTL etcdctl does not export: set one with --lease-ttl"))
             : StringOf(name, KeyLine.Field(record, "value"), leaseExpiresAt);
     }
 
@@ -142,7 +142,7 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
         if (KeyLine.Field(record, keyField) is not { ValueKind: JsonValueKind.String } key)
             throw new BadKeyException($"\"{keyField}\" must be a string");
         if (flags.ToString() is not ("0" or ""))
-            report.Warn("some keys have flags of Consul. gache has none, so only their values come over");
+            report.Warn("some keys have Consul flags. gache has no flags, so only their values are imported");
         return StringOf(Encoding.UTF8.GetBytes(key.GetString()!), KeyLine.Field(record, valueField));
     }
 }

@@ -45,7 +45,7 @@ internal static class RdbExport
 
     private static string? WarningOf(RdbLoss? loss) => loss switch
     {
-        RdbLoss.FieldExpiry => "the file cannot hold the expiry of fields, so they will stay for ever",
+        RdbLoss.FieldExpiry => "the file cannot hold the expiry of fields, so those fields will never expire",
         RdbLoss.StreamCounters => "the file cannot hold how many entries of a stream were added and read, so a group's lag may be unknown",
         RdbLoss.NewerServers =>
             "do not load the file in Redis 8.8, Valkey 9.1 or later: a stream has a string of a length that they encode in another way",

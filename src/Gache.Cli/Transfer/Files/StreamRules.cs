@@ -17,8 +17,9 @@ internal static class StreamRules
             string? fault = item.Kind switch
             {
                 _ when item.Kind < lastKind =>
-                    "the lines of a stream must give its entries, last id, groups, consumers and pending in turn",
-                KeyItemKind.Entry when EntryId.Parse(values[0]) <= lastId => "the ids of the entries must rise, from 0-1 on",
+                    "the lines of a stream must be in this order: entries, last id, groups, consumers, pending",
+                KeyItemKind.Entry when EntryId.Parse(values[0]) <= lastId => "the ids of the entries must increase, "
+                    + "starting at 0-1 or later",
                 KeyItemKind.Counters when EntryId.Parse(values[0]) < lastId => "\"lastId\" is below the id of an entry",
                 KeyItemKind.Counters when values[1].Length > 0 && long.Parse(values[1], CultureInfo.InvariantCulture) < entries =>
                     "\"entriesAdded\" is below the number of entries",

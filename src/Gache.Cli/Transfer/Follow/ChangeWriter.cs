@@ -48,7 +48,8 @@ internal sealed class ChangeWriter(
     {
         primary.Poll(); // fails if it has become a replica, while the notes still have the id that its successor knows
         if (shards.Exists(shard => shard.Note.Positions.ContainsKey(primary.Name)))
-            report.Tell("the source no longer has the missed changes, so its keys are copied anew. A larger repl-backlog-size avoids that");
+            report.Tell("the source no longer has the missed changes, so all keys are copied again. A larger "
+                + "repl-backlog-size avoids that");
         foreach (TargetShard shard in shards) shard.Note.Positions.Remove(primary.Name);
         (primary.Position, primary.LastWriteOffset, shards[0].Note.IsComplete) = (null, 0, false);
         if (primary.CopiedKeys is not null) Remove(primary, selection, shards);

@@ -125,8 +125,8 @@ internal sealed class FollowRun : IDisposable
 
     private void NameLoss(LostKey key, string reason)
     {
-        if (++losses <= MaxNamedLosses) report.Warn($"{key.Describe()} is left out: {reason}. --finish looks at it again");
-        else if (losses == MaxNamedLosses + 1) report.Warn("further keys that are left out are not named");
+        if (++losses <= MaxNamedLosses) report.Warn($"{key.Describe()} is skipped: {reason}. --finish tries it again");
+        else if (losses == MaxNamedLosses + 1) report.Warn("further skipped keys are not listed");
     }
 
     /// <summary>Looks for a request to finish. All batches are committed when it is called.</summary>
@@ -146,7 +146,7 @@ internal sealed class FollowRun : IDisposable
         statusAt = clock.GetTimestamp();
         shards[0].Commit();
         bool isClose = primaries.TrueForAll(static primary => primary.HasReached(primary.Head));
-        if (isClose && !hasCaughtUp) report.Tell("gache has caught up. To switch, stop the writers, and type gache import --finish");
+        if (isClose && !hasCaughtUp) report.Tell("gache has caught up. To switch, stop the writers, and run gache import --finish");
         hasCaughtUp |= isClose;
         _ = PollSource();
         shards[0].Note.Samples = [.. primaries.SelectMany(one => one.ChooseSamples(1 + (MaxStoredSamples / primaries.Count)))];

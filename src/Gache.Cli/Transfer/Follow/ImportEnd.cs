@@ -24,7 +24,7 @@ internal static class ImportEnd
         ImportMark mark = shards.TrueForAll(static shard => shard.Mark.Exists) ? AwaitAnswer(shards[0], clock) : shards[0].Mark;
         string layout = TargetShard.LayoutOf(TargetShard.FindAll(target));
         if (ImportNote.Parse(mark.Note) is not { IsComplete: true } note || note.Layout != layout)
-            throw new TransferException($"slots of gache have moved, or the import was given up in part. {TargetShard.StartAnew}");
+            throw new TransferException($"slots of gache have moved, or the import was partly aborted. {TargetShard.StartAnew}");
         for (int i = shards.Count - 1; i >= 0; i--) shards[i].End(mark.Owner);
         return $"The import is finished: gache has all changes of {note.Source}.";
     }
@@ -35,7 +35,7 @@ internal static class ImportEnd
         List<TargetShard> shards = TargetShard.FindAll(target);
         foreach (TargetShard shard in shards) shard.End(owner: null);
         return shards.Exists(static shard => shard.Mark.Exists)
-            ? "The import is given up. Its keys stay, but may be incomplete or outdated."
+            ? "The import is aborted. Its keys stay, but may be incomplete or outdated."
             : $"Nothing was done: {NoImport}.";
     }
 
@@ -52,9 +52,9 @@ internal static class ImportEnd
             if (note.IsComplete) return mark;
             throw new TransferException(note.Obstacle.Length == 0
                 ? $"clients still write to {note.Source}. Stop them, and run the command again"
-                : $"keys of {note.Source} cannot come over: {note.Obstacle}. Remove or change them there, and run the command again");
+                : $"keys of {note.Source} cannot be migrated: {note.Obstacle}. Remove or change them there, and run the command again");
         }
 
-        throw new TransferException("gache import --follow does not answer. Start it again, or give the import up with --abort");
+        throw new TransferException("gache import --follow does not answer. Start it again, or abort the import with --abort");
     }
 }

@@ -25,7 +25,8 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
         if (selection is { Prefix: [], Database: null })
             report.ExpectedKeys = all.Sum(static primary => primary.Status.Databases.Values.Sum(static count => count.Keys));
         if (all.Min(static primary => primary.Status.Number("repl_backlog_size")) is < AdvisedBacklogBytes and long bytes)
-            report.Warn($"the source keeps only {bytes >> 10} KiB of changes, so a short break costs a new copy. Raise repl-backlog-size");
+            report.Warn($"the source keeps only {bytes >> 10} KiB of changes, so a short interruption causes a full resync. "
+                + "Raise repl-backlog-size");
         return all;
     }
 
@@ -41,7 +42,7 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
         if (notes.Find(note => note.Selection != keys || !IsOfSource(note, primaries)) is { } other)
         {
             throw new TransferException(
-                $"another import from {other.Source} is unfinished. Run it with the same address, --prefix and --db, or type --abort");
+                $"another import from {other.Source} is unfinished. Run it with the same address, --prefix and --db, or use --abort");
         }
 
         bool resumes = notes.Count == shards.Count && notes.TrueForAll(note => note.Layout == layout);

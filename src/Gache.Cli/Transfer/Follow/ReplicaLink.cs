@@ -179,6 +179,6 @@ internal sealed class ReplicaLink(RespEndpoint endpoint, Func<HostPort> address,
         if (RespErrors.IsTransient(error) || RespErrors.CodeOf(error) == "NOMASTERLINK") throw new IOException(error);
         throw new TransferException(
             $"{endpoint.Name} does not replicate: {error.TrimEnd('.', ' ')}. Allow the user PSYNC and REPLCONF. "
-            + "Or type gache import --abort, and use --mirror without --follow");
+            + "Or run gache import --abort, and use --mirror without --follow");
     }
 }

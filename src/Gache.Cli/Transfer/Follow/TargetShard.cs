@@ -10,7 +10,7 @@ namespace Gache.Cli.Transfer.Follow;
 internal sealed class TargetShard
 {
     /// <summary>The advice if an import cannot go on.</summary>
-    public const string StartAnew = "To copy all keys anew, type gache import --abort, and then add --mirror to --follow";
+    public const string StartAnew = "To copy all keys again, run gache import --abort, and then add --mirror to --follow";
 
     private const string Remedies = "If you can remove the cause, run the command again. " + StartAnew;
 

@@ -46,7 +46,7 @@ internal sealed class RedisUrl
         {
             "redis" or "valkey" => false,
             "rediss" or "valkeys" => true,
-            _ => throw Invalid("it begins neither with redis:// nor with rediss://"),
+            _ => throw Invalid("it must begin with redis:// or rediss://"),
         };
         int at = halves[^1].LastIndexOf('@');
         string[] place = halves[^1][(at + 1)..].Split('/', 2);
@@ -141,7 +141,7 @@ internal sealed class RedisUrl
         catch (AuthenticationException failure) when (faults != SslPolicyErrors.None)
         {
             string reason = faults == SslPolicyErrors.RemoteCertificateNameMismatch
-                ? $"is not made for {host}"
+                ? $"is not valid for {host}"
                 : "has expired, or no trusted authority has signed it";
             throw new AuthenticationException($"its certificate {reason}", failure);
         }

@@ -12,7 +12,7 @@ internal sealed class KeyComparison(RespSession target, TimeProvider clock, Tran
     private const string Missing = "it is missing in the target";
 
     private const string Unreplicated = "streams differ in consumers without pending entries, or in counts of deliveries. "
-        + "Redis does not tell its replicas all of these, so they count as equal. --mirror copies them";
+        + "Redis does not replicate all of these, so they count as equal. --mirror copies them";
 
     private readonly KeyReader reader = new(target, clock);
 

@@ -46,7 +46,8 @@ internal sealed class KeyMirror(RespSession target, TimeProvider clock, Transfer
             List<RespCommand> removals = [];
             foreach (RespCommand exists in questions.Where(static one => one.Reply.Number != 1))
             {
-                if (exists.Reply.Number != 0) Name(KeyOutcome.Failed, exists, $"it stays, because the source says: {exists.Reply.Error}");
+                if (exists.Reply.Number != 0) Name(KeyOutcome.Failed, exists, "it was not removed, because the source says: "
+                    + $"{exists.Reply.Error}");
                 else if (isDryRun) Name(KeyOutcome.Removed, exists, "it would be removed");
                 else removals.Add(RespCommand.On(exists.Database, "DEL", exists.Key!));
             }

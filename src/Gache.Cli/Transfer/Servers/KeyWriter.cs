@@ -161,10 +161,10 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
         draft = null;
         if (part.Index == 0 && reply.Number == PartCommands.Skipped && report.SkippedDifferent is not null) skippedItems = [.. part.Items];
         else if (reply.Number == PartCommands.Skipped && report.SkippedDifferent is not null)
-            report.Name(KeyOutcome.Failed, part.Key, "a client has made it while it was copied: run the command again");
+            report.Name(KeyOutcome.Failed, part.Key, "a client created it during the copy: run the command again");
         else if (reply.Number != PartCommands.DraftLost) Count(part.Key, reply);
         else if (part.IsLast && command.HadUnknownOutcome && Exists(part.Key)) Count(part.Key, KeyOutcome.Copied); // by the first try
-        else report.Name(KeyOutcome.Failed, part.Key, "its draft has expired, or another import writes it: run the command again");
+        else report.Name(KeyOutcome.Failed, part.Key, "its temporary copy has expired, or another import writes it: run the command again");
     }
 
     private bool Exists(SourceKey key) => session.Run(RespCommand.On(key.Database, "EXISTS", key.Name)).Number == 1;

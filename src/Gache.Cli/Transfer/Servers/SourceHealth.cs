@@ -51,7 +51,8 @@ internal sealed class SourceHealth(RespSession session, TimeProvider clock)
         for (long began = clock.GetTimestamp(); clock.GetElapsedTime(began) < PrimaryTimeout; Task.Delay(PollPause, clock).Wait())
             if (new ShardStatus(session, slot)[Offset] != first[Offset]) return null;
 
-        return $"is a replica that has got nothing from its primary for {PrimaryTimeout.TotalSeconds:0} s. Give the address of the primary";
+        return $"is a replica that has received nothing from its primary for {PrimaryTimeout.TotalSeconds:0} s. Give the "
+            + "address of the primary";
     }
 
     /// <summary>Asks for a missing key in each slot. The owner of a moving slot answers <c>ASK</c>. This needs no further right.</summary>

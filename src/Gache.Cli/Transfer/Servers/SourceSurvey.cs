@@ -75,7 +75,7 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
         report.AddSection("needs", "The nodes need", [.. FindMemory(), .. FindOptions(hasLogin)]);
         if (FindUsers() is [_, ..] users) report.AddSection("users", "Users, which gache import --users copies", users);
         if (FindReplicationError(source) is { } error) unseen.Add($"its changes (REPLCONF), so use --mirror in place of --follow: {error}");
-        report.AddSection("unseen", "Things that the source has not shown", [.. unseen.Distinct()]);
+        report.AddSection("unseen", "Checks skipped", [.. unseen.Distinct()]);
     }
 
     private static long InMebibytes(long bytes) => (bytes + Mebibyte - 1) / Mebibyte;
@@ -124,8 +124,8 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
         if ((status["maxmemory_policy"] ?? SettingOf("maxmemory-policy")) is { } policy and not "noeviction" && status["maxmemory"] != "0")
         {
             yield return policy.StartsWith("volatile-", StringComparison.Ordinal)
-                ? $"--evict volatile-lru: the source evicts by {policy}, so keys without an expiry must stay. "
-                    + "Alone it can take locks, as in Redis; add the prefixes or databases of the cache to spare them"
+                ? $"--evict volatile-lru: the source evicts by {policy}, which keeps keys without an expiry. It"
+                    + " can also evict locks, as in Redis; to protect them, add the prefixes or databases of the cache"
                 : $"--evict with the prefixes or databases of the cache: the source evicts by {policy}";
         }
 

@@ -123,7 +123,7 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
         long missedWithoutExpiry = (counted - own.Expiring) - (keys - expiring);
         string gap = $"counts {counted} keys in database {place.Database}, but has listed only {keys}";
         if (isVerifying ? missedWithoutExpiry > 0 || changes > 0 : missedWithoutExpiry > changes)
-            Doubt($"{gap}. Stop its writers, and check that no proxy or missing right hides keys");
+            Doubt($"{gap}. Stop its writers, and check that no proxy or missing permission hides keys");
         else
             report.Warn($"{session.Name} {gap}. The others may have expired, or were written meanwhile");
 

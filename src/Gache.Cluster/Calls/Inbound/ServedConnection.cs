@@ -12,7 +12,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
 {
     private const string ClosedByPeer = "it closed the connection";
     private const string Stopping = "this node is stopping";
-    private const string Overloaded = "this node is overloaded: unanswered requests use all the memory that they may use";
+    private const string Overloaded = "this node is overloaded: unanswered requests have reached their memory limit";
     private const string NeedsKey = "this cluster has a key, and the caller does not use it: start the caller with --cluster-key and the same file";
     private static readonly OutgoingFrame Goodbye = new(FrameType.Goodbye, default, 0, default);
 

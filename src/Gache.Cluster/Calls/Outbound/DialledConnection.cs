@@ -204,7 +204,7 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
         }
 
         return frame.IsDropped
-            ? new CallResult(CallOutcome.Unknown, default, "it was carried out, but this node had no memory for the answer", IsOverBound: true)
+            ? new CallResult(CallOutcome.Unknown, default, "it was executed, but this node had no memory for the answer", IsOverBound: true)
             : new CallResult(CallOutcome.Answered, frame.Body, "");
     }
 }

@@ -56,7 +56,7 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
     public void NoteProbe(PeerIdentity dialler, NodeId former)
     {
         if (options.ClusterCreator is null || !FounderGuard.IsMeantFor(dialler, options.BootstrapList)) return;
-        string text = $"this address ({options.RaftAddress}) belonged to a member of shard {dialler.Shard}, which goes on without it. "
+        string text = $"this address ({options.RaftAddress}) belonged to a member of shard {dialler.Shard}, which continues without it. "
             + $"To rejoin that shard, add {dialler.ApiAddress} to --raft-join. "
             + $"For another database here, run gache cluster remove {former} --at {dialler.ApiAddress}";
         probe = new Message(options.Time.GetTimestamp(), text);

@@ -58,10 +58,10 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
         string asked = string.Concat(others.Select(entry => (entry, said: Describe(entry, isFirst: false, [], isConsentAsked: false)))
             .Where(line => line.said.Length > 0)
             .Select(line => $"{line.entry.Address}: {line.said}; "));
-        string head = isFirst ? "this node founds a shard when every other address in --raft-join has reported an empty data folder; "
-            : standsFirst ? $"joining a shard, and not founding one: {veto}; "
+        string head = isFirst ? "this node creates a shard when every other address in --raft-join has reported an empty data directory; "
+            : standsFirst ? $"joining a shard, and not creating one: {veto}; "
             : (listed.Count > 1
-                ? $"waiting for {listed[0].Address}, the first address in --raft-join, to found a shard, "
+                ? $"waiting for {listed[0].Address}, the first address in --raft-join, to create a shard, "
                     + "or for a member to accept this node; "
                 : "joining a shard; ")
                 + (veto is null ? "" : $"{veto}; ");
@@ -76,7 +76,8 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
     /// </summary>
     private string Describe(ListedEntry entry, bool isFirst, Dictionary<NodeId, string> met, bool isConsentAsked)
     {
-        if (entry.Answers.Count == 0) return $"the name is not known, or has more than {ListedNodes.MaxAddressesOfAName} addresses";
+        if (entry.Answers.Count == 0) return "the host name cannot be resolved, or has more than "
+            + $"{ListedNodes.MaxAddressesOfAName} addresses";
         if (IsOwn(entry.Address)) return isFirst ? OwnWords(entry) : "";
         if (entry.Answers.All(answer => answer.Report?.Node == self)) return "only this node itself answers there";
 
@@ -107,34 +108,35 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
         {
             return !report.Shard.IsNone ? $"it belongs to shard {report.Shard}"
                 : report.Objection is { } why
-                    ? $"it does not report an empty data folder: {why}"
-                    : "it does not report an empty data folder";
+                    ? $"it does not report an empty data directory: {why}"
+                    : "it does not report an empty data directory";
         }
 
         if (ClusterPlan.Disagreement(plan, report.Plan) is { } disagreement) return disagreement;
-        if (!isFirst) return $"its data folder is empty{Misnamed(report, entry)}";
+        if (!isFirst) return $"its data directory is empty{Misnamed(report, entry)}";
         // An outdated DNS answer may lead two names to one node. The other node was then never asked.
         if (met is not null && !met.TryAdd(report.Node, entry) && met[report.Node] != entry)
             return $"the same node answers here and at {met[report.Node]}";
-        if (report.First is null) return "its data folder is empty, but it was started without --raft-join: give all nodes the same list";
+        if (report.First is null) return "its data directory is empty, but it was started without --raft-join: give "
+            + "all nodes the same list";
         if (!IsOwn(report.First))
-            return $"its data folder is empty, but it waits for {report.First} to found a shard: give all nodes the same --raft-join";
-        if (report.Objection is { } objection) return $"its data folder is empty, but {objection}";
+            return $"its data directory is empty, but it waits for {report.First} to create a shard: give all nodes the same --raft-join";
+        if (report.Objection is { } objection) return $"its data directory is empty, but {objection}";
         if (report.Consent is { } given && given.Shard != shard) return TakenWords(given);
-        return isConsentAsked && report.Consent is null ? "its data folder is empty, but it has not agreed yet" : "";
+        return isConsentAsked && report.Consent is null ? "its data directory is empty, but it has not agreed yet" : "";
     }
 
     private static string TakenWords(FoundingConsent given) =>
-        $"its data folder is empty, but it agreed earlier that node {given.Founder} at {given.ApiAddress} founds shard {given.Shard}, "
+        $"its data directory is empty, but it agreed earlier that node {given.Founder} at {given.ApiAddress} creates shard {given.Shard}, "
         + "which may have writes. "
-        + "Start that node again with its data folder. "
-        + "If it is gone for good, stop the nodes that agreed, empty their data folders and start them again "
-        + "(otherwise a node's consent ends only when the node joins a shard)";
+        + "Start that node again with its data directory. "
+        + "If it is gone for good, stop the nodes that agreed, empty their data directories and start them again "
+        + "(a node is bound by that agreement until it joins a shard)";
 
     /// <summary>Returns a hint if the node is first in its own list, but advertises another address. Then no node founds a shard.</summary>
     private static string Misnamed(FolderReport report, string entry) =>
         report.First is { } first && Same(first, entry) && report.ApiAddress.Length > 0 && !Same(report.ApiAddress, entry)
-            ? $", but it does not found a shard, because its own address is {report.ApiAddress} (--advertise), not {entry}" : "";
+            ? $", but it does not create a shard, because its own address is {report.ApiAddress} (--advertise), not {entry}" : "";
 
     private bool IsOwn(string? address) => address is not null && Same(address, ownAddress);
 

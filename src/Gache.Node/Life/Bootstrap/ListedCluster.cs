@@ -25,7 +25,7 @@ internal sealed class ListedCluster
         foreach (FolderReport one in members)
         {
             if (Array.Find(members, other => Differ(one, other)) is not { } foreign) continue;
-            return $"its list of addresses answers for two clusters: {Describe(one)}, but {Describe(foreign)}. It joins neither. "
+            return $"its list of addresses has nodes of two clusters: {Describe(one)}, but {Describe(foreign)}. It joins neither. "
                 + "Start it again with only addresses of the right cluster in --raft-join or --add-to";
         }
 

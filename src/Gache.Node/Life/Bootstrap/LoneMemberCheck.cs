@@ -28,9 +28,9 @@ internal sealed class LoneMemberCheck(ShardNodeOptions options, FolderIdentity w
         ? new Alarm(
             AlarmCode.OtherCluster,
             $"this node is the only member of shard {who.Shard}, but in its --raft-join {foreign}. "
-            + (isServing ? "" : "This node does not serve while that is so. ")
+            + (isServing ? "" : "This node does not serve until that is resolved. ")
             + "Find out which database has the right data, and keep its node. "
-            + "Stop the other nodes, move their data folders away, and start them again: they then join it. "
+            + "Stop the other nodes, move their data directories away, and start them again: they then join it. "
             + "If the databases are meant to be separate, correct --raft-join")
         : null;
 

@@ -24,14 +24,14 @@ internal static class PlannedCluster
         return (members, Describe(heard, (_, report) => WhyNot(report)));
 
         string? WhyNot(FolderReport report) =>
-            report.Node.IsNone ? report.Objection ?? "it is starting, or is no node of gache"
+            report.Node.IsNone ? report.Objection ?? "it is starting, or is not a gache node"
             : plan.AddTo.Count == 0 && ClusterPlan.Disagreement(plan.Text, report.Plan) is { } why
                 ? why + (report.Shard.IsNone ? "" : ". To add a shard to its cluster, use --add-to in place of --shards")
             : report.Shard.IsNone ? "it belongs to no shard yet"
             : report.CallAddress is null ? "it has no --raft-addr, or runs an earlier version: start this version there, with --raft-addr"
             : plan.AddTo.Count == 0 || report.IsGossiping || report.FeatureLevel >= FeatureLevels.Fifth ? null
             : report.FeatureLevel == 0 ? "it is starting"
-            : "its shard can still go back to a version that would not know the new shard: type gache cluster upgrade";
+            : "its shard can still be downgraded to a version that would not know the new shard: run gache cluster upgrade";
     }
 
     /// <summary>Names the nodes that do not take this node's password. The text is empty if there are none.</summary>
@@ -50,15 +50,15 @@ internal static class PlannedCluster
         heard.SelectMany(static entry => entry.Answers).Where(static answer => answer.Silence is null).Select(static one => one.Report!);
 
     private static string NotEmpty(FolderReport report) => report == FolderReport.NeedsPassword ? report.Objection!
-        : !report.Shard.IsNone ? $"it belongs to shard {report.Shard}, and --shards needs empty data folders. "
+        : !report.Shard.IsNone ? $"it belongs to shard {report.Shard}, and --shards needs empty data directories. "
             + "To add a shard to its cluster, use --add-to"
-        : $"it does not report an empty data folder{(report.Objection is { } why ? $": {why}" : "")}";
+        : $"it does not report an empty data directory{(report.Objection is { } why ? $": {why}" : "")}";
 
     /// <summary>Returns what is wrong at each entry. A name with several addresses needs an answer from one of them.</summary>
     private static string Describe(IReadOnlyList<ListedEntry> heard, Func<string, FolderReport, string?> whyNot) => string.Concat(
         from entry in heard
         let reports = ReportsOf([entry]).ToArray()
-        let why = entry.Answers.Count == 0 ? "the name is not known"
+        let why = entry.Answers.Count == 0 ? "the host name cannot be resolved"
             : reports.Length == 0 ? entry.Answers[0].Silence
             : reports.Select(report => whyNot(entry.Address, report)).FirstOrDefault(static one => one is not null)
         where why is not null

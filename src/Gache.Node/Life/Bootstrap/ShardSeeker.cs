@@ -54,7 +54,7 @@ internal sealed class ShardSeeker
 
     /// <summary>Returns how this node itself heard of a shard; null if it did not.</summary>
     public string? SignOfShard =>
-        hasHeardOfShard ? "it has founded or joined a shard"
+        hasHeardOfShard ? "it has created or joined a shard"
         : met is { } member
             ? $"member {member.Node} of shard {member.Shard} looks for another member at this address ({options.RaftAddress})"
         : leftData;
@@ -108,7 +108,7 @@ internal sealed class ShardSeeker
             }
 
             // Wait for two things at once: calls from an existing shard that knows this address, and the cluster's permit.
-            waiting.Text = "listening for an existing shard before founding one";
+            waiting.Text = "listening for an existing shard before creating one";
             Task<FoundingPermit> asked = PermitAsync(shard, stop);
             if (options.RaftAddress is not null) await AwakeDelay.WaitAsync(Listen, options.Time, stop).ConfigureAwait(false);
             if (met is not null) break;
@@ -128,7 +128,7 @@ internal sealed class ShardSeeker
         if (!hasHeardOfShard && folder.FindOrphan(options.Log) is { } orphan)
         {
             leftData = $"{options.Folder} has data of node {orphan} without an identity file "
-                + "(put the file back, make a database of the data with gache cluster recover --apart NEW, or move the folder away)";
+                + "(put the file back, make a database of the data with gache cluster recover --apart NEW, or move the directory away)";
         }
 
         folder.WriteJoining(joining);
@@ -174,7 +174,7 @@ internal sealed class ShardSeeker
             if (was.IsNone && await RefusesAsync(cluster.Check(ofList, ref others), stop).ConfigureAwait(false)) continue;
             BootstrapDecision decision = rule.Decide(heard, others, Veto());
             objection = !hasListened ? "it first waits for calls from an existing shard that knows its address"
-                : decision.At is [string full, ..] ? $"the data folder of the node at {full} may have data" : null;
+                : decision.At is [string full, ..] ? $"the data directory of the node at {full} may have data" : null;
 
             // This permit will be old when all agree again; the cluster grants the same shard its slots only once.
             if (decision.Action != BootstrapAction.Create) permit = null;
@@ -219,8 +219,8 @@ internal sealed class ShardSeeker
                 if (member == FolderReport.NeedsPassword) continue; // the decision's text says so, and its shard is unknown
                 if (!was.IsNone && member.Shard != was && (member.Stopped is not null || member.Succeeds.All(old => old.Shard != was)))
                 {
-                    words += $"the node there is no member of shard {was}, to which this node belonged. "
-                        + "To join it nevertheless, move the data folder away, and start again; ";
+                    words += $"the node there is not a member of shard {was}, to which this node belonged. "
+                        + "To join it anyway, move the data directory away, and start again; ";
                     continue;
                 }
 
@@ -243,12 +243,12 @@ internal sealed class ShardSeeker
 
                 if (answer is { Verdict: JoinRefusal.WrongShard })
                     throw new ForeignFolderException(
-                        $"this node cannot join at {address} with the data folder {options.Folder}: {answer.Detail}");
+                        $"this node cannot join at {address} with the data directory {options.Folder}: {answer.Detail}");
                 words += $"asked {address} to accept this node: {answer?.Detail ?? "nobody answers"}; ";
             }
 
             waiting.Report(decision.Action == BootstrapAction.Create
-                ? "the data folders of all other nodes are empty; listening for an existing shard before founding one"
+                ? "the data directories of all other nodes are empty; listening for an existing shard before creating one"
                 : $"{words}this node keeps trying");
             // this may take long, so ask everybody once more
             if (decision.Action == BootstrapAction.Create && hasListened && permit is null)
@@ -295,8 +295,8 @@ internal sealed class ShardSeeker
             ? $"this node's address ({options.ApiAddress}) is not in --raft-join, so it waits until a shard lacks a member. "
                 + "If the cluster is new, the list must have exactly this address (--advertise). "
             : "--raft-join has nodes of several shards, so this node waits until a shard lacks a member. ")
-            + "A member that stops after this node's start counts only after --replace-after. "
-            + "To join a certain shard now, leave out --shards and give --raft-join the addresses of that shard's members; ";
+            + "A member that stops after this node has started counts as missing only after --replace-after. "
+            + "To join a specific shard now, leave out --shards and give --raft-join the addresses of that shard's members; ";
 
     /// <summary>
     /// Returns false if this node heard of another shard at the last moment. Otherwise it agrees to no other founding from here on.
@@ -362,7 +362,7 @@ internal sealed class ShardSeeker
             return Task.FromResult(new FoundingPermit(ClusterId.New(options.Random), null) { CreatesCluster = true });
 
         folder.WriteFounding(shard);
-        waiting.Text = "waiting until the cluster lets this node found a shard";
+        waiting.Text = "waiting until the cluster lets this node create a shard";
         return askCluster(shard, stop);
     }
 
@@ -371,7 +371,7 @@ internal sealed class ShardSeeker
         SignOfShard ?? options.FoundingVeto()
             ?? (options.IsSpare && IsFirstOfList ? "it is a --spare; put a voter first in --raft-join" : null)
             ?? (consent is { } given
-                ? $"this node agreed that node {given.Founder} at {given.ApiAddress} founds shard {given.Shard}"
+                ? $"this node agreed that node {given.Founder} at {given.ApiAddress} creates shard {given.Shard}"
                 : Gate.Veto);
 
     /// <summary>

@@ -165,9 +165,9 @@ internal sealed class PredecessorWatch(
     }
 
     private static string GivesWay(string address) =>
-        "This shard takes no more writes, for good, but still serves reads. "
+        "This shard is permanently read-only. "
         + "Copy the data that only this shard has to the other shard by hand. "
-        + $"Then stop the nodes of this shard, move their data folders away, and start them with --raft-join {address}";
+        + $"Then stop the nodes of this shard, move their data directories away, and start them with --raft-join {address}";
 
     /// <summary>
     /// Decides between two shards that were recovered from copies of one shard while they were cut off from each other. Only one may

@@ -75,15 +75,15 @@ public sealed class RecoveryRule(string location, FolderIdentity old, Configurat
         foreach ((string address, FolderReport report) in others)
         {
             if (report.Shard == old.Shard && report.IsLeaderHeard)
-                return Alive($"node {report.Node} at {address} hears its leader", address);
+                return Alive($"node {report.Node} at {address} is in contact with its leader", address);
             Successor? successor = report.Succeeds.FirstOrDefault(one => one.Shard == old.Shard) is { } known
                 ? new Successor(report.Shard, known.At, address, known.IsAdopted)
                 : report.Shard == old.Shard ? report.SucceededBy : null;
             if (successor is not null && !gone.Contains(successor.Shard))
             {
                 return $"shard {old.Shard} was recovered before and continues as shard {successor.Shard} at {successor.ApiAddress}. "
-                    + $"This data folder may have writes that shard {successor.Shard} lacks. "
-                    + $"To look at them, use --apart (gache cluster recover --help explains it). {Instead(successor.ApiAddress)}";
+                    + $"This data directory may have writes that shard {successor.Shard} lacks. "
+                    + $"To inspect them, use --apart (gache cluster recover --help explains it). {Instead(successor.ApiAddress)}";
             }
         }
 
@@ -111,10 +111,10 @@ public sealed class RecoveryRule(string location, FolderIdentity old, Configurat
     /// way.
     /// </summary>
     internal string? WhyNot(Claimant claimant) => Outlived.Contains(claimant.Shard) ? null
-        : $"shard {claimant.Shard} at {claimant.ApiAddress} has replaced shard {old.Shard}, and may have later writes than this folder. "
-        + "If that node is down, start it, or recover its folder. "
-        + $"If its data is gone for good, type gache cluster forget {claimant.Node}, and do the same for the shard's other nodes: "
-        + "then this node goes on. To look at the data of this folder, use --apart (gache cluster recover --help explains it). "
+        : $"shard {claimant.Shard} at {claimant.ApiAddress} has replaced shard {old.Shard}, and may have later writes than this directory. "
+        + "If that node is down, start it, or recover its directory. "
+        + $"If its data is gone for good, run gache cluster forget {claimant.Node}, and do the same for the shard's other nodes: "
+        + "then this node continues. To inspect the data of this directory, use --apart (gache cluster recover --help explains it). "
         + "Nothing was changed yet";
 
     /// <summary>Decides the next step.</summary>
@@ -153,8 +153,8 @@ public sealed class RecoveryRule(string location, FolderIdentity old, Configurat
     private static bool HasMajority(ImmutableArray<NodeId> voters, NodeId[] members) => voters.Count(members.Contains) > voters.Length / 2;
 
     private string Alive(string how, string address) => hasMore
-        ? $"shard {old.Shard} is alive: {how}. But this data folder has acknowledged writes that the other members lack, so keep it. "
-            + "To look at them, add --apart NEW. To continue with them instead, stop the other members first. Nothing was changed"
+        ? $"shard {old.Shard} is alive: {how}. But this data directory has acknowledged writes that the other members lack, so keep it. "
+            + "To inspect them, add --apart NEW. To continue with them instead, stop the other members first. Nothing was changed"
         : $"shard {old.Shard} is alive and needs no recovery: {how}. Its members have every acknowledged write. {Instead(address)}";
 
     private string Instead(string address) =>

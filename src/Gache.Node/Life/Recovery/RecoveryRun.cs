@@ -54,7 +54,7 @@ internal sealed class RecoveryRun(
     /// <exception cref="ForeignFolderException">The shard is alive, or was recovered elsewhere. The folder is as it was.</exception>
     public async Task<FolderIdentity> RunAsync(CancellationToken cancel)
     {
-        report("reading the data folder to recover the shard");
+        report("reading the data directory to recover the shard");
         using ShardRecovery recovery = await options.Threads
             .RunAsync(() => ShardRecovery.Open(options.Files, folder, options.Log, options.Random), cancel).ConfigureAwait(false);
         RecoveryView view = recovery.View;
@@ -78,8 +78,9 @@ internal sealed class RecoveryRun(
         string? words = null;
         while (options.Time.GetUtcNow() is var now && now < served)
         {
-            report(words ??= $"the clock of this machine says {now:u}, but shard {old.Shard} served until {served:u}. Set the clock right. "
-                + $"If the folder's time is wrong, stop this node and delete {Path.Combine(folder.Location, RecoveryFiles.LeaderName)}");
+            report(words ??= $"the clock of this machine says {now:u}, but shard {old.Shard} served until {served:u}. Correct the clock. "
+                + "If the time stored in the data directory is wrong, stop this node and delete "
+                + $"{Path.Combine(folder.Location, RecoveryFiles.LeaderName)}");
             await Task.Delay(AskEvery, options.Time, cancel).ConfigureAwait(false);
         }
     }
@@ -112,7 +113,8 @@ internal sealed class RecoveryRun(
             report(decision.Action == RecoveryAction.Wait ? decision.Text
                 : locked is not null ? $"the node at {locked} needs its password (--requirepass) to say whether shard {old.Shard} is alive"
                 : mayBeStarting ? $"the node at {unclear} does not say yet whether shard {old.Shard} is alive"
-                : replaced ?? $"asking the members of shard {old.Shard} whether it is alive, before recovering it from this data folder");
+                : replaced ?? $"asking the members of shard {old.Shard} whether it is alive, before recovering it "
+                    + "from this data directory");
             if (!goesOn)
             {
                 await Task.Delay(AskEvery, options.Time, cancel).ConfigureAwait(false);

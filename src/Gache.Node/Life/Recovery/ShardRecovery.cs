@@ -71,7 +71,7 @@ public sealed class ShardRecovery : IDisposable
     {
         ArgumentNullException.ThrowIfNull(folder);
         if (folder.ReadIdentity() is not { } who)
-            throw new ForeignFolderException($"the data folder {folder.Location} belongs to no shard, so there is nothing to recover");
+            throw new ForeignFolderException($"the data directory {folder.Location} belongs to no shard, so there is nothing to recover");
         // A recovery or a join had finished, but had not removed its file yet. With that file, the new identity would not count between two
         // writes.
         if (folder.ReadRecovering()?.Node == who.Node || folder.ReadJoining() is not null) folder.WriteIdentity(who);
@@ -116,7 +116,7 @@ public sealed class ShardRecovery : IDisposable
             if (start.Core.Configuration.Find(who.Node) is null)
             {
                 throw new ForeignFolderException(
-                    $"the data folder {folder.Location} has no data of shard {who.Shard} yet, so there is nothing to recover");
+                    $"the data directory {folder.Location} has no data of shard {who.Shard} yet, so there is nothing to recover");
             }
 
             return new ShardRecovery(files, folder, logOptions, random, start, who);

@@ -11,7 +11,7 @@ namespace Gache.Replication.Transport.Inbound;
 /// <summary>One accepted connection and its thread. Reads who dials, lets the replica decide, then receives until the connection ends.</summary>
 internal sealed class InboundConnection(Socket socket, TransportEnvironment environment, PeerProcesses processes, ITransportEvents replica, PeerLinks links) : IDisposable
 {
-    private const string LeftDialler = "a dialler that left";
+    private const string LeftDialler = "a peer that disconnected";
 
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(1);
 

@@ -59,9 +59,9 @@ internal sealed class Dialler(TransportEnvironment environment)
         Dialled probed = DialOne(endPoint, new Preamble(ConnectionKind.Probe, preamble.Sender, default), answerWithin, cancel);
         probed.Wire?.Socket.Dispose();
         probed.Wire?.Dispose();
-        if (probed.Met is not { } met) return probed.Fault ?? "it does not say who it is";
+        if (probed.Met is not { } met) return probed.Fault ?? "it did not identify itself";
         bool isMeant = met.Node == preamble.ExpectedReceiver || met.RaftAddress.Equals(address, StringComparison.OrdinalIgnoreCase);
-        return isMeant ? null : $"DNS gives no present address, and {met.RaftAddress} has the last one ({endPoint.Address})";
+        return isMeant ? null : $"DNS returns no address, and {met.RaftAddress} now uses the last known one ({endPoint.Address})";
     }
 
     private Dialled DialOne(IPEndPoint endPoint, Preamble preamble, TimeSpan answerWithin, CancellationToken cancel)

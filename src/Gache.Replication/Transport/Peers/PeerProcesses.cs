@@ -138,7 +138,7 @@ internal sealed class PeerProcesses(TransportEnvironment environment, PeerEvents
             if (silent < (isAtSameAddress ? TransportTimes.Replaceable : TransportTimes.Silence))
             {
                 return string.Create(CultureInfo.InvariantCulture,
-                    $"another process with the id {peer.Node} is running. Two nodes must not run from copies of one data folder");
+                    $"another process with the id {peer.Node} is running. Two nodes must not run from copies of one data directory");
             }
         }
 

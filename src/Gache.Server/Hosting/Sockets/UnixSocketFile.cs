@@ -17,7 +17,7 @@ internal sealed record UnixSocketFile(string Path, UnixFileMode Mode)
         if (endpoint is not UnixDomainSocketEndPoint) return SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
         try
         {
-            if (!Directory.Exists(System.IO.Path.GetDirectoryName(Path))) throw new IOException("its folder does not exist");
+            if (!Directory.Exists(System.IO.Path.GetDirectoryName(Path))) throw new IOException("its directory does not exist");
             if (UserFile.IsSocket(Path)) RemoveIfUnused(endpoint);
             if (System.IO.Path.Exists(Path)) throw new IOException("a file has this name; remove it, or choose another name");
             Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);

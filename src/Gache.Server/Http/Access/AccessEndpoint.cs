@@ -126,10 +126,10 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
     {
         if (await JsonBody.TakeAsync(context).ConfigureAwait(false) is not { } body) return;
         string? listed = JsonText.Read(body, otherwise: null, static root => root.GetProperty("unsigned"u8).GetString());
-        var changed = new Declined(ProblemTable.PreconditionFailed, "the users have changed since they were listed: look at them again");
+        var changed = new Declined(ProblemTable.PreconditionFailed, "the users have changed since they were listed: list them again");
         Declined? declined = listed is null ? new(ProblemTable.BodyMalformed, """the body must be {"unsigned":"…"}, as in GET /access""")
             : !keeper.IsUnsigned ? new(ProblemTable.PreconditionFailed, "this node has no unsigned users")
-            : !ConnectionLogin.Of(context).Trust.HasClusterKey ? new(ProblemTable.Forbidden, "this needs the cluster's key: use --as")
+            : !ConnectionLogin.Of(context).Trust.HasClusterKey ? new(ProblemTable.Forbidden, "this needs the cluster key: use --as")
             : await ChangeAsync(
                 context, document => DigestOf(document) == listed ? (document.WithLeastNumber(document.Number + 1), null) : (null, changed),
                 signs: true).ConfigureAwait(false);
@@ -154,7 +154,8 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
             {
                 return (null, new Declined(
                     ProblemTable.BodyMalformed,
-                    $"'{name}' has ACL rules, which these rights would replace: change it with ACL SETUSER, or remove the user first"));
+                    $"'{name}' has ACL rules, which these permissions would replace: change it with ACL SETUSER, or "
+                        + "remove the user first"));
             }
 
             user = present with { Read = rights.Read, Write = rights.Write, Roles = rights.Roles };

@@ -27,8 +27,8 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
 
     private static readonly Declined Unknown = new(
         ProblemTable.AccessUnknown,
-        "this node has just started, and the shard that keeps the rights has not answered yet: try again, "
-        + "or log in with the cluster's key (--as), which works already");
+        "this node has just started, and the shard that stores the permissions has not answered yet: try again, "
+        + "or log in with the cluster key (--as), which works already");
 
     /// <summary>Checks the rights of a request.</summary>
     /// <param name="context">The request.</param>

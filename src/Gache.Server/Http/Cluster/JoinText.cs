@@ -91,8 +91,8 @@ internal static class JoinText
     /// <summary>Returns the error text for a malformed address in a request, or null.</summary>
     public static string? AddressWords(JoinRequest request)
     {
-        if (!Addresses.TryParse(request.RaftAddress, out _)) return "'addr' must be the joiner's raft address, host:port";
-        return request.ApiAddress is { } api && !Addresses.TryParse(api, out _) ? "'api' must be the joiner's API address, host:port" : null;
+        if (!Addresses.TryParse(request.RaftAddress, out _)) return "'addr' must be the joining node's raft address, host:port";
+        return request.ApiAddress is { } api && !Addresses.TryParse(api, out _) ? "'api' must be the joining node's API address, host:port" : null;
     }
 
     private static bool IsKnown(JsonProperty field) =>

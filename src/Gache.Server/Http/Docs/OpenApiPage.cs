@@ -17,16 +17,16 @@ internal sealed class OpenApiPage(ApiSettings settings)
     private const string ProblemSchema = "#/components/schemas/Problem";
 
     private static (string Scheme, string Words)[] Logins =>
-        [("bearer", "a token that gache access add made"), ("basic", "the user's name or default, and its token or password")];
+        [("bearer", "a token from gache access add"), ("basic", "the user's name or default, and its token or password")];
 
     private static Field[] ProblemFields =>
     [
-        new("type", "string", "urn:gache:problem: and the code") { IsRequired = true }, new("title", "string", "a few words, the same for every occurrence") { IsRequired = true },
+        new("type", "string", "urn:gache:problem: and the code") { IsRequired = true }, new("title", "string", "a short title, the same for every occurrence") { IsRequired = true },
         new("status", "integer", "the HTTP status") { IsRequired = true }, new("detail", "string", "what happened, and what to do") { IsRequired = true },
-        new("code", "string", "the stable name") { IsRequired = true, Choices = [.. ProblemTable.All.Select(problem => problem.Code)] },
+        new("code", "string", "the error code") { IsRequired = true, Choices = [.. ProblemTable.All.Select(problem => problem.Code)] },
         new("outcome", "string", "whether this request had an effect") { IsRequired = true, Choices = [Outcomes.NotApplied, Outcomes.Unknown] },
         new("retryable", "boolean", "whether it is safe to send the same request again, and it may then succeed") { IsRequired = true },
-        new("error", "string", "at /redis and below: the detail again, where clients of Upstash look for it"),
+        new("error", "string", "at /redis and below: a copy of detail, for Upstash clients"),
         new("cursor", "string", "for a scan that was stopped: where to continue"),
         new("skip", "string", "for a listing that was stopped: a cursor that leaves out the keys which no node serves now"),
         new("collection", "object", "for key-is-collection: what the key holds") { Fields = CollectionFields.Size },

@@ -45,7 +45,7 @@ internal static class Operations
     };
 
     private static readonly Parameter IdempotencyKey = new(Headers.IdempotencyKey, Place.Header, "string",
-        $"1 to {IdempotencyKeyHeader.MaxLength} printable characters: a repeat within ten minutes changes nothing and gets the first answer")
+        $"1 to {IdempotencyKeyHeader.MaxLength} printable characters: a retry within ten minutes changes nothing and gets the first answer")
     {
         Example = "order-17",
     };
@@ -58,11 +58,11 @@ internal static class Operations
 
     private static readonly (string, string) Tag = (HeaderNames.ETag, "the revision in quotes");
     private static readonly (string, string) Revision = (Headers.Revision, "the revision");
-    private static readonly (string, string) FailedLines = (BatchEndpoint.FailedLines, "how many results have an error; absent if the answer begins before all lines are done");
-    private static readonly (string, string) ExpiresIn = (Headers.ExpiresIn, "the milliseconds that are left, if the key expires");
+    private static readonly (string, string) FailedLines = (BatchEndpoint.FailedLines, "how many results have an error; absent if the response is streamed before all lines have run");
+    private static readonly (string, string) ExpiresIn = (Headers.ExpiresIn, "the remaining TTL in milliseconds, if the key expires");
 
     private static readonly ApiAnswer Elsewhere = new(
-        307, "nothing was done: ask the other node that Location names (curl -L does this)", new Content(Plain, "the same in words"), (HeaderNames.Location, "the same target at the other node"));
+        307, "nothing was done: ask the other node that Location names (curl -L does this)", new Content(Plain, "the redirect as plain text"), (HeaderNames.Location, "the same URL at the other node"));
 
     private static readonly Problem[] OfKeys =
     [
@@ -118,7 +118,7 @@ internal static class Operations
     private const string JsonValue = "string|object";
     private const string Base64 = "a string, or {\"base64\":\"…\"} for bytes that are not UTF-8";
 
-    private static readonly Field Error = new("error", Field.Problem, "the problem, if it failed");
+    private static readonly Field Error = new("error", Field.Problem, "the error, if it failed");
 
     private static readonly Field[] Results =
     [
@@ -127,13 +127,13 @@ internal static class Operations
         .. CollectionFields.Size, Error,
     ];
 
-    private static readonly Field TimeLeft = new("expiresInMs", "integer", "the milliseconds that are left to the key of a get; absent if it does not expire, or if a node of an earlier version read it");
+    private static readonly Field TimeLeft = new("expiresInMs", "integer", "the remaining TTL in milliseconds, for a get; absent if it does not expire, or if a node of an earlier version read it");
 
     private static readonly Field[] Commands =
     [
-        new("op", "string", "what to do") { IsRequired = true, Choices = ["set", "get", "delete", "add", "touch"] },
+        new("op", "string", "the operation") { IsRequired = true, Choices = ["set", "get", "delete", "add", "touch"] },
         new("key", JsonValue, $"the key: {Base64}") { IsRequired = true },
-        new("value", JsonValue + "|integer", $"set: the value, {Base64}; add: the number to add"), new("ttl", "string|integer", "set, add: the time to live, as in ?ttl=; touch needs it, and changes nothing else"),
+        new("value", JsonValue + "|integer", $"set: the value, {Base64}; add: the number to add"), new("ttl", "string|integer", "set, add: the TTL, as in ?ttl=; touch needs it, and changes nothing else"),
         new("min", "integer|string", "add: the smallest sum that is allowed"), new("max", "integer|string", "add: the largest sum that is allowed"),
     ];
 
@@ -147,40 +147,41 @@ internal static class Operations
     [
         new("id", "string", "its id") { IsRequired = true }, new("addr", "string", "its raft address") { IsRequired = true }, new("apiAddr", "string", "its API address") { IsRequired = true },
         new("clusterAddr", "string", "its cluster address, if it has one"), new("role", "string", "its role") { IsRequired = true, Choices = ["leader", "voter", "learner"] },
-        new("lag", "integer|null", "how many entries it is behind; null if this node does not know") { IsRequired = true },
-        new("reachable", "boolean|null", "whether it was heard from lately; null if this node does not know") { IsRequired = true },
+        new("lag", "integer|null", "its replication lag in entries; null if this node does not know") { IsRequired = true },
+        new("reachable", "boolean|null", "whether it has responded recently; null if this node does not know") { IsRequired = true },
         new("zone", "string", "its zone: the name that it was given, or else its host"),
-        new("spare", "boolean", "true for a learner that gets a vote only in the place of another voter; else missing"),
+        new("spare", "boolean", "true for a spare, which votes only after it has replaced a voter; otherwise absent"),
         new("priority", "integer", "its --priority; missing if that is 1, and for members of other shards"),
-        new("missing", "boolean", "true if the leader has not heard from it for a minute"),
-        new("hidesMoves", "boolean", "true if it has a cluster port and shows a Redis Cluster, but never answers MOVED; else missing"),
+        new("missing", "boolean", "true if the leader has had no response from it for a minute"),
+        new("hidesMoves", "boolean", "true if it has a cluster port and presents itself as a Redis Cluster, but never answers "
+            + "MOVED; otherwise absent"),
         new("keys", "integer", "the number of keys in its store, if this node knows it"), new("storeBytes", "integer", "the memory of its store, if this node knows it"),
-        new("maxStoreBytes", "integer", "the limit of that memory; this field and all below are given only for the node that you ask"), new("freeDiskBytes", "integer", "the free space where its data folder is"),
-        new("earliestMoment", "string", "the earliest time that it can give to --as-of; missing if there is none"),
-        new("importing", "boolean", "true while its shard has an unfinished import; else missing"),
+        new("maxStoreBytes", "integer", "the limit of that memory; this field and all below are given only for the node that you ask"), new("freeDiskBytes", "integer", "the free space where its data directory is"),
+        new("earliestMoment", "string", "its oldest restore point for --as-of; missing if there is none"),
+        new("importing", "boolean", "true while its shard has an unfinished import; otherwise absent"),
         new("late", "boolean", "true if it has not yet applied what was committed a second ago"), new("version", "string", "the version of its program"),
-        new("trustedKeys", "array", "the first digits of the cluster's keys that it trusts"),
+        new("trustedKeys", "array", "the first digits of the cluster keys that it trusts"),
         new("oldKeyConnections", "integer", "its connections to members that still use an older key"),
         new("accessRevision", "integer", "the revision of its list of users"),
-        new("featureLevel", "integer", "the latest feature level that its program knows, if that is known here"),
+        new("featureLevel", "integer", "the highest feature level that its version supports, if this node knows it"),
     ];
 
-    private static readonly Parameter UserName = new("name", Place.Path, "string", "the user's name: 1 to 256 characters without blanks; anyone is everybody without a login") { IsRequired = true, Example = "shop" };
+    private static readonly Parameter UserName = new("name", Place.Path, "string", "the user's name: 1 to 256 characters without spaces; anyone is everybody without a login") { IsRequired = true, Example = "shop" };
     private static readonly Parameter TokenId = new("id", Place.Path, "string", "the id of the token") { IsRequired = true, Example = "3f9ac1d2" };
-    private static readonly (string, string) AccessRevision = (Headers.Revision, "the revision of the list of users: the change is in force at each node that has it or a later one");
-    private static readonly Field TokenEnds = new("ends", "string", "when the token ends, if it does");
+    private static readonly (string, string) AccessRevision = (Headers.Revision, "the revision of the list of users: the change is in effect at each node that has it or a later one");
+    private static readonly Field TokenEnds = new("ends", "string", "when the token expires, if it does");
 
-    private static readonly Field TokenMade = new("made", "string", "when the token was made; absent if that is not known");
+    private static readonly Field TokenMade = new("made", "string", "when the token was created; absent if that is not known");
 
     private static readonly Field TokenHost = new(
-        "host", "string", "the name in the node's own certificate (--api-certificate); absent if the cluster's key signs its certificates");
+        "host", "string", "the name in the node's own certificate (--api-certificate); absent if the cluster key signs its certificates");
 
     private static readonly Field[] RightFields =
     [
         new("read", "array", "the prefixes of the keys that it may read; an empty string stands for all keys") { Item = new("", JsonValue, Base64) },
         new("write", "array", "the prefixes of the keys that it may write") { Item = new("", JsonValue, Base64) },
-        new("observe", "boolean", "true if it may look at the cluster, its health and its metrics"), new("operate", "boolean", "true if it may change the cluster"),
-        new("admin", "boolean", "true if it may do everything, and give rights to others"),
+        new("observe", "boolean", "true if it may view the cluster, its health and its metrics"), new("operate", "boolean", "true if it may change the cluster"),
+        new("admin", "boolean", "true if it may do everything, and grant permissions to others"),
     ];
 
     private static readonly Field[] RuleFields =
@@ -190,11 +191,11 @@ internal static class Operations
         new("nopass", "boolean", "true if it logs in with any password"),
     ];
 
-    private static readonly Field Keyless = new("keyless", "boolean", "true if the node runs without the cluster's key");
+    private static readonly Field Keyless = new("keyless", "boolean", "true if the node runs without the cluster key");
 
-    private static readonly Field Unsigned = new("unsigned", "string", "a digest of the users, if the cluster's key has not signed them");
+    private static readonly Field Unsigned = new("unsigned", "string", "a digest of the users, if the cluster key has not signed them");
 
-    private static readonly Field TokenIsPassword = new("password", "boolean", "true if it is a chosen password");
+    private static readonly Field TokenIsPassword = new("password", "boolean", "true if it is a password, not a random token");
 
     private static readonly Field[] UserFields =
     [
@@ -202,7 +203,7 @@ internal static class Operations
         new("tokens", "array", "the tokens") { IsRequired = true, Item = new("", "object", "a token") { Fields = [new("id", "string", "its id") { IsRequired = true }, TokenIsPassword, TokenMade, TokenEnds] } },
     ];
 
-    private static Content Joined => new(Json, "what the new member has joined",
+    private static Content Joined => new(Json, "the cluster and the shard that the new member has joined",
         new("cluster", "string", "the cluster's id") { IsRequired = true }, new("shard", "string", "the shard's id") { IsRequired = true }, new("id", "string", "the member's id") { IsRequired = true },
         OperatorForms.SlotsOf("the slots of the shard") with { IsRequired = true });
 
@@ -221,16 +222,16 @@ internal static class Operations
             Problems = OfReads,
             Curl = "-L -i ADDRESS/key/greeting",
         },
-        new("HEAD", "/key/{key}", Rights.Read, Keys, "Read what GET would answer, without the value")
+        new("HEAD", "/key/{key}", Rights.Read, Keys, "Read a key's headers, without its value")
         {
             Parameters = [Key, .. QueryParameters.OfKey("HEAD"), QueryParameters.IfNoneMatch, QueryParameters.IfMatch],
             Answers = [new(200, "the key exists", null, Tag, Revision, ExpiresIn), new(304, "the key has a revision that the client named", null, Tag, Revision), Elsewhere with { Body = null }],
             Problems = OfReads,
             Curl = "-L -I ADDRESS/key/greeting",
         },
-        new("POST", "/key/{key}", Rights.Write, Keys, "Set a key, add to a number, or set the time to live")
+        new("POST", "/key/{key}", Rights.Write, Keys, "Set a key, add to a number, or set the TTL")
         {
-            Words = "The body is the value; without a body the value is empty. With add the body is empty and the answer is the sum. With touch the body is empty and only the time to live changes; with value=true the answer is the value.",
+            Words = "The body is the value; without a body the value is empty. With add the body is empty and the answer is the sum. With touch the body is empty and only the TTL changes; with value=true the answer is the value.",
             Parameters = [Key, .. QueryParameters.OfKey("POST"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
             Body = new Content("*/*", "the value, whatever Content-Type says; none with add or touch") { IsRequired = false, Examples = ["some value"] },
             Answers = [new(200, "it is on the disks of a majority; with add the sum is the body", new Content(Bytes, "empty, the sum, or the value of the touched key"), Tag, Revision), Elsewhere],
@@ -270,7 +271,7 @@ internal static class Operations
         .. Read("/keys", Rights.Read, Keys, "List keys, page by page",
             QueryParameters.OfScan,
             [
-                new(200, "a page; it may be short or empty, and only the last one has no cursor", new Content(Json, "keys in the order that was asked for",
+                new(200, "a page; it may be short or empty, and every page but the last has a cursor", new Content(Json, "the keys, in the requested order",
                     new("keys", "array", "the keys")
                     {
                         IsRequired = true,
@@ -280,13 +281,14 @@ internal static class Operations
                             [
                                 new("key", JsonValue, Base64) { IsRequired = true }, new("revision", "integer", "its revision") { IsRequired = true },
                                 new("value", JsonValue, $"with values=true, unless a GET would answer 409: {Base64}"),
-                                new("expiresInMs", "integer", "with ttl=true: the milliseconds that are left, if the key expires"),
+                                new("expiresInMs", "integer", "with ttl=true: the remaining TTL in milliseconds, if the key expires"),
                                 .. CollectionFields.Size,
                             ],
                         },
                     },
                     new("cursor", "string", "where the next page begins"),
-                    new("watch", "string", "on the first page: from= of a watch that misses no change during the scan"))), Elsewhere,
+                    new("watch", "string", "on the first page: pass it as from= to a watch, which then misses no change "
+                        + "since the scan began"))), Elsewhere,
             ],
             [.. OfPages, MemberTooOld], "'ADDRESS/keys?prefix=user:&limit=10&values=true'"),
         new("DELETE", "/keys", Rights.Write, Keys, "Remove the keys that begin with a prefix")
@@ -295,16 +297,16 @@ internal static class Operations
             Parameters = QueryParameters.OfDeletion,
             Answers =
             [
-                new(200, "the keys are gone; if there is a cursor, there may be more", new Content(Json, "how far it came", new("deleted", "integer", "the number of keys") { IsRequired = true },
-                    new("dry_run", "boolean", "true if they were only counted"), new("cursor", "string", "where to continue"), Error with { Words = "the problem that stopped it" })), Elsewhere,
+                new(200, "the keys are gone; if there is a cursor, there may be more", new Content(Json, "the progress of the deletion", new("deleted", "integer", "the number of keys") { IsRequired = true },
+                    new("dry_run", "boolean", "true if they were only counted"), new("cursor", "string", "where to continue"), Error with { Words = "the error that stopped it" })), Elsewhere,
             ],
             Problems = [.. OfPages, PrefixRequired, HeaderUnsupported, Superseded, ProblemTable.Timeout, LeadershipLost],
             Curl = "-X DELETE 'ADDRESS/keys?prefix=tmp:&dry-run=true'",
         },
-        new("POST", "/batch", Rights.Read | Rights.Write, Keys, "Carry out many commands, each on its own")
+        new("POST", "/batch", Rights.Read | Rights.Write, Keys, "Run a batch of independent commands")
         {
-            Words = $"One command a line; at most {ManyLimits.MaxLines} lines or {ManyLimits.MaxBatchBytes >> 20} MiB. The commands for one key are carried out in order. One that fails does not stop the others.",
-            Body = new Content(Lines, "one such object a line", Lined)
+            Words = $"One command per line; at most {ManyLimits.MaxLines} lines or {ManyLimits.MaxBatchBytes >> 20} MiB. The commands for one key are executed in order. One that fails does not stop the others.",
+            Body = new Content(Lines, "one such object per line", Lined)
             {
                 Examples =
                 [
@@ -315,8 +317,8 @@ internal static class Operations
             Answers =
             [
                 new(
-                    200, "one result a line, in the order of the commands",
-                    new Content(Lines, "one such object a line", [.. Results, TimeLeft]), FailedLines),
+                    200, "one result per line, in the order of the commands",
+                    new Content(Lines, "one such object per line", [.. Results, TimeLeft]), FailedLines),
                 Elsewhere,
             ],
             Problems = [ParameterUnknown, HeaderUnsupported, BodyMalformed, BodyIncomplete, BodyTooSlow, LengthRequired, BatchTooLarge, Overloaded, NotServing],
@@ -325,11 +327,11 @@ internal static class Operations
         new("POST", "/txn", Rights.Read | Rights.Write, Keys, "Compare keys of one shard and change them, all or nothing")
         {
             Words = "All keys must be in one shard; keys with the same {tag} always are. "
-                + $"If every comparison holds, the operations in 'then' are carried out, otherwise those in 'else'. "
+                + $"If every comparison holds, the operations in 'then' are executed, otherwise those in 'else'. "
                 + $"If one operation cannot be done, none is. At most {TxnCommand.MaxOperations} operations, "
                 + $"{TxnCommand.MaxBytes >> 20} MiB.",
             Parameters = [IdempotencyKey],
-            Body = new Content(Json, "what to compare and to do",
+            Body = new Content(Json, "the comparisons and the operations",
                 new("compare", "array", "the comparisons")
                 {
                     Item = new("", "object", "a comparison: key, and revision or exists")
@@ -348,25 +350,26 @@ internal static class Operations
             },
             Answers =
             [
-                new(200, "it was carried out", new Content(Json, "the results", new("succeeded", "boolean", "whether every comparison held") { IsRequired = true },
-                    new("results", "array", "one result an operation") { IsRequired = true, Item = new("", "object", "a result") { Fields = Results } })), Elsewhere,
+                new(200, "it was executed", new Content(Json, "the results", new("succeeded", "boolean", "whether every comparison held") { IsRequired = true },
+                    new("results", "array", "one result per operation") { IsRequired = true, Item = new("", "object", "a result") { Fields = Results } })), Elsewhere,
             ],
             Problems = OfTransactions,
             Curl = "-L -d '{\"then\":[{\"op\":\"add\",\"key\":\"{bank}ann\",\"value\":30}]}' ADDRESS/txn",
         },
         .. Read("/cluster", Rights.Observe, Cluster, "List the shards with their slots, leaders and members",
             QueryParameters.OfCluster,
-            [new(200, "one object a shard, sorted by first slot", new Content(Json, "a shard",
+            [new(200, "one object per shard, sorted by first slot", new Content(Json, "a shard",
                 new("apiAddr", "string", "the API address of the leader, or of this node") { IsRequired = true }, new("addr", "string", "its raft address") { IsRequired = true },
                 new("slotBegin", "integer", "the first slot, or -1") { IsRequired = true }, new("slotEnd", "integer", "the last slot of the first range, or -1") { IsRequired = true },
                 new("leader", "string", "the leader's API address, or empty") { IsRequired = true }, new("shard", "string", "the shard's id") { IsRequired = true },
                 new("cluster", "string", "the cluster's id") { IsRequired = true }, new("epoch", "integer", "the highest epoch of its slots") { IsRequired = true },
                 new("term", "integer", "its term") { IsRequired = true },
-                new("size", "integer", "the number of voters that it keeps by itself; missing below feature level 5"),
+                new("size", "integer", "the number of voters that it maintains automatically; missing below feature level 5"),
                 new("failuresTolerated", "integer", "how many more machines may fail before it stops"),
-                new("archivedUntil", "string", "the newest moment of the cluster's archive; missing if the shard has no slots there"),
+                new("archivedUntil", "string", "the newest restore point of the cluster's archive; missing if the "
+                    + "shard has no slots there"),
                 new("founding", "boolean", "true if it is the cluster's first shard, which admits new shards"),
-                new("featureLevel", "integer", "the level of the commands that it may use, given only for the shard of the node that you ask; POST /cluster/upgrade raises it"), OperatorForms.SlotsOf("its slots") with { IsRequired = true },
+                new("featureLevel", "integer", "its feature level, given only for the shard of the node that you ask; POST /cluster/upgrade raises it"), OperatorForms.SlotsOf("its slots") with { IsRequired = true },
                 new("members", "array", "its members") { IsRequired = true, Item = new("", "object", "a member") { Fields = Members } })
             {
                 IsArray = true,
@@ -375,28 +378,28 @@ internal static class Operations
         .. Read("/backup", AccessGate.ToBackUp, Cluster, "Copy the slots of this node's shard, for a backup",
             QueryParameters.OfBackup,
             [
-                new(200, "the slots that the shard serves, as they were at one moment; an answer without its end was cut off",
-                    new Content(Bytes, "what gache backup joins to one file; with as-of, what it replays"),
+                new(200, "the slots that the shard serves, as a consistent snapshot; a response without the end marker is truncated",
+                    new Content(Bytes, "the data that gache backup combines into one file; with as-of, the data that it replays"),
                     (Headers.Settings, "from feature level 5 on: the settings of the cluster, encoded"),
-                    (Headers.Index, "the entry of the log that it has at least"),
+                    (Headers.Index, "a log index that the copy is sure to include"),
                     (Headers.Ownership, "from feature level 3 on: a number that changes whenever the shard gains or loses a slot")),
                 Elsewhere,
             ],
             [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, RevisionNotReached, NoLeader, NoQuorum,
                 ShuttingDown, QueueTimeout, Overloaded, NodeUnknown, NodeSilent], "-L -o part.gache ADDRESS/backup"),
-        new("POST", "/backup/done", AccessGate.ToBackUp, Cluster, "Say that a complete backup has ended")
+        new("POST", "/backup/done", AccessGate.ToBackUp, Cluster, "Report a completed backup")
         {
-            Words = "gache backup sends this. LASTSAVE and a metric of each node then tell the time.",
-            Answers = [new(204, "the time is noted")],
+            Words = "gache backup sends this. LASTSAVE and a metric of each node then show its time.",
+            Answers = [new(204, "the time is recorded")],
         },
-        new("POST", "/backup/archive", AccessGate.ToBackUp, Cluster, "Say how far the archive reaches")
+        new("POST", "/backup/archive", AccessGate.ToBackUp, Cluster, "Report the archive's newest restore point")
         {
             Words = "gache backup --follow sends this. The nodes raise an alarm when it stops.",
             Parameters = QueryParameters.OfArchive,
-            Answers = [new(204, "the report is noted")],
+            Answers = [new(204, "the report is recorded")],
             Problems = [ParameterUnknown, ParameterAmbiguous, ParameterMalformed],
         },
-        new("POST", "/cluster/move", Rights.Operate, Cluster, "Move slots to a shard, online")
+        new("POST", "/cluster/move", Rights.Operate, Cluster, "Move slots to a shard, without downtime")
         {
             Body = OperatorForms.ToMove,
             Answers = [new(202, "the moves have begun", new Content(Json, "how many", OperatorForms.Moving)), Elsewhere],
@@ -427,14 +430,14 @@ internal static class Operations
         new("POST", "/cluster/transfer", Rights.Operate, Cluster, "Transfer the leadership of a shard")
         {
             Body = OperatorForms.ToTransfer,
-            Answers = [new(202, "another voter leads", new Content(Json, "the shard and its leader", OperatorForms.LedShard, OperatorForms.Leader)), Elsewhere],
+            Answers = [new(202, "another voter is now the leader", new Content(Json, "the shard and its leader", OperatorForms.LedShard, OperatorForms.Leader)), Elsewhere],
             Problems = [.. OfOperators, ShardUnknown, NodeUnknown, LastVoter, NoVoter, ChangeUnderWay],
         },
-        new("POST", "/cluster/upgrade", Rights.Operate, Cluster, "Let a shard use all commands that all its members know")
+        new("POST", "/cluster/upgrade", Rights.Operate, Cluster, "Complete a shard's rolling upgrade")
         {
-            Words = "Send this after you have upgraded all nodes of the shard. From then on they cannot return to an earlier version.",
+            Words = "Send this after you have upgraded all nodes of the shard. From then on they cannot be downgraded.",
             Body = OperatorForms.ToUpgrade,
-            Answers = [new(200, "the shard uses these commands", new Content(Json, "the shard and its feature level", OperatorForms.LedShard, OperatorForms.LevelBefore, OperatorForms.LevelAfter)), Elsewhere],
+            Answers = [new(200, "the shard runs at the new feature level", new Content(Json, "the shard and its feature level", OperatorForms.LedShard, OperatorForms.LevelBefore, OperatorForms.LevelAfter)), Elsewhere],
             Problems = [.. OfOperators, ShardUnknown, MemberTooOld, SlotsBusy],
         },
         new("POST", "/cluster/init", Rights.Operate, Cluster, "Let nodes with --bootstrap manual create their cluster")
@@ -449,24 +452,25 @@ internal static class Operations
             ],
             Problems = [NotServing],
         },
-        new("POST", "/cluster/maintenance", Rights.Operate, Cluster, "Hold the repairs of a shard for a time")
+        new("POST", "/cluster/maintenance", Rights.Operate, Cluster, "Pause a shard's automatic repairs")
         {
-            Words = "Meanwhile the shard drops no member, and no --spare gets a vote. A later request replaces the time.",
+            Words = "Meanwhile the shard drops no member, and no --spare gets a vote. A later request replaces the duration.",
             Body = OperatorForms.ToHoldRepairs,
             Answers =
             [
-                new(200, "it is in force", new Content(Json, "the shard and the time", OperatorForms.LedShard, OperatorForms.HeldSeconds)),
+                new(200, "the repairs "
+                    + "are paused or resumed", new Content(Json, "the shard and the time", OperatorForms.LedShard, OperatorForms.HeldSeconds)),
                 Elsewhere,
             ],
             Problems = [.. OfOperators, ShardUnknown, ChangeUnderWay, MemberTooOld],
         },
         new("POST", "/cluster/voters", Rights.Operate, Cluster, "Set the number of voters of a shard")
         {
-            Words = "Further members wait without a vote. The shard gives and takes the votes after this answer.",
+            Words = "Further members wait without a vote. The shard promotes or demotes members after this response.",
             Body = OperatorForms.ToStateSize,
             Answers =
             [
-                new(200, "it is stored", new Content(Json, "the shard and its size", OperatorForms.LedShard, OperatorForms.Voters)),
+                new(200, "the number is stored", new Content(Json, "the shard and its size", OperatorForms.LedShard, OperatorForms.Voters)),
                 Elsewhere,
             ],
             Problems = [.. OfOperators, ShardUnknown, ChangeUnderWay, MemberTooOld],
@@ -484,17 +488,18 @@ internal static class Operations
             Answers = [new(200, "every node forgets it", new Content(Json, "the node", OperatorForms.Forgotten))],
             Problems = [.. OfOperators, NodeUnknown, NodeAlive],
         },
-        .. Read("/access", Rights.Admin, Access, "List the users with their rights",
+        .. Read("/access", Rights.Admin, Access, "List the users with their permissions",
             [],
             [new(200, "the users, as this node knows them", new Content(Json, "the users",
-                new("revision", "integer", "the revision of the list: nodes with the same one have the same list") { IsRequired = true },
+                new("revision", "integer", "the revision of the list: nodes with the same "
+                    + "revision have the same list") { IsRequired = true },
                 new("warning", "string", "why this list may differ from the stored one"),
                 Unsigned,
                 new("users", "array", "the users, by name") { IsRequired = true, Item = new("", "object", "a user") { Fields = UserFields } }))],
             [ParameterUnknown], "-K op.curl ADDRESS/access"),
-        new("POST", "/access", Rights.Admin, Access, "Sign the users that were made without the cluster's key")
+        new("POST", "/access", Rights.Admin, Access, "Sign the users that were created without the cluster key")
         {
-            Words = "The client must show the cluster's key, as gache access sign does.",
+            Words = "The client must log in with the cluster key, as gache access sign does.",
             Body = new Content(Json, "the users that you have checked", Unsigned with { IsRequired = true })
             {
                 Examples = ["""{"unsigned":"9f86d081"}"""],
@@ -503,16 +508,16 @@ internal static class Operations
             Problems = [.. OfAccess, PreconditionFailed],
             Curl = "-K op.curl -d '{\"unsigned\":\"9f86d081\"}' ADDRESS/access",
         },
-        .. Read("/access/me", Rights.None, Access, "Show who you are and what you may do",
+        .. Read("/access/me", Rights.None, Access, "Show your user and its permissions",
             [],
             [new(200, "the user", new Content(Json, "the user", [new("name", "string", "the name; anyone without a login") { IsRequired = true }, new("token", "string", "the id of the token"), TokenEnds, .. RightFields, .. RuleFields]))],
             [ParameterUnknown], "-K ann.curl ADDRESS/access/me"),
-        new("PUT", "/access/{name}", Rights.Admin, Access, "Make a user, or replace its rights")
+        new("PUT", "/access/{name}", Rights.Admin, Access, "Create a user, or replace its permissions")
         {
-            Words = "The tokens of the user stay. Rights that are left out are taken away, and requests that use them end.",
+            Words = "The user keeps its tokens. Permissions that are left out are revoked, which cancels the requests that use them.",
             Parameters = [UserName],
-            Body = new Content(Json, "the rights", RightFields) { Examples = ["""{"read":["shop/"],"write":["shop/",{"base64":"/w=="}],"observe":true,"operate":true,"admin":true}"""] },
-            Answers = [new(200, "the user has these rights", new Content(Json, "the user", UserFields), AccessRevision)],
+            Body = new Content(Json, "the permissions", RightFields) { Examples = ["""{"read":["shop/"],"write":["shop/",{"base64":"/w=="}],"observe":true,"operate":true,"admin":true}"""] },
+            Answers = [new(200, "the user has these permissions", new Content(Json, "the user", UserFields), AccessRevision)],
             Problems = OfAccess,
             Curl = "-K op.curl -X PUT -d '{\"read\":[\"shop/\"]}' ADDRESS/access/shop",
         },
@@ -523,13 +528,13 @@ internal static class Operations
             Problems = OfAccess,
             Curl = "-K op.curl -X DELETE ADDRESS/access/nobody",
         },
-        new("POST", "/access/{name}/tokens", Rights.Admin, Access, "Make a token with which a user logs in")
+        new("POST", "/access/{name}/tokens", Rights.Admin, Access, "Create a login token for a user")
         {
             Words = "Only this answer has the token: it is stored nowhere.",
             Parameters = [UserName],
             Body = new Content(
                 Json, "its options",
-                new Field("ttl", "string", "the time after which it ends, as in 90d"),
+                new Field("ttl", "string", "the time after which it expires, as in 90d"),
                 new Field("password", "string", "a chosen password, in place of a random token; a user has at most two"))
             {
                 IsRequired = false, Examples = ["""{"ttl":"90d"}""", """{"password":"a long phrase of your own"}"""],
@@ -560,25 +565,25 @@ internal static class Operations
                     Item = new("", "string", "an address"),
                 }))],
             [NotServing], "ADDRESS/nodes"),
-        .. Read("/livez", Rights.None, Health, "Check that the process works", [], [new(200, "ok", new Content(Plain, "ok"))], [], "ADDRESS/livez"),
-        .. Read("/readyz", Rights.None, Health, "Check whether this node can serve requests",
+        .. Read("/livez", Rights.None, Health, "Liveness check: the process works", [], [new(200, "ok", new Content(Plain, "ok"))], [], "ADDRESS/livez"),
+        .. Read("/readyz", Rights.None, Health, "Readiness check: this node can serve requests",
             [Scope],
             [new(200, "ready, perhaps with warnings", new Content(
-                    Plain, "one line an alarm; with scope=cluster also how many machines may fail; without --observe only a count")),
-                new(503, "not ready", new Content(Plain, "one line a reason"))],
+                    Plain, "one line per alarm; with scope=cluster also how many machines may fail; without --observe only a count")),
+                new(503, "not ready", new Content(Plain, "one line per reason"))],
             [ParameterUnknown], "'ADDRESS/readyz?scope=cluster'"),
         .. Read(AlarmsPage.Path, Rights.Observe, Health, "List the alarms of all nodes", [],
-            [new(200, "each alarm once; a silent node delays this by a second", AlarmsPage.Report)],
+            [new(200, "each alarm once; an unresponsive node delays this by a second", AlarmsPage.Report)],
             [ParameterUnknown], "ADDRESS/cluster/alarms"),
         .. Read("/metrics", Rights.Observe, Health, "Read the metrics for Prometheus", [], [new(200, "docs/observing.md lists them", new Content("text/plain; version=0.0.4", "Prometheus text, or OpenMetrics if Accept asks for it"))], [], "ADDRESS/metrics"),
         .. Read("/top", Rights.Observe, Health, "Find hot and large keys, slow commands and clients", QueryParameters.OfTop,
             [new(200, "the figures of all nodes; the first request samples for a second", TopFields.Report)],
             [ParameterUnknown, ParameterAmbiguous, ParameterMalformed], "ADDRESS/top"),
-        .. Read("/", Rights.None, Documents, "Show a short help for people with curl", [], [new(200, "a page", new Content(Plain, "words"))], [], "ADDRESS/"),
-        .. Read("/openapi.json", Rights.None, Documents, "Read this document as a program", [], [new(200, "OpenAPI 3.1", new Content(Json, "the document", new("openapi", "string", "3.1.x") { IsRequired = true }, new("paths", "object", "all operations") { IsRequired = true }, new("info", "object", "name and version"), new("servers", "array", "this node"), new("components", "object", "shared schemas, and the ways to log in")))], [], "ADDRESS/openapi.json"),
-        .. Read("/docs", Rights.None, Documents, "Read this document as a person", [], [new(200, "a page", new Content("text/html; charset=utf-8", "a page that needs no script; with scripts Scalar shows this document"))], [], "ADDRESS/docs"),
+        .. Read("/", Rights.None, Documents, "Show short usage examples for curl", [], [new(200, "a page", new Content(Plain, "words"))], [], "ADDRESS/"),
+        .. Read("/openapi.json", Rights.None, Documents, "Get this API description as OpenAPI JSON", [], [new(200, "OpenAPI 3.1", new Content(Json, "the document", new("openapi", "string", "3.1.x") { IsRequired = true }, new("paths", "object", "all operations") { IsRequired = true }, new("info", "object", "name and version"), new("servers", "array", "this node"), new("components", "object", "shared schemas, and the ways to log in")))], [], "ADDRESS/openapi.json"),
+        .. Read("/docs", Rights.None, Documents, "Show this API description as a web page", [], [new(200, "a page", new Content("text/html; charset=utf-8", "a page that works without JavaScript; with JavaScript, Scalar renders it"))], [], "ADDRESS/docs"),
         .. Read(ScalarScript.Path, Rights.None, Documents, "Load the script of that page", [], [new(200, "Scalar's script, from this server", new Content("text/javascript; charset=utf-8", "a script"))], [], $"--compressed ADDRESS{ScalarScript.Path}"),
-        .. Read(UiPage.Path, Rights.None, Documents, "Look at the cluster and its keys in a browser", [], [new(200, "a page; its data needs the same rights as everywhere", new Content("text/html; charset=utf-8", "a page"))], [], $"ADDRESS{UiPage.Path}"),
+        .. Read(UiPage.Path, Rights.None, Documents, "View the cluster and its keys in a browser", [], [new(200, "a page; its data needs the usual permissions", new Content("text/html; charset=utf-8", "a page"))], [], $"ADDRESS{UiPage.Path}"),
         .. Read(UiPage.FilePath, Rights.None, Documents, "Load a file of that page", [UiFile], [new(200, "the file", new Content("text/javascript; charset=utf-8", "a script, a style sheet or a picture"))], [PathUnknown], $"--compressed ADDRESS{UiPage.Path}/main.js"),
         new("POST", "/join", Rights.Operate, ForNodes, "Join this node's shard")
         {
@@ -595,21 +600,21 @@ internal static class Operations
             Answers = [new(202, "it is a learner, and votes when it has caught up", Joined)],
             Problems = OfJoins,
         },
-        new("GET", "/join", Rights.Operate, ForNodes, "Join this node's shard, as the original program asked")
+        new("GET", "/join", Rights.Operate, ForNodes, "Join this node's shard, in the form that old programs use")
         {
             Parameters = [JoinerAddress],
             Answers = [new(202, "as POST", Joined)],
             Problems = OfJoins,
         },
         new("HEAD", "/join", Rights.Operate, ForNodes, "Check that the page is there") { Answers = [new(200, "nothing was done")] },
-        .. Read("/join/folder", Rights.Operate, ForNodes, "Ask whether this node ever heard of a shard", [], [new(200, "the report on its folder", Folder)], [NotServing], ""),
-        new("POST", "/join/folder", Rights.Operate, ForNodes, "Agree that only this one node founds a shard")
+        .. Read("/join/folder", Rights.Operate, ForNodes, "Ask whether this node has ever belonged to or seen a shard", [], [new(200, "the report on its directory", Folder)], [NotServing], ""),
+        new("POST", "/join/folder", Rights.Operate, ForNodes, "Agree that only the given node creates a shard")
         {
-            Body = new Content(Json, "the founding", new("shard", "string", "the shard's id") { IsRequired = true }, new("id", "string", "the founder's id") { IsRequired = true }, new("api", "string", "its API address") { IsRequired = true })
+            Body = new Content(Json, "the founding", new("shard", "string", "the shard's id") { IsRequired = true }, new("id", "string", "the id of the node that creates the shard") { IsRequired = true }, new("api", "string", "its API address") { IsRequired = true })
             {
                 Examples = [$$"""{"shard":"{{QueryParameters.ExampleShard}}","id":"{{OperatorForms.ExampleNode}}","api":"127.0.0.1:8004"}"""],
             },
-            Answers = [new(200, "the report on its folder, with the founding that it agreed to", Folder)],
+            Answers = [new(200, "the report on its directory, with the bootstrap that it agreed to", Folder)],
             Problems = [NotServing, BodyMalformed, BodyIncomplete, BodyTooSlow, ValueTooLarge, Overloaded],
         },
         .. RedisOperations.All,
@@ -664,27 +669,28 @@ internal static class Operations
         return !given.MoveNext();
     }
 
-    private static Content Folder => new(Json, "the report on a node's folder",
+    private static Content Folder => new(Json, "the report on a node's directory",
         new("id", "string", "the node's id") { IsRequired = true }, new("api", "string", "its API address") { IsRequired = true },
-        new("empty", "boolean", "whether it never heard of a shard") { IsRequired = true }, new("shard", "string", "its shard"),
-        new("first", "string", "the node that is first in its --raft-join"), new("objection", "string", "why nobody may found a shard"), new("consent", "object", "the founding that it agreed to"),
-        new("process", "string", "a random number of its process; two processes with the same node id run from copies of one folder"), new("up", "integer", "for how many milliseconds that process runs"), new("leader", "boolean", "whether it hears a leader of its shard"),
+        new("empty", "boolean", "true if it has never "
+            + "belonged to or seen a shard") { IsRequired = true }, new("shard", "string", "its shard"),
+        new("first", "string", "the node that is first in its --raft-join"), new("objection", "string", "why no new shard may be created"), new("consent", "object", "the bootstrap that it agreed to"),
+        new("process", "string", "a random number of its process; two processes with the same node id run from copies of one directory"), new("up", "integer", "the uptime of that process in milliseconds"), new("leader", "boolean", "whether it is in contact with a leader of its shard"),
         new("lastTerm", "integer", "the term of the last entry of its log"), new("lastIndex", "integer", "the index of the last entry of its log"),
         new("featureLevel", "integer", "the feature level of its shard"),
         new("size", "integer", "the number of voters that its shard keeps"),
-        new("stopping", "boolean", "true if it was told to stop; else missing"),
-        new("spare", "boolean", "true if it runs with --spare and has no vote; else missing"),
+        new("stopping", "boolean", "true if it was told to stop; otherwise absent"),
+        new("spare", "boolean", "true if it runs with --spare and has no vote; otherwise absent"),
         new("succeeds", "array", "the shards that its own shard was recovered from"), new("recovers", "object", "the shard that it is about to recover"),
-        new("succeededBy", "object", "the shard that replaced its own: it neither votes nor serves"), new("leaderTimes", "array", "when it heard a leader: each time has since and last"),
+        new("succeededBy", "object", "the shard that replaced its own: it neither votes nor serves"), new("leaderTimes", "array", "the periods in which it had a leader, each with since and last"),
         new("clock", "string", "its time"), new("silent", "boolean", "true if it lost data, and takes no part until it is replaced"),
-        new("conflict", "string", "acknowledged data that it has and its shard continues without"), new("stopped", "string", "why its shard accepts no more writes"),
-        new("stoppedFor", "string", "the shard for which it accepts no more writes"), new("outlived", "array", "the shards that were recovered from its own while that one served"),
+        new("conflict", "string", "acknowledged writes that it has and its shard lacks"), new("stopped", "string", "why its shard accepts no more writes"),
+        new("stoppedFor", "string", "the shard that has superseded its own"), new("outlived", "array", "the shards that were recovered from its own while that one served"),
         new("plan", "string", "its --shards or --add-to, with a checksum of its list"),
-        new("manual", "boolean", "whether it waits with --bootstrap manual"), new("init", "boolean", "whether it has just got an init"),
-        new("calls", "string", "where it takes the calls of other shards"), new("gossips", "boolean", "whether it gossips there"),
+        new("manual", "boolean", "whether it waits with --bootstrap manual"), new("init", "boolean", "whether it has just received an init"),
+        new("calls", "string", "its address for calls of other shards"), new("gossips", "boolean", "whether it gossips there"),
         new("otherShards", "array", "with --shards: the API addresses of some living nodes of each other shard"),
         new("cluster", "string", "the id of the node's cluster"),
-        new("shortPast", "integer", "when the past of a new member begins, in milliseconds since 1970, if that is later than it should"),
+        new("shortPast", "integer", "the start of a new member's history, in milliseconds since 1970, if it is shorter than --keep-log"),
         new("settings", "string", "the settings of its cluster, in base64"),
         new("members", "object", "the API address of each member of its shard, by id"));
 

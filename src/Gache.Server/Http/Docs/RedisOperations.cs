@@ -40,7 +40,7 @@ internal static class RedisOperations
     [
         Of("POST", RedisPath.Root, "Run a Redis command") with
         {
-            Words = "These requests have the form of Upstash's REST API. Each command needs the same rights as in the Redis protocol.",
+            Words = "These requests have the form of Upstash's REST API. Each command needs the same permissions as in the Redis protocol.",
             Body = new Content(Json, "the name and the arguments") { Item = Argument, Examples = ["""["INCRBY","visits",2]"""] },
             Curl = """-d '["ZADD","board",7,"ann"]' ADDRESS/redis""",
         },
@@ -51,7 +51,7 @@ internal static class RedisOperations
         {
             Answers = [Replied with { Body = null }, Failed with { Body = null }],
         },
-        Of("POST", RedisPath.Spelled, "Run the Redis command that the path spells") with
+        Of("POST", RedisPath.Spelled, "Run the Redis command given in the path") with
         {
             Words = "The body is one more argument. The names and values of the query follow it.",
             Body = new Content("*/*", "an argument of any bytes") { IsRequired = false, Examples = ["hello"] },

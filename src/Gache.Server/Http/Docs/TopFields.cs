@@ -13,7 +13,7 @@ internal static class TopFields
     private static readonly Field Key = new("key", Text, "the key");
     private static readonly Field Keys = new("keys", "integer", "the number of keys");
     private static readonly Field Bytes = new("bytes", "integer", "the memory of keys, values and items");
-    private static readonly Field Rate = new("perSecond", Real, "requests a second");
+    private static readonly Field Rate = new("perSecond", Real, "requests per second");
     private static readonly Field Connections = new("connections", "integer", "open connections");
     private static readonly Field Command = new("command", "string", "a Redis command, or an HTTP method and path");
 
@@ -22,26 +22,26 @@ internal static class TopFields
         Headers.Json.ToString(),
         "the tables; bytes that are not UTF-8 are {\"base64\":\"…\"}",
         new("seconds", Real, "the time that the rates cover"),
-        new("measuredPercent", "integer", "the part of the slots that the sizes cover; ask again until it is 100"),
+        new("measuredPercent", "integer", "the percentage of slots that the sizes cover; repeat the request until it is 100"),
         new("allKeys", "boolean", "false if the user may read only some keys, so that others are left out"),
         new("missing", "array", "the API addresses of nodes that gave no figures"),
         AlarmsPage.Alarms,
         Table("nodes", "the nodes that gave figures", new("node", "string", "its API address"), Connections, Rate),
         Table("databases", "the databases that have keys", Database, Keys, Bytes),
-        Table("hotKeys", "the keys that are used most", Database, Key, new("readsPerSecond", Real, "reads a second"),
-            new("writesPerSecond", Real, "requests a second that may change it")),
+        Table("hotKeys", "the keys that are used most", Database, Key, new("readsPerSecond", Real, "reads per second"),
+            new("writesPerSecond", Real, "requests per second that may change it")),
         Table("largeKeys", "the largest keys", [Database, Key, .. CollectionFields.Size, Bytes]),
         Table("prefixes", "the largest prefixes", Database, new("prefix", Text, "it ends at : or /"), Keys, Bytes),
         Table("commands", "the commands, the slowest first", Command, Rate, new("meanMs", Real, "the mean time until the answer"),
             new("maxMs", Real, "the longest time")),
-        new("errorsPerSecond", Real, "failed requests a second"),
+        new("errorsPerSecond", Real, "failed requests per second"),
         Table("errors", "the errors by command, the most frequent first", Command,
             new("code", "string", "the first word of a Redis error, script for a script's own error, or an HTTP status"),
-            new("text", "string", "the beginning of the message; empty without allKeys"), Rate,
-            new("percent", Real, "the part of the command's calls")),
+            new("text", "string", "the start of the message; empty without allKeys"), Rate,
+            new("percent", Real, "its share of the command's calls")),
         Table("slowLog", "the slowest entries of SLOWLOG", new("time", "string", "when it ended"), new("ms", Real, "its time"), Command,
-            new("arguments", Text, "their beginning; empty without allKeys"), new("client", "string", "its address and name")),
-        Table("clients", "groups of equal connections", new("protocol", "string", "redis or http"), new("host", "string", "the address"),
+            new("arguments", Text, "the start of the arguments; empty without allKeys"), new("client", "string", "its address and name")),
+        Table("clients", "connections, grouped by client", new("protocol", "string", "redis or http"), new("host", "string", "the address"),
             new("user", "string", "the login"), new("name", "string", "from CLIENT SETNAME"),
             new("library", "string", "from CLIENT SETINFO or User-Agent"), Connections,
             new("blocked", "integer", "connections that wait in a blocking command"), Rate));

@@ -27,7 +27,7 @@ internal static class AlarmsPage
                 new("code", "string", "its kind, such as memory-full"),
                 new("text", "string", "what happened, and what to do"),
                 new("nodes", "array", "the API addresses of the nodes that raise it"),
-                new("notice", "boolean", "true if an operator has chosen this state, so that nobody must act; else missing"),
+                new("notice", "boolean", "true if an operator has chosen this state, so that no action is needed; otherwise absent"),
             ],
         },
     };

@@ -36,7 +36,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
     {
         get
         {
-            const string LogIn = "log in with the password or the right --observe to see why";
+            const string LogIn = "log in with the password or the permission --observe to see why";
             yield return IsReady ? "ready" : $"not ready; {LogIn}";
             if (Alarms.Count == 0) yield break;
             string count = Alarms.Count == 1 ? "1 alarm" : string.Create(CultureInfo.InvariantCulture, $"{Alarms.Count} alarms");

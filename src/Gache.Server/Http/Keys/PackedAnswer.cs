@@ -61,7 +61,7 @@ internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, Slo
         }
 
         Problem problem = isAfterTouch ? ProblemOf(size) with { Outcome = Outcomes.Unknown } : ProblemOf(size);
-        string detail = isAfterTouch ? $"the time to live was set, but {WordsOf(size)}" : WordsOf(size);
+        string detail = isAfterTouch ? $"the TTL was set, but {WordsOf(size)}" : WordsOf(size);
         return ProblemAnswer.SendAsync(context, problem, detail, collection: size.IsString ? null : size);
     }
 }

@@ -225,8 +225,8 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
 
         answer.Dispose();
         string why = answer.IsFound ? ReadsValue.RightEnded : answer.Refusal is null
-            ? "the time to live was set, but the key was gone before it could be read: it expired, or another client deleted it"
-            : "the time to live was set, but this node could not read the value: read the key";
+            ? "the TTL was set, but the key was gone before it could be read: it expired, or another client deleted it"
+            : "the TTL was set, but this node could not read the value: read the key";
         await ProblemAnswer.SendUnknownAsync(context, ProblemTable.Timeout, why).ConfigureAwait(false);
     }
 

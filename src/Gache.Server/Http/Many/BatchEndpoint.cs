@@ -44,7 +44,7 @@ internal sealed class BatchEndpoint(
         {
             await (isAny
                 ? ProblemAnswer.SendAsync(context, ProblemTable.BatchTooLarge, $"a batch has at most {ManyLimits.MaxLines} lines; nothing was done")
-                : ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, "the body must have one JSON command a line: {\"op\":\"set\",\"key\":\"…\",\"value\":\"…\"}")).ConfigureAwait(false);
+                : ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, "the body must have one JSON command per line: {\"op\":\"set\",\"key\":\"…\",\"value\":\"…\"}")).ConfigureAwait(false);
             return;
         }
 
@@ -69,7 +69,7 @@ internal sealed class BatchEndpoint(
             if (hasRoom && !hasLostRight) window = await RunAsync(context, shard, window, windowShare, results).ConfigureAwait(false);
             if (context.RequestAborted.IsCancellationRequested) return;
             hasLostRight |= window.Exists(static line => line.HasLostRight); // later lines may follow from the refused one
-            Declined refused = hasLostRight ? Refused.OfEnded(permit) : new Declined(ProblemTable.Overloaded, "this node is carrying out too many batches at once");
+            Declined refused = hasLostRight ? Refused.OfEnded(permit) : new Declined(ProblemTable.Overloaded, "this node is running too many batches at once");
             foreach (BatchLine line in window.Where(line => !line.IsDone)) line.Fail(refused);
 
             if (!context.Response.HasStarted && !rest.Span.ContainsAnyExcept(" \t\r\n"u8))

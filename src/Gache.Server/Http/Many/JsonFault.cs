@@ -77,12 +77,12 @@ internal static class JsonFault
         return here.Value switch
         {
             '}' or ']' when before.EndsWith(","u8) => $"there is a comma before '{here}': leave it out",
-            '\'' => $"texts need double quotes, not single ones; {UseFile}",
+            '\'' => $"strings need double quotes, not single ones; {UseFile}",
             '/' or '#' => "JSON has no comments",
             0x2018 or 0x2019 or 0x201C or 0x201D or 0x201E => $"{here} is a typographic quote: use the plain one, \"",
-            < ' ' => "a line end, tab or other control character in a text is written as \\n, \\t or \\u00XX",
-            _ when Rune.IsLetter(here) => $"names and texts need double quotes; {UseFile}",
-            _ => OfEncoding(text) ?? $"'{here}' is not possible there",
+            < ' ' => "a line end, tab or other control character in a string is written as \\n, \\t or \\u00XX",
+            _ when Rune.IsLetter(here) => $"names and strings need double quotes; {UseFile}",
+            _ => OfEncoding(text) ?? $"'{here}' is not allowed there",
         };
     }
 

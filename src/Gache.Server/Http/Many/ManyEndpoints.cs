@@ -66,7 +66,7 @@ internal sealed class ManyEndpoints
         if (!isDelete && method != HttpMethods.Get && method != HttpMethods.Head)
             return RefuseMethod(context, "GET, HEAD, DELETE", "/keys");
         if (isDelete && HeaderOfOneKey(context.Request.Headers, takesIdempotencyKey: false) is { } header)
-            return ProblemAnswer.SendAsync(context, ProblemTable.HeaderUnsupported, $"{header} is for one key, but a deletion by prefix is for many; it is safe to repeat it");
+            return ProblemAnswer.SendAsync(context, ProblemTable.HeaderUnsupported, $"{header} is for one key, but a deletion by prefix is for many; it is safe to retry it");
         if (ManyQuery.Parse(rawQuery, isDelete, out ManyQuery query, out string detail) is { } wrong) return ProblemAnswer.SendAsync(context, wrong, detail);
         Rights rights = isDelete ? Rights.Write : Rights.Read;
         if (grant.ForAll(rights, query.Prefix) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);

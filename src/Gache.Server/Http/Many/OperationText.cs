@@ -79,7 +79,7 @@ internal sealed record OperationText(
         Ttl ttl = default;
         JsonElement ttlField = default;
         bool hasTtl = (mayLive || kind == TxnOperationKind.Touch) && fields.Remove("ttl", out ttlField);
-        if (kind == TxnOperationKind.Touch && !hasTtl) return Malformed("a touch needs the time to live: {\"op\":\"touch\",\"key\":\"…\",\"ttl\":\"30m\"}");
+        if (kind == TxnOperationKind.Touch && !hasTtl) return Malformed("a touch needs the TTL: {\"op\":\"touch\",\"key\":\"…\",\"ttl\":\"30m\"}");
         if (hasTtl && !Ttl.TryParse(TextOf(ttlField), mayKeep: kind == TxnOperationKind.Set, out ttl)) return (null, ProblemTable.TtlMalformed, Ttl.Words);
 
         Condition? condition = null;

@@ -26,7 +26,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     private const string UseTags = "give the keys the same {tag}, as in {user7}balance and {user7}name";
 
     private static readonly Declined NotUpgraded = new(
-        ProblemTable.TxnCrossSlot, $"all keys of a transaction must be in one slot until you type gache cluster upgrade. Or {UseTags}");
+        ProblemTable.TxnCrossSlot, $"all keys of a transaction must be in one slot until you run gache cluster upgrade. Or {UseTags}");
 
     private static readonly SemaphoreSlim LargeAnswers = new(ManyLimits.MaxLargeAnswers);
 
@@ -57,7 +57,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     {
         if (under.Reads is null || await under.Reads.HoldsAsync().ConfigureAwait(false)) return true;
         if (!under.MayChange) await Refused.OfEnded(under.Reads).SendAsync(context).ConfigureAwait(false);
-        else await ProblemAnswer.SendUnknownAsync(context, ProblemTable.Timeout, "the transaction was carried out, but the rights of this user changed before the answer was sent: read the keys").ConfigureAwait(false);
+        else await ProblemAnswer.SendUnknownAsync(context, ProblemTable.Timeout, "the transaction was executed, but the permissions of this user changed before the answer was sent: read the keys").ConfigureAwait(false);
         return false;
     }
 

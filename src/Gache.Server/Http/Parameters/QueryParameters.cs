@@ -39,7 +39,7 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter MinRevision = new("min-revision", Place.Query, "integer",
-        "with level=stale: sees at least the state in which a key of the same slot got this revision")
+        "with level=stale: the read sees at least the write with this revision, of any key in the same slot")
     {
         Minimum = 0, Maximum = ulong.MaxValue, Example = "1", Needs = (Level, Stale),
     };
@@ -58,17 +58,17 @@ internal static class QueryParameters
         Pattern = Parameters.Ttl.Pattern, Example = "100ms", Needs = (IfNoneMatch, "*"),
     };
 
-    public static readonly Parameter Ttl = new("ttl", Place.Query, "string", $"the time to live: 1500ms, 30s, 5m, 2h, 7d, or a number of seconds; {Parameters.Ttl.Keep} keeps the time that is left")
+    public static readonly Parameter Ttl = new("ttl", Place.Query, "string", $"the TTL: 1500ms, 30s, 5m, 2h, 7d, or a number of seconds; {Parameters.Ttl.Keep} keeps the remaining TTL")
     {
         Pattern = Parameters.Ttl.PatternOrKeep, Example = "30s", Malformed = ProblemTable.TtlMalformed,
     };
 
-    public static readonly Parameter Touch = new("touch", Place.Query, "string", "sets the time to live and leaves the value; 404 if there is no such key")
+    public static readonly Parameter Touch = new("touch", Place.Query, "string", "sets the TTL and leaves the value; 404 if there is no such key")
     {
         Pattern = Parameters.Ttl.Pattern, Example = "30s", Malformed = ProblemTable.TtlMalformed,
     };
 
-    public static readonly Parameter Value = new("value", Place.Query, "boolean", "with touch: the body of the answer is the value, as of a GET") { Example = True, Needs = (Touch, "30s") };
+    public static readonly Parameter Value = new("value", Place.Query, "boolean", "with touch: also returns the value, as a GET does") { Example = True, Needs = (Touch, "30s") };
 
     public static readonly Parameter Add = new("add", Place.Query, "integer", "adds this number; a missing key counts as 0") { Example = "1" };
 
@@ -77,7 +77,7 @@ internal static class QueryParameters
     public static readonly Parameter Max = new("max", Place.Query, "integer", "with add: the largest sum that is allowed") { Example = "1000", Needs = (Add, "1") };
 
     public static readonly Parameter Prefix = new("prefix", Place.Query, "string",
-        "the beginning of the keys, percent-encoded; with a whole {tag} in it only one slot is searched")
+        "the key prefix, percent-encoded; with a whole {tag} in it only one slot is searched")
     {
         Example = "user:",
     };
@@ -117,7 +117,7 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter ListedTtl =
-        new("ttl", Place.Query, "boolean", "also lists the time that is left to keys that expire") { Example = True };
+        new("ttl", Place.Query, "boolean", "also lists the remaining TTL of keys that expire") { Example = True };
 
     public static readonly Parameter Database = new("db", Place.Query, "integer", "the database of Redis clients; the default is 0")
     {
@@ -128,7 +128,7 @@ internal static class QueryParameters
 
     public static readonly Parameter WatchedKey = new("key", Place.Query, "string", "the key to watch; give this or prefix") { Example = "greeting" };
 
-    public static readonly Parameter WatchedPrefix = new("prefix", Place.Query, "string", "the beginning of the keys to watch; empty for all keys") { Example = "user:" };
+    public static readonly Parameter WatchedPrefix = new("prefix", Place.Query, "string", "the key prefix to watch; empty for all keys") { Example = "user:" };
 
     public static readonly Parameter From = new("from", Place.Query, "string", "the id of an event: continues after it") { Needs = (WatchedPrefix, "") };
 
@@ -141,9 +141,9 @@ internal static class QueryParameters
 
     public static readonly Parameter BackedUpSlots = new("slots", Place.Query, "string", "the slots to copy, as in 0-5000,7000; all if it is not given") { Pattern = @"^(none|\d+(-\d+)?(,\d+(-\d+)?)*)$", Example = "0-5000,7000" };
 
-    public static readonly Parameter BackedUpShard = new("shard", Place.Query, "string", "the id of the shard that is meant; a node of another one refuses") { Pattern = IdPattern, Example = ExampleShard };
+    public static readonly Parameter BackedUpShard = new("shard", Place.Query, "string", "the id of the expected shard; a node of another shard refuses the request") { Pattern = IdPattern, Example = ExampleShard };
 
-    public static readonly Parameter MinIndex = new("min-index", Place.Query, "integer", "any member may answer that has applied this entry of the log; without it the leader answers")
+    public static readonly Parameter MinIndex = new("min-index", Place.Query, "integer", "any member that has applied this log index may answer; without it the leader answers")
     {
         Minimum = 0, Maximum = ulong.MaxValue, Example = "1",
     };
@@ -165,18 +165,18 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter Follow = new(
-        "follow", Place.Query, "boolean", "for an archive; without as-of-index, the leader tells how far its log reaches")
+        "follow", Place.Query, "boolean", "for an archive; without as-of-index, the leader reports the end of its log")
     {
         Example = True,
     };
 
     public static readonly Parameter ArchivedUntil = new(
-        "until", Place.Query, "integer", "its newest moment, in milliseconds since 1970; 0 or none if there is no archive any more")
+        "until", Place.Query, "integer", "its newest restore point, in milliseconds since 1970; 0 or none if there is no archive any more")
     {
         Minimum = 0, Maximum = 99_999_999_999_999, Example = "1800000000000",
     };
 
-    public static readonly Parameter ArchivedShards = new("shards", Place.Query, "string", "the shards with slots at that moment")
+    public static readonly Parameter ArchivedShards = new("shards", Place.Query, "string", "the shards with slots at that restore point")
     {
         Pattern = "^[0-9a-f]{8}(,[0-9a-f]{8})*$", Example = ExampleShard[..8],
     };
@@ -187,21 +187,21 @@ internal static class QueryParameters
         Minimum = 0, Maximum = 60, Example = "0",
     };
 
-    public static readonly Parameter MovesOf = new("shard", Place.Query, "string", "the id of a shard: lists what its own log says") { Pattern = IdPattern, Example = ExampleShard };
+    public static readonly Parameter MovesOf = new("shard", Place.Query, "string", "the id of a shard: lists the moves in that shard's log") { Pattern = IdPattern, Example = ExampleShard };
 
     public static readonly Parameter Report = new(
-        "report", Place.Query, "boolean", "of one shard: the memory of each slot, and the slots that clients use together")
+        "report", Place.Query, "boolean", "for one shard: the memory of each slot, and the slots that clients use together")
     {
         Example = True,
     };
 
     public static readonly Parameter ReportedPrefixes = new(
-        "prefixes", Place.Query, "boolean", "true: the report also says how their keys begin; needs the right to read all keys")
+        "prefixes", Place.Query, "boolean", "true: the report also has their key prefixes; needs permission to read all keys")
     {
         Example = True,
     };
 
-    public static readonly Parameter ShownBy = new("node", Place.Query, "string", "the API address of another node: answers what that node shows") { Example = "127.0.0.1:8002" };
+    public static readonly Parameter ShownBy = new("node", Place.Query, "string", "the API address of another node: returns that node's view") { Example = "127.0.0.1:8002" };
 
     private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor, Database];
     private static readonly Parameter[] OfKeyPost = [Ttl, Add, Min, Max, Touch, Value, WaitForTurn];
@@ -229,7 +229,7 @@ internal static class QueryParameters
 
     /// <summary>The parameters of <c>/top</c>.</summary>
     public static IReadOnlyList<Parameter> OfTop { get; } =
-        [Limit with { Words = $"the most rows of a table; the default is {DefaultTopLimit}", Maximum = TopRow.MaxRows }];
+        [Limit with { Words = $"the maximum number of rows in each table; the default is {DefaultTopLimit}", Maximum = TopRow.MaxRows }];
 
     /// <summary>The parameters of <c>/cluster</c>.</summary>
     public static IReadOnlyList<Parameter> OfCluster { get; } = [ShownBy];

@@ -166,7 +166,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
             ? ProblemAnswer.SendUnknownAsync(
                 context, ProblemTable.Timeout,
                 $"the request was forwarded to {peer.ApiAddress}, "
-                + $"which did not answer ({(hasEnded ? "the right to it has ended" : result.Detail)}). {Refusal.AdviceIfUnknown}")
+                + $"which did not answer ({(hasEnded ? "the permission was revoked" : result.Detail)}). {Refusal.AdviceIfUnknown}")
             : ProblemAnswer.SendAsync(
                 context, result.IsOverBound ? ProblemTable.Overloaded : ProblemTable.NoLeader,
                 $"could not ask {peer.ApiAddress}, which owns the key's slot: {result.Detail}")).ConfigureAwait(false);

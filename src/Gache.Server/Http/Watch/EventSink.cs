@@ -202,8 +202,8 @@ internal sealed class EventSink(
         (string code, string detail) = why switch
         {
             WatchEnd.Compacted => ("watch-compacted", "no node still has the changes after the last id: read the keys again, and watch from there"),
-            WatchEnd.AccessChanged => ("access-changed", "the rights of this user have changed, or the login has ended: continue with the last id as Last-Event-ID, and log in again if that is refused"),
-            WatchEnd.Scattered => ("overloaded", "the slots of these keys are scattered over too many shards and moves to fit into an id. Run gache cluster rebalance --tidy, then continue with the last id as Last-Event-ID"),
+            WatchEnd.AccessChanged => ("access-changed", "the permissions of this user have changed, or the login has expired: continue with the last id as Last-Event-ID, and log in again if that is refused"),
+            WatchEnd.Scattered => ("overloaded", "the slots of these keys are scattered over too many shards and moves to fit into an event id. Run gache cluster rebalance --tidy, then continue with the last id as Last-Event-ID"),
             WatchEnd.Unheard => ("no-leader", "this node gets no changes from a shard that has some of these keys: continue, preferably at another node, with the last id as Last-Event-ID"),
             _ => ("shutting-down", "this node is stopping: continue at another node, with the last id as Last-Event-ID"),
         };

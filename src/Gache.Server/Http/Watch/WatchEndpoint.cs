@@ -115,7 +115,7 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
     {
         WatchRefusal.TooMany => RetryStream.RefuseAsync(context, ProblemTable.Overloaded, $"this node already has {WatchBounds.MaxWatchers} watches: ask another node"),
         WatchRefusal.Scattered => RetryStream.RefuseAsync(
-            context, ProblemTable.Overloaded, "the slots of these keys are scattered over too many shards and moves to fit into an id. Run gache cluster rebalance --tidy, or watch a single key, which always works"),
+            context, ProblemTable.Overloaded, "the slots of these keys are scattered over too many shards and moves to fit into an event id. Run gache cluster rebalance --tidy, or watch a single key, which always works"),
         WatchRefusal.CursorMalformed => ProblemAnswer.SendAsync(
             context, ProblemTable.ParameterMalformed, "from= or Last-Event-ID is not an id from a watch of the same key or prefix in this cluster, or is incomplete"),
         WatchRefusal.Compacted => ProblemAnswer.SendAsync(

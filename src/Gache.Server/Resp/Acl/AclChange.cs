@@ -94,7 +94,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
 
         // An earlier copy may have an open user 'default' from the time before the password.
         if (!(Keeper.Rules?.Document.Number >= after.Number))
-            return new Declined(ProblemTable.Timeout, "the change is stored, but is not in force yet: send it again");
+            return new Declined(ProblemTable.Timeout, "the change is stored, but is not in effect yet: send it again");
 
         server.Logins.UseStoredDefault();
         return null;

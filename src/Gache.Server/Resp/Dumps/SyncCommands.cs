@@ -62,7 +62,7 @@ internal static class SyncCommands
         if (!await session.Deadline.DisarmAsync().ConfigureAwait(false)) return; // a dump may take any time
         session.Login.Identify(out Grant grant);
         RespError? error = grant.ForCommand(Rights.Observe) is not { } permit || grant.ForAll(Rights.Read, []) is null
-                ? "NOPERM a dump needs the rights --observe and --read '', or the rule %R~*"
+                ? "NOPERM a dump needs the permissions --observe and --read '', or the rule %R~*"
             : session.Details.Sync == SyncRequest.Replication ? NoReplicas
             : session.Server.Shard is not { } own ? RedisErrors.Starting
             : await SendAsync(session, permit, own).ConfigureAwait(false);

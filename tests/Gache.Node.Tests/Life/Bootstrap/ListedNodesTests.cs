@@ -107,7 +107,7 @@ public sealed class ListedNodesTests
         world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        world.UntilSays(1, "n2:8000: it does not report an empty data folder");
+        world.UntilSays(1, "n2:8000: it does not report an empty data directory");
     }
 
     /// <summary>
@@ -156,7 +156,7 @@ public sealed class ListedNodesTests
 
         Assert.Empty(world.Shards);
         Assert.False(world.Node(2).Report().IsEmpty);
-        world.UntilSays(1, "n2:8000: it does not report an empty data folder: member 0000000000000000000000000000002c of shard");
+        world.UntilSays(1, "n2:8000: it does not report an empty data directory: member 0000000000000000000000000000002c of shard");
     }
 
     [Fact]
@@ -173,7 +173,7 @@ public sealed class ListedNodesTests
         world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        world.UntilSays(1, "n2:8000: its data folder is empty, but the data folder of the node at n3:8000 may have data");
+        world.UntilSays(1, "n2:8000: its data directory is empty, but the data directory of the node at n3:8000 may have data");
 
         await world.CrashAsync(3); // which clears what was only heard
         world.Until("both belong to a shard", () => !world.ShardOf(1).IsNone && world.ShardOf(2) == world.ShardOf(1));
@@ -187,7 +187,7 @@ public sealed class ListedNodesTests
         world.Pass(Long);
         world.Start(2, world.List);
 
-        world.UntilSays(1, "n2:8000: its data folder is empty, but it first waits for calls from an existing shard");
+        world.UntilSays(1, "n2:8000: its data directory is empty, but it first waits for calls from an existing shard");
         Assert.Empty(world.Shards);
 
         world.Node(2).Judge(new PeerIdentity(new NodeId(44), new ShardId(7), new ClusterId(3), 5, "n4:7000", ""), new NodeId(22));
@@ -214,10 +214,10 @@ public sealed class ListedNodesTests
 
         Assert.Empty(world.Shards);
         world.UntilSays(
-            1, $"n2:8000: its data folder is empty, but it agreed earlier that node {founder} at n1:8000 founds shard {shard}");
-        world.UntilSays(1, "stop the nodes that agreed, empty their data folders and start them again");
-        world.UntilSays(2, $"this node agreed that node {founder} at n1:8000 founds shard {shard}");
-        Assert.Equal(1, world.Said.Count($"n2:8000: its data folder is empty, but it agreed earlier that node {founder}"));
+            1, $"n2:8000: its data directory is empty, but it agreed earlier that node {founder} at n1:8000 creates shard {shard}");
+        world.UntilSays(1, "stop the nodes that agreed, empty their data directories and start them again");
+        world.UntilSays(2, $"this node agreed that node {founder} at n1:8000 creates shard {shard}");
+        Assert.Equal(1, world.Said.Count($"n2:8000: its data directory is empty, but it agreed earlier that node {founder}"));
 
         // An operator who knows that the first node is gone for good follows the message.
         world.Cut.Clear();
@@ -323,7 +323,7 @@ public sealed class ListedNodesTests
         world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        world.UntilSays(2, "not founding one: this node agreed that node");
+        world.UntilSays(2, "not creating one: this node agreed that node");
     }
 
     /// <summary>

@@ -60,7 +60,7 @@ public sealed class PlannedClusterTests
 
         (FolderReport[] members, string text) = PlannedCluster.FindCluster(ClusterPlan.OfNewShard([], [Api(1)], Api(7)), Heard(asked));
 
-        Assert.Equal((waits, waits), (members.Length == 0, text.Contains("type gache cluster upgrade", StringComparison.Ordinal)));
+        Assert.Equal((waits, waits), (members.Length == 0, text.Contains("run gache cluster upgrade", StringComparison.Ordinal)));
     }
 
     [Fact]

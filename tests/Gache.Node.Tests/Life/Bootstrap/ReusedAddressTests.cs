@@ -12,7 +12,7 @@ namespace Gache.Node.Tests.Life.Bootstrap;
 /// <summary>An address outlives its machine. A new node neither joins the wrong cluster, nor creates a second one (P8).</summary>
 public sealed class ReusedAddressTests
 {
-    private const string TwoClusters = "answers for two clusters";
+    private const string TwoClusters = "has nodes of two clusters";
 
     [Theory]
     [InlineData("a list")]

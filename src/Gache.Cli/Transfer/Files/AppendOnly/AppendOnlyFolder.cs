@@ -16,7 +16,7 @@ internal static partial class AppendOnlyFolder
         string[] found = ManifestsIn(folder, depth: 0) is [_, ..] own ? own
             : ManifestsIn(folder, depth: 1) is [_, ..] below ? below
             : [.. Directory.GetFiles(folder, "*.aof").Where(static path => !IsPart(path) && !IsTemporary(path))];
-        if (found is []) throw new IOException("it is a folder without an append-only file or its manifest: name a file in it");
+        if (found is []) throw new IOException("it is a directory without an append-only file or its manifest: name a file in it");
         if (found is not [var entry]) throw new IOException($"it has several append-only files: name one of {string.Join(", ", found)}");
         if (Path.Combine(folder, "dump.rdb") is var dump && File.Exists(dump))
             report.Warn($"{dump} is not read. If the server ran with appendonly no, import that file instead");
@@ -51,7 +51,7 @@ internal static partial class AppendOnlyFolder
             if (name.Length == 0 || name.Contains('\0', StringComparison.Ordinal) || name != Path.GetFileName(name)
                 || type is not ("b" or "i" or "h"))
             {
-                throw new IOException($"its line {number} does not name a file of the same folder and a type");
+                throw new IOException($"its line {number} does not name a file of the same directory and a type");
             }
 
             // A file of the history waits for its deletion.

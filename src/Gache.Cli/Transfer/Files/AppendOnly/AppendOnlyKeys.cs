@@ -59,13 +59,13 @@ internal sealed class AppendOnlyKeys(List<AppendOnlyFile> files, bool hasManifes
         {
             file.ReadCommands(command => Follow(file, command, store: null));
             if (file.CutAt is not { } offset) continue;
-            string cut = $"{file.Name} ends within the command or transaction at byte {offset}";
+            string cut = $"{file.Name} is truncated within the command or transaction at byte {offset}";
             if (file == files[^1]) report.Warn($"{cut}. That is left out, as Redis does after a crash");
             else report.Doubt($"{cut}, and further files follow");
         }
 
         if (!hasManifest && (AppendOnlyFolder.IsPart(files[0].Name) || files[0] is { IsBase: true, HasCommands: false }))
-            report.Doubt($"{files[0].Name} is only a part of an appendonlydir, and no manifest lies beside it. Name the whole folder");
+            report.Doubt($"{files[0].Name} is only a part of an appendonlydir, and its manifest is missing. Name the whole directory");
     }
 
     /// <summary>Takes the next command. The first reading has no store, and runs nothing.</summary>

@@ -44,7 +44,7 @@ internal sealed class MembersEndpoint(OperatorForwarding forwarding, Router rout
         {
             await (add is not null
                 ? ProblemAnswer.SendAsync(context, ProblemTable.ShardUnknown, "this node belongs to no shard: name the shard that the new node joins, as \"shard\"")
-                : ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, $"this node knows no node {node}. If that node has been gone for long, also name its shard, as \"shard\"")).ConfigureAwait(false);
+                : ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, $"this node knows no node {node}. If that node has been down for a long time, also name its shard, as \"shard\"")).ConfigureAwait(false);
             return;
         }
 

@@ -14,18 +14,18 @@ internal static class OperatorForms
     private const string ExampleShard = QueryParameters.ExampleShard;
     private const string Type = "application/json";
 
-    public static readonly Field To = new("to", "string", "the id of the shard that receives them") { IsRequired = true, Pattern = QueryParameters.IdPattern };
-    public static readonly Field From = new("from", "string", "the id of the shard that gives them away; without it every shard that owns some of them does") { Pattern = QueryParameters.IdPattern };
-    public static readonly Field DropCopiesAt = new("dropCopiesAt", "string", "the id of a shard that keeps copies of slots whose new owner was recovered; deletes these copies and stops no move") { Pattern = QueryParameters.IdPattern };
+    public static readonly Field To = new("to", "string", "the id of the target shard") { IsRequired = true, Pattern = QueryParameters.IdPattern };
+    public static readonly Field From = new("from", "string", "the id of the source shard; by default, every shard that owns some of the slots") { Pattern = QueryParameters.IdPattern };
+    public static readonly Field DropCopiesAt = new("dropCopiesAt", "string", "the id of a shard that kept copies of slots after their new owner was recovered; deletes these copies instead of stopping a move") { Pattern = QueryParameters.IdPattern };
     public static readonly Field Slots = SlotsOf("which slots") with { IsRequired = true };
     public static readonly Field Add = new("add", "string", "the raft address of a node that waits to be added; give this or remove");
     public static readonly Field Remove = new("remove", "string", "the id of a member; give this or add") { Pattern = QueryParameters.IdPattern };
-    public static readonly Field Shard = new("shard", "string", "the id of the shard; without it the shard of the named node, or else of the node that you ask") { Pattern = QueryParameters.IdPattern };
-    public static readonly Field Successor = new("to", "string", "the id of the next leader, a voter; without it the voter with the longest log") { Pattern = QueryParameters.IdPattern };
+    public static readonly Field Shard = new("shard", "string", "the id of the shard; by default, the shard of the named node, or else of the node that you ask") { Pattern = QueryParameters.IdPattern };
+    public static readonly Field Successor = new("to", "string", "the id of the next leader, a voter; by default, the voter with the longest log") { Pattern = QueryParameters.IdPattern };
     public static readonly Field Node = new("node", "string", "the id of the node") { IsRequired = true, Pattern = QueryParameters.IdPattern };
 
     public static readonly Field Lost = new("lost", "string", "the id of the shard that is lost for good; several are separated by commas") { IsRequired = true };
-    public static readonly Field PartKind = new("part", "string", "the part of the request");
+    public static readonly Field PartKind = new("part", "string", "the phase of the adoption");
     public static readonly Field Epoch = new("epoch", "string", "the epoch at which the slots have their new owner");
     public static readonly Field Adopter = To with { Words = "the id of the shard that takes over the slots that no other shard has; they begin empty" };
 
@@ -39,29 +39,29 @@ internal static class OperatorForms
     public static readonly Field LedShard = new("shard", "string", "the id of the shard") { IsRequired = true };
     public static readonly Field Leader = new("leader", "string", "the API address of its leader; empty while there is none") { IsRequired = true };
 
-    public static readonly Field LevelBefore = new("before", "integer", "its feature level before") { IsRequired = true };
-    public static readonly Field LevelAfter = new("after", "integer", "its feature level that is in force; the same if nothing was left to do") { IsRequired = true };
+    public static readonly Field LevelBefore = new("before", "integer", "its feature level before the request") { IsRequired = true };
+    public static readonly Field LevelAfter = new("after", "integer", "its feature level now; unchanged if it was already upgraded") { IsRequired = true };
 
     public static readonly Field For = new("for", "string", "how long, as in 30m, from 1s to 7d; 0 ends it") { IsRequired = true };
-    public static readonly Field HeldSeconds = new("seconds", "integer", "how long it holds its repairs from now on") { IsRequired = true };
+    public static readonly Field HeldSeconds = new("seconds", "integer", "how long its repairs stay paused") { IsRequired = true };
     public static readonly Field Voters = new("voters", "integer", $"the number of voters: {ShardSize.Form}") { IsRequired = true };
     public static readonly Field With =
-        new("with", "string", "with remove: the id of a member that gets the vote at once") { Pattern = QueryParameters.IdPattern };
+        new("with", "string", "with remove: the id of a member that becomes a voter at once") { Pattern = QueryParameters.IdPattern };
 
     public static readonly Field MovedSlot = new("slot", "integer", "the slot") { IsRequired = true };
-    public static readonly Field Source = new("from", "string", "the id of the shard that gives it away") { IsRequired = true };
-    public static readonly Field Target = new("to", "string", "the id of the shard that receives it") { IsRequired = true };
-    public static readonly Field State = new("state", "string", "how far the move is") { IsRequired = true, Choices = [.. Enum.GetValues<MoveState>().Select(MoveText.NameOf)] };
+    public static readonly Field Source = new("from", "string", "the id of the source shard") { IsRequired = true };
+    public static readonly Field Target = new("to", "string", "the id of the target shard") { IsRequired = true };
+    public static readonly Field State = new("state", "string", "the phase of the move") { IsRequired = true, Choices = [.. Enum.GetValues<MoveState>().Select(MoveText.NameOf)] };
 
     public static readonly Field Moves = new("moves", "array", "the moves of single slots") { IsRequired = true, Item = Move };
     public static readonly Field Importing = new("importing", "array", "with shard=: the slots that the shard receives") { Item = Move };
     public static readonly Field Left = new("left", "integer", "the number of moves; at most 1,000 are listed") { IsRequired = true };
     public static readonly Field CommandsAcrossSlots = new(
-        "commandsAcrossSlots", "integer", "with shard=: the commands on several slots that its leader has carried out since it started");
+        "commandsAcrossSlots", "integer", "with shard=: the commands on several slots that its leader has executed since it started");
     public static readonly Field Unreachable = new("unreachable", "array", "the ids of the shards that did not answer") { Item = new Field("", "string", "a shard's id") };
 
     /// <summary><c>POST /cluster/move</c>.</summary>
-    public static readonly Content ToMove = new(Type, "which slots, and where to", Slots, To, From)
+    public static readonly Content ToMove = new(Type, "the slots and their target shard", Slots, To, From)
     {
         Examples = [$$"""{"slots":[[0,99],[200,200]],"to":"{{ExampleShard}}"}""", $$"""{"slots":[[0,99]],"to":"{{ExampleShard}}","from":"{{ExampleNode}}"}"""],
     };
@@ -89,13 +89,13 @@ internal static class OperatorForms
     public static readonly Content ToUpgrade = new(Type, "which shard", Shard) { Examples = ["{}", $$"""{"shard":"{{ExampleShard}}"}"""] };
 
     /// <summary><c>POST /cluster/maintenance</c>.</summary>
-    public static readonly Content ToHoldRepairs = new(Type, "how long, and which shard", For, Shard)
+    public static readonly Content ToHoldRepairs = new(Type, "the duration and the shard", For, Shard)
     {
         Examples = ["""{"for":"30m"}""", $$"""{"for":"0","shard":"{{ExampleShard}}"}"""],
     };
 
     /// <summary><c>POST /cluster/voters</c>.</summary>
-    public static readonly Content ToStateSize = new(Type, "how many voters, and which shard", Voters, Shard)
+    public static readonly Content ToStateSize = new(Type, "the number of voters and the shard", Voters, Shard)
     {
         Examples = ["""{"voters":3}""", $$"""{"voters":5,"shard":"{{ExampleShard}}"}"""],
     };
@@ -104,7 +104,7 @@ internal static class OperatorForms
     public static readonly Content ToForget = new(Type, "the node to forget", Node) { Examples = [$$"""{"node":"{{ExampleNode}}"}"""] };
 
     /// <summary>One shard's part of an adoption. Only nodes send it, to each other.</summary>
-    public static readonly Content ToAdoptPart = new(Type, "the part of one shard", Lost, To, PartKind, Epoch, Slots);
+    public static readonly Content ToAdoptPart = new(Type, "one shard's part of the adoption", Lost, To, PartKind, Epoch, Slots);
 
     /// <summary><c>POST /cluster/adopt</c>.</summary>
     public static readonly Content ToAdopt = new(Type, "the lost shard, and the shard that takes over its slots", Lost, Adopter)
@@ -112,7 +112,7 @@ internal static class OperatorForms
         Examples = [$$"""{"lost":"{{ExampleNode}}","to":"{{ExampleShard}}"}"""],
     };
 
-    private static Field Move => new("", "object", "a slot between two shards")
+    private static Field Move => new("", "object", "a slot that is moving between two shards")
     {
         Fields = [MovedSlot, Source, Target, State],
     };

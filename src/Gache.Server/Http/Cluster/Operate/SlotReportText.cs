@@ -9,7 +9,8 @@ namespace Gache.Server.Http.Cluster.Operate;
 /// <summary>Describes and writes the field <c>report</c> of <c>GET /cluster/moves</c>.</summary>
 internal static class SlotReportText
 {
-    private static readonly Field Level = new("featureLevel", "integer", "below 5 only the leader's own links since its start are known");
+    private static readonly Field Level = new("featureLevel", "integer", "the feature level; below 5, the groups cover only the time "
+        + "since the leader started");
     private static readonly Field StoreBytes = new("storeBytes", "integer", "the memory that the store uses");
     private static readonly Field MaxStoreBytes = new("maxStoreBytes", "integer", "the limit of that memory");
     private static readonly Field Evicts = new("evicts", "boolean", "true if the shard evicts keys when memory is short");
@@ -19,10 +20,11 @@ internal static class SlotReportText
     };
 
     private static readonly Field Slots = OperatorForms.SlotsOf("its slots");
-    private static readonly Field Required = new("required", "boolean", "true: the commands fail across shards; false: they are MSETs");
+    private static readonly Field Required = new("required", "boolean", "true if its commands would fail across shards; false "
+        + "if they are only MSETs");
     private static readonly Field Growing = new("growing", "boolean", "true if new commands keep adding slots");
     private static readonly Field Commands = new("commands", "array", "some of its commands") { Item = new Field("", "string", "a name") };
-    private static readonly Field Prefixes = new("prefixes", "array", "with prefixes=true: how some of its keys begin")
+    private static readonly Field Prefixes = new("prefixes", "array", "with prefixes=true: the prefixes of some of its keys")
     {
         Item = new Field("", "string", "a prefix"),
     };
@@ -33,7 +35,7 @@ internal static class SlotReportText
     };
 
     /// <summary>The field.</summary>
-    public static Field Report { get; } = new("report", "object", "with report=true: the facts for a plan of moves")
+    public static Field Report { get; } = new("report", "object", "with report=true: the data for planning slot moves")
     {
         Fields = [Level, StoreBytes, MaxStoreBytes, Evicts, SlotBytes, Groups],
     };

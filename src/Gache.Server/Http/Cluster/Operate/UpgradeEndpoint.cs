@@ -38,7 +38,7 @@ internal sealed class UpgradeEndpoint(OperatorForwarding forwarding, Router rout
         {
             // A leader of an earlier version does not know this request, so do not send it there.
             await (concerned == status.Shard && status.Members.FirstOrDefault(member => member.Node == status.Leader) is { FeatureLevel: < FeatureLevels.Latest } old
-                ? ProblemAnswer.SendAsync(context, ProblemTable.MemberTooOld, $"node {old.Node} at {old.ApiAddress}, which leads this shard, runs an earlier version. Upgrade it first, then type gache cluster upgrade")
+                ? ProblemAnswer.SendAsync(context, ProblemTable.MemberTooOld, $"node {old.Node} at {old.ApiAddress}, which leads this shard, runs an earlier version. Upgrade it first, then run gache cluster upgrade")
                 : forwarding.PassOnAsync(context, permit, place, concerned, body.Bytes)).ConfigureAwait(false);
             return;
         }
