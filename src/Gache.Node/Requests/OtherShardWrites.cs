@@ -59,7 +59,8 @@ internal sealed class OtherShardWrites
             return ([ShardResult.Refused(new(RefusalCode.NotLeader, why))], new Receipt(ReceiptKind.NotExecuted));
         }
 
-        var id = new ReceiptId(router.Cluster!.Identity.ProcessNonce, Interlocked.Increment(ref lastNumber));
+        ulong number = Interlocked.Increment(ref lastNumber) | (time.Wait > TimeSpan.Zero ? ForeignRequest.WaitsFlag : 0);
+        var id = new ReceiptId(router.Cluster!.Identity.ProcessNonce, number);
         ShardResult[] ends = await send(new TermTicket(id, term), gone).ConfigureAwait(false);
         if (Array.Exists(ends, static end => end.IsUnknown || end.Answer.Refusal?.Code == RefusalCode.Superseded)) Forget(peer, asking);
         if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);

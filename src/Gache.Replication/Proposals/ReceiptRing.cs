@@ -12,6 +12,9 @@ public readonly record struct ForeignRequest(ReceiptId Id, ulong Term, ulong Aft
 {
     /// <summary>Marks the number of a receipt that all members keep, because its sender has no log of this shard.</summary>
     public const ulong KeptFlag = 1UL << 63;
+
+    /// <summary>Also marks the number of a write that waits for its condition. It may be minutes older than all other requests.</summary>
+    public const ulong WaitsFlag = 1UL << 62;
 }
 
 /// <summary>The latest receipts for nodes of other shards, and the knowledge of which ones are missing. Not thread-safe.</summary>

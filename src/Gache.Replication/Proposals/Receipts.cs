@@ -14,13 +14,16 @@ namespace Gache.Replication.Proposals;
 /// </remarks>
 /// <param name="process">Differs between all processes, and between the members that one process is in turn.</param>
 /// <param name="applied">The index that is applied when the replica starts.</param>
-/// <param name="maxKeptBytes">The most bytes of the receipts that are kept for other nodes.</param>
+/// <param name="maxKeptBytes">The most bytes of the receipts that are kept for other nodes. Writes that wait get a quarter more.</param>
 /// <param name="afterStep">Runs an action after the step.</param>
 internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, Action<Action> afterStep)
 {
     private readonly Lock gate = new();
     private readonly SortedDictionary<ulong, ReceiptWait> waits = []; // one for each call under way, so the bound on calls limits them
     private readonly ReceiptRing kept = new(maxKeptBytes, applied);
+
+    // A ring cannot tell about a request once it has dropped a later one of its sender. So writes that wait have a ring of their own.
+    private readonly ReceiptRing keptOfWaits = new(maxKeptBytes / 4, applied);
     private TaskCompletionSource? nextTerm; // only while somebody waits
     private ulong lastNumber;
     private ulong lastIndex = applied;
@@ -49,9 +52,10 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
         later = null;
         lock (gate)
         {
-            ReceiptParts found = kept.Find(request);
+            ReceiptRing ring = RingOf(request.Id);
+            ReceiptParts found = ring.Find(request);
             if (found.IsWhole) return found.Final;
-            if (!kept.Covers(request) || lastTerm == ulong.MaxValue) return default;
+            if (!ring.Covers(request) || lastTerm == ulong.MaxValue) return default;
             if (lastTerm > request.Term) return found.Final;
             later = (nextTerm ??= new TaskCompletionSource()).Task;
             return default;
@@ -65,7 +69,9 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
         lastIndex = entry.Index;
         if (hasGap)
         {
-            lock (gate) kept.NoteGap(before);
+            using Lock.Scope locked = gate.EnterScope();
+            kept.NoteGap(before);
+            keptOfWaits.NoteGap(before);
         }
 
         if (hasGap || entry.Term != lastTerm) EndWaits(entry.Term, hasGap);
@@ -87,13 +93,15 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
 
     private static bool IsKept(ReceiptId id) => (id.Number & ForeignRequest.KeptFlag) != 0;
 
+    private ReceiptRing RingOf(ReceiptId id) => (id.Number & ForeignRequest.WaitsFlag) == 0 ? kept : keptOfWaits;
+
     private bool IsWanted(ReceiptId id) => IsKept(id) || id.Process == process;
 
     private void AddPart(in Entry entry, ReceiptId id, int position, ReadOnlySpan<byte> part)
     {
         if (IsKept(id))
         {
-            lock (gate) kept.Add(id, position, entry.Index, part);
+            lock (gate) RingOf(id).Add(id, position, entry.Index, part);
             return;
         }
 

@@ -53,6 +53,15 @@ public sealed class KeptReceiptsTests
     }
 
     [Fact]
+    public void Later_requests_do_not_hide_a_write_that_waits()
+    {
+        ForeignRequest waiting = Request(1) with { Id = new ReceiptId(Sender, Request(1).Id.Number | ForeignRequest.WaitsFlag) };
+        for (byte number = 2; number <= 50; number++) Apply(term: 2, Request(number));
+        Apply(term: 3);
+        Assert.Equal([ReceiptKind.NotExecuted, ReceiptKind.Unknown], [KindOf(waiting), KindOf(Request(2))]);
+    }
+
+    [Fact]
     public void A_dropped_receipt_stays_unknown_after_more_senders_than_are_remembered()
     {
         for (ulong process = Sender; process < 3_000; process++) Apply(term: 2, Request(1, process));

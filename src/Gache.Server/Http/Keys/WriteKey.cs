@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.Globalization;
 using System.Text;
+using Gache.Cluster.Routing;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
@@ -22,6 +23,8 @@ namespace Gache.Server.Http.Keys;
 /// <summary>Answers POST, PUT and DELETE on a key.</summary>
 internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestRouter router, PackedAnswer packed)
 {
+    private const string ValueLost = "the TTL was set, but the leader failed before it sent the value: read the key";
+
     /// <summary>Reads the body, proposes the command and answers. It does not await if body and answer are there at once.</summary>
     public Task AnswerAsync(HttpContext context, IShard shard, KeyWrite write, KeyPath key)
     {
@@ -56,7 +59,7 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
     public Repeatable RepeatOf(HttpContext context, IShard shard, KeyWrite write, byte[] key) =>
         new(write.Slot, body => Propose(context, shard, write, key, body.Span))
         {
-            Write = new LoggedWrite(shard, answer => SendResult(context, shard, write, answer, key)),
+            Write = new LoggedWrite(shard, answer => SendLogged(context, shard, write, answer, key)),
         };
 
     private static CommandDraft Begin(KeyWrite write, KeyPath key, int valueLength)
@@ -183,6 +186,12 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         Repeatable repeat = RepeatOf(context, shard, write, key.ToArray());
         return router.FollowAsync(context, write.Permit, refusal, write.Slot, command.Value, repeat: repeat);
     }
+
+    /// <summary>Answers with a result from a log. This node lacks the value of a touched key if that was another shard's log.</summary>
+    private Task SendLogged(HttpContext context, IShard shard, KeyWrite write, WriteAnswer answer, byte[] key) =>
+        write.ReadsValue && answer.Status == ApplyStatus.Done && router.Leaders.RouteOf(write.Slot).Kind != RouteKind.Here
+            ? ProblemAnswer.SendUnknownAsync(context, ProblemTable.Timeout, ValueLost)
+            : SendResult(context, shard, write, answer, key);
 
     private Task SendResult(HttpContext context, IShard shard, KeyWrite write, WriteAnswer answer, ReadOnlyMemory<byte> key)
     {
