@@ -67,6 +67,10 @@ archive:
   # s3://BUCKET/PATH; empty for no archive.
   address: ""
   keep: 7d
+  # Confirms a shorter keep than the archive has. The older history is then deleted.
+  shorten: false
+  # The time between two uploads; 2s if it is empty.
+  interval: ""
   # A Secret with the AWS_ variables, or a ServiceAccount with a role.
   secret: ""
   serviceAccount: ""

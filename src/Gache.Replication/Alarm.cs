@@ -159,7 +159,7 @@ public enum AlarmCode
     /// <summary>All members of the shard are new, so its past is shorter than it should be.</summary>
     PastShort,
 
-    /// <summary>The cluster has an archive, which lacks the writes of the last minutes.</summary>
+    /// <summary>The cluster has an archive, which lacks the writes of the last minutes, or gets no snapshot.</summary>
     ArchiveOld,
 
     /// <summary>Some nodes of the cluster demand a password, and others serve all keys without one.</summary>

@@ -42,8 +42,8 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     /// <summary>All that this node knows. As a leader it brings that into its shard's log.</summary>
     public ShardSettings Known => known;
 
-    /// <summary>How far the archive of the cluster reaches.</summary>
-    public ArchiveReport Archive => ArchiveReport.In(known.Cluster);
+    /// <summary>How far each archive of the cluster reaches, the oldest first.</summary>
+    public IReadOnlyList<ArchiveReport> Archives => ArchiveReport.In(known.Cluster);
 
     /// <summary>The part of <see cref="Known"/> that this node's replica has applied.</summary>
     public ClusterSettings Stored => stored;
@@ -98,9 +98,16 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     public void NoteBackup(DateTimeOffset now) =>
         Merge(known.Cluster.With(SettingId.LastBackup, now.ToUnixTimeSeconds(), (ulong)Math.Max(0, now.ToUnixTimeMilliseconds())));
 
-    /// <summary>Records how far the archive reaches, in the same way.</summary>
-    public void NoteArchive(ArchiveReport report, DateTimeOffset now) =>
-        Merge(known.Cluster.WithText(SettingId.Archive, report.Encode(), (ulong)Math.Max(0, now.ToUnixTimeMilliseconds())));
+    /// <summary>Records how far an archive reaches, in the same way. A repeated report changes nothing.</summary>
+    public void NoteArchive(ArchiveReport report, DateTimeOffset now)
+    {
+        lock (gate)
+        {
+            if (Archives.Contains(report)) return;
+            ulong date = (ulong)Math.Max(0, now.ToUnixTimeMilliseconds());
+            Merge(known.Cluster.WithText(SettingId.Archive, report.EncodeAmong(Archives), date));
+        }
+    }
 
     /// <summary>Takes the settings of the replica's store. It is cheap while they stay the same.</summary>
     internal void NoteStored(ClusterSettings applied)

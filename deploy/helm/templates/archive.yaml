@@ -30,7 +30,7 @@ spec:
             - |
               {{- include "gache.backupLogin" . | nindent 14 }}
               trap 'trap "" TERM; kill 0; sleep 5; exit' TERM
-              with_login gache backup --follow "$ARCHIVE" --keep "$KEEP" &
+              with_login gache backup --follow "$ARCHIVE" --keep "$KEEP"{{ if .Values.archive.shorten }} --shorten{{ end }}{{ with .Values.archive.interval }} --interval {{ quote . }}{{ end }} &
               wait $!
           env:
             - {name: GACHE_AT, value: {{ include "gache.addresses" (list . 1 8000) | quote }}}

@@ -13,6 +13,9 @@ internal sealed class ArchivePast(Archive archive, ClusterId cluster, ArchivedSh
 {
     private Exception? firstFailure; // of the best snapshot, which tells the most
 
+    /// <summary>The objects that a replay has found missing or damaged.</summary>
+    public HashSet<ObjectName> Lost { get; } = [];
+
     /// <inheritdoc/>
     public ShardId Id => shard.Id;
 
@@ -44,6 +47,7 @@ internal sealed class ArchivePast(Archive archive, ClusterId cluster, ArchivedSh
         catch (Exception failure) when (failure is PastRefusedException or ArchiveException { IsLoss: true })
         {
             firstFailure ??= failure;
+            if (failure is ArchiveException { Lost: { } lost }) Lost.Add(lost);
             if (firstFailure is PastRefusedException) throw firstFailure;
             throw member == all[^1] && HasSlots
                 ? new ArchiveException(

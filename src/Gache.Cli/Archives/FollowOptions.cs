@@ -1,6 +1,8 @@
 using System.CommandLine;
 using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
+using Gache.Primitives;
+using Gache.Replication.Archives.Following;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.Archives;
@@ -8,7 +10,8 @@ namespace Gache.Cli.Archives;
 /// <summary>The options by which <c>backup</c> keeps an archive.</summary>
 internal sealed class FollowOptions
 {
-    private static readonly TimeSpan DefaultKeep = TimeSpan.FromDays(7);
+    /// <summary>A write waits at most this long for its upload. A shorter time would cost more requests.</summary>
+    private static readonly TimeSpan DefaultInterval = TimeSpan.FromSeconds(2);
 
     private readonly Option<bool> follow = new("--follow")
     {
@@ -16,39 +19,57 @@ internal sealed class FollowOptions
     };
 
     private readonly Option<TimeSpan?> keep = TimeOption.Create(
-        "--keep", "with --follow: how far back the archive reaches [7d]", TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
+        "--keep", "with --follow: how far back the archive reaches, as in 30d [the archive's last value, or 7d]",
+        TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
 
-    private readonly Option<bool> unfollow = new("--unfollow") { Description = "Tells the cluster to expect no archive any more" };
+    private readonly Option<bool> shorten = new("--shorten")
+    {
+        Description = "with --keep: confirms a shorter time than the archive has, and deletes the older history",
+    };
+
+    private readonly Option<TimeSpan?> interval = TimeOption.Create(
+        "--interval", "with --follow: the time between two uploads [2s]", TimeSpan.FromMilliseconds(500), TimeSpan.FromMinutes(1));
+
+    private readonly Option<bool> unfollow = new("--unfollow")
+    {
+        Description = "Tells the cluster to stop expecting the archive in FILE, or without FILE any archive",
+    };
 
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)
     {
-        command.Options.Add(follow);
-        command.Options.Add(keep);
-        command.Options.Add(unfollow);
+        foreach (Option option in (Option[])[follow, keep, shorten, interval, unfollow]) command.Options.Add(option);
     }
 
     /// <summary>Returns true if the command is about an archive.</summary>
     /// <param name="parse">The command line.</param>
     /// <param name="file">Its argument.</param>
-    /// <param name="hasOtherMode">True if it has <c>--verify</c> or <c>--as-of</c>.</param>
+    /// <param name="hasOtherMode">True if it has <c>--verify</c>, <c>--list</c> or <c>--as-of</c>.</param>
     /// <exception cref="BackupFailedException">The options do not go together.</exception>
     public bool AreGiven(ParseResult parse, string? file, bool hasOtherMode)
     {
         (bool follows, bool ends) = (parse.GetValue(follow), parse.GetValue(unfollow));
         string? fault = !follows && parse.GetValue(keep) is not null ? "--keep needs --follow"
-            : ends && (follows || hasOtherMode || file is not null) ? "--unfollow takes no FILE, and only the options that find the cluster"
-            : follows && hasOtherMode ? "--follow runs by itself, without --verify or --as-of"
+            : !follows && parse.GetValue(interval) is not null ? "--interval needs --follow"
+            : parse.GetValue(shorten) && parse.GetValue(keep) is null ? "--shorten needs --keep"
+            : ends && (follows || hasOtherMode) ? "--unfollow takes only an archive, and the options that find the cluster"
+            : follows && hasOtherMode ? "--follow runs by itself, without --verify, --list or --as-of"
             : !ends && file is null ? "FILE is missing, as in gache backup nightly.gache, or gache backup --follow s3://BUCKET/PATH"
             : null;
         return fault is null ? follows || ends : throw new BackupFailedException(ServerExitCode.Usage, fault);
     }
 
-    /// <summary>Follows the cluster into the archive at an address. Without one it ends the cluster's wait for an archive.</summary>
+    /// <summary>Returns the retention that the command line asks for.</summary>
+    public KeepOption ReadKeep(ParseResult parse) => new(
+        parse.GetValue(keep),
+        LacksUnit: parse.GetResult(keep)?.Tokens is [var typed, ..] && !TypedText.Clean(typed.Value).Any(char.IsLetter),
+        MayShorten: parse.GetValue(shorten));
+
+    /// <summary>Follows the cluster into the archive at an address, or ends the cluster's wait for an archive.</summary>
     public Task<int> RunAsync(ParseResult parse, string? address, ClusterTarget cluster, TextWriter errors, CancellationToken stop)
     {
-        if (address is null) return FollowRun.UnfollowAsync(cluster, errors, stop);
-        var run = new FollowRun(NamedArchive.StoreAt(address), cluster, parse.GetValue(keep) ?? DefaultKeep, TimeProvider.System, errors);
-        return run.RunAsync(stop);
+        if (parse.GetValue(unfollow)) return FollowRun.UnfollowAsync(address, cluster, errors, stop);
+        var run = new FollowRun(cluster, ReadKeep(parse), parse.GetValue(interval) ?? DefaultInterval, TimeProvider.System, errors);
+        return run.RunAsync(address!, stop);
     }
 }

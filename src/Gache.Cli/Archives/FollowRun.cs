@@ -1,5 +1,8 @@
+using Gache.Cli.Archives.Stores;
 using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
+using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.View;
 using Gache.Cli.Terminals;
 using Gache.Replication.Archives;
 using Gache.Replication.Archives.Following;
@@ -15,14 +18,12 @@ namespace Gache.Cli.Archives;
 /// <remarks>
 /// A refusal ends it only at its start, where an operator looks. Later it waits out every fault, and the alarm calls for help.
 /// </remarks>
-internal sealed class FollowRun(IObjectStore store, ClusterTarget target, TimeSpan keep, TimeProvider time, TextWriter errors)
+internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan interval, TimeProvider time, TextWriter errors)
 {
-    /// <summary>A write waits at most this long for its upload. A shorter time would cost more requests.</summary>
-    private static readonly TimeSpan RoundEvery = TimeSpan.FromSeconds(2);
-
     private static readonly TimeSpan AfterFailure = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan LastRoundTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RepeatTroubleEvery = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan RepeatWarningEvery = TimeSpan.FromHours(1);
 
     private readonly Lock gate = new();
     private bool hasWorked;
@@ -31,8 +32,9 @@ internal sealed class FollowRun(IObjectStore store, ClusterTarget target, TimeSp
     /// <summary>Follows the cluster at the target's addresses, and any other cluster that takes its place there.</summary>
     /// <exception cref="PastRefusedException">No node answers at the start.</exception>
     /// <exception cref="ArchiveException">The store or the cluster refuses at the start.</exception>
-    public async Task<int> RunAsync(CancellationToken signal)
+    public async Task<int> RunAsync(string address, CancellationToken signal)
     {
+        IObjectStore store = NamedArchive.StoreAt(address, Tell, failsQuickly: true);
         using var stop = new CancellationTokenSource();
         using CancellationTokenRegistration ending = signal.Register(() => stop.CancelAfter(LastRoundTimeout));
         try
@@ -41,7 +43,7 @@ internal sealed class FollowRun(IObjectStore store, ClusterTarget target, TimeSp
             {
                 using FollowedCluster cluster = next;
                 if (!hasWorked) await cluster.CheckMembersAsync(signal).ConfigureAwait(false);
-                next = await FollowAsync(cluster, signal, stop.Token).ConfigureAwait(false);
+                next = await FollowAsync(store, cluster, signal, stop.Token).ConfigureAwait(false);
             }
         }
         catch (OperationCanceledException) when (signal.IsCancellationRequested)
@@ -52,14 +54,37 @@ internal sealed class FollowRun(IObjectStore store, ClusterTarget target, TimeSp
         return ServerExitCode.Stopped;
     }
 
-    /// <summary>Tells a cluster that it has no archive any more.</summary>
+    /// <summary>Tells a cluster to stop expecting the archive at an address, or without one any archive.</summary>
     /// <exception cref="PastRefusedException">No node answers.</exception>
-    public static async Task<int> UnfollowAsync(ClusterTarget target, TextWriter errors, CancellationToken stop)
+    /// <exception cref="BackupFailedException">The cluster expects no archive at that address.</exception>
+    public static async Task<int> UnfollowAsync(string? address, ClusterTarget target, TextWriter errors, CancellationToken stop)
     {
         using FollowedCluster cluster = await FollowedCluster.OpenAsync(target, stop).ConfigureAwait(false);
-        await cluster.ReportAsync(new ArchiveReport(0, ""), stop).ConfigureAwait(false);
-        errors.WriteLine("the cluster expects no archive any more, until gache backup --follow runs again. No object was deleted");
+        string tracked = address is null ? "" : TrackedAddressOf(NamedArchive.StoreAt(address, errors.WriteLine));
+        if (address is not null) await RequireExpectedAsync(tracked, target, stop).ConfigureAwait(false);
+        await cluster.ReportAsync(new ArchiveReport(0, "") { Address = tracked }, stop).ConfigureAwait(false);
+        string place = address is null ? "" : $" at {Printable.Line(tracked)}";
+        errors.WriteLine($"the cluster expects no archive{place} any more, until gache backup --follow runs again. No object was deleted");
         return ServerExitCode.Stopped;
+    }
+
+    private static async Task RequireExpectedAsync(string address, ClusterTarget target, CancellationToken stop)
+    {
+        using ClusterClient node = await ClusterClient.OpenAsync(target).WaitAsync(stop).ConfigureAwait(false);
+        ClusterView? view = await node.ViewAtAsync(node.At, stop).ConfigureAwait(false);
+        string[] known = [.. (view?.Archives ?? []).Select(static archive => archive.Address).Where(static one => one.Length > 0)];
+        if (known.Contains(address)) return;
+        throw new BackupFailedException(
+            ServerExitCode.Usage,
+            $"the cluster expects no archive at {address}{(known is [] ? "" : $", only at {string.Join(" and ", known)}")}. "
+            + "Without an address, --unfollow gives up all archives");
+    }
+
+    /// <summary>Returns the same text for each way to type an address.</summary>
+    private static string TrackedAddressOf(IObjectStore store)
+    {
+        string full = store is FolderStore ? Path.GetFullPath(store.AddressOf("")) : store.AddressOf("");
+        return Printable.Line(full.Length > 1 ? full.TrimEnd('/') : full);
     }
 
     private static string ReachOf(Archiver archiver) => archiver.Whole is { } whole
@@ -67,22 +92,30 @@ internal sealed class FollowRun(IObjectStore store, ClusterTarget target, TimeSp
         : "the archive has no whole moment yet";
 
     /// <summary>Returns the cluster to go on with; null after a signal.</summary>
-    private async Task<FollowedCluster?> FollowAsync(FollowedCluster cluster, CancellationToken signal, CancellationToken stop)
+    private async Task<FollowedCluster?> FollowAsync(
+        IObjectStore store, FollowedCluster cluster, CancellationToken signal, CancellationToken stop)
     {
-        Archiver archiver = await OpenArchiveAsync(cluster, signal).ConfigureAwait(false);
+        Archiver archiver = await OpenArchiveAsync(store, cluster, signal).ConfigureAwait(false);
+        long? warnedAt = null;
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
         try
         {
             for (bool isLast = false, isAnnounced = false; !isLast;)
             {
                 (long began, isLast) = (time.GetTimestamp(), signal.IsCancellationRequested);
+                if (archiver.Retention.Warning is { } warning && (warnedAt is not { } at || time.GetElapsedTime(at) >= RepeatWarningEvery))
+                {
+                    Tell($"warning: {warning}");
+                    warnedAt = began;
+                }
+
                 IReadOnlyList<ArchiveException> troubles = await archiver.RunRoundAsync(end.Token).ConfigureAwait(false);
                 hasWorked |= archiver.IsUpToDate;
                 if (troubles is not []) Complain(troubles, $"; {ReachOf(archiver)}");
                 else if (archiver.IsUpToDate && (!isAnnounced || troubleToldAt is not null)) Tell($"following: {ReachOf(archiver)}");
                 if (troubles is [] && archiver.IsUpToDate) (isAnnounced, troubleToldAt) = (true, null);
                 if (cluster.IsSilent && await cluster.FindSuccessorAsync(target, end.Token).ConfigureAwait(false) is { } next) return next;
-                TimeSpan pause = (archiver.IsUpToDate ? RoundEvery : AfterFailure) - time.GetElapsedTime(began);
+                TimeSpan pause = (archiver.IsUpToDate ? interval : AfterFailure) - time.GetElapsedTime(began);
                 if (pause > TimeSpan.Zero) await Task.Delay(pause, time, signal).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
 
@@ -96,20 +129,20 @@ internal sealed class FollowRun(IObjectStore store, ClusterTarget target, TimeSp
         }
     }
 
-    private async Task<Archiver> OpenArchiveAsync(FollowedCluster cluster, CancellationToken stop)
+    private async Task<Archiver> OpenArchiveAsync(IObjectStore store, FollowedCluster cluster, CancellationToken stop)
     {
-        var own = Archive.Of(store, cluster.Id);
+        var own = Archive.Of(store, cluster.Id, time);
+        var parts = new ArchiverParts(cluster, own, keep, time, Random.Shared, Tell) { Address = TrackedAddressOf(store) };
         while (true)
         {
             try
             {
-                IReadOnlyList<Archive> all = await Archive.FindAllAsync(store, stop).ConfigureAwait(false);
+                IReadOnlyList<Archive> all = await Archive.FindAllAsync(store, time, stop).ConfigureAwait(false);
                 if (all is [{ IsRoot: true } one])
                     throw new BackupFailedException(
                         ServerExitCode.Usage, $"{one.Address} is the part of one cluster: name the folder above");
-                Archiver archiver = await Archiver.OpenAsync(new(cluster, own, keep, time, Random.Shared, Tell), stop)
-                    .ConfigureAwait(false);
-                Tell($"copying the cluster to {own.Address}");
+                Archiver archiver = await Archiver.OpenAsync(parts, stop).ConfigureAwait(false);
+                Tell($"copying the cluster to {own.Address}, with a retention of {Retention.Name(archiver.Retention.Time)}");
                 foreach (Archive other in all.Where(other => other.Address != own.Address && archiver.Whole is null))
                 {
                     Tell($"warning: {other.Address} is of another cluster, and stays as it is until you delete it. "

@@ -105,11 +105,22 @@ internal sealed class FollowedCluster(BackupSources sources) : IArchivedCluster,
     }
 
     /// <inheritdoc/>
-    public Task ReportAsync(ArchiveReport report, CancellationToken cancel)
+    public async Task ReportAsync(ArchiveReport report, CancellationToken cancel)
     {
         string node = Node, shards = report.Shards.Length > 0 ? $"&shards={report.Shards}" : "";
-        var address = new Uri(FormattableString.Invariant($"http://{node}/backup/archive?until={report.Date}{shards}"));
-        return AskAsync(node, limit => sources.SendOnceAsync(HttpMethod.Post, address, limit), cancel);
+        string plain = FormattableString.Invariant($"http://{node}/backup/archive?until={report.Date}{shards}");
+        string named = FormattableString.Invariant($"{plain}&address={Uri.EscapeDataString(report.Address)}&snapshot={report.SnapshotDate}")
+            + (report.SnapshotsFail ? "&snapshots-fail=true" : "");
+        await AskAsync(node, SendAsync, cancel).ConfigureAwait(false);
+
+        // A node of version 0.4.0 knows only the plain report. That must not give up all archives in place of one.
+        async Task<HttpResponseMessage> SendAsync(CancellationToken limit)
+        {
+            HttpResponseMessage answer = await sources.SendOnceAsync(HttpMethod.Post, new Uri(named), limit).ConfigureAwait(false);
+            if (answer.StatusCode != HttpStatusCode.BadRequest || report is { Date: 0, Address.Length: > 0 }) return answer;
+            answer.Dispose();
+            return await sources.SendOnceAsync(HttpMethod.Post, new Uri(plain), limit).ConfigureAwait(false);
+        }
     }
 
     /// <inheritdoc/>

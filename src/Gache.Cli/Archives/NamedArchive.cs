@@ -1,7 +1,6 @@
 using Gache.Cli.Archives.Stores;
 using Gache.Cli.Backups;
 using Gache.Cli.Past;
-using Gache.Cli.Transfer.Files;
 using Gache.Replication.Archives;
 using Gache.Replication.Archives.Objects;
 using Gache.Replication.Past;
@@ -16,7 +15,8 @@ internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
 {
     /// <summary>Returns the bucket or the folder of an address.</summary>
     /// <exception cref="BackupFailedException">It is neither.</exception>
-    public static IObjectStore StoreAt(string address) => (IObjectStore?)S3Store.Parse(address)
+    public static IObjectStore StoreAt(string address, Action<string> tell, bool failsQuickly = false) =>
+        (IObjectStore?)S3Store.Parse(address, tell, failsQuickly)
         ?? (address is not ("" or ['-', ..]) && !File.Exists(address) ? new FolderStore(address)
             : throw new BackupFailedException(ServerExitCode.Usage, $"'{address}' is neither a folder nor s3://BUCKET/PATH"));
 
@@ -25,7 +25,8 @@ internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
     {
         try
         {
-            return S3Store.IsAddress(address) || (Directory.Exists(address) && FindAsync(address, default).GetAwaiter().GetResult() is { });
+            return S3Store.IsAddress(address)
+                || (Directory.Exists(address) && FindAsync(address, static _ => { }, default).GetAwaiter().GetResult() is { });
         }
         catch (ArchiveException)
         {
@@ -35,13 +36,14 @@ internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
 
     /// <summary>Returns the archive at an address; null if there is none. The address may then be that of a plain backup.</summary>
     /// <exception cref="ArchiveException">The store does not say what it has.</exception>
-    public static async Task<NamedArchive?> FindAsync(string address, CancellationToken stop)
+    public static async Task<NamedArchive?> FindAsync(string address, Action<string> tell, CancellationToken stop)
     {
-        if (S3Store.Parse(address) is null && !Directory.Exists(address)) return null;
-        IObjectStore store = StoreAt(address);
+        if (S3Store.Parse(address, tell) is null && !Directory.Exists(address)) return null;
+        IObjectStore store = StoreAt(address, tell);
         try
         {
-            return await Archive.FindAllAsync(store, stop).ConfigureAwait(false) is [_, ..] found ? new NamedArchive(found) : null;
+            IReadOnlyList<Archive> found = await Archive.FindAllAsync(store, TimeProvider.System, stop).ConfigureAwait(false);
+            return found is [] ? null : new NamedArchive(found);
         }
         catch (ArchiveException denial) when (denial.Fault == ArchiveFault.Refused && store is S3Store)
         {
@@ -55,7 +57,7 @@ internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
     }
 
     /// <summary>Replays a moment into a backup in a temporary file. Returns that, and all settings of the moment.</summary>
-    /// <param name="moment">The moment; null for the newest one that has all slots.</param>
+    /// <param name="moment">The moment; null for the newest one that the objects prove.</param>
     /// <param name="clock">The clock and the zone of the user.</param>
     /// <param name="tell">Shows a line.</param>
     /// <param name="showProgress">Gets the progress, very often.</param>
@@ -65,64 +67,25 @@ internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
     public async Task<(Stream Backup, ClusterSettings Settings)> ReplayAsync(
         TypedMoment? moment, TimeProvider clock, Action<string> tell, Action<string> showProgress, CancellationToken stop)
     {
-        (Archive archive, Mark newest, Mark whole) = await ChooseAsync(tell, stop).ConfigureAwait(false);
-        if (moment is null) DescribeLatest(newest, whole, clock, tell);
-        IReadOnlyList<Mark> then = moment?.Time is { } time
-            ? await archive.ReadMarksAfterAsync((ulong)Math.Max(0, time.ToUnixTimeMilliseconds()), stop).ConfigureAwait(false)
-            : [];
-        List<IPastShard> shards = [];
-        foreach (ArchivedShard shard in moment is null ? whole.Current : Mark.Merge([newest, whole, .. then]))
-        {
-            List<ObjectName> snapshots = await archive.ListSnapshotsAsync(shard.Id, stop).ConfigureAwait(false);
-            shards.Add(new ArchivePast(archive, whole.Cluster, shard, snapshots, tell));
-        }
-
-        moment ??= new TypedMoment(null, whole.Current.ToDictionary(static one => one.Id.ToString(), static one => one.Point.Index));
-        var run = new PastRun(moment, clock, tell, showProgress);
-        FileStream? backup = null;
-        try
-        {
-            backup = NamelessFile.CreateStream();
-            await run.WriteAsync(shards, bytes => backup.WriteAsync(bytes, stop), stop).ConfigureAwait(false);
-            backup.Position = 0;
-            return (backup, run.Settings);
-        }
-        catch (Exception failure)
-        {
-            if (backup is not null) await backup.DisposeAsync().ConfigureAwait(false);
-            if (failure is not (IOException or UnauthorizedAccessException)) throw;
-            throw new BackupFailedException(
-                ServerExitCode.DiskFailed, $"{failure.Message}. TMPDIR must name a folder with space for a backup");
-        }
-    }
-
-    private static void DescribeLatest(Mark newest, Mark whole, TimeProvider clock, Action<string> tell)
-    {
-        var date = DateTimeOffset.FromUnixTimeMilliseconds((long)whole.Date);
-        tell($"the latest moment of the archive is {TypedMoment.Describe(date, clock)}");
-        ArchivedShard[] needed =
-            [.. Mark.Merge(newest, whole).Where(shard => shard.IsCurrent || whole.Find(shard.Id) is { IsCurrent: true })];
-        if (Array.TrueForAll(needed, shard => shard.Point.Index == whole.Find(shard.Id)?.Point.Index)) return;
-        string[] away = [.. needed.Where(static shard => !shard.IsCurrent).Select(static shard => PastMoment.NameShard(shard.Id))];
-        tell($"warning: after that, {(away is [] ? "some slots" : $"shard {string.Join(" and ", away)}")} could not be copied. "
-            + $"The others have writes up to {PastMoment.NameDate(newest.Date)}. To take the last of each shard, add --as-of "
-            + string.Join(',', needed.Select(static shard => PastMoment.NamePlace(shard.Id, shard.Point.Index))));
+        (Archive archive, Mark? newest, Mark? whole) = await ChooseAsync(tell, stop).ConfigureAwait(false);
+        var replay = new ArchiveReplay(archive, clock, tell, showProgress);
+        return await (moment is null ? replay.OfLatestAsync(newest, whole, stop) : replay.OfMomentAsync(moment, newest, whole, stop))
+            .ConfigureAwait(false);
     }
 
     /// <summary>Returns the only cluster. The newest of several may well be the empty one that has replaced the lost one.</summary>
-    private async Task<(Archive Archive, Mark Newest, Mark Whole)> ChooseAsync(Action<string> tell, CancellationToken stop)
+    private async Task<(Archive Archive, Mark? Newest, Mark? Whole)> ChooseAsync(Action<string> tell, CancellationToken stop)
     {
         List<string> choices = [];
         foreach (Archive archive in Clusters)
         {
             (Mark? newest, Mark? whole) = await archive.FindNewestAsync(tell, stop).ConfigureAwait(false);
-            if (Clusters.Count == 1 && whole is not null) return (archive, newest!, whole);
+            if (Clusters.Count == 1) return (archive, newest, whole);
             choices.Add(whole is null
                 ? $"{archive.Address} has no moment with all slots"
                 : $"{archive.Address} has {BackupProgress.Number(whole.Keys)} keys at {PastMoment.NameDate(whole.Date)}");
         }
 
-        if (choices is [var only]) throw new BackupFailedException(BackupCommand.NotDone, only);
         choices.ForEach(tell);
         throw new BackupFailedException(ServerExitCode.Usage, $"the archive has {choices.Count} clusters: give one of the addresses above");
     }

@@ -1,13 +1,14 @@
 using Gache.Cli.Backups;
 using Gache.Cli.Terminals;
 using Gache.Replication.Archives;
+using Gache.Replication.Archives.Following;
 using Gache.Replication.Archives.Reading;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.Archives;
 
-/// <summary><c>gache backup --verify ARCHIVE</c>: prints the moments that can be had, the holes, and the lost objects.</summary>
+/// <summary><c>gache backup --verify</c> and <c>--list</c>: print the times that an archive can restore, and its holes.</summary>
 internal static class VerifyRun
 {
     private const int MaxFaultLines = 50;
@@ -27,6 +28,31 @@ internal static class VerifyRun
         return isWhole ? ServerExitCode.Stopped : ServerExitCode.DamagedData;
     }
 
+    /// <summary>Prints the times from a few marks of each cluster, and returns the exit code.</summary>
+    /// <exception cref="BackupFailedException">The address has no archive.</exception>
+    public static async Task<int> ListAsync(string address, Terminal terminal, CancellationToken stop)
+    {
+        Action<string> tell = BackupProgress.Of(terminal.Errors).Say;
+        NamedArchive named = await NamedArchive.FindAsync(address, tell, stop).ConfigureAwait(false)
+            ?? throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"--list needs an archive, and {address} has none");
+        bool hasAny = false;
+        foreach (Archive archive in named.Clusters)
+        {
+            (Mark? newest, Mark? whole) = await archive.FindNewestAsync(tell, stop).ConfigureAwait(false);
+            IReadOnlyList<(Mark First, Mark Last)> spans =
+                whole is null ? [] : await new MarkSearch(archive, whole).FindSpansAsync(stop).ConfigureAwait(false);
+            string retention = newest?.Keep is { } keep ? $", and a retention of {Retention.Name(keep)}" : "";
+            terminal.Output.WriteLine(Printable.Line($"{archive.Address} has {(spans is [] ? "no " : "")}restore points{retention}"));
+            foreach (string line in Describe(spans)) terminal.Output.WriteLine(line);
+            if (whole is not null && (spans is [] || spans[^1].Last.Name != whole.Name))
+                tell($"warning: its checkpoints go on until {PastMoment.NameDate(whole.Date)}, but objects for those times are missing");
+            hasAny |= spans is not [];
+        }
+
+        tell("this list relies on the checkpoints; gache backup --verify reads all objects");
+        return hasAny ? ServerExitCode.Stopped : ServerExitCode.DamagedData;
+    }
+
     private static IEnumerable<string> Describe(Archive archive, CheckedArchive found)
     {
         string verdict = found switch
@@ -39,7 +65,12 @@ internal static class VerifyRun
         yield return $"{archive.Address} {verdict}: {BackupProgress.Number(found.Objects)} objects were read";
         foreach (string fault in found.Faults.Take(MaxFaultLines)) yield return $"  {fault}";
         if (found.Faults.Count > MaxFaultLines) yield return $"  and {BackupProgress.Number(found.Faults.Count - MaxFaultLines)} more";
-        foreach ((int number, (Mark first, Mark last)) in found.Spans.Index())
+        foreach (string line in Describe(found.Spans)) yield return line;
+    }
+
+    private static IEnumerable<string> Describe(IReadOnlyList<(Mark First, Mark Last)> spans)
+    {
+        foreach ((int number, (Mark first, Mark last)) in spans.Index())
         {
             // A moment is cut a little before its date, and the clocks of the shards differ.
             string from = PastMoment.NameDate(Math.Min(last.Date, first.FirstMoment));

@@ -16,7 +16,7 @@ internal static class BackupCheck
     public static async Task<int> RunAsync(string file, TextWriter errors, CancellationToken stop)
     {
         var progress = BackupProgress.Of(errors);
-        using Stream stream = await BackupCommand.OpenAsync(file, stop).ConfigureAwait(false);
+        using Stream stream = await BackupCommand.OpenAsync(file, progress.Say, stop).ConfigureAwait(false);
         using var store = new KeyValueStore();
         try
         {

@@ -40,12 +40,13 @@ internal static class BackupCommand
         };
         var cluster = new ClusterOptions(LocalNode.Address(Environment.GetEnvironmentVariables()).ToString());
         var verify = new Option<bool>("--verify") { Description = "Takes no backup: reads FILE as a restore does, and says whether it is complete. Needs no cluster" };
+        var list = new Option<bool>("--list") { Description = "Takes no backup: prints the times that the archive in FILE can restore" };
         var command = new Command("backup",
             "Copies all data of a running cluster into one file, or every write into an archive.\n"
             + "The file has every write that was acknowledged before the backup began, and each transaction as a whole or not at all.\n"
             + "The default address follows GACHE_PORT and GACHE_LISTEN.")
         {
-            file, verify,
+            file, verify, list,
         };
         var past = new PastOptions(TimeProvider.System);
         past.AddTo(command);
@@ -57,10 +58,15 @@ internal static class BackupCommand
         command.SetAction(parse => RunAsync(terminal, async stop =>
         {
             string name = parse.GetValue(file) ?? "";
-            bool isOfArchive = follow.AreGiven(parse, parse.GetValue(file), parse.GetValue(verify) || past.AreGiven(parse));
+            bool isOfBackup = parse.GetValue(verify) || past.AreGiven(parse);
+            bool isOfArchive = follow.AreGiven(parse, parse.GetValue(file), isOfBackup || parse.GetValue(list));
+            if (parse.GetValue(list) && isOfBackup)
+                throw new BackupFailedException(ServerExitCode.Usage, "--list runs by itself, without --verify or --as-of");
+            if (parse.GetValue(list)) return await VerifyRun.ListAsync(name, terminal, stop).ConfigureAwait(false);
             if (parse.GetValue(verify) && past.AreGiven(parse))
                 throw new BackupFailedException(ServerExitCode.Usage, "--verify only reads FILE: run it by itself, after the backup");
-            if (parse.GetValue(verify) && await NamedArchive.FindAsync(name, stop).ConfigureAwait(false) is { } archive)
+            Action<string> tell = BackupProgress.Of(terminal.Errors).Say;
+            if (parse.GetValue(verify) && await NamedArchive.FindAsync(name, tell, stop).ConfigureAwait(false) is { } archive)
                 return await VerifyRun.RunAsync(archive, terminal.Errors, stop).ConfigureAwait(false);
             if (parse.GetValue(verify)) return await BackupCheck.RunAsync(name, terminal.Errors, stop).ConfigureAwait(false);
             ClusterTarget target = await Task.Run(() => cluster.Read(parse, out ClusterTarget read) is { } fault // a FIFO may block
@@ -128,7 +134,7 @@ internal static class BackupCommand
         string file, PastOptions past, ParseResult parse, ClusterTarget cluster, TextWriter errors, CancellationToken stop)
     {
         var progress = BackupProgress.Of(errors);
-        IBackupTarget target = await IBackupTarget.OpenAsync(file, stop).ConfigureAwait(false);
+        IBackupTarget target = await IBackupTarget.OpenAsync(file, progress.Say, stop).ConfigureAwait(false);
         await using ConfiguredAsyncDisposable closing = target.ConfigureAwait(false);
         try
         {
@@ -182,10 +188,10 @@ internal static class BackupCommand
 
     /// <summary>Opens a backup for reading.</summary>
     /// <exception cref="BackupFailedException">There is no such file, or it cannot be read.</exception>
-    public static async Task<Stream> OpenAsync(string file, CancellationToken stop)
+    public static async Task<Stream> OpenAsync(string file, Action<string> tell, CancellationToken stop)
     {
         if (file == Pipe) return Console.OpenStandardInput();
-        if (S3Store.Parse(file) is { } store)
+        if (S3Store.Parse(file, tell) is { } store)
         {
             return await store.OpenAsync("", stop).ConfigureAwait(false) is { } download
                 ? new BufferedStream(download, 1 << 20)

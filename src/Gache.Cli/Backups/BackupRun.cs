@@ -51,7 +51,7 @@ internal sealed class BackupRun
     public static async Task<int> RunAsync(string file, string at, Login? login, TextWriter errors, CancellationToken stop)
     {
         var progress = BackupProgress.Of(errors);
-        IBackupTarget target = await IBackupTarget.OpenAsync(file, stop).ConfigureAwait(false);
+        IBackupTarget target = await IBackupTarget.OpenAsync(file, progress.Say, stop).ConfigureAwait(false);
         await using ConfiguredAsyncDisposable closing = target.ConfigureAwait(false);
         using var sources = new BackupSources(at, login);
         var run = new BackupRun(sources, target, progress);

@@ -57,7 +57,7 @@ internal sealed class BackupTarget : IBackupTarget
         {
             if (!hasBegun && File.Exists(path))
             {
-                using Stream old = await BackupCommand.OpenAsync(path, cancel).ConfigureAwait(false);
+                using Stream old = await BackupCommand.OpenAsync(path, static _ => { }, cancel).ConfigureAwait(false);
                 await ReplacedBackup.CheckAsync(path, old, bytes, cancel).ConfigureAwait(false);
             }
 

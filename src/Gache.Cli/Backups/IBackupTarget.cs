@@ -10,7 +10,7 @@ internal interface IBackupTarget : IAsyncDisposable
 {
     /// <summary>Opens a file, a pipe, or an object in a bucket.</summary>
     /// <exception cref="BackupFailedException">It cannot be written.</exception>
-    static async Task<IBackupTarget> OpenAsync(string file, CancellationToken stop) => S3Store.Parse(file) switch
+    static async Task<IBackupTarget> OpenAsync(string file, Action<string> tell, CancellationToken stop) => S3Store.Parse(file, tell) switch
     {
         { IsBucket: false } store when !file.EndsWith('/') => new S3BackupTarget(store),
         null => await Task.Run(() => BackupTarget.Open(file)).WaitAsync(stop).ConfigureAwait(false), // a FIFO may block
@@ -35,7 +35,7 @@ internal sealed class S3BackupTarget(S3Store store) : IBackupTarget
         if (upload is null)
         {
             string address = store.AddressOf("");
-            if (await Archive.FindAllAsync(store, cancel).ConfigureAwait(false) is not [])
+            if (await Archive.FindAllAsync(store, TimeProvider.System, cancel).ConfigureAwait(false) is not [])
                 throw new BackupFailedException(ServerExitCode.Usage, $"{address} is an archive: choose another name, or add --follow");
             using Stream? old = await store.OpenAsync("", cancel).ConfigureAwait(false);
             if (old is not null) await ReplacedBackup.CheckAsync(address, old, bytes, cancel).ConfigureAwait(false);

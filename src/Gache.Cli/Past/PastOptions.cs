@@ -65,10 +65,10 @@ internal sealed class PastOptions(TimeProvider clock)
     {
         if (parse.GetValue(folders) is [_, ..]) throw new BackupFailedException(ServerExitCode.Usage, "an archive needs no --raft-dir");
         TypedMoment? moment = AreGiven(parse) ? ReadMoment(parse) : null;
-        if (await NamedArchive.FindAsync(address, stop).ConfigureAwait(false) is { } archive)
+        if (await NamedArchive.FindAsync(address, tell, stop).ConfigureAwait(false) is { } archive)
             return await archive.ReplayAsync(moment, clock, tell, showProgress, stop).ConfigureAwait(false);
         if (moment is not null) throw new BackupFailedException(ServerExitCode.Usage, $"--as-of needs an archive, and {address} has none");
-        return (await BackupCommand.OpenAsync(address, stop).ConfigureAwait(false), ClusterSettings.None);
+        return (await BackupCommand.OpenAsync(address, tell, stop).ConfigureAwait(false), ClusterSettings.None);
     }
 
     private TypedMoment ReadMoment(ParseResult parse)

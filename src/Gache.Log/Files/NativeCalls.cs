@@ -105,6 +105,13 @@ internal static partial class NativeCalls
         return null;
     }
 
+    /// <summary>Returns all inodes of a folder's file system, and those that this user may still take; zeros if that is unknown.</summary>
+    public static (ulong Total, ulong Free) CountInodes(string folder)
+    {
+        Span<ulong> status = stackalloc ulong[StatusBytes / sizeof(ulong)];
+        return Environment.Is64BitProcess && VolumeStatus(folder, status) == 0 ? (status[5], status[7]) : default; // f_files, f_favail
+    }
+
     /// <summary>Starts to write a file's dirty pages. It does not wait, so the next sync still reports their errors.</summary>
     public static void BeginWriteback(SafeFileHandle file) => _ = SyncFileRange(file, 0, 0, flags: 2); // SYNC_FILE_RANGE_WRITE
 
@@ -133,6 +140,9 @@ internal static partial class NativeCalls
 
     [LibraryImport("libc", EntryPoint = "statx", SetLastError = true, StringMarshalling = StringMarshalling.Utf8)]
     private static partial int Status(SafeFileHandle folder, string path, int flags, uint mask, Span<byte> status);
+
+    [LibraryImport("libc", EntryPoint = "statvfs", StringMarshalling = StringMarshalling.Utf8)]
+    private static partial int VolumeStatus(string path, Span<ulong> status);
 
     [LibraryImport("libc", EntryPoint = "fdatasync", SetLastError = true)]
     private static partial int FDataSync(SafeFileHandle file);

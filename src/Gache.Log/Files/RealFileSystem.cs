@@ -86,6 +86,10 @@ public sealed class RealFileSystem : IFileSystem
     public long FreeBytes(string folder) =>
         Try(FileOperation.FreeBytes, folder, () => new DriveInfo(Path.GetFullPath(folder)).AvailableFreeSpace + DeletedFiles.BytesToFree);
 
+    /// <summary>Returns all inodes of a folder's file system, and the free ones. Both are 0 if it has no such limit.</summary>
+    public static (ulong Total, ulong Free) CountInodes(string folder) =>
+        OperatingSystem.IsLinux() ? NativeCalls.CountInodes(folder) : default;
+
     // A data folder has its own lock. Sharing keeps the BCL from locking each file as well.
     internal const FileShare Sharing = FileShare.ReadWrite | FileShare.Delete;
 

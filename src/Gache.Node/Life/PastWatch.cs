@@ -1,7 +1,6 @@
 using System.Globalization;
 using Gache.Primitives;
 using Gache.Replication;
-using Gache.Replication.Archives;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Past;
 
@@ -54,10 +53,10 @@ internal sealed class PastWatch(long joinedDate, TimeSpan keepFor, TimeProvider 
     }
 
     /// <summary>Returns the alarm; null while a member or an archive may have an older past. A silent learner has been replaced.</summary>
-    public Alarm? AlarmOf(ReplicaStatus status, ArchiveReport archive = default)
+    public Alarm? AlarmOf(ReplicaStatus status, bool isArchived = false)
     {
         ulong earliest = ShortDateOf(status);
-        if (earliest == 0 || archive.Date != 0) return null; // an archive that has stopped has an alarm of its own
+        if (earliest == 0 || isArchived) return null; // an archive that has stopped has an alarm of its own
         foreach (MemberStatus member in status.Members.Where(one => one.Node != status.Node && !one.IsGone))
             earliest = Math.Min(earliest, dates.GetValueOrDefault(member.Node));
 

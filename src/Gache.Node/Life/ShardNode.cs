@@ -115,7 +115,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
 
     /// <inheritdoc/>
     public Alarm? PastAlarm =>
-        life.Phase.Member is { } member ? member.Past.AlarmOf(member.Replica.Status, options.Replica.Settings?.Archive ?? default) : null;
+        life.Phase.Member is { } member
+            ? member.Past.AlarmOf(member.Replica.Status, isArchived: options.Replica.Settings?.Archives is [_, ..])
+            : null;
 
     /// <summary>Starts to create a shard, to join one, or to continue with the data in the folder.</summary>
     /// <exception cref="LogDamagedException">The data is damaged. <see cref="ReplicaStart.Open"/> lists the other exceptions.</exception>

@@ -165,9 +165,10 @@ internal class NodeParts
     /// <summary>Returns the alarms that neither the shard nor the cluster raises.</summary>
     protected virtual IEnumerable<Alarm> OtherAlarms()
     {
-        Alarm?[] single = [Access?.Alarm, SettingsExchange.Capacity.Alarm, Channels.Alarm, Live.Archive.AlarmAt(Router.Time.GetUtcNow())];
+        Alarm?[] single = [Access?.Alarm, SettingsExchange.Capacity.Alarm, Channels.Alarm];
+        IEnumerable<Alarm?> ofArchives = Live.Archives.Select(archive => archive.AlarmAt(Router.Time.GetUtcNow()));
         return SettingsExchange.Options.Alarms().Concat(SettingsExchange.Options.Inherited())
-            .Concat(Settings.Alarms()).Concat(single.OfType<Alarm>());
+            .Concat(Settings.Alarms()).Concat(single.Concat(ofArchives).OfType<Alarm>());
     }
 
     private void Use(SettingValues values)

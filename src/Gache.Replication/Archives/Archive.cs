@@ -8,7 +8,8 @@ namespace Gache.Replication.Archives;
 /// <summary>Finds, reads and writes the objects of one cluster. All calls can fail with an <see cref="ArchiveException"/>.</summary>
 /// <param name="store">The bucket or folder.</param>
 /// <param name="root">The cluster's folder in it. It ends with a slash, or is empty.</param>
-public sealed class Archive(IObjectStore store, string root)
+/// <param name="clock">Only tells where the search for the newest mark begins.</param>
+public sealed class Archive(IObjectStore store, string root, TimeProvider clock)
 {
     /// <summary>A bucket takes tens of milliseconds for each object, and an hour of log has over a thousand.</summary>
     private const int ReadAhead = 12;
@@ -16,24 +17,29 @@ public sealed class Archive(IObjectStore store, string root)
     /// <summary>The first mark after a date may be that of an archiver that did not reach some shard.</summary>
     private const int MarksAfter = 4;
 
+    private static readonly int[] SearchHours = [2, 8, 32, 128, 512];
+
     /// <summary>The address of the cluster's folder.</summary>
     public string Address => store.AddressOf(root).TrimEnd('/');
 
     /// <summary>True if the store is the folder of this one cluster.</summary>
     public bool IsRoot => root.Length == 0;
 
+    /// <summary>The cluster that the folder is named after; none if the folder has another name.</summary>
+    public ClusterId Cluster => ClusterId.TryParse(Address.Split('/')[^1], out ClusterId id) ? id : default;
+
     /// <summary>Returns the archive of a cluster, which need not exist yet.</summary>
-    public static Archive Of(IObjectStore store, ClusterId cluster) => new(store, $"{cluster}/");
+    public static Archive Of(IObjectStore store, ClusterId cluster, TimeProvider clock) => new(store, $"{cluster}/", clock);
 
     /// <summary>Returns the archives of all clusters in a store.</summary>
-    public static async Task<IReadOnlyList<Archive>> FindAllAsync(IObjectStore store, CancellationToken stop)
+    public static async Task<IReadOnlyList<Archive>> FindAllAsync(IObjectStore store, TimeProvider clock, CancellationToken stop)
     {
         ArgumentNullException.ThrowIfNull(store);
         List<string> names = await store.ListAsync("", "", stop).ToListAsync(stop).ConfigureAwait(false);
-        if (names.Contains(ObjectName.Marks)) return [new Archive(store, "")];
+        if (names.Contains(ObjectName.Marks)) return [new Archive(store, "", clock)];
         return [.. names.Where(static name => name is [.. var id, '/'] && ClusterId.TryParse(id, out _)).Select(Named)];
 
-        Archive Named(string folder) => new(store, folder);
+        Archive Named(string folder) => new(store, folder, clock);
     }
 
     /// <summary>Returns the newest mark, and the newest one that covers all slots. Each is null if there is none.</summary>
@@ -43,7 +49,7 @@ public sealed class Archive(IObjectStore store, string root)
     {
         ArgumentNullException.ThrowIfNull(warn);
         Mark? newest = null;
-        await foreach (ObjectName name in ListHours(stop).Reverse().SelectMany(hour => List(hour, 0, stop).Reverse()).ConfigureAwait(false))
+        await foreach (ObjectName name in ListHoursBackwards(stop).SelectMany(hour => List(hour, 0, stop).Reverse()).ConfigureAwait(false))
         {
             if (newest is not null && !name.IsWhole) continue;
             try
@@ -97,14 +103,23 @@ public sealed class Archive(IObjectStore store, string root)
         .Select(static name => ShardId.TryParse(name.TrimEnd('/'), out ShardId shard) ? shard : default)
         .Where(static shard => !shard.IsNone);
 
-    internal IAsyncEnumerable<string> ListHours(CancellationToken stop) => store.ListAsync(root + ObjectName.Marks, "", stop)
+    /// <summary>Lists the folders of marks, from the hour of a stamp on.</summary>
+    internal IAsyncEnumerable<string> ListHours(ulong stamp, CancellationToken stop) => store
+        .ListAsync(root + ObjectName.Marks, stamp == 0 ? "" : ObjectName.HourOf(stamp)[ObjectName.Marks.Length..^1], stop)
         .Where(static name => name.EndsWith('/'))
         .Select(static name => ObjectName.Marks + name);
 
     /// <summary>Lists the marks from a stamp on, the oldest first.</summary>
-    internal IAsyncEnumerable<ObjectName> ListMarks(ulong stamp, CancellationToken stop) => ListHours(stop)
-        .Where(hour => string.CompareOrdinal(hour, ObjectName.HourOf(stamp)) >= 0)
-        .SelectMany(hour => List(hour, stamp, stop));
+    internal IAsyncEnumerable<ObjectName> ListMarks(ulong stamp, CancellationToken stop) =>
+        ListHours(stamp, stop).SelectMany(hour => List(hour, stamp, stop));
+
+    /// <summary>Lists the recent hours first, so that a bucket with versions need not walk the delete markers of the old ones.</summary>
+    private IAsyncEnumerable<string> ListHoursBackwards(CancellationToken stop) => SearchHours
+        .Select(hours => (ulong)Math.Max(0, clock.GetUtcNow().AddHours(-hours).ToUnixTimeMilliseconds()))
+        .Append(0ul)
+        .ToAsyncEnumerable()
+        .SelectMany(stamp => ListHours(stamp, stop).Reverse())
+        .Distinct();
 
     /// <summary>Lists pieces of log that lead from one index to another without a gap, or as far as they can. They may overlap.</summary>
     internal async IAsyncEnumerable<ObjectName> ListChain(
@@ -125,7 +140,8 @@ public sealed class Archive(IObjectStore store, string root)
             ? new ObjectReader(stream, name, AddressOf(name.Path))
             : throw Missing(name);
 
-    internal ArchiveException Missing(ObjectName name) => new(ArchiveFault.Missing, $"{AddressOf(name.Path)} is missing");
+    internal ArchiveException Missing(ObjectName name) =>
+        new(ArchiveFault.Missing, $"{AddressOf(name.Path)} is missing") { Lost = name };
 
     /// <summary>Reads marks or pieces of log, several at once. The caller meets a failure only when it awaits that object.</summary>
     internal async IAsyncEnumerable<(ObjectName Name, Task<List<Frame>> Frames)> ReadMany(
@@ -148,7 +164,7 @@ public sealed class Archive(IObjectStore store, string root)
         }
     }
 
-    private async Task<Mark> ReadMarkAsync(ObjectName name, CancellationToken stop) =>
+    internal async Task<Mark> ReadMarkAsync(ObjectName name, CancellationToken stop) =>
         Mark.Decode(name, await ReadAsync(name, stop).ConfigureAwait(false));
 
     internal ObjectWriter Create(ObjectName name) => new(store.Create(root + name.Path), name);
@@ -163,10 +179,12 @@ public sealed class Archive(IObjectStore store, string root)
         }
     }
 
-    /// <summary>Deletes all of a folder whose name begins with a lower number, also files that a killed writer has left.</summary>
-    internal async Task DeleteBelowAsync(string folder, ulong bound, CancellationToken stop)
+    /// <summary>Deletes all of a folder whose name begins with a number in a range, also files that a killed writer has left.</summary>
+    internal async Task DeleteAsync(string folder, ulong least, ulong bound, CancellationToken stop)
     {
-        await foreach (string name in store.ListAsync(root + folder, "", stop).ConfigureAwait(false))
+        if (least >= bound) return;
+        string after = least == 0 ? "" : ObjectName.Sortable(least);
+        await foreach (string name in store.ListAsync(root + folder, after, stop).ConfigureAwait(false))
         {
             if (ObjectName.NumberOf(name.Split('-')[0]) is not { } number) continue;
             if (number >= bound) return;

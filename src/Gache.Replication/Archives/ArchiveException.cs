@@ -1,3 +1,5 @@
+using Gache.Replication.Archives.Objects;
+
 namespace Gache.Replication.Archives;
 
 /// <summary>The reasons why an archive cannot be written or read.</summary>
@@ -23,6 +25,9 @@ public sealed class ArchiveException(ArchiveFault fault, string message) : Excep
 {
     /// <summary>The reason.</summary>
     public ArchiveFault Fault { get; } = fault;
+
+    /// <summary>The object that is missing or damaged; null if the failure is not about one object.</summary>
+    public ObjectName? Lost { get; init; }
 
     /// <summary>True if the store works, but has lost an object or a part of one.</summary>
     public bool IsLoss => Fault is ArchiveFault.Missing or ArchiveFault.Damaged;

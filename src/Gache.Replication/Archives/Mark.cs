@@ -12,6 +12,9 @@ public sealed record ArchivedShard(ShardId Id, ShardPoint Point)
     /// <summary>True if the point is of the round that wrote the mark. Otherwise the shard was away then, or is gone.</summary>
     public bool IsCurrent { get; init; }
 
+    /// <summary>True if the point is the end of objects that no mark names. Its checksum and its keys are then unknown.</summary>
+    public bool IsBeyondMarks { get; init; }
+
     /// <summary>The latest snapshot.</summary>
     public ObjectName Snapshot => Chain.Snapshot;
 
@@ -38,6 +41,12 @@ internal readonly record struct Chain(ObjectName Snapshot, ulong Since, ulong Sn
 public sealed record Mark(
     ObjectName Name, ClusterId Cluster, ulong KeptFrom, IReadOnlyList<ArchivedShard> Shards, IReadOnlyList<ObjectName> Added)
 {
+    /// <summary>The retention of the archive; null in a mark of version 0.4.0, which ignores this field and the next.</summary>
+    public TimeSpan? Keep { get; init; }
+
+    /// <summary>All marks before this stamp are deleted, so listings begin there; 0 if that is unknown.</summary>
+    public ulong DeletedBefore { get; init; }
+
     /// <summary>The shards that have answered in the round of this mark.</summary>
     public IEnumerable<ArchivedShard> Current => Shards.Where(static shard => shard.IsCurrent);
 
@@ -86,6 +95,8 @@ public sealed record Mark(
         }
 
         for (uint left = reader.ReadUInt32(); left > 0 && reader.IsValid; left--) added.Add(Named(reader.ReadText()));
+        if (reader.Remaining > 0)
+            mark = mark with { Keep = TimeSpan.FromMilliseconds((long)reader.ReadUInt64()), DeletedBefore = reader.ReadUInt64() };
         return reader.IsValid ? mark : throw ArchiveException.TooNew(name.Path);
 
         ObjectName Named(string path) => ObjectName.Parse(path) ?? throw ArchiveException.TooNew(name.Path);
@@ -111,6 +122,9 @@ public sealed record Mark(
 
         writer.WriteUInt32((uint)Added.Count);
         foreach (ObjectName name in Added) writer.WriteText(name.Path);
+        if (Keep is not { } keep) return writer.WrittenMemory;
+        writer.WriteUInt64((ulong)keep.TotalMilliseconds);
+        writer.WriteUInt64(DeletedBefore);
         return writer.WrittenMemory;
     }
 }

@@ -34,8 +34,11 @@ internal sealed class NodeMetrics
             "gache.backup.last_timestamp", () => node.Live.Values.LastBackupSeconds, "s",
             "when the last complete backup of the cluster ended; 0 if there was none");
         meter.CreateObservableGauge(
-            "gache.archive.last_timestamp", () => (long)node.Live.Archive.Date / 1_000, "s",
-            "the newest restore point of the cluster's archive; 0 if there is no archive");
+            "gache.archive.last_timestamp", () => OldestSecond(node.Live.Archives.Select(static archive => archive.Date)), "s",
+            "the newest restore point of the archive that lags most; 0 if the cluster has no archive");
+        meter.CreateObservableGauge(
+            "gache.archive.snapshot_timestamp", () => OldestSecond(node.Live.Archives.Select(static archive => archive.SnapshotDate)), "s",
+            "the time of the oldest snapshot that the newest restore point of an archive needs; 0 if none is known");
         AddServer();
         AddRaft();
         AddDisk();
@@ -59,6 +62,9 @@ internal sealed class NodeMetrics
         yield return new("gache_server_answer_duration_seconds", "time from the end of applying until the clients of a batch were answered", stages.Answer);
         yield return new("gache_server_write_duration_seconds", "time from the arrival of a batch's oldest write until its clients were answered", stages.Write);
     }
+
+    private static long OldestSecond(IEnumerable<ulong> dates) =>
+        (long)dates.Where(static date => date != 0).DefaultIfEmpty().Min() / 1_000;
 
     private IEnumerable<Measurement<long>> MeasureAlarms()
     {

@@ -59,7 +59,7 @@ public enum SettingId
     /// <summary>The members that would create a cluster on empty disks: a line for each, with its id, raft address and lists.</summary>
     Founders = 32,
 
-    /// <summary>How far the archive reaches: a date, a blank, and the shards that have slots in it.</summary>
+    /// <summary>How far the archives reach: a date, a blank, the shards that have slots in them, and a report of each.</summary>
     Archive = 40,
 
     /// <summary>The first of 32 ids for Redis's tuning of encodings. Clients only read these numbers back.</summary>

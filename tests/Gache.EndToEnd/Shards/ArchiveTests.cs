@@ -96,9 +96,45 @@ public sealed class ArchiveTests
         }
     }
 
-    private static async Task<ChildProcess> FollowAsync(TestFolder folder, Node node)
+    [Fact]
+    public async Task A_restore_takes_log_without_a_checkpoint_and_offers_what_an_incomplete_copy_has()
     {
-        var archiver = new ChildProcess("archiver", ServerBinary.Path, ["backup", "--follow", "archive", "--at", node.Api], folder.Path);
+        using var folder = new TestFolder();
+        await using var node = new Node("node", folder["node"], null, Shard.Steady) { HasRaft = false };
+        await node.StartReadyAsync();
+        using RespClient redis = await RespClient.OpenAsync(node.Port);
+        string[] Files(string pattern) => [.. Directory.GetFiles(folder["archive"], pattern, SearchOption.AllDirectories).Order()];
+        string[] early, earlyLog;
+        await using (ChildProcess archiver = await FollowAsync(folder, node, "--keep", "30", "--interval", "500ms"))
+        {
+            Assert.True(archiver.Log.Contains("--keep 30 has no unit"));
+            await redis.AskLineAsync("SET a 1");
+            await AwaitArchivedAsync(folder);
+            (early, earlyLog) = (Files("*.mark"), Files("*.log"));
+            await redis.AskLineAsync("MSET b 1 {b}c 1");
+            await AwaitArchivedAsync(folder);
+        }
+
+        Assert.Contains("a retention of 7d", await RunAsync(folder, 0, "backup", "--list", "archive"), StringComparison.Ordinal);
+        Assert.Contains("only at /", await RunAsync(folder, 64, "backup", "--unfollow", "b", "--at", node.Api), StringComparison.Ordinal);
+        await RunAsync(folder, 0, "backup", "--unfollow", "./archive/", "--at", node.Api);
+        Assert.False(await IsArchivedAsync(node));
+
+        string[] lateLog = [.. Files("*.log").Except(earlyLog)];
+        foreach (string path in lateLog) File.Move(path, $"{path}.away");
+        string offer = (await RunAsync(folder, 1, "restore", "archive", "--raft-dir", "a")).Split("add --as-of ")[1].Split('\n')[0];
+        string told = await RunAsync(folder, 0, "restore", "archive", "--raft-dir", "a", "--as-of", offer);
+        Assert.Contains("the 1 key", told, StringComparison.Ordinal);
+
+        foreach (string path in lateLog) File.Move($"{path}.away", path);
+        foreach (string path in Files("*.mark").Except(early)) File.Delete(path);
+        Assert.Contains("the 3 keys", await RunAsync(folder, 0, "restore", "archive", "--raft-dir", "b"), StringComparison.Ordinal);
+    }
+
+    private static async Task<ChildProcess> FollowAsync(TestFolder folder, Node node, params string[] more)
+    {
+        string[] arguments = ["backup", "--follow", "archive", "--at", node.Api, .. more];
+        var archiver = new ChildProcess("archiver", ServerBinary.Path, arguments, folder.Path);
         await Wait.UntilAsync("it follows", () => archiver.Log.Contains("following:") || archiver.HasExited);
         Assert.False(archiver.HasExited, archiver.Log.ToString());
         return archiver;

@@ -102,7 +102,7 @@ public sealed class RenewalTests
 
         Assert.Contains(Replication.Past.PastMoment.NameDate(now - 1), watch.AlarmOf(status)?.Text, StringComparison.Ordinal);
         Assert.Null(watch.AlarmOf(status with { IsPastCut = false }));
-        Assert.Null(watch.AlarmOf(status, new Replication.Archives.ArchiveReport(now, "")));
+        Assert.Null(watch.AlarmOf(status, isArchived: true));
         Assert.Null(watch.AlarmOf(status with { EarliestDate = now + 3_600_000 })); // cut by --keep-log-size
         time.Advance(TimeSpan.FromHours(2));
         Assert.Null(watch.AlarmOf(status));

@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Replication.Archives;
 using Gache.Replication.Archives.Following;
+using Gache.Replication.Archives.Objects;
 using Gache.Replication.Archives.Reading;
 using Gache.Replication.Past;
 using Gache.Simulation.Archives;
@@ -84,6 +85,7 @@ public sealed class ArchiveTests : IDisposable
         Assert.Equal(hasHole, told.Exists(static line => line.Contains("a hole from", StringComparison.Ordinal)));
         CheckedArchive found = Archive.Check();
         Assert.Equal((0, hasHole ? 2 : 1), (found.Faults.Count, found.Spans.Count));
+        Assert.Equal(NamesOf(found.Spans), NamesOf(Search().FindSpansAsync(default).Now()));
 
         UInt128? Of(Moment moment) => Replay(moment.Date);
     }
@@ -100,8 +102,8 @@ public sealed class ArchiveTests : IDisposable
         Assert.Equal(pieces, Named(".log").Length);
         Assert.InRange(Named(".mark").Length - marks, 5, 11);
         Assert.NotNull(Replay(quiet.Date));
-        Assert.Null(live.Archive.AlarmAt(room.Time.GetUtcNow()));
-        Assert.Equal(AlarmCode.ArchiveOld, live.Archive.AlarmAt(room.Time.GetUtcNow().AddMinutes(6))?.Code);
+        Assert.Null(Assert.Single(live.Archives).AlarmAt(room.Time.GetUtcNow()));
+        Assert.Equal(AlarmCode.ArchiveOld, live.Archives[0].AlarmAt(room.Time.GetUtcNow().AddMinutes(6))?.Code);
 
         live.Merge(live.Known.Cluster.With(SettingId.SlowLogLength, 7, 1));
         Moment changed = Write(archiver, writes: 0);
@@ -207,6 +209,148 @@ public sealed class ArchiveTests : IDisposable
         }
     }
 
+    [Theory]
+    [InlineData(null, false, false, 20, true)]
+    [InlineData(20, false, false, 20, true)]
+    [InlineData(25, false, false, 25, true)]
+    [InlineData(10, false, false, 20, false)]
+    [InlineData(30, true, false, 20, false)]
+    [InlineData(10, true, true, 10, true)]
+    public void The_stored_retention_is_shortened_only_on_request_and_a_doubt_deletes_nothing(
+        int? seconds, bool lacksUnit, bool mayShorten, int stored, bool deletes)
+    {
+        Write(Start(keepSeconds: 20));
+        parts = parts with { Option = new(seconds is { } given ? TimeSpan.FromSeconds(given) : null, lacksUnit, mayShorten) };
+        Archiver archiver = Open();
+        Moment last = Enumerable.Range(0, 20).Select(_ => Write(archiver, writes: 1)).ToArray()[^1];
+
+        Assert.Equal((deletes, deletes), (bucket.Deleted.Count > 0, archiver.Retention.Warning is null));
+        Assert.Equal(TimeSpan.FromSeconds(stored), Archive.FindNewest().Newest!.Keep);
+        Assert.Equal(last.Checksum, Replay(last.Date));
+    }
+
+    [Theory]
+    [InlineData(30, null, 30, false)]
+    [InlineData(30, 30, 30, false)]
+    [InlineData(30, 7, 30, true)]
+    [InlineData(1, 1, 1, false)]
+    [InlineData(1, null, 7, false)]
+    public void A_mark_of_version_0_4_shows_its_retention(int oldDays, int? askedDays, int days, bool warns)
+    {
+        Write(Start(keepSeconds: oldDays * 86_400));
+        Mark old = Archive.FindNewest().Whole! with { Keep = null };
+        old = Mark.Decode(old.Name, [new Frame(PastPieceKind.Start, old.Encode())]);
+
+        var chosen = Retention.Choose(new(askedDays is { } asked ? TimeSpan.FromDays(asked) : null), old, old);
+
+        Assert.Equal((null, TimeSpan.FromDays(days), warns), (old.Keep, chosen.Time, chosen.Warning is not null));
+    }
+
+    [Fact]
+    public void No_listing_of_log_or_old_marks_passes_the_deleted_objects()
+    {
+        Archiver archiver = Start(keepSeconds: 10);
+        for (int round = 0; round < 20; round++) Write(archiver, writes: 1);
+        string[] deleted = [.. bucket.Deleted];
+        List<string> passed = [];
+        bucket.OnListing = (folder, after) => passed.AddRange(deleted.Where(name => folder.EndsWith("log/", StringComparison.Ordinal)
+            && name.StartsWith(folder, StringComparison.Ordinal) && string.CompareOrdinal(name, folder + after) > 0));
+        bucket.OnListing += (folder, after) => Assert.False(folder.EndsWith("marks/", StringComparison.Ordinal) && after.Length == 0);
+
+        archiver = Open();
+        for (int round = 0; round < 10; round++) Write(archiver, writes: 1);
+
+        Assert.True(Archive.Check() is { Faults: [], Spans: [_] });
+        Assert.Single(Search().FindSpansAsync(default).Now());
+        Assert.Contains(deleted, static name => name.EndsWith(".log", StringComparison.Ordinal));
+        Assert.InRange(Named(".log").Length, 5, 11);
+        Assert.Empty(passed);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Log_that_no_mark_names_can_be_restored_up_to_its_first_damage(bool hasNoMark)
+    {
+        Archiver archiver = Start();
+        ArchivedShard marked = archiver.Whole!.Shards[0];
+        bucket.Refuses = static name => name.EndsWith(".mark", StringComparison.Ordinal);
+        (Moment early, Moment intact, _) = (Write(archiver), Write(archiver), Write(archiver));
+        bucket.Objects[Named(".log")[^1]] = [1, 2, 3];
+        if (hasNoMark) Array.ForEach(Named(".mark"), name => bucket.Objects.Remove(name));
+
+        ArchivedShard end = hasNoMark
+            ? Assert.Single(ArchiveTail.FindUnmarkedAsync(Archive, default).Now())
+            : ArchiveTail.ExtendAsync(Archive, marked, default).Now();
+
+        using PastReplay? last = Archive.Replay(end, new(end.Point.Index, IsIndex: true)), dated = Archive.Replay(end, new(early.Date));
+        Assert.Equal((intact.Checksum, early.Checksum), (last?.Store.Checksum, dated?.Store.Checksum));
+        Assert.Null(Archive.Replay(end, new(intact.Date + 1_000)));
+    }
+
+    [Fact]
+    public void A_search_finds_the_newest_mark_whose_objects_are_there_with_few_reads()
+    {
+        Archiver archiver = Start();
+        Moment[] moments = [.. Enumerable.Range(0, 64).Select(_ => Write(archiver, writes: 1))];
+        string[] pieces = Named(".log");
+        foreach (string name in pieces[^20..^10]) bucket.Objects.Remove(name);
+        int reads = 0;
+        bucket.Fails = request => (reads += request == "get" ? 1 : 0) < 0;
+
+        Mark? found = Search().FindRestorableAsync(new HashSet<ObjectName>(), default).Now();
+
+        Assert.Equal(moments[^21].Checksum, found?.Shards[0].Point.Checksum);
+        Assert.InRange(reads, 2, 10);
+        HashSet<ObjectName> damaged = [ObjectName.Parse(pieces[^30].Split('/', 2)[1])!];
+        Assert.Equal(moments[^31].Checksum, Search().FindRestorableAsync(damaged, default).Now()?.Shards[0].Point.Checksum);
+        bucket.Objects.Remove(Named(".snapshot").Single());
+        Assert.Empty(Search().FindSpansAsync(default).Now());
+    }
+
+    [Fact]
+    public void Snapshots_that_keep_failing_raise_the_alarm_until_one_arrives()
+    {
+        Archiver archiver = Start(keepSeconds: 10);
+        bucket.Refuses = static name => name.EndsWith(".snapshot", StringComparison.Ordinal);
+        for (int round = 0; round < 15; round++) Write(archiver, writes: 1);
+        Assert.Contains("near takes the log", live.Archives[0].AlarmAt(room.Time.GetUtcNow())?.Text, StringComparison.Ordinal);
+
+        bucket.Refuses = static _ => false;
+        for (int round = 0; round < 15; round++) Write(archiver, writes: 1);
+        Assert.Null(live.Archives[0].AlarmAt(room.Time.GetUtcNow()));
+    }
+
+    [Fact]
+    public void Each_archive_has_its_own_report_and_version_0_4_reads_the_oldest()
+    {
+        Archiver archiver = Start();
+        Note(new(5, "0000000a"));
+        Note(new(7, "0000000b") { Address = "s3://far/a b;c" });
+        Write(archiver);
+        Assert.Equal(["s3://far/a b;c", "near"], live.Archives.Select(static one => one.Address));
+        Assert.Equal([true, false], live.Archives.Select(one => one.AlarmAt(room.Time.GetUtcNow()) is not null));
+        Assert.StartsWith("7 0000000b,", live.Known.Cluster.TextOf(SettingId.Archive), StringComparison.Ordinal);
+
+        Note(new(0, "") { Address = "s3://far/a b;c" });
+        Assert.Equal("near", Assert.Single(live.Archives).Address);
+        live.Merge(live.Known.Cluster.WithText(SettingId.Archive, "9 0000000c", 0)); // as a node of that version writes it
+        Assert.Equal(new ArchiveReport(9, "0000000c"), Assert.Single(live.Archives));
+        Note(new(0, ""));
+        Assert.Empty(live.Archives);
+
+        Write(archiver, writes: 0);
+        Write(archiver, writes: 0);
+        Assert.Equal("near", Assert.Single(live.Archives).Address); // a lost report is repeated
+
+        void Note(ArchiveReport report) => live.NoteArchive(report, room.Time.GetUtcNow());
+    }
+
+    private static IEnumerable<(ObjectName, ObjectName)> NamesOf(IReadOnlyList<(Mark First, Mark Last)> spans) =>
+        spans.Select(static span => (span.First.Name, span.Last.Name));
+
+    private MarkSearch Search() => new(Archive, Archive.FindNewest().Whole!);
+
     private static IReadOnlyList<ArchiveException> Round(Archiver archiver) => archiver.RunRoundAsync(default).Now();
 
     private Archiver Start(int voters = 1, int keepSeconds = 86_400, int keptBytes = 64 << 20)
@@ -217,7 +361,8 @@ public sealed class ArchiveTests : IDisposable
                 new DirectMember(
                     seat.Identity.Shard, seat.ApiAddress, seat.Replica, seat.Leads ? seat.Store : null, room.Time.GetUtcNow())),
             report => live.NoteArchive(report, room.Time.GetUtcNow()));
-        parts = new(cluster, Archive.Of(bucket, cluster.Id), TimeSpan.FromSeconds(keepSeconds), room.Time, new Random(1), told.Add);
+        var keep = new KeepOption(TimeSpan.FromSeconds(keepSeconds));
+        parts = new(cluster, Archive.Of(bucket, cluster.Id, room.Time), keep, room.Time, new Random(1), told.Add) { Address = "near" };
         Archiver archiver = Open();
         Assert.Empty(Round(archiver));
         return archiver;

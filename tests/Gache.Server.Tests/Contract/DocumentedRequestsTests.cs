@@ -261,7 +261,7 @@ public sealed class DocumentedRequestsTests
         MemberStatus missing = new(new NodeId(8), "127.0.0.1:7002", "127.0.0.1:8002", "voter", 0, false) { IsMissing = true };
         MemberStatus spare = new(new NodeId(9), "127.0.0.1:7003", "127.0.0.1:8003", "learner", 0, true) { IsSpare = true, Priority = 0 };
         node.Shard.Status = status with { Shard = shard, Members = [.. status.Members, missing, spare], EarliestDate = 1_000 };
-        await node.AskAsync("POST", $"/backup/archive?until=1000&shards={shard.ToString()[..8]}");
+        await node.AskAsync("POST", $"/backup/archive?until=1000&address=/a&snapshot=900&shards={shard.ToString()[..8]}");
         node.Shard.Folder = new FolderReport(MemoryShard.Node, "127.0.0.1:8001", false, shard, "127.0.0.1:8001")
         {
             Plan = "--add-to", CallAddress = "127.0.0.1:7001", IsGossiping = true, OtherShards = ["127.0.0.1:8004"], FeatureLevel = 5,

@@ -22,7 +22,8 @@ internal sealed class Archivers
         var cluster = new DirectCluster(Members, Note);
         var time =
             new ProcessTime(world.Scheduler, new MachineClock(world.Scheduler), new SimulatedProcess(world.Scheduler, "archiver", 0));
-        parts = new(cluster, Archive.Of(bucket, cluster.Id), TimeSpan.FromSeconds(random.Next(4, 40)), time, random, static _ => { });
+        var keep = new KeepOption(TimeSpan.FromSeconds(random.Next(4, 40)));
+        parts = new(cluster, Archive.Of(bucket, cluster.Id, time), keep, time, random, static _ => { }) { Address = "bucket" };
     }
 
     /// <summary>The archive.</summary>

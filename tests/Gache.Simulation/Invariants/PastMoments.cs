@@ -1,5 +1,7 @@
 using Gache.Raft.Log;
 using Gache.Replication.Archives;
+using Gache.Replication.Archives.Objects;
+using Gache.Replication.Archives.Reading;
 using Gache.Replication.Past;
 using Gache.Simulation.Archives;
 using Gache.Simulation.Nodes;
@@ -92,8 +94,28 @@ internal sealed class PastMoments(World world, SeededRandom random)
             if (date is { } wanted) CheckCut("the archive", shard, wanted, replay.Store.AppliedIndex, first, archived.Point.Index);
         }
 
+        if (date is null) AskBeyondMarks(whole);
         if (date is null && archivers.IsIntact && backup.FinishAsync().Now() is { Count: > 0 } missing)
             world.Fail(new("the archive", $"its latest moment lacks slots {missing}"));
+    }
+
+    /// <summary>The end of the objects must be a state that the shard has had, and the mark that a search offers must replay.</summary>
+    private void AskBeyondMarks(Mark whole)
+    {
+        Archive archive = archivers.Archive;
+        foreach (ArchivedShard end in whole.Current.Select(one => ArchiveTail.ExtendAsync(archive, one, default).Now()))
+        {
+            using PastReplay? replay = end.IsBeyondMarks ? archive.Replay(end, new(end.Point.Index, IsIndex: true)) : null;
+            if (replay is not null) world.Shards.Find(one => one.Id == end.Id)?.SeeReplayed(replay.Store, "the end of the archive");
+        }
+
+        if (archivers.IsIntact) return;
+        Mark? offered = new MarkSearch(archive, whole).FindRestorableAsync(new HashSet<ObjectName>(), default).Now();
+        foreach (ArchivedShard shard in offered?.Current ?? [])
+        {
+            using PastReplay? replay = archive.Replay(shard, new(shard.Point.Index, IsIndex: true));
+            if (replay is null) world.Fail(new("the archive", $"it offers {offered!.Name.Path}, which cannot be replayed"));
+        }
     }
 
     private static void Verify(MemoryStream file)

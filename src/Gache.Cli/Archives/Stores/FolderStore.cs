@@ -13,6 +13,11 @@ internal sealed class FolderStore(string root) : IObjectStore
     /// <summary>A node may use the same disk, and takes no writes when that is full.</summary>
     private const long LeastFreeBytes = 512 << 20;
 
+    private const ulong LeastFreeInodes = 10_000;
+
+    /// <summary>Returns true if a file system has too few inodes left for a node. Some without a limit report none as free.</summary>
+    public static bool LacksInodes(ulong total, ulong free) => free > 0 && free < Math.Min(LeastFreeInodes, total / 2);
+
     /// <inheritdoc/>
     public string AddressOf(string name) => Path.Join(root, name);
 
@@ -74,6 +79,12 @@ internal sealed class FolderStore(string root) : IObjectStore
         {
             string folder = Path.GetDirectoryName(path)!;
             if (file is null) CreateFolder(folder);
+            if (file is null && RealFileSystem.CountInodes(folder) is var (total, free) && LacksInodes(total, free))
+            {
+                throw new IOException($"its disk has only {free} of {total} inodes left, and a node may need them. "
+                    + "Free some, or use another disk. A longer --interval makes fewer files");
+            }
+
             if (RealFileSystem.Instance.FreeBytes(folder) < LeastFreeBytes) throw new IOException("its disk has less than 512 MiB left");
             (file ??= OutputFile.Open(path, isSecret: true)).Write(bytes.Span);
         });

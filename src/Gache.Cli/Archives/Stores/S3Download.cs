@@ -7,7 +7,6 @@ namespace Gache.Cli.Archives.Stores;
 internal sealed class S3Download(S3Bucket bucket, string key) : Stream
 {
     private const string Right = "s3:GetObject";
-    private const int MaxTries = 4;
 
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(15);
 
@@ -54,7 +53,7 @@ internal sealed class S3Download(S3Bucket bucket, string key) : Stream
     /// <inheritdoc/>
     public override async ValueTask<int> ReadAsync(Memory<byte> buffer, CancellationToken cancellationToken = default)
     {
-        for (int tries = 1; position < length && !buffer.IsEmpty; tries++)
+        for (S3Tries tries = default; position < length && !buffer.IsEmpty;)
         {
             Stream body = (answer ??= await AskAsync(cancellationToken).ConfigureAwait(false)).ResponseStream;
             using var limit = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
@@ -68,7 +67,8 @@ internal sealed class S3Download(S3Bucket bucket, string key) : Stream
             catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
             {
                 Disconnect();
-                if (tries == MaxTries) throw new ArchiveException(ArchiveFault.Unavailable, $"{Address} breaks off: {failure.Message}");
+                var broken = new ArchiveException(ArchiveFault.Unavailable, $"{Address} breaks off: {failure.Message}");
+                tries = await bucket.PauseAsync(tries, broken, isOfLongUpload: false, cancellationToken).ConfigureAwait(false);
             }
         }
 
@@ -106,7 +106,7 @@ internal sealed class S3Download(S3Bucket bucket, string key) : Stream
     {
         var request = new GetObjectRequest { BucketName = bucket.Name, Key = key };
         if (position > 0) request.ByteRange = new ByteRange(position, length - 1);
-        GetObjectResponse next = await bucket.AskAsync(Right, key, 0, (s3, limit) => s3.GetObjectAsync(request, limit), stop)
+        GetObjectResponse next = await bucket.AskAsync(new(Right, key), (s3, limit) => s3.GetObjectAsync(request, limit), stop)
             .ConfigureAwait(false);
         if (length == 0 || (next.ETag == version && next.ContentLength == length - position)) return next;
         next.Dispose();

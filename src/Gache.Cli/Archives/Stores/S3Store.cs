@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Amazon.S3.Model;
 using Gache.Cli.Backups;
+using Gache.Cli.Terminals;
 using Gache.Primitives;
 using Gache.Replication.Archives;
 using Gache.Replication.Archives.Objects;
@@ -13,7 +14,15 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
 {
     private const string Scheme = "s3://";
 
+    private const string KeepsVersions =
+        "warning: the bucket keeps versions, so --keep frees no space by itself, and listings slow down. The bucket needs a lifecycle "
+        + "rule with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker. Ignore this if it has one";
+
+    /// <summary>A listing may have to pass many delete markers.</summary>
+    private static readonly TimeSpan TimeToList = TimeSpan.FromSeconds(7);
+
     private readonly string prefix = path.Length > 0 ? path + "/" : "";
+    private bool hasVersions;
 
     /// <summary>True if the address has only a bucket.</summary>
     public bool IsBucket => path.Length == 0;
@@ -22,13 +31,20 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
     public static bool IsAddress(string text) => TypedText.Clean(text).StartsWith(Scheme, StringComparison.OrdinalIgnoreCase);
 
     /// <summary>Returns the store of <c>s3://BUCKET/PATH</c>; null for the name of a file or a folder.</summary>
+    /// <param name="text">The user's text.</param>
+    /// <param name="tell">Shows a line, such as that a request is retried.</param>
+    /// <param name="failsQuickly">See <see cref="S3Bucket.FailsQuickly"/>.</param>
     /// <exception cref="BackupFailedException">
     /// The text is another kind of address. It must not become a folder on this machine.
     /// </exception>
-    public static S3Store? Parse(string text)
+    public static S3Store? Parse(string text, Action<string> tell, bool failsQuickly = false)
     {
         if (IsAddress(text) && TypedText.Clean(text)[Scheme.Length..].Split('/', 2) is [{ Length: > 0 } name, .. var rest])
-            return new S3Store(new S3Bucket(name), rest is [var path] ? path.Trim('/') : "");
+        {
+            var bucket = new S3Bucket(S3Service.OfProcess, name, line => tell(Printable.Line(line))) { FailsQuickly = failsQuickly };
+            return new S3Store(bucket, rest is [var path] ? path.Trim('/') : "");
+        }
+
         bool isAddress = text.Contains("://", StringComparison.Ordinal) || text.StartsWith("s3:", StringComparison.OrdinalIgnoreCase);
         return !isAddress ? null : throw new BackupFailedException(
             ServerExitCode.Usage, "a bucket is named as s3://BUCKET/PATH. A server other than Amazon's goes into AWS_ENDPOINT_URL");
@@ -45,7 +61,7 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
         do
         {
             ListObjectsV2Response page = await bucket
-                .AskAsync("s3:ListBucket", request.Prefix, 0, (s3, limit) => s3.ListObjectsV2Async(request, limit), cancel)
+                .AskAsync(new("s3:ListBucket", request.Prefix, TimeToList), (s3, limit) => s3.ListObjectsV2Async(request, limit), cancel)
                 .ConfigureAwait(false);
             IEnumerable<string> keys = (page.S3Objects ?? []).Select(static one => one.Key).Concat(page.CommonPrefixes ?? []);
             foreach (string key in keys.Order(StringComparer.Ordinal))
@@ -73,8 +89,14 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
     public IUpload Create(string name) => new S3Upload(bucket, KeyOf(name));
 
     /// <inheritdoc/>
-    public Task DeleteAsync(string name, CancellationToken cancel) =>
-        bucket.AskAsync("s3:DeleteObject", KeyOf(name), 0, (s3, limit) => s3.DeleteObjectAsync(bucket.Name, KeyOf(name), limit), cancel);
+    public async Task DeleteAsync(string name, CancellationToken cancel)
+    {
+        DeleteObjectResponse deleted = await bucket
+            .AskAsync(new("s3:DeleteObject", KeyOf(name)), (s3, limit) => s3.DeleteObjectAsync(bucket.Name, KeyOf(name), limit), cancel)
+            .ConfigureAwait(false);
+        bool leavesMarker = string.Equals(deleted.DeleteMarker, "true", StringComparison.OrdinalIgnoreCase);
+        if (leavesMarker && !Interlocked.Exchange(ref hasVersions, true)) bucket.Tell(KeepsVersions);
+    }
 
     private string KeyOf(string name) => name.Length > 0 ? prefix + name : path;
 }

@@ -1,5 +1,7 @@
+using Amazon.S3;
 using Amazon.S3.Model;
 using Amazon.Util;
+using Gache.Replication.Archives;
 using Gache.Replication.Archives.Objects;
 
 namespace Gache.Cli.Archives.Stores;
@@ -12,9 +14,19 @@ internal sealed class S3Upload(S3Bucket bucket, string key) : IUpload
 
     private const string Right = "s3:PutObject";
 
+    /// <summary>The beginning of a backup has its cluster and its date, so it tells the backup from an earlier one.</summary>
+    private const int HeadBytes = 4096;
+
+    /// <summary>Amazon allows itself minutes to join the parts.</summary>
+    private static readonly TimeSpan TimeToJoin = TimeSpan.FromMinutes(2);
+
     private readonly MemoryStream part = new();
     private readonly List<PartETag> parts = [];
     private string? uploadId; // of an unfinished upload in parts
+    private byte[] head = [];
+    private long sentBytes;
+
+    private S3Request OfBody => new(Right, key, S3Bucket.TimeFor(part.Length), IsOfLongUpload: uploadId is not null);
 
     /// <inheritdoc/>
     public async ValueTask WriteAsync(ReadOnlyMemory<byte> bytes, CancellationToken cancel)
@@ -39,8 +51,8 @@ internal sealed class S3Upload(S3Bucket bucket, string key) : IUpload
 
         await SendPartAsync(cancel).ConfigureAwait(false);
         var request = new CompleteMultipartUploadRequest { BucketName = bucket.Name, Key = key, UploadId = uploadId, PartETags = parts };
-        long work = (long)parts.Count << 18; // some servers copy all parts now
-        await bucket.AskAsync(Right, key, work, (s3, limit) => s3.CompleteMultipartUploadAsync(request, limit), cancel)
+        TimeSpan work = TimeToJoin + TimeSpan.FromSeconds(2 * parts.Count); // some servers copy all parts now
+        await bucket.AskAsync(new(Right, key, work, IsOfLongUpload: true), (s3, limit) => JoinAsync(s3, request, limit), cancel)
             .ConfigureAwait(false);
         uploadId = null;
     }
@@ -52,11 +64,42 @@ internal sealed class S3Upload(S3Bucket bucket, string key) : IUpload
         if (uploadId is null) return;
         using var soon = new CancellationTokenSource(TimeSpan.FromSeconds(3));
         Task abort =
-            bucket.AskAsync("", key, 0, (s3, limit) => s3.AbortMultipartUploadAsync(bucket.Name, key, uploadId, limit), soon.Token);
+            bucket.AskAsync(new("", key), (s3, limit) => s3.AbortMultipartUploadAsync(bucket.Name, key, uploadId, limit), soon.Token);
         await abort.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
     }
 
-    private Task<PutObjectResponse> SendWholeAsync(CancellationToken cancel) => bucket.AskAsync(Right, key, part.Length, (s3, limit) =>
+    /// <summary>If the answer to an earlier try was lost, the upload is gone, and the object is there or about to appear.</summary>
+    private async Task<bool> JoinAsync(IAmazonS3 s3, CompleteMultipartUploadRequest request, CancellationToken limit)
+    {
+        try
+        {
+            await s3.CompleteMultipartUploadAsync(request, limit).ConfigureAwait(false);
+            return true;
+        }
+        catch (AmazonS3Exception gone) when (gone.ErrorCode == "NoSuchUpload")
+        {
+            return await IsStoredAsync(s3, limit).ConfigureAwait(false) ? true : throw new ArchiveException(
+                ArchiveFault.Unavailable, $"the bucket {bucket.Name} has dropped the parts of {key}, and does not show the object");
+        }
+    }
+
+    private async Task<bool> IsStoredAsync(IAmazonS3 s3, CancellationToken limit)
+    {
+        try
+        {
+            using GetObjectResponse stored = await s3.GetObjectAsync(bucket.Name, key, limit).ConfigureAwait(false);
+            if (stored.ContentLength != sentBytes) return false;
+            byte[] found = new byte[head.Length];
+            await stored.ResponseStream.ReadExactlyAsync(found, limit).ConfigureAwait(false);
+            return found.AsSpan().SequenceEqual(head);
+        }
+        catch (AmazonS3Exception missing) when (missing.ErrorCode == "NoSuchKey")
+        {
+            return false;
+        }
+    }
+
+    private Task<PutObjectResponse> SendWholeAsync(CancellationToken cancel) => bucket.AskAsync(OfBody, (s3, limit) =>
     {
         var request = new PutObjectRequest
         {
@@ -73,9 +116,11 @@ internal sealed class S3Upload(S3Bucket bucket, string key) : IUpload
 
     private async Task SendPartAsync(CancellationToken cancel)
     {
-        uploadId ??= (await bucket.AskAsync(Right, key, 0, (s3, limit) => s3.InitiateMultipartUploadAsync(bucket.Name, key, limit), cancel)
+        if (uploadId is null) head = part.GetBuffer()[..HeadBytes];
+        uploadId ??= (await bucket
+            .AskAsync(new(Right, key), (s3, limit) => s3.InitiateMultipartUploadAsync(bucket.Name, key, limit), cancel)
             .ConfigureAwait(false)).UploadId;
-        UploadPartResponse sent = await bucket.AskAsync(Right, key, part.Length, (s3, limit) =>
+        UploadPartResponse sent = await bucket.AskAsync(OfBody, (s3, limit) =>
         {
             var request = new UploadPartRequest
             {
@@ -92,6 +137,7 @@ internal sealed class S3Upload(S3Bucket bucket, string key) : IUpload
             return s3.UploadPartAsync(request, limit);
         }, cancel).ConfigureAwait(false);
         parts.Add(new PartETag(parts.Count + 1, sent.ETag));
+        sentBytes += part.Length;
         part.SetLength(0);
     }
 

@@ -30,8 +30,11 @@ internal sealed record ShardJson
     /// <summary>How many more machines may fail before it stops. Older versions do not report it.</summary>
     public int? FailuresTolerated { get; init; }
 
-    /// <summary>The newest moment of the cluster's archive. Null if there is none, or if the shard has no slots in it.</summary>
+    /// <summary>The newest moment that all archives of the shard have. Null if it has slots in none.</summary>
     public string? ArchivedUntil { get; init; }
+
+    /// <summary>These archives. Older versions do not report them.</summary>
+    public ArchiveJson[]? Archives { get; init; }
 
     /// <summary>The shard's slots, as pairs of first and last slot.</summary>
     [JsonRequired]
@@ -41,6 +44,12 @@ internal sealed record ShardJson
     [JsonRequired]
     public MemberJson[] Members { get; init; } = [];
 }
+
+/// <summary>An archive that a cluster expects.</summary>
+/// <param name="Address">Its bucket and path, or its folder. Empty if its archiver is of an older version.</param>
+/// <param name="Until">Its newest restore point.</param>
+/// <param name="Snapshot">The time of the oldest snapshot that this point needs; null if it is unknown.</param>
+internal sealed record ArchiveJson(string Address = "", string Until = "", string? Snapshot = null);
 
 /// <summary>A member of a shard.</summary>
 internal sealed record MemberJson

@@ -61,8 +61,12 @@ internal static class ClusterText
         }
 
         foreach (string line in DescribePast(view)) yield return Printable.Line(line);
-        if (view.Shards.Select(shard => shard.ArchivedUntil).Max(StringComparer.Ordinal) is { } archived)
-            yield return Printable.Line($"newest restore point in the archive: {archived}");
+        foreach (ArchiveJson archive in view.Archives)
+        {
+            yield return Printable.Line($"newest restore point in the archive: {archive.Until}");
+            if (archive.Address.Length > 0) yield return Printable.Line($"      archive {archive.Address}, snapshot of {archive.Snapshot}");
+        }
+
         if (DescribeTolerance(view) is { } tolerance) yield return tolerance;
         ShardJson?[] owners = view.Owners();
         int[] holes = [.. Enumerable.Range(0, owners.Length).Where(slot => owners[slot] is null)];

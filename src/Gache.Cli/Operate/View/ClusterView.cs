@@ -17,6 +17,11 @@ internal sealed record ClusterView(IReadOnlyList<ShardJson> Shards)
     /// <summary>The member whose view this is: only it has a version. Null for a node without a shard, and for an old one.</summary>
     public MemberJson? Source => Members.Select(pair => pair.Member).FirstOrDefault(member => member.Version is not null);
 
+    /// <summary>The archives that the cluster expects. An older version reports only one time.</summary>
+    public IEnumerable<ArchiveJson> Archives => Shards
+        .SelectMany(static shard => shard.Archives ?? (shard.ArchivedUntil is { } until ? [new ArchiveJson(Until: until)] : []))
+        .DistinctBy(static archive => archive.Address);
+
     /// <summary>Returns the first digits of an id.</summary>
     public static string Short(string id) => id.Length > ShownDigits ? id[..ShownDigits] : id;
 

@@ -21,17 +21,20 @@ public sealed class Archiver
     private Mark? newest;
     private long changedAt;
     private long markedAt;
-    private (ArchiveReport Report, long At) reported;
+    private (ArchiveReport Report, long At, bool IsRepeated) reported;
 
     private Archiver(ArchiverParts parts, Mark? newest, Mark? whole)
     {
-        (this.parts, this.newest, Whole, upkeep) = (parts, newest, whole, new Upkeep(parts));
+        (this.parts, this.newest, Whole, upkeep) = (parts, newest, whole, new Upkeep(parts, newest?.DeletedBefore ?? 0));
         changedAt = markedAt = parts.Time.GetTimestamp();
         foreach (ArchivedShard shard in Mark.Merge(newest, whole)) shards[shard.Id] = new ShardArchiver(parts, shard, isNew: false);
     }
 
     /// <summary>The newest mark that covers all slots; null if there is none.</summary>
     public Mark? Whole { get; private set; }
+
+    /// <summary>The retention in force.</summary>
+    public Retention Retention => parts.Retention;
 
     /// <summary>True if the last round has left all slots up to date.</summary>
     public bool IsUpToDate { get; private set; }
@@ -45,7 +48,7 @@ public sealed class Archiver
     {
         ArgumentNullException.ThrowIfNull(parts);
         (Mark? newest, Mark? whole) = await parts.Archive.FindNewestAsync(parts.Tell, stop).ConfigureAwait(false);
-        var archiver = new Archiver(parts, newest, whole);
+        var archiver = new Archiver(parts with { Retention = Retention.Choose(parts.Option, newest, whole) }, newest, whole);
         archiver.Restart(await archiver.upkeep.FindCutAsync(Mark.Merge(newest, whole), stop).ConfigureAwait(false));
         return archiver;
     }
@@ -118,7 +121,11 @@ public sealed class Archiver
             parts.Cluster.Id,
             Math.Max(newest?.KeptFrom ?? 0, parts.KeptFrom(Whole)),
             [.. all.Select(shard => shard with { IsCurrent = reached.ContainsKey(shard.Id) })],
-            [.. shards.Values.SelectMany(static shard => shard.Added).Prepend(newest?.Name).OfType<ObjectName>()]);
+            [.. shards.Values.SelectMany(static shard => shard.Added).Prepend(newest?.Name).OfType<ObjectName>()])
+        {
+            Keep = parts.Keep,
+            DeletedBefore = upkeep.DeletedBefore,
+        };
         await parts.Archive.WriteAsync(mark.Name, PastPieceKind.Start, [mark.Encode()], stop).ConfigureAwait(false);
 
         (newest, markedAt) = (mark, parts.Time.GetTimestamp());
@@ -132,12 +139,25 @@ public sealed class Archiver
     private async Task ReportAsync(CancellationToken stop)
     {
         if (!IsUpToDate) return; // another archiver may have better news
-        IEnumerable<ArchivedShard> owners = Whole!.Shards.Where(static shard => shard.Point.HasSlots);
-        var report = new ArchiveReport(Whole.Date, string.Join(',', owners.Select(static shard => PastMoment.NameShard(shard.Id))));
-        bool isEarly = report.Shards == reported.Report.Shards && parts.Time.GetElapsedTime(reported.At) < ReportEvery;
-        if (isEarly || report == reported.Report) return;
-        await parts.Cluster.ReportAsync(report, stop).ConfigureAwait(false);
-        reported = (report, parts.Time.GetTimestamp());
+        ArchivedShard[] owners = [.. Whole!.Shards.Where(static shard => shard.Point.HasSlots)];
+        var report = new ArchiveReport(Whole.Date, string.Join(',', owners.Select(static shard => PastMoment.NameShard(shard.Id))))
+        {
+            Address = parts.Address,
+            SnapshotDate = Whole.Current.Min(static shard => shard.Snapshot.Stamp),
+            SnapshotsFail = Whole.Current.Any(shard => shards.GetValueOrDefault(shard.Id) is { SnapshotsFail: true }),
+        };
+        TimeSpan pause = parts.Time.GetElapsedTime(reported.At);
+        if (report != reported.Report && (report.Shards != reported.Report.Shards || pause >= ReportEvery))
+        {
+            await parts.Cluster.ReportAsync(report, stop).ConfigureAwait(false);
+            reported = (report, parts.Time.GetTimestamp(), false);
+        }
+        else if (!reported.IsRepeated && pause >= ReportEvery / 2)
+        {
+            // All reports share one setting, so that of another archive at the same moment may have replaced this one.
+            await parts.Cluster.ReportAsync(reported.Report, stop).ConfigureAwait(false);
+            reported.IsRepeated = true;
+        }
     }
 
     private async Task KeepUpAsync(IReadOnlyList<RunningShard> running, CancellationToken stop)

@@ -5,15 +5,23 @@ namespace Gache.Replication.Archives.Following;
 /// <summary>All that an <see cref="Archiver"/> works with. Several threads use each part at once.</summary>
 /// <param name="Cluster">The cluster.</param>
 /// <param name="Archive">Its archive.</param>
-/// <param name="Keep">How far the archive should reach back from its newest whole moment.</param>
+/// <param name="Option">The retention that the operator asks for.</param>
 /// <param name="Time">The clock.</param>
 /// <param name="Random">Makes names unique.</param>
 /// <param name="Tell">Shows a line to the operator.</param>
 public sealed record ArchiverParts(
-    IArchivedCluster Cluster, Archive Archive, TimeSpan Keep, TimeProvider Time, Random Random, Action<string> Tell)
+    IArchivedCluster Cluster, Archive Archive, KeepOption Option, TimeProvider Time, Random Random, Action<string> Tell)
 {
     private readonly Lock gate = new();
     private (DateTimeOffset Date, long At) steady = (Time.GetUtcNow(), Time.GetTimestamp());
+
+    /// <summary>The address by which the cluster tracks the archive.</summary>
+    public string Address { get; init; } = "";
+
+    /// <summary>The retention in force. It is known when the newest mark was read.</summary>
+    internal Retention Retention { get; init; } = Retention.Default;
+
+    internal TimeSpan Keep => Retention.Time;
 
     /// <summary>Tries one way after the other. If all fail, it throws the refusal that leaves the most hope.</summary>
     internal static async Task AskEachAsync<T>(IEnumerable<T> ways, Func<T, Task> ask)
@@ -52,5 +60,6 @@ public sealed record ArchiverParts(
     }
 
     /// <summary>Returns the stamp from which moments are kept, counted from the newest whole mark.</summary>
-    internal ulong KeptFrom(Mark? whole) => whole is null ? 0 : (ulong)Math.Max(0, StampOf(whole.Date) - Keep.TotalMilliseconds);
+    internal ulong KeptFrom(Mark? whole) =>
+        whole is null || Retention.Warning is not null ? 0 : (ulong)Math.Max(0, StampOf(whole.Date) - Keep.TotalMilliseconds);
 }

@@ -23,10 +23,12 @@ internal sealed class ShardArchiver(ArchiverParts parts, ArchivedShard? archived
     private const int MaxFailedRounds = 15;
 
     private static readonly TimeSpan SnapshotAgainAfter = TimeSpan.FromSeconds(30);
+    private static readonly TimeSpan ReportFailuresAfter = TimeSpan.FromMinutes(5);
 
     private LogEnd? end = archived?.End; // null while the log has nothing to continue
     private Task<ArchivedShard>? snapshot;
     private long? snapshotFailedAt;
+    private long? snapshotsFailSince;
     private ulong reportsUpTo; // the log has only reports between the archived point and this index
     private int failedRounds;
     private bool hasDiverged; // the members will delete the entry that shows it
@@ -36,6 +38,10 @@ internal sealed class ShardArchiver(ArchiverParts parts, ArchivedShard? archived
 
     /// <summary>The objects that no mark names yet.</summary>
     public List<ObjectName> Added { get; } = [];
+
+    /// <summary>True if a snapshot has been failing for minutes, or for the whole retention. No old log can be deleted then.</summary>
+    public bool SnapshotsFail => snapshotsFailSince is { } since
+        && parts.Time.GetElapsedTime(since) >= (parts.Keep < ReportFailuresAfter ? parts.Keep : ReportFailuresAfter);
 
     /// <summary>Ends when no snapshot is being copied.</summary>
     public Task Copying => snapshot ?? Task.CompletedTask;
@@ -112,12 +118,14 @@ internal sealed class ShardArchiver(ArchiverParts parts, ArchivedShard? archived
         {
             ArchivedShard copied = await ended.ConfigureAwait(false);
             Added.Add(copied.Chain.Snapshot);
+            snapshotsFailSince = null;
             if (end is not null) Archived = Archived! with { Chain = copied.Chain with { Since = Archived.Chain.Since } };
             else if (copied.Point.Index >= (Archived?.Point.Index ?? 0)) (Archived, end, reportsUpTo) = (copied, copied.End, 0);
         }
         catch (Exception failure) when (end is not null && failure is PastRefusedException or ArchiveException)
         {
             snapshotFailedAt = parts.Time.GetTimestamp();
+            snapshotsFailSince ??= snapshotFailedAt;
             parts.Tell($"warning: a snapshot of shard {PastMoment.NameShard(Archived!.Id)} will be copied again: {failure.Message}");
         }
     }

@@ -11,7 +11,10 @@ internal sealed record Findings(List<ShardId> Cut, List<ShardId> Removed);
 /// <summary>
 /// Checks that the needed objects exist, and deletes the old ones. It runs beside the rounds, and reads only marks and names.
 /// </summary>
-internal sealed class Upkeep(ArchiverParts parts)
+/// <remarks>A bucket with versions has a delete marker for each deleted object. So no listing begins before the first kept one.</remarks>
+/// <param name="parts">The cluster and the archive.</param>
+/// <param name="deletedBefore">The <see cref="Mark.DeletedBefore"/> of the newest mark.</param>
+internal sealed class Upkeep(ArchiverParts parts, ulong deletedBefore)
 {
     /// <summary>A moment needs a snapshot from somewhat before it.</summary>
     public const ulong MarginMilliseconds = 1_000;
@@ -22,6 +25,12 @@ internal sealed class Upkeep(ArchiverParts parts)
     private Task<Findings>? running;
     private long endedAt = parts.Time.GetTimestamp();
     private ArchiveFault? lastFault;
+
+    // Log before the oldest snapshot is left if version 0.4.0 was killed while it deleted, or if somebody has deleted a snapshot.
+    private bool mayHaveStrayLog = deletedBefore == 0;
+
+    /// <summary>All marks before this stamp are deleted. Any thread may read it.</summary>
+    public ulong DeletedBefore => Volatile.Read(ref deletedBefore);
 
     /// <summary>Ends when no run is under way.</summary>
     public Task Running => running ?? Task.CompletedTask;
@@ -53,6 +62,7 @@ internal sealed class Upkeep(ArchiverParts parts)
             if (last is null || last.Last < point.Index) cut.Add(shard);
         }
 
+        mayHaveStrayLog |= cut.Count > 0;
         return cut;
     }
 
@@ -66,19 +76,21 @@ internal sealed class Upkeep(ArchiverParts parts)
 
             // The marks go first, so each mark that is left has its objects.
             ulong keptFrom = Math.Min(whole.KeptFrom, parts.KeptFrom(whole));
-            await foreach (string hour in archive.ListHours(stop).ConfigureAwait(false))
-            {
-                if (string.CompareOrdinal(hour, ObjectName.HourOf(keptFrom)) > 0) break;
-                await archive.DeleteBelowAsync(hour, Math.Min(keptFrom, whole.Name.Stamp), stop).ConfigureAwait(false);
-            }
-
+            if (keptFrom == 0) return found;
+            await DeleteMarksAsync(Math.Min(keptFrom, whole.Name.Stamp), stop).ConfigureAwait(false);
+            bool seeksStrayLog = mayHaveStrayLog;
+            mayHaveStrayLog = false; // if that listing times out, the next run must get further
             foreach (ArchivedShard shard in whole.Shards)
             {
                 bool isGone = !shard.IsCurrent && !known.Contains(shard.Id) && shard.Point.Date + MarginMilliseconds < keptFrom;
-                ulong first = isGone ? long.MaxValue : await FindFirstNeededAsync(shard, keptFrom, stop).ConfigureAwait(false);
+                List<ObjectName> snapshots = await archive.ListSnapshotsAsync(shard.Id, stop).ConfigureAwait(false);
+                ulong first = isGone ? long.MaxValue : FindFirstNeeded(shard, snapshots, keptFrom);
                 if (first == 0) continue;
-                await archive.DeleteBelowAsync(ObjectName.SnapshotsOf(shard.Id), first, stop).ConfigureAwait(false);
-                await archive.DeleteBelowAsync(ObjectName.LogOf(shard.Id), first + 1, stop).ConfigureAwait(false);
+
+                // The log goes before the snapshots, so the oldest snapshot tells where the log begins.
+                ulong oldest = seeksStrayLog || snapshots is [] ? 0 : snapshots[0].Last;
+                await archive.DeleteAsync(ObjectName.LogOf(shard.Id), oldest + 1, first + 1, stop).ConfigureAwait(false);
+                await archive.DeleteAsync(ObjectName.SnapshotsOf(shard.Id), 0, first, stop).ConfigureAwait(false);
                 if (isGone) found.Removed.Add(shard.Id);
             }
 
@@ -93,9 +105,21 @@ internal sealed class Upkeep(ArchiverParts parts)
         return found;
     }
 
+    private async Task DeleteMarksAsync(ulong bound, CancellationToken stop)
+    {
+        ulong least = DeletedBefore;
+        if (least >= bound) return;
+        await foreach (string hour in archive.ListHours(least, stop).ConfigureAwait(false))
+        {
+            if (string.CompareOrdinal(hour, ObjectName.HourOf(bound)) > 0) break;
+            await archive.DeleteAsync(hour, least, bound, stop).ConfigureAwait(false);
+        }
+
+        Volatile.Write(ref deletedBefore, bound);
+    }
+
     /// <summary>Returns the index of the snapshot from which the oldest kept moment is replayed; 0 if all are younger.</summary>
-    private async Task<ulong> FindFirstNeededAsync(ArchivedShard shard, ulong keptFrom, CancellationToken stop) =>
-        (await archive.ListSnapshotsAsync(shard.Id, stop).ConfigureAwait(false))
+    private static ulong FindFirstNeeded(ArchivedShard shard, List<ObjectName> snapshots, ulong keptFrom) => snapshots
         .TakeWhile(snapshot => snapshot.Stamp + MarginMilliseconds <= keptFrom && snapshot.Last <= shard.Point.Index)
         .LastOrDefault()?.Last ?? 0;
 }

@@ -61,7 +61,7 @@ internal sealed class ObjectReader(Stream stream, ObjectName name, string addres
     {
         int count = await ReadSomeAsync(bytes, stop).ConfigureAwait(false);
         offset += count;
-        if (count < bytes.Length) throw new ArchiveException(ArchiveFault.Damaged, $"{address} is cut off after {offset} bytes");
+        if (count < bytes.Length) throw Damaged($"is cut off after {offset} bytes");
     }
 
     private async ValueTask<int> ReadSomeAsync(Memory<byte> bytes, CancellationToken stop)
@@ -72,9 +72,11 @@ internal sealed class ObjectReader(Stream stream, ObjectName name, string addres
         }
         catch (IOException failure)
         {
-            throw new ArchiveException(ArchiveFault.Damaged, $"{address} cannot be read: {failure.Message}");
+            throw Damaged($"cannot be read: {failure.Message}");
         }
     }
 
-    private ArchiveException Damaged() => new(ArchiveFault.Damaged, $"{address} is damaged within its first {offset} bytes");
+    private ArchiveException Damaged() => Damaged($"is damaged within its first {offset} bytes");
+
+    private ArchiveException Damaged(string how) => new(ArchiveFault.Damaged, $"{address} {how}") { Lost = name };
 }

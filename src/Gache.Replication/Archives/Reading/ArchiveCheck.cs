@@ -29,8 +29,10 @@ public sealed class ArchiveCheck(Archive archive, Action<string> showProgress)
     /// <exception cref="ArchiveException">The store failed, or the archive is of a newer version.</exception>
     public async Task<CheckedArchive> RunAsync(CancellationToken stop)
     {
+        (Mark? atFirst, _) = await archive.FindNewestAsync(static _ => { }, stop).ConfigureAwait(false);
+
         // A mark is written after its objects. So later lists have all that these marks name.
-        List<ObjectName> marks = await archive.ListMarks(0, stop).ToListAsync(stop).ConfigureAwait(false);
+        List<ObjectName> marks = await archive.ListMarks(atFirst?.DeletedBefore ?? 0, stop).ToListAsync(stop).ConfigureAwait(false);
         met.UnionWith(marks.Select(static mark => mark.Path));
         await foreach (ShardId shard in archive.ListShards(stop).ConfigureAwait(false)) await CheckAsync(shard, stop).ConfigureAwait(false);
         await ReadEachAsync(marks.ToAsyncEnumerable(), (name, frames) => Check(Mark.Decode(name, frames)), stop).ConfigureAwait(false);
@@ -52,7 +54,8 @@ public sealed class ArchiveCheck(Archive archive, Action<string> showProgress)
                 await TryReplayAsync(shard, snapshots[number - 1], LastFor(number), stop).ConfigureAwait(false);
         }
 
-        IAsyncEnumerable<ObjectName> others = archive.List(ObjectName.LogOf(shard), 0, stop).Where(name => met.Add(name.Path));
+        IAsyncEnumerable<ObjectName> others =
+            archive.List(ObjectName.LogOf(shard), shards[shard].FirstUsable, stop).Where(name => met.Add(name.Path));
         await ReadEachAsync(others, static (_, _) => { }, stop).ConfigureAwait(false);
     }
 
@@ -121,7 +124,10 @@ public sealed class ArchiveCheck(Archive archive, Action<string> showProgress)
     {
         keptFrom = Math.Max(keptFrom, mark.KeptFrom);
         foreach (ObjectName name in mark.Added.Concat(mark.Current.Select(static shard => shard.Chain.Snapshot)))
-            if (!met.Contains(name.Path)) Note(archive.Missing(name).Message, Math.Min(mark.Name.Stamp, NeededUntil(name)));
+        {
+            if (met.Contains(name.Path) || IsBeforeFirstSnapshot(name)) continue;
+            Note(archive.Missing(name).Message, Math.Min(mark.Name.Stamp, NeededUntil(name)));
+        }
 
         ArchivedShard[] lacking = [.. mark.Current.Where(shard => FindLack(shard) is not null)];
         foreach (ArchivedShard shard in lacking)
@@ -139,6 +145,11 @@ public sealed class ArchiveCheck(Archive archive, Action<string> showProgress)
         bool LeadsOn(ArchivedShard before) => mark.Find(before.Id) is not { } now || !(before.Point.HasSlots || now.Point.HasSlots)
             || shards[before.Id].ReachedFrom(before.Point.Index) >= now.Point.Index;
     }
+
+    /// <summary>Such a piece of log is not even listed. If a mark needs it, the lack of its snapshot is the fault.</summary>
+    private bool IsBeforeFirstSnapshot(ObjectName name) => name.Stamp == 0
+        && ShardId.TryParse(name.Path.Split('/')[0], out ShardId shard)
+        && name.Last < shards.GetValueOrDefault(shard)?.FirstUsable;
 
     /// <summary>Returns why the state at a point cannot be had, in the same words for all points behind one gap.</summary>
     private string? FindLack(ArchivedShard shard)
@@ -174,6 +185,9 @@ public sealed class ArchiveCheck(Archive archive, Action<string> showProgress)
     private sealed record Replayed(List<ObjectName> Snapshots)
     {
         private readonly List<(ulong First, ulong Last)> ranges = [];
+
+        /// <summary>The first entry that a replay can use.</summary>
+        public ulong FirstUsable => Snapshots is [var oldest, ..] ? oldest.Last + 1 : 0;
 
         /// <summary>The checksums at the ends of objects.</summary>
         public Dictionary<ulong, UInt128> Checksums { get; } = [];

@@ -105,7 +105,8 @@ public sealed class ArchiveReader(Archive archive, ArchivedShard shard, PastMome
     private ReadOnlyMemory<byte> End(PastCut cut)
     {
         (ulong date, ulong storeTime) = cut.Finish();
-        if (!moment.IsIndex || moment.Value != shard.Point.Index) return PastPiece.EncodeEnd(buffer, date, storeTime, isProven: true);
+        bool isMarked = moment.IsIndex && moment.Value == shard.Point.Index && !shard.IsBeyondMarks;
+        if (!isMarked) return PastPiece.EncodeEnd(buffer, date, storeTime, isProven: true);
         LogEnd end = shard.End;
         ulong quiet = end.Calendar.IsSet && shard.Point.Date > end.Date ? shard.Point.Date - end.Date : 0;
         return PastPiece.EncodeEnd(buffer, shard.Point.Date, end.StoreTime + quiet, isProven: true, shard.Point.Checksum);
@@ -118,5 +119,5 @@ public sealed class ArchiveReader(Archive archive, ArchivedShard shard, PastMome
     private PastRefusedException Gap(LogEnd end) => new(
         PastFault.OutOfReach,
         $"the archive lacks its log after {PastMoment.NamePlace(shard.Id, end.Index)}, of {PastMoment.NameDate(end.Date)}. "
-        + "gache backup --verify names the moments that can be had");
+        + "gache backup --list names the times that can be restored");
 }

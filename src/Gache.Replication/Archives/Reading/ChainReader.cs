@@ -29,6 +29,14 @@ internal sealed class ChainReader(Archive archive, ShardId shard, ObjectName sna
         }
 
         yield return EndObject();
+        await foreach (Frame frame in ReadLogAsync(End, last, stop).ConfigureAwait(false)) yield return frame;
+    }
+
+    /// <summary>Returns the frames after an end of the log, in the same way. It does not read the snapshot.</summary>
+    /// <exception cref="ArchiveException">The store failed, or an object is lost.</exception>
+    public async IAsyncEnumerable<Frame> ReadLogAsync(LogEnd after, ulong last, [EnumeratorCancellation] CancellationToken stop)
+    {
+        End = after;
         IAsyncEnumerable<ObjectName> chain = archive.ListChain(shard, End.Index, last, stop);
         await foreach ((ObjectName name, Task<List<Frame>> frames) in archive.ReadMany(chain, stop).ConfigureAwait(false))
         {
@@ -59,5 +67,8 @@ internal sealed class ChainReader(Archive archive, ShardId shard, ObjectName sna
 
     private Frame EndObject() => End.Index == Current.Last
         ? new Frame(PastPieceKind.Entries, default)
-        : throw new ArchiveException(ArchiveFault.Damaged, $"{archive.AddressOf(Current.Path)} ends with entry {End.Index}");
+        : throw new ArchiveException(ArchiveFault.Damaged, $"{archive.AddressOf(Current.Path)} ends with entry {End.Index}")
+        {
+            Lost = Current,
+        };
 }

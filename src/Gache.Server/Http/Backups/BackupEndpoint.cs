@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Text;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Primitives;
@@ -64,10 +65,17 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
         {
             string text = parameters.Text.ToString();
             if (parameters.Parameter == QueryParameters.ArchivedUntil) report = report with { Date = (ulong)parameters.Number };
+            else if (parameters.Parameter == QueryParameters.ArchivedSnapshot)
+                report = report with { SnapshotDate = (ulong)parameters.Number };
+            else if (parameters.Parameter == QueryParameters.SnapshotsFail) report = report with { SnapshotsFail = parameters.IsTrue };
+            else if (parameters.Parameter == QueryParameters.ArchiveAddress)
+                report = report with { Address = Encoding.UTF8.GetString(parameters.Bytes) };
             else if (Array.TrueForAll(text.Split(','), IsShard)) report = report with { Shards = text };
             else parameters.RefuseValue("shards has the first eight digits of each shard's id, with commas");
         }
 
+        if (report.Address.Length > ArchiveReport.MaxAddressLength || report.Address.Any(char.IsControl))
+            parameters.Refuse(ProblemTable.ParameterMalformed, "address has at most 512 characters, and no control character");
         if (parameters.Wrong is { } wrong) return ProblemAnswer.SendAsync(context, wrong, parameters.Detail);
         if (report.Date != 0) AuditOnlyFirst(context);
         live.NoteArchive(report, settings.Time.GetUtcNow());

@@ -10,6 +10,7 @@ using Gache.Node.Operate;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Replication;
+using Gache.Replication.Archives;
 using Gache.Replication.Node;
 using Gache.Replication.Past;
 using Gache.Replication.Transport;
@@ -85,14 +86,30 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access, Li
         if (shard.FeatureLevel is { } level) json.WriteNumber("featureLevel", level);
         if (shard.Size > 0) json.WriteNumber("size", shard.Size);
         json.WriteNumber("failuresTolerated", shard.FailuresTolerated);
-        if (live.Archive.Awaits(shard.Shard, settings.Time.GetUtcNow()))
-            json.WriteString("archivedUntil", PastMoment.NameDate(live.Archive.Date));
+        WriteArchives(json, [.. live.Archives.Where(archive => archive.Awaits(shard.Shard, settings.Time.GetUtcNow()))]);
         json.WritePropertyName("slots");
         WriteSlots(json, shard.Slots.Select(range => (range.First, range.Last)));
         json.WriteStartArray("members");
         foreach (MemberView member in shard.Members) WriteMember(json, member, own);
         json.WriteEndArray();
         json.WriteEndObject();
+    }
+
+    private static void WriteArchives(Utf8JsonWriter json, ArchiveReport[] archives)
+    {
+        if (archives is not [var oldest, ..]) return;
+        json.WriteString("archivedUntil", PastMoment.NameDate(oldest.Date));
+        json.WriteStartArray("archives");
+        foreach (ArchiveReport archive in archives)
+        {
+            json.WriteStartObject();
+            json.WriteString("address", archive.Address);
+            json.WriteString("until", PastMoment.NameDate(archive.Date));
+            if (archive.SnapshotDate != 0) json.WriteString("snapshot", PastMoment.NameDate(archive.SnapshotDate));
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
     }
 
     /// <summary>Writes slots as a list of pairs. Ranges that touch become one.</summary>

@@ -366,8 +366,19 @@ internal static class Operations
                 new("term", "integer", "its term") { IsRequired = true },
                 new("size", "integer", "the number of voters that it maintains automatically; missing below feature level 5"),
                 new("failuresTolerated", "integer", "how many more machines may fail before it stops"),
-                new("archivedUntil", "string", "the newest restore point of the cluster's archive; missing if the "
-                    + "shard has no slots there"),
+                new("archivedUntil", "string", "the oldest until of its archives; missing if no archive has slots of the shard"),
+                new("archives", "array", "the archives that have slots of the shard")
+                {
+                    Item = new("", "object", "an archive")
+                    {
+                        Fields =
+                        [
+                            new("address", "string", "its bucket and path, or its directory; empty for an archiver of version 0.4.0"),
+                            new("until", "string", "its newest restore point"),
+                            new("snapshot", "string", "the time of the oldest snapshot that a restore of that point begins with"),
+                        ],
+                    },
+                },
                 new("founding", "boolean", "true if it is the cluster's first shard, which admits new shards"),
                 new("featureLevel", "integer", "its feature level, given only for the shard of the node that you ask; POST /cluster/upgrade raises it"), OperatorForms.SlotsOf("its slots") with { IsRequired = true },
                 new("members", "array", "its members") { IsRequired = true, Item = new("", "object", "a member") { Fields = Members } })

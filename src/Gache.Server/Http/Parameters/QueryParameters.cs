@@ -181,6 +181,23 @@ internal static class QueryParameters
         Pattern = "^[0-9a-f]{8}(,[0-9a-f]{8})*$", Example = ExampleShard[..8],
     };
 
+    public static readonly Parameter ArchiveAddress = new(
+        "address", Place.Query, "string", "tells the archive from others; without it and until, all archives are given up")
+    {
+        Example = "/mnt/archive",
+    };
+
+    public static readonly Parameter ArchivedSnapshot = new(
+        "snapshot", Place.Query, "integer", "the time of the oldest snapshot that a restore begins with, in milliseconds since 1970")
+    {
+        Minimum = 0, Maximum = 99_999_999_999_999, Example = "1800000000000",
+    };
+
+    public static readonly Parameter SnapshotsFail = new("snapshots-fail", Place.Query, "boolean", "a due snapshot cannot be stored")
+    {
+        Example = True,
+    };
+
     public static readonly Parameter HoldMoves = new(
         "hold-moves", Place.Query, "integer", "the node hands no slot to another shard for this many seconds; 0 ends that")
     {
@@ -222,7 +239,8 @@ internal static class QueryParameters
         [BackedUpSlots, BackedUpShard, MinIndex, HoldMoves, ShownBy, AsOfDate, AsOfIndex, AfterIndex, Follow];
 
     /// <summary>The parameters of <c>/backup/archive</c>.</summary>
-    public static IReadOnlyList<Parameter> OfArchive { get; } = [ArchivedUntil, ArchivedShards];
+    public static IReadOnlyList<Parameter> OfArchive { get; } =
+        [ArchivedUntil, ArchivedShards, ArchiveAddress, ArchivedSnapshot, SnapshotsFail];
 
     /// <summary>The parameters of <c>/cluster/moves</c>.</summary>
     public static IReadOnlyList<Parameter> OfMoves { get; } = [MovesOf, Report, ReportedPrefixes];
