@@ -1,3 +1,4 @@
+using System.Text;
 using Gache.Rdb.Writing;
 
 namespace Gache.Rdb;
@@ -35,7 +36,7 @@ public sealed class RdbWriter(Action<ReadOnlySpan<byte>> write, Func<Stream> ope
 
     /// <summary>Writes keys and libraries as a file that loses nothing, in the oldest version that holds them.</summary>
     /// <param name="file">An empty stream that can seek and read, because the version is known only at the end.</param>
-    /// <param name="records">The keys and libraries. The items of a hash are enumerated twice.</param>
+    /// <param name="records">The notes, keys and libraries. The items of a hash are enumerated twice.</param>
     /// <param name="openSpool">As for the constructor.</param>
     public static void WriteWhole(Stream file, IEnumerable<RdbRecord> records, Func<Stream> openSpool)
     {
@@ -43,6 +44,7 @@ public sealed class RdbWriter(Action<ReadOnlySpan<byte>> write, Func<Stream> ope
         foreach (RdbRecord record in records)
         {
             if (record is RdbLibrary library) writer.WriteLibrary(library.Code);
+            else if (record is RdbNote note) writer.WriteNote(note);
             else writer.Write((RdbKey)record);
         }
 
@@ -90,6 +92,13 @@ public sealed class RdbWriter(Action<ReadOnlySpan<byte>> write, Func<Stream> ope
     {
         WriteEnd(output, checksum);
         write(output.Written);
+    }
+
+    private void WriteNote(RdbNote note)
+    {
+        output.Write(RdbCode.Note);
+        output.WriteString(Encoding.Latin1.GetBytes(note.Name));
+        output.WriteString(note.Value);
     }
 
     private static RdbOutput Begin()

@@ -35,7 +35,7 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
 
         // A node that has just started may not have applied its whole log yet.
         Seen(await shard.InspectLatestAsync(Grant.Open.Present, static store => store.AppliedIndex).ConfigureAwait(false));
-        var dump = new StoreDump(OpenSpool, cancel);
+        var dump = new StoreDump(shard.Status.Shard, OpenSpool, cancel);
         if (request.Kind == SaveKind.WhileServing)
         {
             long storeBytes = shard.Status.StoreBytes, freeBytes = new DriveInfo(folder.Dir).AvailableFreeSpace - ReservedDiskBytes;
@@ -43,7 +43,7 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
             using FileStream spool = OpenSpool();
             if (freeBytes > 3 * storeBytes && await CopyAsync(shard, spool, request, cancel).ConfigureAwait(false) is { } revision)
             {
-                Publish(file => dump.Write(file, spool), request);
+                Publish(file => dump.Write(file, spool, revision), request);
                 return revision;
             }
 

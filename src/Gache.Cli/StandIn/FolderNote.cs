@@ -68,6 +68,10 @@ internal sealed record FolderNote(FolderState State, string[] Files, string[] Wr
         return FormattableString.Invariant($"{SecondOf(path)} {inode}/{File.GetLastWriteTimeUtc(path).Ticks} {changedAt}");
     }
 
+    /// <summary>Returns true if the witness is another file than at the last start. A new owner alone does not make it one.</summary>
+    /// <remarks>A restore in place may get the old inode again. The exact time of the last write then tells it.</remarks>
+    public bool IsCopied(string? witnessStamp) => WitnessStamp is not null && CountEqualParts(WitnessStamp, witnessStamp) < 2;
+
     /// <summary>Returns true if the dump has changed in a way that the whole folder has not.</summary>
     public bool IsDumpTouched(string? dumpStamp, string? witnessStamp) =>
         DumpStamp is not null && CountEqualParts(DumpStamp, dumpStamp) < CountEqualParts(WitnessStamp, witnessStamp);

@@ -24,6 +24,9 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
     /// <summary>Is called after each change of the disk. Tests end the run there.</summary>
     public Action? AfterChange { get; init; }
 
+    /// <summary>True if the settings name the users, so that they do not depend on the node's data.</summary>
+    public bool HasConfiguredUsers { get; init; }
+
     /// <summary>True if the dump may lack writes of an earlier run.</summary>
     public bool HasUnsavedWrites { get; private set; }
 
@@ -57,6 +60,11 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
 
         RefuseSharedFiles();
         bool isKept = File.Exists(KeepFile), isSaved = note.State == FolderState.Saved && note.OpenedAt == OpenedAtOf(folder.NodeFolder);
+        CopiedNode? copy = note.IsCopied(FolderNote.StampOf(Witness)) ? CopiedNode.Find(folder) : null;
+
+        // The server may have saved between the copying of the note and that of the dump.
+        if (copy?.DumpRevision is not null && note.State is FolderState.Running or FolderState.Changing)
+            note = note with { Files = [.. note.Files.Append(dump!.Fingerprint).Distinct()], DumpStamp = null };
         if (!isKept && FindChange() is { } change)
         {
             if (!isSaved) throw RedisFolder.Refuse($"{change}, but gache may have writes that it has not saved. {Choices}");
@@ -64,6 +72,7 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
             return;
         }
 
+        if (copy is not null && !await TryOpenCopyAsync(copy, isKept, load).ConfigureAwait(false)) return;
         IsDumpOutdated = dump is not null && (isKept || note.State == FolderState.Loaded);
         (HasUnsavedWrites, keepsOwnDump) = (!isSaved || isKept || note.DumpStamp is not null, !isSaved);
         if (isSaved || dump is null) return;
@@ -177,6 +186,29 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
             : dump is null && left.Contains(folder.DumpName) ? $"{folder.Dump} is gone"
             : isDumpTouched ? $"{folder.Dump} was put back or touched"
             : null;
+    }
+
+    /// <summary>Returns false if the copy was torn, and the dump has taken its place.</summary>
+    private async Task<bool> TryOpenCopyAsync(CopiedNode copy, bool isKept, Func<string, string, Task> load)
+    {
+        string? obstacle = dump is null ? "It has no dump either. Copy the folder of a stopped server, or use gache backup"
+            : isKept ? $"To start from {folder.Dump}, remove {KeepFile}"
+            : folder.IsAppendOnly
+                ? $"With appendonly yes, {folder.Dump} may be far older. "
+                    + $"To start from it, move {folder.Home} and the append-only files away"
+            : copy.HasUsers && !HasConfiguredUsers
+                ? $"{folder.Dump} lacks its users. To start without them, move {folder.Home} away, set requirepass, and create them again"
+            : null;
+        if (copy.Renew(leastRevision: obstacle is null ? copy.DumpRevision ?? 0 : 0, warn) is not { } tear)
+        {
+            Write(Stamped(note, note.DumpStamp is null ? null : dumpStamp));
+            return true;
+        }
+
+        string torn = $"{folder.Home} is a torn copy ({tear})";
+        if (obstacle is not null) throw RedisFolder.Refuse($"{torn}, as if its server took writes meanwhile. {obstacle}");
+        await LoadAsync(load, torn).ConfigureAwait(false);
+        return false;
     }
 
     /// <summary>With <c>appendonly</c> the data does not depend on <c>dbfilename</c>. Version 0.3.0 left no guard that names it.</summary>

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using Gache.Commands;
+using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Saves;
 using Gache.Primitives.Files;
@@ -93,14 +94,22 @@ internal sealed record StandInNode(ServerOptions Options)
                 return null;
             }
 
-            var turn = new FolderTurn(folder, TimeProvider.System, warning => ServerProcess.Warn(Options, log, warning));
+            var turn = new FolderTurn(folder, TimeProvider.System, Warn) { HasConfiguredUsers = Users is not null };
             await turn.OpenAsync(Load).ConfigureAwait(false);
+            if (folder.IsAppendOnly)
+            {
+                Warn("while gache runs, the append-only files have no keys, so a copy of them is no backup. "
+                    + $"Send SAVE and copy {folder.Dump}, or use gache backup");
+            }
+
             return turn;
         }
-        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
+        catch (Exception failure) when (failure is IOException or UnauthorizedAccessException or FileFailedException)
         {
             throw RedisFolder.Refuse($"the data in {folder.Dir} cannot be loaded: {failure.Message}");
         }
+
+        void Warn(string warning) => ServerProcess.Warn(Options, log, warning);
 
         Task Load(string file, string target) => DumpLoader.LoadAsync(file, target, Options);
     }

@@ -1,5 +1,6 @@
 using Gache.Cli.Transfer.Files;
 using Gache.Commands.Scripts.Functions;
+using Gache.Primitives;
 using Gache.Rdb;
 using Gache.Store;
 using Gache.Store.Backups;
@@ -10,9 +11,10 @@ using Gache.Store.Time;
 namespace Gache.Cli.StandIn;
 
 /// <summary>Writes all keys and functions as an RDB file.</summary>
+/// <param name="shard">The shard whose keys they are.</param>
 /// <param name="openSpool">Returns an empty file for a large key.</param>
 /// <param name="cancel">Ends the work early.</param>
-internal sealed class StoreDump(Func<Stream> openSpool, CancellationToken cancel)
+internal sealed class StoreDump(ShardId shard, Func<Stream> openSpool, CancellationToken cancel)
 {
     /// <summary>Writes a store that this thread owns.</summary>
     public void Write(Stream file, KeyValueStore store, Moment now)
@@ -21,7 +23,7 @@ internal sealed class StoreDump(Func<Stream> openSpool, CancellationToken cancel
         store.Reads = null; // a dump is no use of a key, so it must not change what is evicted
         try
         {
-            RdbWriter.WriteWhole(file, Enumerable.Range(0, Slot.Count).SelectMany(slot => RecordsOf(store, slot, now)), openSpool);
+            Write(file, store.Revision, Enumerable.Range(0, Slot.Count).SelectMany(slot => RecordsOf(store, slot, now)));
         }
         finally
         {
@@ -30,7 +32,10 @@ internal sealed class StoreDump(Func<Stream> openSpool, CancellationToken cancel
     }
 
     /// <summary>Writes a backup that has each slot once. It holds one slot at a time in memory.</summary>
-    public void Write(Stream file, Stream backup) => RdbWriter.WriteWhole(file, RecordsOf(backup), openSpool);
+    public void Write(Stream file, Stream backup, ulong revision) => Write(file, revision, RecordsOf(backup));
+
+    private void Write(Stream file, ulong revision, IEnumerable<RdbRecord> records) =>
+        RdbWriter.WriteWhole(file, records.Prepend(CopiedNode.OriginOf(shard, revision)), openSpool);
 
     private IEnumerable<RdbRecord> RecordsOf(Stream file)
     {

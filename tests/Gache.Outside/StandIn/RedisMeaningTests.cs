@@ -99,6 +99,25 @@ public sealed class RedisMeaningTests : IAsyncDisposable
         await server.ExpectAsync("EVAL return(redis.call('count-1')) 0", ":400");
     }
 
+    [Fact]
+    public async Task A_copy_of_a_live_folder_runs_beside_its_original_with_its_users_and_its_TTLs()
+    {
+        await server.StartAsync(isGache: true, "--appendonly", "yes");
+        await Wait.UntilAsync("the log warns", () => server.Process.Log.Contains("a copy of them is no backup"));
+        await server.ExpectAsync("ACL SETUSER shop on >secret ~* +@all", "OK");
+        await server.ExpectAsync("SAVE", "OK");
+        await server.ExpectAsync("SET order paid EX 1000", "OK");
+        await using var copy = new FolderServer();
+        await using (var cp = new ChildProcess("cp", "cp", ["-a", ".", copy.Folder.Path], server.Folder.Path))
+            Assert.Equal(0, await cp.ExitAsync(Wait.Deadline));
+
+        await Wait.UntilAsync("time has passed", async () => NumberOf(await server.Client.AskLineAsync("TTL order")) < 998);
+        await copy.StartAsync(isGache: true, "--appendonly", "yes");
+
+        await copy.ExpectAsync("AUTH shop secret", "OK");
+        Assert.InRange(NumberOf(await copy.Client.AskLineAsync("TTL order")), 1, 998);
+    }
+
     private static long NumberOf(string reply) => long.Parse(reply.TrimStart(':'), CultureInfo.InvariantCulture);
 
     /// <summary>Writes keys of 50 kB until one is refused, and returns their number.</summary>
