@@ -1,5 +1,6 @@
 using System.Buffers;
 using Gache.Store.Effects;
+using Gache.Store.Scans;
 
 namespace Gache.Commands;
 
@@ -40,6 +41,17 @@ public static class Glob
         bool isMatch = IsMatch(pattern, text, ignoresCase: false, keys: null, stepsLeft, out long steps);
         stepsLeft -= steps;
         return isMatch;
+    }
+
+    /// <summary>Returns a part that all matching texts have: the plain bytes before the last wildcards, or at the end.</summary>
+    /// <remarks>The part is short, so that the search for it takes linear time.</remarks>
+    public static KeyPart PartOf(ReadOnlyMemory<byte> pattern)
+    {
+        const int MaxBytes = 16;
+        if (pattern.Span.ContainsAny("[\\"u8)) return default;
+        ReadOnlyMemory<byte> head = pattern.TrimEnd("*?"u8);
+        int first = Math.Max(head.Span.LastIndexOfAny("*?"u8) + 1, head.Length - MaxBytes);
+        return new KeyPart(head[first..], IsEnd: head.Length == pattern.Length);
     }
 
     /// <summary>Returns true if the pattern ends with a star that is neither escaped nor in a set.</summary>

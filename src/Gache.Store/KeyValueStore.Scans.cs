@@ -29,13 +29,15 @@ public sealed partial class KeyValueStore
         ArgumentNullException.ThrowIfNull(query);
         var firsts = new FirstRecords(table.Blocks, query.Prefix, query.LastSlot);
         var details = new KeyDetails(query.WithValues, query.MaxPackedBytes, query.WithExpiry ? now : null);
-        var keys = new List<ScannedKey>();
-        int bytes = 0;
+        KeyPart part = query.Part;
+        bool listsAll = query.Prefix.IsEmpty && part.Bytes.IsEmpty;
+        var keys = new List<ScannedKey>(listsAll ? (int)Math.Min(KeyCount, Math.Clamp(query.MaxKeys, 0, ScanQuery.MaxKeysOfPage)) : 0);
+        int count = 0, bytes = 0;
         int slotsLeft = ScanQuery.MaxSlotsOfPage;
         int passedLeft = ScanQuery.MaxPassedKeys;
         long lastWork = PackingWork + MaxPackingWork;
         int slot = query.From.Slot;
-        ReadOnlyMemory<byte> after = query.From.After;
+        ReadOnlySpan<byte> after = query.From.After.Span;
         SlotSet? passed = query.PassesForeign ? new SlotSet() : null;
         for (; slot <= query.LastSlot; slot++, after = default)
         {
@@ -51,32 +53,33 @@ public sealed partial class KeyValueStore
             if (slotsLeft-- == 0) return Page(ScanEnd.Bound, after);
 
             var cursor = default(BlockCursor);
-            ReadOnlyMemory<byte> last = after;
+            ReadOnlySpan<byte> last = after;
             ReadOnlySpan<byte> prefix = query.Prefix.Span;
-            for (SeekNext(ref cursor, slot, prefix, after.Span); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
+            for (SeekNext(ref cursor, slot, prefix, after); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
             {
                 BlockRecord record = cursor.Record;
                 if (record.MayExpire && IsHidden(slot, record))
                 {
                     if (passedLeft-- == 0) return Page(ScanEnd.Bound, last);
-                    last = record.Key.ToArray();
+                    last = record.Key;
                     continue;
                 }
 
-                bool isFull = (bytes >= query.MaxBytes && keys.Count > 0) || PackingWork >= lastWork;
-                if (keys.Count == query.MaxKeys || isFull) return Page(ScanEnd.Bound, last);
-                if (!TryAdd(keys, Describe(slot, record, details))) return Page(ScanEnd.Bound, last);
-                last = keys[^1].Key;
-                bytes += keys[^1].Bytes;
+                bool isFull = (bytes >= query.MaxBytes && count > 0) || PackingWork >= lastWork;
+                if (count++ == query.MaxKeys || isFull) return Page(ScanEnd.Bound, last);
+                bool isListed = part.IsIn(record.Key);
+                if (isListed && !TryAdd(keys, Describe(slot, record, details))) return Page(ScanEnd.Bound, last);
+                last = record.Key;
+                bytes += isListed ? keys[^1].Bytes : last.Length;
             }
         }
 
         return Page(ScanEnd.Complete, default);
 
-        ScanPage Page(ScanEnd end, ReadOnlyMemory<byte> behind)
+        ScanPage Page(ScanEnd end, ReadOnlySpan<byte> behind)
         {
             ScanWork += firsts.SearchedBlocks;
-            return new ScanPage(keys, end, new ScanPosition(slot, behind)) { Passed = passed };
+            return new ScanPage(keys, end, new ScanPosition(slot, behind.IsEmpty ? null : behind.ToArray())) { Passed = passed };
         }
     }
 

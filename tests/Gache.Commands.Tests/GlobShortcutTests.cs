@@ -17,4 +17,20 @@ public sealed class GlobShortcutTests
                 Assert.Fail($"{Encoding.ASCII.GetString(pattern)} and {Encoding.ASCII.GetString(text)}");
         }
     }
+
+    [Fact]
+    public void Each_match_has_the_part_of_its_pattern()
+    {
+        var dice = new Random(1);
+        int leftOut = 0;
+        for (int round = 0; round < 20_000; round++)
+        {
+            byte[] pattern = dice.GetItems("aabb**?[]\\"u8, dice.Next(5)), text = dice.GetItems("aabb*]"u8, dice.Next(5));
+            if (Glob.PartOf(pattern).IsIn(text)) continue;
+            Assert.False(Glob.IsMatch(pattern, text), $"{Encoding.ASCII.GetString(pattern)} and {Encoding.ASCII.GetString(text)}");
+            leftOut++;
+        }
+
+        Assert.InRange(leftOut, 5_000, 20_000);
+    }
 }

@@ -57,9 +57,11 @@ internal sealed class KeyListing
     /// <param name="count">The most keys to read.</param>
     public async Task<(ScanPosition Next, RespError? Error)> ReadAsync(ScanPosition from, int count)
     {
-        (Page page, RespError? error) = await PageAsync(from, count, needsTypes: Kind is not null).ConfigureAwait(false);
-        foreach (ScannedKey one in page.Keys)
+        (Page page, RespError? error) = await PageAsync(from, count, Kind is not null, Glob.PartOf(pattern)).ConfigureAwait(false);
+        IReadOnlyList<ScannedKey> keys = page.Keys;
+        for (int i = 0, end = keys.Count; i < end; i++)
         {
+            ScannedKey one = keys[i];
             if (Databases.Of(one.Key.Span) != session.Database) continue; // a shard below feature level 3 lists reserved keys, too
             ReadOnlyMemory<byte> key = one.Key[^Databases.NameOf(one.Key.Span).Length..];
             if (!Glob.IsMatch(pattern, key.Span) || (Kind is { } kind && (one.Collection?.Kind ?? ValueKind.String) != kind)) continue;
@@ -97,12 +99,12 @@ internal sealed class KeyListing
 
     /// <summary>Reads the next keys that the client may read.</summary>
     /// <remarks>A cursor must not tell of other keys. So only the client's own prefixes are read, and their pages are merged.</remarks>
-    private async Task<(Page Page, RespError? Error)> PageAsync(ScanPosition from, int count, bool needsTypes)
+    private async Task<(Page Page, RespError? Error)> PageAsync(ScanPosition from, int count, bool needsTypes, KeyPart part = default)
     {
         if (session.Login.Identify(out Grant grant) is { } unknown) return (Empty, unknown);
         Permit permit = grant.Present;
         if (grant.ForAll(Rights.Read, ofPattern.AsSpan(hiddenBytes)) is not null)
-            return await PageAsync(grant, permit, ofPattern, from, count, needsTypes).ConfigureAwait(false);
+            return await PageAsync(grant, permit, ofPattern, from, count, needsTypes, part: part).ConfigureAwait(false);
 
         KeyRights rights = grant.KeyRights;
         IReadOnlyList<KeyRange> ranges = rights.ReadableUnder(ofPattern[hiddenBytes..]);
@@ -160,7 +162,8 @@ internal sealed class KeyListing
 
     /// <summary>Reads the next keys with a prefix at the leaders of their shards. If the first has none, waits for one.</summary>
     private async Task<(Page Page, RespError? Error)> PageAsync(
-        Grant grant, Permit permit, byte[] prefix, ScanPosition from, int count, bool needsTypes, int? onlySlot = null)
+        Grant grant, Permit permit, byte[] prefix, ScanPosition from, int count, bool needsTypes, int? onlySlot = null,
+        KeyPart part = default)
     {
         if (session.FindKeys(grant, out bool isOfAllShards, out RespError none) is not { } own) return (Empty, none);
         SlotSpan span = (onlySlot ?? OnlySlot) is { } slot ? new SlotSpan(slot, slot) : SlotSpan.Of(prefix);
@@ -171,7 +174,7 @@ internal sealed class KeyListing
         {
             (Page page, RequestFailure? stop) = isOfAllShards
                 ? await ReadAllShardsAsync(permit, own, prefix, begin, bounds).ConfigureAwait(false)
-                : await ReadOwnShardAsync(permit, own, prefix, begin, bounds).ConfigureAwait(false);
+                : await ReadOwnShardAsync(permit, own, prefix, begin, bounds, part).ConfigureAwait(false);
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return new((Empty, RedisErrors.Of(Refused.OfEnded(permit))));
             if (stop is null) return new((page.Next.Slot > span.Last ? page with { Next = ScanPosition.End } : page, null));
 
@@ -193,13 +196,14 @@ internal sealed class KeyListing
     }
 
     private async Task<(Page, RequestFailure?)> ReadOwnShardAsync(
-        Permit permit, IShard own, byte[] prefix, ScanPosition from, PageBounds bounds)
+        Permit permit, IShard own, byte[] prefix, ScanPosition from, PageBounds bounds, KeyPart part)
     {
         SlotLeader leader = OwnLeader(own);
         if (leader.Nowhere is { } nowhere) return (default, RequestFailure.OfNoLeader(nowhere));
         var query = new ScanQuery(prefix, from, bounds.LastSlot, bounds.MaxKeys, bounds.MaxBytes, WithValues: false, PassesForeign: true)
         {
             NeedsTypes = bounds.NeedsTypes,
+            Part = part,
         };
         (ScanPage? page, Refusal? refusal) = await server.Work.ScanAsync(permit, own, leader.Peer, query).ConfigureAwait(false);
         if (page is null) return (default, RequestFailure.Of(refusal!, mayAskAnother: true));

@@ -155,13 +155,16 @@ internal static class ScanCommands
     {
         var listing = new KeyListing(session, "*"u8.ToArray());
         RespError? error = null;
-        await session.Server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
         ScanPosition at = default;
+        int pages = 0;
         foreach (int first in (int[])[Random.Shared.Next(Slot.Count), 0]) // the slots from the random one on may be empty
         {
             if (listing.Found.Count == 0) at = new ScanPosition(first, default);
             while (!at.IsEnd && error is null && listing.Found.Count == 0)
+            {
+                if (++pages == 2) await session.Server.Router.Yield(); // a lone member returns pages at once, and others need this thread
                 (at, error) = await listing.ReadAsync(at, RandomChoices).ConfigureAwait(false);
+            }
         }
 
         if (error is null && listing.Found.Count > 0 && Databases.SlotOf(session.Database, listing.Found[0]) == at.Slot)

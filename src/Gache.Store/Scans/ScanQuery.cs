@@ -27,6 +27,9 @@ public sealed record ScanQuery(ReadOnlyMemory<byte> Prefix, ScanPosition From, i
     /// <summary>True to tell <see cref="ScannedKey.ExpiresInMilliseconds"/>. A leader of an earlier version cannot.</summary>
     public bool WithExpiry { get; init; }
 
+    /// <summary>Keys without this part may be left out, but count against the limits. It is a hint: no other node gets it.</summary>
+    public KeyPart Part { get; init; }
+
     /// <summary>The maximum number of keys in a page.</summary>
     public const int MaxKeysOfPage = 1_000;
 
@@ -43,17 +46,33 @@ public sealed record ScanQuery(ReadOnlyMemory<byte> Prefix, ScanPosition From, i
     public const int MaxPassedKeys = 2_048;
 }
 
+/// <summary>Bytes that a key must have. All keys have the default.</summary>
+/// <param name="Bytes">The bytes.</param>
+/// <param name="IsEnd">True if the key must end with them.</param>
+public readonly record struct KeyPart(ReadOnlyMemory<byte> Bytes, bool IsEnd)
+{
+    /// <summary>Returns true if a key has the part.</summary>
+    public bool IsIn(ReadOnlySpan<byte> key) => Bytes.IsEmpty || (IsEnd ? key.EndsWith(Bytes.Span) : key.IndexOf(Bytes.Span) >= 0);
+}
+
 /// <summary>A key that a scan found.</summary>
 /// <param name="Key">The key.</param>
 /// <param name="Revision">The key's revision.</param>
 /// <param name="Value">The key's value, or null if values were not requested or a collection is not packed.</param>
 public readonly record struct ScannedKey(ReadOnlyMemory<byte> Key, ulong Revision, ReadOnlyMemory<byte>? Value)
 {
+    // A nullable field would take eight more bytes. A full page would then be a large object, which only a full collection frees.
+    private readonly ulong expiresInPlusOne;
+
     /// <summary>The size of the key's collection, packed or not; null for a string.</summary>
     public CollectionSize? Collection { get; init; }
 
     /// <summary>The time that the key has left. Null if it does not expire, or if the query did not ask.</summary>
-    public ulong? ExpiresInMilliseconds { get; init; }
+    public ulong? ExpiresInMilliseconds
+    {
+        get => expiresInPlusOne == 0 ? null : expiresInPlusOne - 1;
+        init => expiresInPlusOne = value + 1 ?? 0;
+    }
 
     /// <summary>The length of the key and its value, in bytes.</summary>
     public int Bytes => Key.Length + (Value?.Length ?? 0);
