@@ -24,6 +24,12 @@ public static class Crc32C
             bytes = bytes[sizeof(ulong)..];
         }
 
+        if (bytes.Length >= sizeof(uint))
+        {
+            crc = BitOperations.Crc32C(crc, BinaryPrimitives.ReadUInt32LittleEndian(bytes));
+            bytes = bytes[sizeof(uint)..];
+        }
+
         foreach (byte b in bytes) crc = BitOperations.Crc32C(crc, b);
         return ~crc;
     }

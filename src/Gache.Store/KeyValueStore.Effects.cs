@@ -78,6 +78,8 @@ public sealed partial class KeyValueStore
         else if (effect.Kind == EffectKind.EditRun) EditRun(slot, effect.Key, effect.Value);
         else if (effect.Kind == EffectKind.SetItemDue) SetItemDue(slot, effect.Key, effect.Due);
         else if (effect.Kind == EffectKind.CopyItems) CopyItems(effect);
+        else if (effect.Kind == EffectKind.AppendItems) AppendItems(effect);
+        else if (effect.Kind == EffectKind.ThinItems) ThinItems(effect);
         else if (effect.Kind == EffectKind.DropItems) Drop(slot, effect.Key);
         else Invariant.Holds(RemoveItems(slot, effect.Key, effect.Count) == effect.Count, "an entry removes items that are missing");
     }

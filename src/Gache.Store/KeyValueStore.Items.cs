@@ -1,6 +1,7 @@
 using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Slots;
@@ -18,7 +19,11 @@ public sealed partial class KeyValueStore
 
     private const int PackedBytesOfWork = 128; // they take as long as an item
 
+    /// <summary>The limits of <see cref="SweepFurther"/>: about a millisecond. They are a format (P5).</summary>
+    private const int FurtherSlices = 30, ItemsOfFurtherSlice = 512, MaxFurtherBytes = 512 * 1024;
+
     private readonly SortedSet<int> sweeping = []; // the served slots that have marks of removed collections
+    private long sweptItemBytes; // of keys and values; only its differences are equal on all replicas
 
     /// <summary>A counter that rises with the work of <see cref="Pack"/>, by about one for each item. It is not replicated.</summary>
     public long PackingWork { get; private set; }
@@ -85,6 +90,14 @@ public sealed partial class KeyValueStore
         }
     }
 
+    /// <summary>From level 7 on, a time entry deletes more slices of small items. Its sync would cost more than one slice.</summary>
+    private void SweepFurther()
+    {
+        if (sweeping.Count == 0 || FeatureLevel < FeatureLevels.Seventh) return;
+        long end = sweptItemBytes + MaxFurtherBytes;
+        for (int slice = 0; slice < FurtherSlices && sweptItemBytes < end; slice++) Sweep(ItemsOfFurtherSlice);
+    }
+
     private bool TryFindDropped(int slot, out BlockRecord mark) =>
         table.Blocks.TryFirst(Trees.ItemsOf(slot), out mark) && ItemKeys.IsMark(mark.Key);
 
@@ -107,10 +120,39 @@ public sealed partial class KeyValueStore
     {
         Invariant.Holds(!HasItems(effect.Slot, effect.Key), $"entry {AppliedIndex} copies items to an id that is in use");
         DerivedBytes += ItemCopy.Run(table, effect);
+        NoteNewItems(effect.Slot, effect.Key);
+    }
+
+    [SkipLocalsInit]
+    private void AppendItems(in KeyEffect effect)
+    {
+        Span<byte> first = AppendedItems.FirstKey(effect, stackalloc byte[ItemKeys.MaxBytes]);
+        Invariant.Holds(!HasItems(effect.Slot, first), $"entry {AppliedIndex} appends items before others");
+        AppendedItems.Insert(table, effect);
+        NoteNewItems(effect.Slot, first);
+    }
+
+    private void ThinItems(in KeyEffect effect)
+    {
+        if (exports.Length > 0)
+        {
+            int tree = Trees.ItemsOf(effect.Slot);
+            var cursor = default(BlockCursor);
+            cursor.SeekFrom(table.Blocks, tree, effect.Key);
+            for (int i = 0; i < effect.Count && !cursor.IsAtEnd; i++, cursor.MoveNext())
+                if (ItemThinning.IsMarked(effect.Value, i)) NoteChange(tree, cursor.Record.Key);
+        }
+
+        ItemThinning.Run(table, effect, undo: null);
+    }
+
+    /// <summary>Tells a move about all items of a collection from a key on.</summary>
+    private void NoteNewItems(int slot, ReadOnlySpan<byte> from)
+    {
         if (exports.Length == 0) return;
-        int tree = Trees.ItemsOf(effect.Slot);
+        int tree = Trees.ItemsOf(slot);
         var cursor = default(BlockCursor);
-        for (cursor.SeekFrom(table.Blocks, tree, effect.Key); cursor.IsAtPrefix(effect.Key); cursor.MoveNext())
+        for (cursor.SeekFrom(table.Blocks, tree, from); cursor.IsAtPrefix(ItemKeys.PrefixOf(from)); cursor.MoveNext())
             NoteChange(tree, cursor.Record.Key);
     }
 
@@ -138,8 +180,10 @@ public sealed partial class KeyValueStore
             for (int i = 0; i < range; i++)
             {
                 BlockRecord item = cursor.Path.Leaf[cursor.Path.IndexAt(0) + i];
-                if (isDropped) SweptBytes += KeyMemory.OfItem(item.Key.Length, item.Value.Length);
                 NoteChange(tree, item.Key);
+                if (!isDropped) continue;
+                SweptBytes += KeyMemory.OfItem(item.Key.Length, item.Value.Length);
+                sweptItemBytes += item.Key.Length + item.Value.Length;
             }
 
             table.RemoveRange(ref cursor.Path, range, mayReturn: false);
@@ -148,11 +192,12 @@ public sealed partial class KeyValueStore
         return most;
     }
 
+    /// <summary>Returns true if a collection has an item from a key on, which may be its prefix.</summary>
     [SkipLocalsInit]
-    private bool HasItems(int slot, ReadOnlySpan<byte> prefix)
+    private bool HasItems(int slot, ReadOnlySpan<byte> from)
     {
         Unsafe.SkipInit(out BlockCursor cursor);
-        cursor.SeekFrom(table.Blocks, Trees.ItemsOf(slot), prefix);
-        return cursor.IsAtPrefix(prefix);
+        cursor.SeekFrom(table.Blocks, Trees.ItemsOf(slot), from);
+        return cursor.IsAtPrefix(ItemKeys.PrefixOf(from));
     }
 }

@@ -106,6 +106,7 @@ public sealed partial class KeyValueStore
     private void DeleteWhatIsOver(int most)
     {
         if (sweeping.Count > 0) Sweep(most); // with a limit of its own, so that a huge collection delays no expiry
+        if (most == DeletedByATime) SweepFurther();
         while (most > 0 && due.NextAt <= time.Applied)
         {
             int slot = due.NextSlot;

@@ -15,6 +15,9 @@ internal static class MergeSort
     private const int WorkOfStep = 32;
     private const int StepsPerCheck = 256;
 
+    /// <summary>From this number on, a <see cref="RadixSort"/> is faster. Merging then only orders equal weights.</summary>
+    private const int ManyItems = 256;
+
     /// <summary>Sorts the indexes from 0 to below a count, as <see cref="Sort(Keyspace, Weighed[], Comparison{int})"/> does.</summary>
     public static Weighed[] Sort(Keyspace keys, int count, Func<int, ulong> weightOf, Comparison<int>? breakTie = null)
     {
@@ -31,8 +34,23 @@ internal static class MergeSort
     {
         Weighed[] sorted = keys.NewArray<Weighed>(items.Length);
         if (keys.IsRefused) return [];
-        items.CopyTo(sorted, 0);
-        SortInto(keys, items, sorted, breakTie);
+        if (items.Length < ManyItems)
+        {
+            items.CopyTo(sorted, 0);
+            SortInto(keys, items, sorted, breakTie);
+            return keys.IsRefused ? [] : sorted;
+        }
+
+        if (RadixSort.Sort(keys, items, sorted) == items) (items, sorted) = (sorted, items);
+        for (int first = 0, end = 1; breakTie is not null && first < sorted.Length && !keys.IsRefused; first = end++)
+        {
+            while (end < sorted.Length && sorted[end].Weight == sorted[first].Weight) end++;
+            if (end - first == 1) continue;
+            Span<Weighed> ties = sorted.AsSpan(first..end), spare = items.AsSpan(first..end);
+            ties.CopyTo(spare);
+            SortInto(keys, spare, ties, breakTie);
+        }
+
         return keys.IsRefused ? [] : sorted;
     }
 

@@ -120,6 +120,7 @@ internal sealed unsafe partial class BlockForest
         (long elements, long records) = (0, 0);
         BlockRecords entries = block.Records;
         bool isLeaf = block.Level == 0;
+        if (isLeaf && (entries.FlagsOf(0, end) & BlockRecord.HeadFlag) == 0) return (end, end);
         for (int i = 0; i < end; i++)
         {
             BlockRecord entry = entries[i];

@@ -135,6 +135,9 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     /// <summary>The value of a record without flags. Most records have none.</summary>
     public ReadOnlySpan<byte> PlainValue => new(at + headBytes + KeyLength, length - headBytes - KeyLength);
 
+    /// <summary>The key and the value of a record without large value, long key or expiry.</summary>
+    public ReadOnlySpan<byte> KeyAndValue => new(at + headBytes, length - headBytes);
+
     /// <summary>The end of the record: the value, or the address of a large value.</summary>
     public ReadOnlySpan<byte> Tail => new(at + TailOffset, length - TailOffset);
 
@@ -196,10 +199,7 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
 
         // The checksum is a format (P5), in which each record has a revision.
         Span<byte> image = stackalloc byte[MaxBytes + (2 * sizeof(ulong))];
-        Unsafe.WriteUnaligned(ref image[0], Unsafe.ReadUnaligned<ushort>(at));
-        Unsafe.WriteUnaligned(ref image[sizeof(ushort)], Revision);
-        new ReadOnlySpan<byte>(at + headBytes, length - headBytes).CopyTo(image[HeadBytes..]);
-        int end = HeadBytes + length - headBytes;
+        int end = WriteImage(image);
         if (!IsLarge) return XxHash128.HashToUInt128(image[..end], slot);
 
         // Addresses differ between replicas, so use the checksums of a long key and of the value instead.
@@ -217,6 +217,16 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
         return XxHash128.HashToUInt128(image[..(end + sizeof(ulong))], slot);
     }
 
+    /// <summary>Writes the record with its revision, as the checksum has it unless it is large. Returns the length.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public int WriteImage(Span<byte> image)
+    {
+        new ReadOnlySpan<byte>(at + headBytes, length - headBytes).CopyTo(image[HeadBytes..]);
+        Unsafe.WriteUnaligned(ref image[0], Unsafe.ReadUnaligned<ushort>(at));
+        Unsafe.WriteUnaligned(ref image[sizeof(ushort)], Revision);
+        return HeadBytes + length - headBytes;
+    }
+
     /// <summary>Returns a cheaper checksum that holds only in this process. It covers the address of a large value.</summary>
     public ulong LocalChecksumIn(int slot)
     {
@@ -232,6 +242,16 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
     /// <summary>Returns the bytes that a key of this length takes in a record.</summary>
     public static int BytesOf(int keyLength, bool hasLargeValue = false) =>
         keyLength > MaxKeyBytesOfLarge && (hasLargeValue || keyLength > BlockForest.MaxKeyBytes) ? LongKeyBytes : keyLength;
+
+    /// <summary>Writes the record of an item without large value or expiry, given the rest of its key and its value together.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static void WriteItem(byte* to, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> item, int keyLength, bool isRun)
+    {
+        Unsafe.WriteUnaligned(to, (ushort)((prefix.Length + keyLength) | (isRun ? HeadFlag : 0)));
+        to += ItemHeadBytes;
+        foreach (byte one in prefix) *to++ = one;
+        item.CopyTo(new Span<byte>(to, item.Length));
+    }
 
     /// <summary>Writes the record. A long key without a large value gets a copy in <paramref name="longKeys"/>.</summary>
     public void Write(in RecordDraft draft, LongKeys longKeys)

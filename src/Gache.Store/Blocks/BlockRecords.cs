@@ -17,4 +17,12 @@ internal readonly unsafe struct BlockRecords(byte* ends, byte* heap, int headByt
             return new BlockRecord(heap + start, Unsafe.ReadUnaligned<ushort>(ends + (2 * i)) - start, headBytes);
         }
     }
+
+    /// <summary>Returns the flags that any record has, from the first up to the end.</summary>
+    public int FlagsOf(int first, int end)
+    {
+        int flags = 0;
+        for (int i = first; i < end; i++) flags |= this[i].Flags;
+        return flags;
+    }
 }

@@ -64,6 +64,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public override bool TakesCompactItems => store.FeatureLevel >= FeatureLevels.Fifth;
 
+    /// <inheritdoc/>
+    public override bool TakesBulkEffects => store.FeatureLevel >= FeatureLevels.Seventh;
+
     /// <summary>True if no further command may begin now, because the store's owner has other work.</summary>
     public virtual bool IsFull => work >= MaxWork || meter.IsFull;
 
@@ -285,6 +288,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>Sets an item, given its key in the tree. Returns true if it is new.</summary>
     internal virtual bool PutItem(Collection collection, ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => TryChange(collection);
 
+    /// <summary>Adds <see cref="AppendedItems"/>. Returns false, and does nothing, if each item needs its own effect.</summary>
+    internal virtual bool TryAppendItems(Collection collection, ReadOnlySpan<byte> items, int count) => false;
+
     /// <summary>Adds or changes a run, given its key in the tree.</summary>
     internal virtual void EditRun(Collection list, ReadOnlySpan<byte> key, ReadOnlySpan<byte> edits) => TryChange(list);
 
@@ -316,6 +322,13 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
 
     /// <summary>Removes items that exist, given the key of the first in the tree. Returns false if the command is refused.</summary>
     internal virtual bool RemoveItems(Collection collection, ReadOnlySpan<byte> first, long count) => TryChange(collection);
+
+    /// <summary>Returns true if <see cref="ThinItems"/> may be called for a collection.</summary>
+    internal virtual bool MayThin(Collection collection) => false;
+
+    /// <summary>Removes the marked ones of some items that exist, given the key of the first in the tree.</summary>
+    internal virtual void ThinItems(Collection collection, ReadOnlySpan<byte> first, int count, ReadOnlySpan<byte> marks) =>
+        TryChange(collection);
 
     /// <summary>Drops all items of a collection. Returns false, and does nothing, if the log cannot take so many bytes of copies.</summary>
     internal virtual bool TryDropItems(Collection collection, long copiedBytes) => TryChange(collection);

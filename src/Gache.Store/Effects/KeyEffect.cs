@@ -51,6 +51,13 @@ internal enum EffectKind : byte
 
     /// <summary>Stores a large value that a key has, with a new revision, from level 7 on. Its value is that key.</summary>
     CopyValue = 15,
+
+    /// <summary>Adds items behind all others of a collection, from level 7 on. Its key is their prefix.</summary>
+    /// <remarks>Its value is <see cref="AppendedItems"/>.</remarks>
+    AppendItems = 16,
+
+    /// <summary>Passes a number of items, from one on, and removes some, from level 7 on. Its value has a bit for each.</summary>
+    ThinItems = 17,
 }
 
 /// <summary>One physical change.</summary>
@@ -91,11 +98,11 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
 
     private bool HasDue => IsOfKey ? Kind != EffectKind.Remove : Kind == EffectKind.SetItemDue;
 
-    private bool HasCount => Kind is EffectKind.RemoveItems or EffectKind.CopyItems;
+    private bool HasCount => Kind is EffectKind.RemoveItems or EffectKind.CopyItems or EffectKind.AppendItems or EffectKind.ThinItems;
 
     private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish
         or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush or EffectKind.Splice
-        or EffectKind.CopyItems or EffectKind.CopyValue;
+        or EffectKind.CopyItems or EffectKind.CopyValue or EffectKind.AppendItems or EffectKind.ThinItems;
 
     private bool IsValid => Key.IsEmpty == (Kind == EffectKind.Flush) && Slot < Slots.Slot.Count
         && Value.Length <= StoreLimits.MaxStoredBytes && FitsItsKind;
@@ -112,6 +119,8 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         EffectKind.RemoveItems => ItemKeys.IsOfItem(Key) && Count > 0,
         EffectKind.DropItems => ItemKeys.IsPrefix(Key),
         EffectKind.CopyItems => ItemKeys.IsPrefix(Key) && Count > 0 && ItemCopy.IsSource(Value),
+        EffectKind.AppendItems => ItemKeys.IsPrefix(Key) && Count > 0 && AppendedItems.AreValid(this),
+        EffectKind.ThinItems => ItemKeys.IsOfItem(Key) && Count > 0 && Value.Length == ItemThinning.MarkBytesOf(Count),
         EffectKind.CopyValue => Key.Length <= StoreLimits.MaxLongKeyBytes && Value.Length is > 0 and <= StoreLimits.MaxLongKeyBytes,
         EffectKind.Flush => DatabaseFlush.Parse(Value) is not null,
         _ => false,

@@ -36,6 +36,12 @@ public abstract class Keyspace
     /// <summary>True from feature level 5 on. Then keys may be long, and a value may have more than 8 MiB.</summary>
     public bool HasRaisedLimits => TakesCompactItems;
 
+    /// <summary>True from feature level 7 on. Then one effect can copy a collection, or fill a leaf.</summary>
+    public virtual bool TakesBulkEffects => false;
+
+    /// <summary>True from feature level 7 on. Then a group of a stream may list its oldest pending entries.</summary>
+    public bool ListsIdleEntries => TakesBulkEffects;
+
     /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
     public KeyEvents Events { get; protected set; }
 

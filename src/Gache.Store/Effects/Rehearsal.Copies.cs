@@ -1,6 +1,5 @@
 using System.Runtime.InteropServices;
 using Gache.Store.Blocks;
-using Gache.Store.Commands;
 using Gache.Store.Items;
 
 namespace Gache.Store.Effects;
@@ -14,13 +13,14 @@ public sealed partial class Rehearsal
     private long unloggedBytes; // that the present command has copied
     private bool hasCopiedValues; // the present command
 
-    private bool LogsSources => Store.FeatureLevel >= FeatureLevels.Seventh;
+    /// <summary>True if the present command copies items only because their new name is in another slot.</summary>
+    public bool HasRenamedAcrossSlots { get; private set; }
 
     /// <summary>Copies all items into an empty collection. Returns false, and does nothing, if each item needs its own effect.</summary>
     private bool TryCopyItems(Collection from, Collection to)
     {
         // An expiry is in the time of its slot, and apply may delete expired fields.
-        if (!LogsSources || from.MayExpire || from.Items > MaxCopiedItems) return false;
+        if (!TakesBulkEffects || from.MayExpire || from.Items > MaxCopiedItems) return false;
         Spend((from.Items * (WorkOfChange / 2)) + from.Bytes); // first, so that too many are refused at once
         NoteUnlogged(from.Bytes);
         if (IsRefused) return true;
@@ -42,7 +42,7 @@ public sealed partial class Rehearsal
     /// <summary>Copies a large value that apply will find under its key. Returns false, and does nothing, for any other value.</summary>
     private bool TryCopyValue(ReadOnlyMemory<byte> source, ReadOnlyMemory<byte> target, Expiry expiry)
     {
-        if (!LogsSources || changed.GetValueOrDefault(source).ValueBytes is not null || !TryReach(source, out int slot)) return false;
+        if (!TakesBulkEffects || changed.GetValueOrDefault(source).ValueBytes is not null || !TryReach(source, out int slot)) return false;
         if (!TryFind(slot, source, out BlockRecord record) || !record.IsLarge) return false;
         Put(target, record.Value, expiry); // a large value is outside the blocks, so no change moves it
         if (IsRefused) return true;

@@ -14,6 +14,9 @@ public sealed partial class Rehearsal
     /// <summary>The undo log copies a removed record. This work for each of its bytes bounds that memory, too.</summary>
     private const int WorkOfKeptByte = 6;
 
+    /// <summary>The work of an item that is made, undone and made again together with its whole leaf.</summary>
+    private const int WorkOfLeafItem = WorkOfChange / 4;
+
     /// <summary>A few bytes in the edits of a run stand for an element that was encoded, or for a move of the run's bytes.</summary>
     private const int WorkOfEditByte = 32;
 
@@ -84,7 +87,12 @@ public sealed partial class Rehearsal
         to.State = from.State;
         if (from.Compact is { } compact) to.CopyCompact(compact);
         else if (takesItems) (to.Id, to.Items, to.Bytes, to.MayExpire) = (from.Id, from.Items, from.Bytes, from.MayExpire);
-        else if (!TryCopyItems(from, to)) to.PutAll(from, 0, from.Items);
+        else
+        {
+            HasRenamedAcrossSlots |= removesSource;
+            if (!TryCopyItems(from, to)) to.PutAll(from, 0, from.Items);
+        }
+
         (to.StaysExpanded, to.IsSmallList) = (from.StaysExpanded, from.IsSmallList);
 
         if (removesSource && !isSame) Remove(source);
@@ -138,6 +146,27 @@ public sealed partial class Rehearsal
 
     /// <inheritdoc/>
     [SkipLocalsInit]
+    internal override bool TryAppendItems(Collection collection, ReadOnlySpan<byte> items, int count)
+    {
+        if (!TakesBulkEffects) return false;
+        Span<byte> prefix = ItemKeys.Prefix(collection.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        var effect = new KeyEffect(EffectKind.AppendItems, prefix) { Slot = collection.Slot, Count = count, Value = items };
+        Span<byte> first = AppendedItems.FirstKey(effect, stackalloc byte[ItemKeys.MaxBytes]);
+        Unsafe.SkipInit(out BlockCursor cursor);
+        cursor.SeekFrom(table.Blocks, collection.Tree, first);
+        if (cursor.IsAtPrefix(prefix)) return false;
+        Spend(WorkOfChange + (count * WorkOfLeafItem) + (2L * items.Length));
+        if (!TryChange(collection)) return true;
+        Write(effect);
+        undo.KeepUnused(collection.Tree, first);
+        Note(collection, count, AppendedItems.Insert(table, effect));
+        (changes, stores) = (changes + count - 1, true);
+        CheckEntrySize();
+        return true;
+    }
+
+    /// <inheritdoc/>
+    [SkipLocalsInit]
     internal override void EditRun(Collection list, ReadOnlySpan<byte> key, ReadOnlySpan<byte> edits)
     {
         Spend(WorkOfChange + (WorkOfEditByte * edits.Length));
@@ -178,6 +207,25 @@ public sealed partial class Rehearsal
         NoteRemoval();
         CheckEntrySize();
         return !IsRefused;
+    }
+
+    /// <inheritdoc/>
+    /// <remarks>The undo log also gets the items that stay. A removal from a huge collection must not fail for their memory.</remarks>
+    internal override bool MayThin(Collection collection) => TakesBulkEffects && collection.Bytes <= MaxGroupBytes / 2;
+
+    /// <inheritdoc/>
+    internal override void ThinItems(Collection collection, ReadOnlySpan<byte> first, int count, ReadOnlySpan<byte> marks)
+    {
+        Spend(WorkOfChange + (count * WorkOfLeafItem));
+        if (!TryChange(collection)) return;
+        var effect = new KeyEffect(EffectKind.ThinItems, first) { Slot = collection.Slot, Count = count, Value = marks };
+        Write(effect);
+        (int items, long bytes) = ItemThinning.Run(table, effect, undo);
+        Spend(WorkOfKeptByte * Math.Min(bytes, (long)items * BlockRecord.InlineBytesMax));
+        Note(collection, -items, -bytes);
+        changes += count - 1;
+        NoteRemoval();
+        CheckEntrySize();
     }
 
     /// <inheritdoc/>

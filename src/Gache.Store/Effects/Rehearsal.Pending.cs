@@ -104,6 +104,12 @@ public sealed partial class Rehearsal
             undo.KeepUnused(tree, effect.Key);
             ItemCopy.Run(table, effect);
         }
+        else if (effect.Kind == EffectKind.AppendItems)
+        {
+            undo.KeepUnused(tree, AppendedItems.FirstKey(effect, stackalloc byte[ItemKeys.MaxBytes]));
+            AppendedItems.Insert(table, effect);
+        }
+        else if (effect.Kind == EffectKind.ThinItems) ItemThinning.Run(table, effect, undo);
         else if (effect.Kind == EffectKind.SetItemDue)
         {
             Invariant.Holds(undo.Keep(tree, effect.Key) is not null, "a pending entry sets the expiry of a missing item");

@@ -119,7 +119,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (hasReachedRange, restsOnChanges, hasMetExpired) = (false, false, false);
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
-        (unloggedBytes, hasCopiedValues) = (0, false);
+        (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
     }
 
     /// <inheritdoc/>

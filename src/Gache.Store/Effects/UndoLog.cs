@@ -77,11 +77,15 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
         EndRange(path.Slot, keyLength: 0, range.Capacity, existed: true);
     }
 
-    /// <summary>Keeps that no item has this prefix. The undo removes all that have it then.</summary>
-    public void KeepUnused(int tree, ReadOnlySpan<byte> prefix)
+    /// <summary>Keeps that items from a key on will be new. The undo removes so many, or all up to the end of their collection.</summary>
+    /// <param name="tree">The tree.</param>
+    /// <param name="from">The key of the first item, or the prefix of the collection.</param>
+    /// <param name="count">The most items.</param>
+    public void KeepUnused(int tree, ReadOnlySpan<byte> from, int count = int.MaxValue)
     {
-        bytes.WriteBytes(prefix);
-        EndRange(tree, prefix.Length, valueLength: 0, existed: false);
+        bytes.WriteBytes(from);
+        Push(count);
+        EndRange(tree, from.Length, sizeof(int), existed: false);
     }
 
     /// <summary>Puts records back, the latest first, until this many are left.</summary>
@@ -116,17 +120,23 @@ internal sealed unsafe class UndoLog(SlotTable table, NativeLedger ledger)
     }
 
     [SkipLocalsInit]
-    private void UndoRange(Trailer old, ReadOnlySpan<byte> prefix, ReadOnlySpan<byte> block)
+    private void UndoRange(Trailer old, ReadOnlySpan<byte> from, ReadOnlySpan<byte> value)
     {
         if (old.Existed)
         {
-            fixed (byte* range = block) table.InsertRange(new Block(range));
+            fixed (byte* block = value) table.InsertRange(new Block(block));
             return;
         }
 
         Unsafe.SkipInit(out BlockCursor cursor);
-        for (cursor.SeekFrom(table.Blocks, old.Tree, prefix); cursor.IsAtPrefix(prefix); cursor.SeekFrom(table.Blocks, old.Tree, prefix))
-            table.RemoveRange(ref cursor.Path, SlotTable.RangeAt(in cursor.Path, prefix, long.MaxValue), mayReturn: false);
+        ReadOnlySpan<byte> prefix = ItemKeys.PrefixOf(from);
+        for (int left = MemoryMarshal.Read<int>(value), range; left > 0; left -= range)
+        {
+            cursor.SeekFrom(table.Blocks, old.Tree, from);
+            if (!cursor.IsAtPrefix(prefix)) return;
+            range = SlotTable.RangeAt(in cursor.Path, prefix, left);
+            table.RemoveRange(ref cursor.Path, range, mayReturn: false);
+        }
     }
 
     /// <summary>Returns true if the last kept key, or the last kept item, is the same one.</summary>

@@ -10,35 +10,28 @@ public delegate bool ItemFilter(Item item);
 public static class BulkChanges
 {
     private const int BatchItems = 256;
-    private const int BatchBytes = 16 * 1024;
+
+    /// <summary>So few runs of a batch are removed faster one by one.</summary>
+    private const int FewRuns = 12;
 
     /// <summary>Copies a range of another collection's items, without those that a filter names.</summary>
     public static void PutAll(this Collection target, Collection source, long first, long count, ItemFilter? isLeftOut = null)
     {
-        var batch = new ByteWriter();
+        var writer = new ItemWriter(target);
         foreach (Item item in source.Read(first, count))
         {
             if (isLeftOut?.Invoke(item) is true) continue;
             if (item.Due != 0)
             {
                 byte[] key = item.Key.ToArray();
-                target.Put(key, item.Value);
+                writer.PutAlone(key, item.Value, isRun: false);
                 target.SetExpiry(key, source.ExpiryOf(item)); // the target's slot may have another time
-                continue;
             }
-
-            if (item.IsRun || item.Value.Length >= BatchBytes)
-            {
-                target.PutCopy(item.Key, item.Value, item.IsRun);
-                continue;
-            }
-
-            batch.WriteBlob(item.Key);
-            batch.WriteBlob(item.Value);
-            if (batch.Length >= BatchBytes) PutBatch(target, batch);
+            else if (item.IsRun) writer.PutAlone(item.Key, item.Value, isRun: true);
+            else writer.Put(item.Key, item.Value);
         }
 
-        PutBatch(target, batch);
+        writer.Flush();
     }
 
     /// <summary>Removes all items before and behind a range of ranks, which must exist.</summary>
@@ -66,10 +59,13 @@ public static class BulkChanges
             if (isRemoved(items.At(end - 1))) items.RemoveRange(end - 1, 1);
 
         var runs = new ByteWriter();
+        Span<byte> marks = stackalloc byte[ItemThinning.MarkBytesOf(BatchItems)];
         for (long to = end; to > first; to -= BatchItems)
         {
             long from = Math.Max(first, to - BatchItems);
-            FindRuns(items.Read(from, to - from), isRemoved, runs);
+            int count = (int)(to - from);
+            bool areMany = FindRuns(items.Read(from, count), from, isRemoved, runs, marks) > FewRuns;
+            if (areMany && items.TryThin(from, count, marks[..ItemThinning.MarkBytesOf(count)])) continue;
             for (var reader = new ByteReader(runs.Written); reader.Remaining > 0;)
                 if (!items.RemoveFrom(reader.ReadBlob(), reader.ReadUInt32())) return;
         }
@@ -91,22 +87,21 @@ public static class BulkChanges
         return true;
     }
 
-    private static void PutBatch(Collection target, ByteWriter batch)
-    {
-        for (var reader = new ByteReader(batch.Written); reader.Remaining > 0;) target.Put(reader.ReadBlob(), reader.ReadBlob());
-        batch.Clear();
-    }
-
-    /// <summary>Writes the first key and the length of each run of neighbours that a filter names.</summary>
-    private static void FindRuns(ItemReader items, ItemFilter filter, ByteWriter runs)
+    /// <summary>Writes the first key and the length of each run of neighbours that a filter names, and marks its items.</summary>
+    /// <returns>The number of runs.</returns>
+    private static int FindRuns(ItemReader items, long firstRank, ItemFilter filter, ByteWriter runs, Span<byte> marks)
     {
         runs.Clear();
-        uint length = 0;
+        marks.Clear();
+        (int count, uint length) = (0, 0);
         foreach (Item item in items)
         {
             if (filter(item))
             {
-                if (length++ == 0) runs.WriteBlob(item.Key);
+                ItemThinning.Mark(marks, (int)(item.Rank - firstRank));
+                if (length++ > 0) continue;
+                runs.WriteBlob(item.Key);
+                count++;
             }
             else if (length > 0)
             {
@@ -116,5 +111,6 @@ public static class BulkChanges
         }
 
         if (length > 0) runs.WriteUInt32(length);
+        return count;
     }
 }

@@ -242,6 +242,24 @@ public sealed partial class Collection
     /// <summary>Prepares for reads at these ranks, which must exist. Many neighbours get an index.</summary>
     public ItemsByRank ByRank(ReadOnlySpan<long> ranks) => new(this, keys, table, ranks);
 
+    /// <summary>Sets items that are encoded as <see cref="AppendedItems"/>.</summary>
+    internal void PutMany(ReadOnlySpan<byte> encoded, int number)
+    {
+        if (!Exists) TakeNewId();
+        if (number > 1 && keys.TryAppendItems(this, encoded, number)) return;
+        for (var items = new AppendedItems(encoded); items.TryRead(out ReadOnlySpan<byte> item, out int keyLength);)
+            Put(item[..keyLength], item[keyLength..]);
+    }
+
+    /// <summary>Removes the marked ones of some items, from a rank on. Returns false, and does nothing, if it cannot.</summary>
+    [SkipLocalsInit]
+    internal bool TryThin(long first, int number, ReadOnlySpan<byte> marks)
+    {
+        if (!keys.MayThin(this)) return false;
+        if (!keys.IsRefused) keys.ThinItems(this, Stored(At(first).Key, stackalloc byte[ItemKeys.MaxBytes]), number, marks);
+        return true;
+    }
+
     /// <summary>Removes items that exist, from a key on. Returns false if the command is refused.</summary>
     [SkipLocalsInit]
     internal bool RemoveFrom(ReadOnlySpan<byte> key, long number) =>

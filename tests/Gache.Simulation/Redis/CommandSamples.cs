@@ -66,7 +66,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
     [
         "EVAL grow-hash 1 h", "EVAL grow-list 1 l", $"SADD t f0 f1 f2 n n n n n n n {LongMember}",
         $"ZADD z n f0 n f1 n f2 n n n n n {LongMember}", "EVAL grow-stream 1 x", "SETRANGE w 3070 v", "SETBIT w 160000 1",
-        "EVAL grow-compact-hash 1 h",
+        "EVAL grow-compact-hash 1 h", "EVAL store-many 2 t z", "EVAL remove-many 1 l",
     ];
 
     private readonly Stack<string> deck = []; // so that even a short world meets every command

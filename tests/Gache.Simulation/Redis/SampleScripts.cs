@@ -35,6 +35,17 @@ internal static class SampleScripts
             redis.call('RPUSH', KEYS[1], unpack(items))
             return redis.call('LTRIM', KEYS[1], 0, 11)
             """),
+        ["store-many"] = Compile("""
+            redis.call('DEL', KEYS[1])
+            for i = 1, 129 do redis.call('SADD', KEYS[1], i) end
+            redis.call('ZUNIONSTORE', KEYS[2], 1, KEYS[1])
+            return {redis.call('DEL', KEYS[1]), redis.call('ZREMRANGEBYRANK', KEYS[2], 6, -1)}
+            """),
+        ["remove-many"] = Compile("""
+            local long = string.rep('x', 150)
+            for i = 1, 14 do redis.call('RPUSH', KEYS[1], long, long .. i) end
+            return {redis.call('LREM', KEYS[1], 0, long), redis.call('LTRIM', KEYS[1], -4, -1)}
+            """),
         ["grow-stream"] = Compile("""
             redis.pcall('XGROUP', 'CREATE', KEYS[1], 'g', 0, 'MKSTREAM')
             for i = 1, 8 do redis.call('XADD', KEYS[1], 'MAXLEN', 8, '1-*', 'f', i) end

@@ -15,7 +15,7 @@ using static Gache.Store.Tests.Moves.MoveDriver;
 
 namespace Gache.Store.Tests.Effects;
 
-/// <summary>P5: from feature level 7 on, the log names the source of a copy. The result is that of level 6, which logs the bytes.</summary>
+/// <summary>P5: from feature level 7 on, one effect copies, appends or removes many items. The result is that of level 6.</summary>
 public sealed class LoggedSourceTests : IDisposable
 {
     private static readonly byte[] Other = "other"u8.ToArray();
@@ -24,6 +24,8 @@ public sealed class LoggedSourceTests : IDisposable
     private readonly MoveDriver move = new();
 
     public LoggedSourceTests() => Apply(Store, FeatureLevels.Encode(FeatureLevels.Seventh));
+
+    public static TheoryData<string> Kinds => ["copy", "append", "thin"];
 
     private KeyValueStore Store => move.Source;
 
@@ -46,6 +48,8 @@ public sealed class LoggedSourceTests : IDisposable
         }
 
         ForestStructure.Check(Store.Table.Blocks);
+        using KeyValueStore restored = ThroughSnapshot(Store);
+        Assert.Equal(restored.Checksum, Store.Checksum);
         Assert.Equal(0, earlier.DerivedBytes);
         Assert.InRange(Store.DerivedBytes, 1_000_000, long.MaxValue);
     }
@@ -108,45 +112,67 @@ public sealed class LoggedSourceTests : IDisposable
         Store.AssertWhole(Number);
     }
 
-    [Fact]
-    public void A_running_snapshot_has_no_later_copy()
+    [Theory]
+    [InlineData("0100 0000 61 0100 0000 62", 2, true)]
+    [InlineData("0100 0000 61 0100 0000 62", 3, false)]
+    [InlineData("0100 0000 61 0100 0000 61", 2, false)]
+    [InlineData("0100 0000 61 0100 0100 62", 2, false)]
+    public void Appended_items_are_whole_and_in_order(string items, int count, bool isValid)
+    {
+        var writer = new Primitives.ByteWriter();
+        byte[] value = Convert.FromHexString(string.Concat(items.Split(' ')));
+        new KeyEffect(EffectKind.AppendItems, [1, 1]) { Count = count, Value = value }.WriteTo(writer);
+        var reader = new Primitives.ByteReader(writer.Written);
+        Assert.Equal(isValid, KeyEffect.TryRead(ref reader, out _));
+    }
+
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void A_running_snapshot_has_no_later_change(string kind)
     {
         Store.Fill(Other, 1_000);
+        Store.Fill(Key(0), 1_000);
         UInt128 before = Store.Checksum;
         SnapshotCapture capture = Store.BeginSnapshot();
-        Store.Run(Other, static keys => keys.Copy(Other, Key(1), Expiry.Never, removesSource: true));
+        ChangeMany(kind, Key(1));
+        Store.Run(Other, static keys => keys.Remove(Other));
         Store.CatchUp();
         using var restored = new KeyValueStore();
         restored.Restore(capture.Head, capture.Drain());
         Assert.Equal(before, restored.Checksum);
+        using KeyValueStore later = ThroughSnapshot(Store);
+        Assert.Equal((later.Checksum, later.Table.BytesOf(Number)), (Store.Checksum, Store.Table.BytesOf(Number)));
+        Store.AssertWhole(Number);
     }
 
-    [Fact]
-    public async Task A_running_backup_has_no_later_copy()
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public async Task A_running_backup_has_no_later_change(string kind)
     {
         Store.Fill(Other, 100);
         Store.Fill(Key(0), 6_000, valueBytes: 200);
         var slots = SlotSet.Of(Number, Number);
-        byte[] backup = CopiedStore.Copy(
-            Store, slots, between: page => Store.Run(Other, keys => keys.Copy(Other, Key(page + 1), Expiry.Never, removesSource: false)));
+        byte[] backup = CopiedStore.Copy(Store, slots, between: page => ChangeMany(kind, Key(page + 1)));
         using var loaded = new KeyValueStore();
         var loader = new Gache.Store.Backups.BackupLoader(loaded, slots, DateTimeOffset.UnixEpoch);
         await CopiedStore.ReadAsync(new MemoryStream(backup), loader.Take);
-        Assert.InRange(Store.RecordCountOf(Number), 6_102, long.MaxValue);
+        Assert.NotEqual(6_001, Store.RecordCountOf(Number));
         Assert.Equal(6_001, loaded.RecordCountOf(Number));
     }
 
-    [Fact]
-    public void A_slot_that_moves_takes_a_copy_along()
+    [Theory]
+    [MemberData(nameof(Kinds))]
+    public void A_slot_that_moves_takes_a_change_along(string kind)
     {
         Store.Fill(Other, 300);
-        Store.Fill(Key(1), 10);
+        Store.Fill(Key(0), 300);
         Assert.True(move.Leave() && move.BeginImport(2));
         using SlotExport export = Store.BeginExport(Number);
         ulong chunk = move.Stream(export, 2, 1, 0);
-        Store.Run(Other, static keys => keys.Copy(Other, Key(2), Expiry.Never, removesSource: true));
+        ChangeMany(kind, Key(2));
         move.Stream(export, 2, 1, chunk);
-        Assert.Equal((312, Store.Table.ChecksumOf(Number)), (move.Target.RecordCountOf(Number), move.Target.Table.ChecksumOf(Number)));
+        Assert.NotEqual(301, move.Target.RecordCountOf(Number));
+        Assert.Equal(Store.Table.ChecksumOf(Number), move.Target.Table.ChecksumOf(Number));
     }
 
     private static byte[][] Rehearse(KeyValueStore store, IEnumerable<byte[]> pending, Action<Rehearsal> command, Moment now = default)
@@ -168,7 +194,7 @@ public sealed class LoggedSourceTests : IDisposable
         {
             (byte[] key, byte[] target) = (Names[dice.Next(Names.Length)], Names[dice.Next(Names.Length)]);
             Expiry expiry = dice.Next(4) == 0 ? new Expiry(ExpiryKind.After, (ulong)dice.Next(1, 4)) : Expiry.Never;
-            switch (dice.Next(14))
+            switch (dice.Next(18))
             {
                 case 0 or 1:
                     keys.Put(key, StoreDriver.Value(dice.Next(2_040, dice.Next(2) == 0 ? 2_050 : 9_000), dice.Next()), expiry);
@@ -185,6 +211,12 @@ public sealed class LoggedSourceTests : IDisposable
                 case 6 when keys.Open(key, ValueKind.List) is { Exists: true } list:
                     list.RemoveRange(0, dice.Next((int)list.Items));
                     break;
+                case 7 or 8 when keys.Open(key, ValueKind.List) is { } list:
+                    Write(list, dice.Next(1, 400), dice);
+                    break;
+                case 9 or 10 when keys.Open(key, ValueKind.List) is { Exists: true } list:
+                    Thin(list, dice.Next(2, 5));
+                    break;
                 default:
                     keys.Copy(key, target, expiry, removesSource: dice.Next(2) == 0);
                     break;
@@ -193,6 +225,30 @@ public sealed class LoggedSourceTests : IDisposable
 
         return seen;
     }
+
+    /// <summary>Adds items. A few are large, and a few come too late or twice.</summary>
+    private static void Write(Collection list, int items, Random dice)
+    {
+        var writer = new ItemWriter(list);
+        for (int i = 0; i < items; i++)
+        {
+            byte[] key = Encoding.ASCII.GetBytes($"{list.Count++ - (dice.Next(100) == 0 ? dice.Next(50) : 0):d6}");
+            writer.Put(key, StoreDriver.Value(dice.Next(100) == 0 ? dice.Next(2_025, 2_045) : dice.Next(30), i));
+        }
+
+        writer.Flush();
+    }
+
+    private static void Thin(Collection list, int step) =>
+        list.RemoveWhere(0, list.Items, (list.Items + step - 1) / step, item => item.Rank % step == 0);
+
+    /// <summary>Copies, appends or removes many items in the slot of the test's keys.</summary>
+    private void ChangeMany(string kind, byte[] target) => Assert.Equal(CommandEnd.Done, Store.Run(Other, keys =>
+    {
+        if (kind == "copy") keys.Copy(Other, target, Expiry.Never, removesSource: false);
+        else if (kind == "append") Write(keys.Open(Key(0), ValueKind.List)!, 300, new Random(1));
+        else Thin(keys.Open(Key(0), ValueKind.List)!, step: 3);
+    }));
 
     private static string Describe(Rehearsal keys, byte[] name)
     {

@@ -14,7 +14,7 @@ namespace Gache.Commands.Types.Dumps;
 /// <summary>Builds a key from the items of a payload. Only the code of each type writes heads and items, as for its own commands.</summary>
 internal static class RestoredValue
 {
-    /// <summary>Sorting so few members of a sorted set costs more than it saves.</summary>
+    /// <summary>Sorting so few members costs more than it saves.</summary>
     private const int FewMembers = 16;
 
     /// <summary>Creates a missing key from a <see cref="CheckedPayload"/>. A name that comes twice refuses the command.</summary>
@@ -29,7 +29,7 @@ internal static class RestoredValue
                 RdbKind.Bytes => TryStoreString(context, key, value.Items),
                 RdbKind.Hash => TryStoreHash(context, key, value.Items, out hasItems),
                 RdbKind.List => TryStoreList(context, key, value.Items),
-                RdbKind.Set => context.TryOpen(key, ValueKind.Set, out Collection? set) && TryFill(set, value.Items),
+                RdbKind.Set => context.TryOpen(key, ValueKind.Set, out Collection? set) && TryFill(context, set, value.Items),
                 RdbKind.SortedSet => TryStoreSortedSet(context, key, value.Items),
                 _ => StoredStream.TryOpen(context, key, out StoredStream stream) && TryFill(stream, value.Items),
             };
@@ -102,8 +102,18 @@ internal static class RestoredValue
             && list.TryPush(ListEnd.Right, new Elements(batch.Take(), ItemBatch.First));
     }
 
-    private static bool TryFill(Collection set, IEnumerable<RdbItem> members) =>
-        members.All(member => SetItems.Add(set, ((RdbElement)member).Bytes));
+    private static bool TryFill(CommandContext context, Collection set, IEnumerable<RdbItem> members)
+    {
+        if (members is List<RdbItem> { Count: <= FewMembers }) return members.All(one => SetItems.Add(set, ((RdbElement)one).Bytes));
+        var names = new CopiedValues(context.Stored);
+        foreach (RdbElement member in members.Cast<RdbElement>()) names.Add(member.Bytes);
+
+        // A compact set keeps the order of the payload.
+        bool isCompact = set.PreferCompact(names.Count) is not null;
+        for (int i = 0; isCompact && i < names.Count && !context.Keys.IsRefused; i++) SetItems.Add(set, names[i]);
+        if (!isCompact) SetItems.AddAll(context.Stored, set, names);
+        return set.Count == names.Count;
+    }
 
     private static bool TryStoreFewMembers(CommandContext context, ReadOnlyMemory<byte> key, List<RdbItem> members)
     {

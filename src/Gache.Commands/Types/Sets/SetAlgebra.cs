@@ -1,6 +1,5 @@
 using System.Text;
 using Gache.Commands.Scratch;
-using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Items;
@@ -58,8 +57,7 @@ internal static class SetAlgebra
             CopiedValues? removed = own is null ? null : onlyAdds ? new(context.Stored) : FindFewRemovals(context, own, members);
 
             if ((removed is null ? context.Keys.Create(args[1], ValueKind.Set, Expiry.Never) : own) is not { } target) return;
-            Weighed[] order = MergeSort.Sort(context.Stored, members.Count, i => Crc32C.Compute(members[i])); // as the items' keys
-            for (int i = 0; i < order.Length && !context.Keys.IsRefused; i++) SetItems.Add(target, members[order[i].Index]);
+            SetItems.AddAll(context.Stored, target, members);
             for (int i = 0; i < removed?.Count && !context.Keys.IsRefused; i++) SetItems.Remove(target, removed[i]);
             context.Reply.Number(target.Count);
             if (removed is not null) OwnSource.Finish(context.Keys, args[1]);

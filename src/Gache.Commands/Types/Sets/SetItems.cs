@@ -1,4 +1,7 @@
 using System.Runtime.CompilerServices;
+using Gache.Commands.Scratch;
+using Gache.Primitives;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 
 namespace Gache.Commands.Types.Sets;
@@ -44,6 +47,29 @@ internal static class SetItems
         if (set.TryBeginAgainCompact() is not { } old) return true;
         foreach (Item item in old.Read()) Add(set, MemberOf(item).ToArray());
         return true;
+    }
+
+    /// <summary>Adds members in the order of their items, so that a large new set is filled leaf by leaf.</summary>
+    [SkipLocalsInit]
+    public static void AddAll(Keyspace keys, Collection set, CopiedValues members)
+    {
+        Weighed[] order = MergeSort.Sort(keys, members.Count, i => Crc32C.Compute(members[i]));
+        if (set.Exists || set.PreferCompact(members.Count) is not null)
+        {
+            for (int i = 0; i < order.Length && !keys.IsRefused; i++) Add(set, members[order[i].Index]);
+            return;
+        }
+
+        var items = new ItemWriter(set);
+        Span<byte> buffer = stackalloc byte[ItemName.MaxScatteredBytes];
+        for (int i = 0; i < order.Length && !keys.IsRefused; i++)
+        {
+            ReadOnlySpan<byte> member = members[order[i].Index];
+            items.Put(KeyOf(member, buffer), ItemName.RestOf(member));
+        }
+
+        items.Flush();
+        set.Count = set.Items;
     }
 
     /// <summary>Removes a member. Returns true if the set had it.</summary>

@@ -34,6 +34,9 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
     /// <summary>Adding or removing a member takes at least this work (see <see cref="Keyspace.Spend"/>).</summary>
     private const int LeastWorkOfChange = 8_192;
 
+    /// <summary>This many members of a new set take the work of one change, because they are stored leaf by leaf.</summary>
+    private const int AppendsPerChange = 4;
+
     /// <summary>The beginning of the keys that a scan passes.</summary>
     public static ReadOnlySpan<byte> MemberPrefix => [MemberRange];
 
@@ -61,7 +64,7 @@ internal readonly struct SortedSetItems(DatabaseKeys keys, Collection items)
         Collection? created = context.Keys.Create(key, ValueKind.SortedSet, Expiry.Never);
         set = new SortedSetItems(context.Keys, created!);
         created?.PreferCompact(members);
-        return created is not null && set.MayChange(members);
+        return created is not null && set.MayChange(context.Stored.TakesBulkEffects ? members / AppendsPerChange : members);
     }
 
     /// <summary>Lists members from a rank on, up or down. The list ends early if the command is refused.</summary>

@@ -12,6 +12,7 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
 {
     private readonly CopiedValues memberKeys = new(keys.Stored);
     private readonly ChunkedList<double> scores = new();
+    private readonly ItemWriter items = new(target.Items);
     private readonly bool isSmall = target.Items.Compact is not null; // then each member is put as by ZADD
 
     /// <summary>Adds the next member.</summary>
@@ -26,7 +27,7 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
         }
 
         Span<byte> key = target.MemberKey(name, stackalloc byte[SortedSetItems.KeyBytes]);
-        target.Items.Put(SortedSetItems.OrderKey(score, key[SortedSetItems.NameInMemberKey..], buffer), ItemName.RestOf(name));
+        items.Put(SortedSetItems.OrderKey(score, key[SortedSetItems.NameInMemberKey..], buffer), ItemName.RestOf(name));
         Note(key, score);
     }
 
@@ -41,6 +42,7 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
 
         Span<byte> buffer = stackalloc byte[SortedSetItems.KeyBytes];
         foreach (ScoredMember member in range.Read(isBackwards: false)) Note(SortedSetItems.MemberKey(member, buffer), member.Score);
+        items.Flush();
         target.Items.PutAll(range.Set.Items, range.First, range.Count);
     }
 
@@ -50,11 +52,13 @@ internal sealed class SortedSetWriter(DatabaseKeys keys, SortedSetItems target)
         if (isSmall) return;
         Span<byte> buffer = stackalloc byte[sizeof(double)];
         Weighed[] order = MergeSort.Sort(keys.Stored, scores.Count, i => BinaryPrimitives.ReadUInt32BigEndian(memberKeys[i][1..]));
-        long count = 0;
+        items.Flush();
+        long before = target.Items.Items;
         for (int i = 0; i < order.Length && !keys.IsRefused; i++)
-            if (target.Items.Put(memberKeys[order[i].Index], Scores.Pack(scores[order[i].Index], buffer))) count++;
+            items.Put(memberKeys[order[i].Index], Scores.Pack(scores[order[i].Index], buffer));
 
-        target.Items.Count = count;
+        items.Flush();
+        target.Items.Count = target.Items.Items - before;
     }
 
     private void Note(ReadOnlySpan<byte> memberKey, double score)
