@@ -45,6 +45,9 @@ internal sealed class TestKeys : IDisposable
     /// <summary>The size of the last call's log entry; 0 if it had none.</summary>
     public int LoggedBytes { get; private set; }
 
+    /// <summary>The counted work of the last call.</summary>
+    public long Work { get; private set; }
+
     /// <summary>The last log entry that a call has made.</summary>
     public byte[] LastEntry { get; private set; } = [];
 
@@ -82,6 +85,7 @@ internal sealed class TestKeys : IDisposable
         call.Execute(new CommandContext(keys, reply) { Random = random, AllowsLongStrings = AllowsLongStrings });
         CommandEnd end = keys.EndCommand(out bool hasChanged);
         Assert.False(hasChanged && call.IsReadOnly);
+        Work = keys.Work;
         byte[][] effects = keys.End();
         foreach (byte[] entry in effects) Apply(LastEntry = entry);
         LoggedBytes = effects.Sum(static entry => entry.Length);

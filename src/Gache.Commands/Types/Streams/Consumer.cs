@@ -26,6 +26,9 @@ internal readonly record struct Consumer(ulong Number, long SeenAt, long ActiveA
 /// <param name="Deliveries">How often it was delivered.</param>
 internal readonly record struct PendingEntry(UInt128 Id, ulong Owner, long DeliveredAt, long Deliveries)
 {
+    /// <summary>Its place among all deliveries.</summary>
+    public DeliveryOrder Order => new(DeliveredAt, Id);
+
     /// <summary>Reads the value of a pending entry's item.</summary>
     public static PendingEntry Parse(UInt128 id, ReadOnlySpan<byte> value)
     {
@@ -34,5 +37,17 @@ internal readonly record struct PendingEntry(UInt128 Id, ulong Owner, long Deliv
     }
 
     /// <summary>Returns the milliseconds since the last delivery; 0 if the date has gone back.</summary>
+    public long IdleAt(ulong date) => Order.IdleAt(date);
+}
+
+/// <summary>A place in the order in which <c>CLAIM</c> takes pending entries.</summary>
+/// <param name="DeliveredAt">The date of the last delivery.</param>
+/// <param name="Id">Decides between equal dates.</param>
+internal readonly record struct DeliveryOrder(long DeliveredAt, UInt128 Id)
+{
+    /// <summary>Returns true if the other place comes first.</summary>
+    public bool IsAfter(DeliveryOrder other) => DeliveredAt == other.DeliveredAt ? Id > other.Id : DeliveredAt > other.DeliveredAt;
+
+    /// <inheritdoc cref="PendingEntry.IdleAt"/>
     public long IdleAt(ulong date) => Math.Max(0, (long)date - DeliveredAt);
 }

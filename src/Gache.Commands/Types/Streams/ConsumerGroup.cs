@@ -8,11 +8,13 @@ namespace Gache.Commands.Types.Streams;
 /// Format. Groups and consumers have numbers, so that a pending entry holds no name. Numbers in values are varints.
 /// Each line gives a key (see <see cref="GroupKey"/>) and its value:
 /// <list type="bullet">
-/// <item>1, name: the group's number, both halves of the last delivered id, the count of read entries or -1.</item>
+/// <item>1, name: the group's number, both halves of the last delivered id, the count of read entries or -1. From
+/// feature level 7 on, the date and both halves of the id of the <see cref="Horizon"/> may follow.</item>
 /// <item>2, group, 0, number: the whole name of the group or of a consumer.</item>
 /// <item>2, group, 1, name: a <see cref="Consumer"/>.</item>
 /// <item>2, group, 2, id: a <see cref="PendingEntry"/> without its id.</item>
 /// <item>2, group, 3, consumer, id: nothing. These list the pending entries of one consumer.</item>
+/// <item>2, group, 4, date, id: nothing. These list the pending entries up to the <see cref="Horizon"/>.</item>
 /// </list>
 /// </remarks>
 internal sealed class ConsumerGroup
@@ -21,7 +23,7 @@ internal sealed class ConsumerGroup
     public const long Unknown = -1;
 
     private const byte GroupsTag = 1, ContentTag = 2;
-    private const byte NamesTag = 0, ConsumersTag = 1, PendingTag = 2, OwnedTag = 3;
+    private const byte NamesTag = 0, ConsumersTag = 1, PendingTag = 2, OwnedTag = 3, OldestTag = 4;
 
     /// <summary>The work of hashing one byte of a long name (see <see cref="DatabaseKeys.Spend"/>).</summary>
     private const int WorkOfNameByte = 4;
@@ -46,6 +48,13 @@ internal sealed class ConsumerGroup
 
     /// <summary>The number of entries that were ever added up to <see cref="LastId"/>, or <see cref="Unknown"/>.</summary>
     public long EntriesRead { get; private set; }
+
+    /// <summary>The pending entries up to this place are listed in <see cref="Oldest"/>, unless the stream has lost them.</summary>
+    /// <remarks>It is null until <see cref="IdleEntries"/> needs it. It lies in the past, so a new delivery costs no item there.</remarks>
+    public DeliveryOrder? Horizon { get; private set; }
+
+    /// <summary>The items that list the oldest deliveries, in their order. Each key ends with its id.</summary>
+    public Ranks Oldest => Ranks.Between(items, Part(OldestTag), Part(OldestTag + 1));
 
     /// <summary>The group's name.</summary>
     public ReadOnlySpan<byte> Name => NameOf(number);
@@ -84,13 +93,35 @@ internal sealed class ConsumerGroup
     public void MoveTo(UInt128 lastId, long entriesRead)
     {
         (LastId, EntriesRead) = (lastId, entriesRead);
-        Put(key, [number, StreamIds.MillisecondsOf(lastId), (ulong)lastId, (ulong)entriesRead]);
+        (long date, UInt128 id) = Horizon.GetValueOrDefault();
+        ReadOnlySpan<ulong> numbers =
+        [
+            number, StreamIds.MillisecondsOf(lastId), (ulong)lastId, (ulong)entriesRead,
+            (ulong)date, StreamIds.MillisecondsOf(id), (ulong)id,
+        ];
+        Put(key, Horizon is null ? numbers[..^3] : numbers);
+    }
+
+    /// <summary>Replaces the list of the oldest deliveries. Without a horizon the group has none.</summary>
+    public void ListOldest(ReadOnlySpan<PendingEntry> oldest, DeliveryOrder? horizon)
+    {
+        if (Horizon is null && horizon is null) return;
+        Remove(Oldest);
+        for (int i = 0; i < oldest.Length && !Stream.Keys.IsRefused; i++) items.Put(OldestKey(oldest[i]).Bytes, []);
+        Horizon = horizon;
+        MoveTo(LastId, EntriesRead);
+    }
+
+    /// <summary>Takes a pending entry off the list of the oldest deliveries, if it is there.</summary>
+    public void Unlist(PendingEntry entry)
+    {
+        if (IsOld(entry)) items.Remove(OldestKey(entry).Bytes);
     }
 
     /// <summary>Removes the group with all its items.</summary>
     public void Destroy()
     {
-        Remove(Ranks.Between(items, Part(NamesTag), Part(OwnedTag + 1)));
+        Remove(Ranks.Between(items, Part(NamesTag), Part(OldestTag + 1)));
         items.Remove(key.Bytes);
     }
 
@@ -141,6 +172,7 @@ internal sealed class ConsumerGroup
     {
         if (FindConsumer(name) is not { } consumer) return 0;
         long count = Pending(consumer).Count;
+        if (count > 0) ListOldest([], horizon: null);
         for (long left = count; left > 0 && !Stream.Keys.IsRefused; left -= BatchEntries)
         {
             Ranks owned = Pending(consumer).Take(BatchEntries);
@@ -186,6 +218,8 @@ internal sealed class ConsumerGroup
     public void PutPending(PendingEntry entry, PendingEntry? old)
     {
         Put(Part(PendingTag).Id(entry.Id), [entry.Owner, (ulong)entry.DeliveredAt, (ulong)entry.Deliveries]);
+        if (old is { } before) Unlist(before);
+        if (IsOld(entry)) items.Put(OldestKey(entry).Bytes, []);
         if (old?.Owner == entry.Owner) return;
         if (old is { } taken) items.Remove(OwnedKey(taken).Bytes);
         items.Put(OwnedKey(entry).Bytes, []);
@@ -196,6 +230,7 @@ internal sealed class ConsumerGroup
     {
         items.Remove(Part(PendingTag).Id(entry.Id).Bytes);
         items.Remove(OwnedKey(entry).Bytes);
+        Unlist(entry);
     }
 
     private static ConsumerGroup Parse(StoredStream stream, in GroupKey key, ReadOnlySpan<byte> value)
@@ -204,6 +239,9 @@ internal sealed class ConsumerGroup
         var group = new ConsumerGroup(stream, key, reader.ReadVarUInt64());
         group.LastId = new UInt128(reader.ReadVarUInt64(), reader.ReadVarUInt64());
         group.EntriesRead = (long)reader.ReadVarUInt64();
+        if (reader.Remaining > 0)
+            group.Horizon = new DeliveryOrder((long)reader.ReadVarUInt64(), new UInt128(reader.ReadVarUInt64(), reader.ReadVarUInt64()));
+
         return group;
     }
 
@@ -225,6 +263,10 @@ internal sealed class ConsumerGroup
     private GroupKey ConsumerKey(ReadOnlySpan<byte> name) => KeyOf(Stream, Part(ConsumersTag), name);
 
     private GroupKey OwnedKey(PendingEntry entry) => Part(OwnedTag).Number(entry.Owner).Id(entry.Id);
+
+    private GroupKey OldestKey(PendingEntry entry) => Part(OldestTag).Date(entry.DeliveredAt).Id(entry.Id);
+
+    private bool IsOld(PendingEntry entry) => Horizon is { } horizon && !entry.Order.IsAfter(horizon);
 
     private void Put(in GroupKey at, ReadOnlySpan<ulong> numbers)
     {

@@ -35,6 +35,14 @@ internal struct GroupKey
         return With(bytes);
     }
 
+    /// <summary>Returns the key with a date. Its sign is inverted, so that keys are in the order of their dates.</summary>
+    public readonly GroupKey Date(long date)
+    {
+        Span<byte> bytes = stackalloc byte[sizeof(long)];
+        BinaryPrimitives.WriteInt64BigEndian(bytes, date ^ long.MinValue);
+        return With(bytes);
+    }
+
     /// <summary>Returns the key with a name of any length.</summary>
     public readonly GroupKey Name(ReadOnlySpan<byte> name)
     {

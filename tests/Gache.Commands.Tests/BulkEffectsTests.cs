@@ -1,0 +1,159 @@
+using Gache.Store.Commands;
+using Gache.Store.Effects;
+using Xunit;
+
+namespace Gache.Commands.Tests;
+
+/// <summary>Feature level 7 stores and removes leaf by leaf, and lists idle entries. Its replies are those of level 6.</summary>
+public sealed class BulkEffectsTests : IDisposable
+{
+    private const string Claim = "XREADGROUP GROUP g bob COUNT 1 CLAIM 10 STREAMS x >";
+
+    private readonly TestKeys keys = new() { IsLong = true };
+    private readonly TestKeys earlier = new() { IsLong = true };
+    private readonly Random dice = new(1);
+
+    public BulkEffectsTests()
+    {
+        keys.Apply(FeatureLevels.Encode(FeatureLevels.Seventh));
+        earlier.Apply(FeatureLevels.Encode(FeatureLevels.Sixth));
+    }
+
+    public void Dispose()
+    {
+        keys.Dispose();
+        earlier.Dispose();
+    }
+
+    [Theory]
+    [InlineData("ZUNIONSTORE t 2 y z", 70)]
+    [InlineData("ZRANGESTORE t z 5 -5", 80)]
+    [InlineData("SUNIONSTORE t r s", 70)]
+    [InlineData("SINTERSTORE t r s", 70)]
+    [InlineData("ZREMRANGEBYRANK z 0 999", 20)]
+    public void A_large_result_needs_no_effect_for_each_item(string line, int percentOfLog)
+    {
+        Script("for i = 1, 2000 do r('ZADD', 'z', i, i) r('ZADD', 'y', 1, 2 * i) r('SADD', 's', i) r('SADD', 'r', 2 * i) end");
+        AskBoth(line);
+        Assert.InRange(keys.LoggedBytes, 1, earlier.LoggedBytes * percentOfLog / 100);
+        AskBoth("DUMP t");
+        AskBoth("ZSCAN z 0 COUNT 9999");
+    }
+
+    [Fact]
+    public void Members_with_one_checksum_or_a_large_item_are_stored_among_the_others()
+    {
+        string[] names = [.. Enumerable.Range(0, 900).Select(static i => $"{i}".PadRight(i % 50 == 0 ? 1_990 + (i / 10) : 1, 'x'))];
+        string[] twins = TwoNamesWithOneChecksum();
+        AskBoth($"SADD s {string.Join(' ', names)} {twins[1]}");
+        AskBoth($"SADD r {twins[0]}");
+        foreach (string sources in (string[])["s r", "r s"])
+        {
+            Assert.Equal((":902", ":902"), (AskBoth($"SUNIONSTORE t {sources}"), AskBoth($"ZUNIONSTORE z 2 {sources}")));
+            Assert.Equal(":902", AskBoth("ZINTERCARD 2 t z"));
+            AskBoth("SMEMBERS t");
+            AskBoth("ZRANGE z 0 -1");
+        }
+    }
+
+    [Fact]
+    public void Many_members_are_sorted_by_score_and_name()
+    {
+        double[] scores = [double.MinValue, -1.5, -1, 0, 1e-300, 1, 256, 65_536.25, 1e300];
+        (double Score, string Name)[] members =
+            [.. Enumerable.Range(0, 1_000).Select(i => (i % 2 == 0 ? scores[dice.Next(scores.Length)] : dice.NextDouble(), $"m{i}"))];
+        foreach ((int i, (double score, string name)) in members.Index())
+            keys.Ask(FormattableString.Invariant($"ZADD z{i % 2} {score} {name}"));
+
+        IEnumerable<string> sorted = members.OrderBy(static one => one.Score).ThenBy(static one => one.Name, StringComparer.Ordinal)
+            .Select(static one => one.Name);
+        Assert.Equal($"*1000 {string.Join(' ', sorted)}", keys.Ask("ZUNION 2 z1 z0"));
+    }
+
+    [Fact]
+    public void Random_claims_take_the_entries_that_a_search_of_all_finds()
+    {
+        Deliver(1_500);
+        for (int round = 0; round < 1_500; round++)
+        {
+            (int id, string consumer) = (dice.Next(1, 1_500), $"c{dice.Next(40)}");
+            if (dice.Next(3) == 0) Pass((ulong)dice.Next(1, 4));
+            if (dice.Next(100) == 0) keys.Now = earlier.Now = keys.Now with { RealDate = keys.Now.Date - 9, Date = keys.Now.Date - 9 };
+            AskBoth(dice.Next(100) switch
+            {
+                < 50 => $"XREADGROUP GROUP g {consumer} COUNT {dice.Next(1, 20)} CLAIM {dice.Next(400)} STREAMS x >",
+                < 52 => $"XREADGROUP GROUP g {consumer} CLAIM {dice.Next(100, 300)} STREAMS x >",
+                < 62 => $"XACK x g {id}-0 {id + 1}-0",
+                < 72 => $"XCLAIM x g {consumer} 0 {id}-0 IDLE {dice.Next(1_000)} FORCE",
+                < 77 => $"XAUTOCLAIM x g {consumer} 5 {id} COUNT 3",
+                < 82 => $"XREADGROUP GROUP g {consumer} COUNT 2 STREAMS x 0",
+                < 88 => $"XDEL x {id}-0",
+                < 90 => $"XTRIM x MINID {round / 5}",
+                < 91 => $"XGROUP DELCONSUMER x g {consumer}",
+                _ => $"XADD x {2_000 + round}-0 f v",
+            });
+        }
+
+        AskBoth("XPENDING x g - + 9999");
+        AskBoth("XGROUP DESTROY x g");
+        AskBoth("MEMORY USAGE x");
+    }
+
+    [Fact]
+    public void Claims_share_one_search_of_the_pending_entries()
+    {
+        Deliver(8_000);
+        Pass(10);
+        AskBoth(Claim);
+        for (int claims = 0; claims < 100; claims++)
+        {
+            AskBoth(claims % 2 == 0 ? Claim : Claim.Replace("CLAIM 10", "CLAIM 99", StringComparison.Ordinal));
+            Assert.InRange(keys.Work, 1, earlier.Work / 10);
+        }
+    }
+
+    [Fact]
+    public void One_time_entry_deletes_thousands_of_small_items()
+    {
+        Script("for i = 1, 4000 do r('ZADD', 'z', i, i) end");
+        long before = keys.Store.Bytes;
+        AskBoth("DEL z");
+        Pass(1);
+        Assert.Equal((ulong.MaxValue, 0UL), (keys.Store.NextDueMilliseconds, earlier.Store.NextDueMilliseconds));
+        Assert.InRange(keys.Store.Bytes, 0, before - 100_000);
+    }
+
+    private static string[] TwoNamesWithOneChecksum()
+    {
+        Dictionary<uint, string> seen = [];
+        for (var random = new Random(1); ;)
+        {
+            string name = random.GetHexString(16);
+            uint checksum = Primitives.Crc32C.Compute(System.Text.Encoding.ASCII.GetBytes(name));
+            if (!seen.TryAdd(checksum, name)) return [seen[checksum], name];
+        }
+    }
+
+    private void Deliver(int entries) => Script(
+        $"r('XGROUP', 'CREATE', 'x', 'g', 0, 'MKSTREAM') for i = 1, {entries} do r('XADD', 'x', i .. '-0', 'f', i) end "
+        + "r('XREADGROUP', 'GROUP', 'g', 'ann', 'STREAMS', 'x', '>')");
+
+    private void Script(string text)
+    {
+        foreach (TestKeys one in (TestKeys[])[keys, earlier])
+            Assert.Equal((CommandEnd.Done, "$-1\r\n"), one.Run(RandomLines.ArgsOf("EVAL", $"local r = redis.call {text}", "1", "x")));
+    }
+
+    private void Pass(ulong milliseconds)
+    {
+        keys.Pass(milliseconds, milliseconds);
+        earlier.Pass(milliseconds, milliseconds);
+    }
+
+    private string AskBoth(string line)
+    {
+        string reply = earlier.Ask(line);
+        Assert.Equal((line, reply), (line, keys.Ask(line)));
+        return reply;
+    }
+}
