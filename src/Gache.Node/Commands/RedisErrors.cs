@@ -21,6 +21,9 @@ internal static class RedisErrors
     /// <summary>Ends the error of a limit that follows from the memory for requests.</summary>
     public const string ByMemory = "with this node's memory: send less at once, or give the nodes more memory";
 
+    /// <summary>Ends the refusal, and the log line, of a call that moves a large collection to another slot.</summary>
+    public const string RenameCure = ". RENAME and MOVE copy a collection unless its old and new name have the same {tag}";
+
     /// <summary>The refusal of a call whose reply finds no memory at the client's own node.</summary>
     public static readonly Refusal NoReplyMemory =
         new(RefusalCode.Overloaded, "this node holds too many large values at once; nothing was changed");

@@ -35,6 +35,7 @@ internal sealed class ShardRequest : StoreRequest
     private readonly ShardResult[] ends;
     private ItemWaits? waits;
     private ScriptTrace? trace; // only while somebody monitors
+    private bool hasRenamed; // the last call, across slots
 
     /// <summary>Creates the request.</summary>
     /// <param name="calls">The calls.</param>
@@ -91,7 +92,7 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>Ends the request that has run, and returns a result for each call.</summary>
     public ShardResult[] End()
     {
-        if (IsLong) Parts.Stops.Ended(calls[0], StoppedFor, EffectBytes, ends[0].Value.Length);
+        if (IsLong) Parts.Stops.Ended(calls[0], StoppedFor, EffectBytes, ends[0].Value.Length, hasRenamed);
         if (trace is not null && Refusal is null) trace.Show();
         if (Refusal is not { } refusal) return ends;
         if (IsFatal) return [.. ends.Select(static _ => ShardResult.Error(RedisErrors.EndedLeader))];
@@ -197,6 +198,7 @@ internal sealed class ShardRequest : StoreRequest
         }
 
         CommandEnd end = keys.EndCommand(out bool hasChanged);
+        hasRenamed = keys is Rehearsal { HasRenamedAcrossSlots: true };
         CallLinks.End(call, keys);
         trace?.EndCall(isUndone: end != CommandEnd.Done);
         if (end == CommandEnd.Done && mustQueue) return new ShardResult(ShardResultKind.MustQueue);
@@ -206,7 +208,8 @@ internal sealed class ShardRequest : StoreRequest
             (ShardResult refused, RespError? error) = RefusalOf(call, keys, context.Refusal, replies.State, from, noSpace);
             replies.BeginReply(from, maxBytes);
             if (error is null) return refused;
-            context.Reply.Error(error);
+            bool isTooLarge = error.Kind is ErrorKind.TooMuchWork or ErrorKind.TooMuchMemory or ErrorKind.TransactionTooLarge;
+            context.Reply.Error(hasRenamed && isTooLarge ? error.FollowedBy(RedisErrors.RenameCure) : error);
             if (replies.State != ReplyState.Complete) return WithoutMemory(from);
             (hasWatchedChanged, kinds) = (false, ReplyKinds.Add(null, ReplyKinds.WholeReply, error));
         }

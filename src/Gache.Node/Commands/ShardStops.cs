@@ -31,14 +31,14 @@ internal sealed partial class ShardStops(ILogger log)
         return time.GetElapsedTime(rights.SeenAt) >= RightsDelay;
     }
 
-    /// <summary>Counts and logs the stop of a call if it was long.</summary>
-    public void Ended(CommandCall call, TimeSpan took, long effectBytes, int replyBytes)
+    /// <summary>Counts and logs the stop of a call if it was long. The last argument is true if it has renamed across slots.</summary>
+    public void Ended(CommandCall call, TimeSpan took, long effectBytes, int replyBytes, bool hasRenamed = false)
     {
         if (took <= LongStop) return;
         Interlocked.Increment(ref count);
         Interlocked.Add(ref ticks, took.Ticks);
         string command = call.IsTransaction ? "EXEC" : call.Commands[0].Row.Name;
-        string advice = command is "RENAME" or "RENAMENX" && !call.IsOnOneSlot ? ". Give both names the same {tag} to avoid the copy" : "";
+        string advice = hasRenamed ? RedisErrors.RenameCure : "";
         LogStop(log, command, call.Client ?? "unknown", (long)took.TotalMilliseconds, call.Bytes, effectBytes, replyBytes, advice);
     }
 

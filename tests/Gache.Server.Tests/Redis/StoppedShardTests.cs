@@ -1,10 +1,14 @@
 using System.Diagnostics;
+using System.Text;
 using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Commands;
+using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 using Gache.Tests;
 using Xunit;
 
@@ -95,6 +99,41 @@ public sealed class StoppedShardTests
         Assert.Equal(
             "DEL of client app:4711 stopped the shard for 1500 ms: 17 bytes of arguments, 500 in the log, 4 in the reply",
             Assert.Single(log.Lines));
+    }
+
+    [Theory]
+    [InlineData("RENAME", true)]
+    [InlineData("COPY", false)]
+    public void The_refusal_of_a_large_rename_and_its_stop_name_the_cure(string name, bool namesCure)
+    {
+        using var log = new RefusalTests.Warnings(id: 568);
+        using var store = new KeyValueStore();
+        var budget = new ByteBudget(1 << 30);
+        var parts = new CommandParts(budget, log);
+        store.Apply(1, FeatureLevels.Encode(FeatureLevels.Latest));
+        Run(long.MaxValue, ["SADD", "a", .. Enumerable.Range(0, 1_000).Select(static i => $"{i}".PadRight(200))]);
+
+        (CommandCall call, string reply) = Run(maxGroupBytes: 1, name, "a", "b");
+        parts.Stops.Ended(call, Stop, 0, 0, namesCure);
+
+        Assert.StartsWith("-ERR this call needs more memory", reply, StringComparison.Ordinal);
+        Assert.All([reply, Assert.Single(log.Lines)], text => Assert.Equal(namesCure, text.Contains("{tag}", StringComparison.Ordinal)));
+
+        (CommandCall, string) Run(long maxGroupBytes, params string[] arguments)
+        {
+            RespArgs args = RespArgs.Of([.. arguments.Select(static one => (ReadOnlyMemory<byte>)Encoding.ASCII.GetBytes(one))]);
+            var call = new CommandCall([new(CommandTable.Find(args.Span(0))!, args)]) { Options = new(false, 1_000, 1_000) };
+            using var share = new BudgetShare(budget);
+            var request = new ShardRequest([call], share, ReadLevel.Linearizable, term: 0, isLong: true, CancellationToken.None)
+            {
+                Parts = parts,
+            };
+            var keys = new Rehearsal(store, maxEntryBytes: 100_000) { IsLong = true, MaxGroupBytes = maxGroupBytes };
+            keys.Begin(default);
+            request.Run(keys, noSpace: null);
+            foreach (byte[] entry in keys.End()) store.Apply(store.AppliedIndex + 1, entry);
+            return (call, Encoding.ASCII.GetString(request.End()[0].Value.Span));
+        }
     }
 
     private static Task AtBothNodesAsync(Func<RedisNode, Task> test) =>
