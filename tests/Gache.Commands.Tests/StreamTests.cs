@@ -159,7 +159,7 @@ public sealed class StreamTests : IDisposable
             ("XLEN s", "$-1", ":10"), ("XREADGROUP GROUP g c COUNT 2 STREAMS s >", ":2", ":8"), ("XTRIM s MAXLEN 6", ":2", ":6"),
             ("XREADGROUP GROUP g c COUNT 2 STREAMS s >", ":6", ":4"), ("XDEL s 1-4", ":6", ":4"), ("XDEL s 1-7", ":6", "$-1"),
             ("XREADGROUP GROUP g c COUNT 2 STREAMS s >", "$-1", "$-1"), ("XREADGROUP GROUP g c STREAMS s >", ":10", ":0"),
-            ("XADD s * a b", ":10", ":1"), ("XTRIM s MAXLEN 0", ":10", ":0"),
+            ("XADD s * a b", ":10", ":1"), ("XTRIM s MAXLEN 0", ":10", ":0"), ("XGROUP SETID s g $ ENTRIESREAD 99", ":11", ":0"),
         ])
         {
             keys.Ask(command);

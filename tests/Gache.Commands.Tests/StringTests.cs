@@ -65,6 +65,7 @@ public sealed class StringTests : IDisposable
 
     [Theory]
     [InlineData("SETRANGE k 2 ab => :4 | BITCOUNT k => :6 | BITPOS k 1 => :17 | SETBIT k 30 0 => :1 | GETRANGE k 2 3 => a`")]
+    [InlineData("BITCOUNT k 1 => -ERR syntax error | BITPOS k 0 1 2 x => -ERR syntax error | BITCOUNT k 1 2 => :0 | BITPOS k 1 1 => :-1")]
     [InlineData("SET a ab => +OK | SET b c => +OK | BITOP AND k a b => :2 | GET k => a\0 | BITOP OR k none => :0 | EXISTS k => :0")]
     [InlineData("BITFIELD k SET u8 #1 250 INCRBY u8 8 9 OVERFLOW SAT INCRBY i8 8 -999 OVERFLOW FAIL SET u1 0 2 => *4 :0 :3 :-128 $-1")]
     [InlineData("MSET a ohmytext b mynewtext => +OK | LCS a b => mytext")]

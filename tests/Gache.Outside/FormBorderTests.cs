@@ -37,7 +37,7 @@ public sealed class FormBorderTests
     public async Task Random_commands_cross_each_border_between_two_forms_through_restarts_and_moves()
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1, "--request-timeout", "2m");
-        await using var redis = new RealRedis(cluster.Folder.Path);
+        await using RealRedis redis = RealRedis.ForComparison(cluster.Folder.Path);
         using RespClient theirs = await redis.ConnectAsync();
         string[] shards = await cluster.ShardIdsAsync();
         var random = new Random(1);

@@ -9,7 +9,7 @@ public sealed class FunctionComparisonTests
     public async Task Each_server_restores_the_dump_of_the_other_among_random_changes()
     {
         using var folder = new TestFolder();
-        await using var redis = new RealRedis(folder.Path);
+        await using RealRedis redis = RealRedis.ForComparison(folder.Path);
         await using var node = new Node("node", folder["node"], null, "--request-timeout", "2m") { HasRaft = false };
         await node.StartReadyAsync();
         using RespClient theirs = await redis.ConnectAsync(), ours = await RespClient.OpenAsync(node.Port);

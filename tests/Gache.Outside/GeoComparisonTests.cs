@@ -1,17 +1,24 @@
 using System.Globalization;
+using System.Text.RegularExpressions;
 
 namespace Gache.Outside;
 
 /// <summary>Compares the GEO commands with those of a real <c>redis-server</c>, in all digits and in their order.</summary>
-public sealed class GeoComparisonTests
+public sealed partial class GeoComparisonTests
 {
     private static readonly (double Longitude, double Latitude)[] Towns = [(13, 52), (0, 0), (179.99, -17), (-179.99, -17), (-70, 82)];
 
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
-    public Task Random_searches_are_answered_as_a_real_server_does(int seed) => RedisComparison.RunAsync(
-        seed, Next, static (_, reply) => reply.Replace("WITHCOORDS", "WITHCOORD", StringComparison.Ordinal)); // an error of version 7.0
+    public Task Random_searches_are_answered_as_a_real_server_does(int seed) => RedisComparison.RunAsync(seed, Next, Normalize);
+
+    /// <summary>Gives coordinates the 17 decimals that gache prints. Redis 8 prints the shortest form.</summary>
+    private static string Normalize(string[] command, string reply) => Coordinate().Replace(
+        reply, static found => double.Parse(found.Value, CultureInfo.InvariantCulture).ToString("F17", CultureInfo.InvariantCulture));
+
+    [GeneratedRegex(@"-?\d+\.\d{7,}(e-\d+)?")]
+    private static partial Regex Coordinate();
 
     private static string[] Next(Random random)
     {

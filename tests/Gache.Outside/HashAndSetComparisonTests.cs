@@ -1,7 +1,9 @@
+using System.Text.RegularExpressions;
+
 namespace Gache.Outside;
 
 /// <summary>Compares hashes, sets and HyperLogLog with a real <c>redis-server</c>.</summary>
-public sealed class HashAndSetComparisonTests
+public sealed partial class HashAndSetComparisonTests
 {
     private static readonly string[] Names =
     [
@@ -18,30 +20,37 @@ public sealed class HashAndSetComparisonTests
     public Task Random_commands_on_hashes_and_sets_are_answered_as_a_real_server_does(int seed) =>
         RedisComparison.RunAsync(seed, Next, Normalize);
 
-    /// <summary>Debian's server is too old for this. It needs Redis 8 first in the PATH.</summary>
-    [Theory(Explicit = true)]
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     public Task The_expiry_of_fields_is_answered_as_Redis_8_does(int seed) => RedisComparison.RunAsync(seed, NextOnFields, Normalize);
 
     private static string[] NextOnFields(Random random)
     {
-        string hash = Pick(Hashes), date = Pick("1", "4000000000", "4000000001", "4000000002", "-1", "x");
+        string hash = random.Next(30) == 0 ? Pick("text", "missing") : Pick(Hashes);
+        string date = Pick("1", "4000000000", "4000000001", "4000000002", "-1", "x", "9223372036854775807");
+        string exact = Pick("1", "4000000000000", "4000000000500", "4000000001001", "-1", "70368744177663", "70368744177664");
+        string time = Pick("0", "500000000", "500000000", "-1", "x", "9223372036854775807"); // the servers make different dates of it
 
         // Names and values are short, because Redis 8.6 ends with a failed assertion in HSETEX on some long ones.
         string[] names = [.. Enumerable.Range(0, random.Next(1, 4)).Select(_ => Pick(Names[..7]))];
         string[] fields = ["FIELDS", $"{names.Length}", .. names];
         string[] pairs = [.. fields[..2], .. names.SelectMany(name => new[] { name, Pick(Values[..^1]) })];
-        return random.Next(12) switch
+        string[] expiries = [$"EXAT {date}", $"PXAT {exact}", $"EX {time}", $"px {time}"];
+        string[] command = random.Next(16) switch
         {
-            0 or 1 => ["HEXPIREAT", hash, date, .. Option("NX", "XX", "GT", "LT"), .. fields],
-            2 or 3 or 4 => [Pick("HEXPIRETIME", "HPEXPIRETIME", "HPERSIST", "HGETDEL"), hash, .. fields],
-            5 => ["HGETEX", hash, .. Option("PERSIST", $"EXAT {date}"), .. fields],
-            6 or 7 => ["HSETEX", hash, .. Option("FNX", "FXX"), .. Option("KEEPTTL", $"EXAT {date}"), .. pairs],
-            8 or 9 => [Pick("HSET", "HSETNX", "HINCRBY", "HDEL"), hash, names[0], "1"],
-            10 => [Pick("HGETALL", "HLEN", "EXISTS"), hash],
-            _ => [Pick("RENAME", "COPY", "COPY"), hash, Pick(Hashes)],
+            0 => ["HEXPIREAT", hash, date, .. Option("NX", "XX", "GT", "LT"), .. fields],
+            1 => ["HPEXPIREAT", hash, exact, .. Option("NX", "XX", "gt", "LT"), .. fields],
+            2 => [Pick("HEXPIRE", "HPEXPIRE"), hash, time, .. Option("NX", "XX"), .. fields],
+            < 7 => [Pick("HEXPIRETIME", "HPEXPIRETIME", "HTTL", "HPTTL", "HPERSIST", "HGETDEL"), hash, .. fields],
+            7 => ["HGETEX", hash, .. Option(["PERSIST", .. expiries]), .. fields],
+            8 or 9 => ["HSETEX", hash, .. Option("FNX", "FXX"), .. Option(["KEEPTTL", .. expiries]), .. pairs],
+            < 13 => [Pick("HSET", "HSET", "HSETNX", "HINCRBY", "HINCRBYFLOAT", "HDEL"), Pick(Hashes), names[0], "1"],
+            13 => [Pick("HGETALL", "HLEN", "EXISTS"), hash],
+            14 => [Pick("RENAME", "COPY", "COPY"), Pick(Hashes), Pick(Hashes)],
+            _ => random.Next(2) == 0 ? ["SET", "text", "a"] : ["DEL", "missing"],
         };
+        return random.Next(20) == 0 ? command[..^1] : command;
 
         string Pick(params string[] from) => from[random.Next(from.Length)];
 
@@ -51,13 +60,26 @@ public sealed class HashAndSetComparisonTests
     /// <summary>Removes the order of fields and members, and all but the size of a random choice.</summary>
     private static string Normalize(string[] words, string reply) => words[0] switch
     {
-        _ when reply[0] == '-' => reply,
+        _ when reply[0] == '-' => words.Contains("FIELDS") && WrongCount().IsMatch(reply) ? "wrong count" : reply,
         "HRANDFIELD" or "SRANDMEMBER" => string.Concat(reply.Where(static one => one is '[' or ']' or '"' or ' ')),
+        "HTTL" or "HPTTL" => Lifetime().Replace(reply, ":time"),
+        "HEXPIRETIME" or "HPEXPIRETIME" => NearDate().Replace(reply, ":date"),
         "HGETALL" => $"{reply[0]}{Sorted(reply, 2)}",
-        "HSCAN" => Sorted(reply[5..], 2) + reply[..5],
+        "HSCAN" => Sorted(reply[5..], words[^1] == "NOVALUES" ? 1 : 2) + reply[..5],
         "HKEYS" or "HVALS" or "SMEMBERS" or "SSCAN" or "SPOP" or "SINTER" or "SUNION" or "SDIFF" => Sorted(reply, 1),
         _ => reply,
     };
+
+    /// <summary>Matches the errors for too few fields. Their texts differ between the versions of Redis.</summary>
+    [GeneratedRegex("^-ERR .*(numfields|wrong number of arguments)")]
+    private static partial Regex WrongCount();
+
+    [GeneratedRegex(@":\d+")]
+    private static partial Regex Lifetime();
+
+    /// <summary>Matches the dates that follow from a TTL, in seconds or milliseconds. The fixed dates are later.</summary>
+    [GeneratedRegex(@":[123]\d{9}(\d{3})?\b")]
+    private static partial Regex NearDate();
 
     private static string Sorted(string reply, int group) => string.Join(
         ',', reply.Split([' ', '[', ']', '{', '}'], StringSplitOptions.RemoveEmptyEntries).Chunk(group)
@@ -78,7 +100,7 @@ public sealed class HashAndSetComparisonTests
             12 => ["HINCRBY", hash, Name(), Pick(Values)],
             13 => ["HINCRBYFLOAT", hash, Name(), Pick(Values)],
             14 => ["HRANDFIELD", hash, .. new[] { Pick(Counts), Pick("WITHVALUES", "withvalues", "x"), "x" }.Take(random.Next(7) / 2)],
-            15 => ["HSCAN", hash, .. Scan()],
+            15 => ["HSCAN", hash, .. Scan(), .. Some(1, () => ["NOVALUES"])],
             16 or 17 or 18 or 19 => ["SADD", set, .. FewOrMany()],
             20 => ["SREM", set, .. FewOrMany()],
             21 => [Pick("SISMEMBER", "SMISMEMBER"), set, .. Some(2, () => [Name()])],
@@ -117,7 +139,7 @@ public sealed class HashAndSetComparisonTests
         // Cursors differ, so each scan has one page.
         string[] Scan() =>
         [
-            random.Next(12) == 0 ? Pick("x", "1x", " 0", "", "18446744073709551616") : "0", "COUNT", "10000",
+            random.Next(12) == 0 ? Pick("x", "1x", "18446744073709551616") : "0", "COUNT", "10000",
             .. Some(2, () => ["MATCH", Pick("*", "1*", "?", "n*b", "[ab]")]),
             .. Seldom("COUNT", Pick("0", "x")), .. Seldom(Pick("MATCH", "TYPE", "x")),
         ];

@@ -8,9 +8,11 @@ public sealed class ListComparisonTests
     private static readonly string[] Ends = ["LEFT", "RIGHT", "left", "right", "LEFT", "RIGHT", "up"];
     private static readonly string[] Timeouts = ["0", "0", "0.01", "5", "-1", "x", ""];
 
-    /// <summary>The lowest number is missing: Redis 7.0 overflows when it negates that one, and later versions refuse it.</summary>
     private static readonly string[] Numbers =
-        ["0", "0", "1", "1", "2", "3", "7", "127", "128", "-1", "-1", "-2", "-5", "-129", "500", "-500", "x", "", "9223372036854775807"];
+    [
+        "0", "0", "1", "1", "2", "3", "7", "127", "128", "-1", "-1", "-2", "-5", "-129", "500", "-500", "x", "",
+        "9223372036854775807", "-9223372036854775808",
+    ];
 
     private readonly Queue<string[]> waiting = new();
 
@@ -32,7 +34,7 @@ public sealed class ListComparisonTests
             10 or 11 => ["LRANGE", key, "0", "-1"],
             12 => [Pick("LLEN", "TYPE", "EXISTS", "PERSIST"), key],
             13 => ["LINDEX", key, Number()],
-            14 => ["LSET", key, Number(), Element()],
+            14 => ["LSET", key, Pick(Numbers[..^2]), Element()], // Redis cuts a huge index to 32 bits, and sets that item
             15 or 16 or 17 => ["LINSERT", key, Pick("BEFORE", "AFTER", "after", "before", "x"), Element(), Element()],
             18 or 19 => ["LREM", key, Number(), Element()],
             20 => ["LTRIM", key, Number(), Number()],

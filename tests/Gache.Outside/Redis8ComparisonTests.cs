@@ -2,7 +2,7 @@ using System.Text.RegularExpressions;
 
 namespace Gache.Outside;
 
-/// <summary>Compares the commands and options that Debian's server lacks. These tests need Redis 8.8 first in the PATH.</summary>
+/// <summary>Compares the commands and options that Redis has added since version 8.0.</summary>
 public sealed partial class Redis8ComparisonTests
 {
     private const string Integers = "0|1|1|2|-3|7|20|-20|9223372036854775807|-9223372036854775808|x";
@@ -15,12 +15,12 @@ public sealed partial class Redis8ComparisonTests
     private Random random = null!;
     private int lastId;
 
-    [Theory(Explicit = true)]
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     public Task Strings_and_sorted_sets_are_answered_as_Redis_8_does(int seed) => CompareAsync(seed, OnValues);
 
-    [Theory(Explicit = true)]
+    [Theory]
     [InlineData(1)]
     [InlineData(2)]
     public Task Streams_are_answered_as_Redis_8_does(int seed) => CompareAsync(seed, OnStreams);

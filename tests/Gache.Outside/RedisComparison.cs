@@ -2,12 +2,13 @@ using Gache.EndToEnd.Harness;
 
 namespace Gache.Outside;
 
-/// <summary>Sends the same random commands to gache and to a real <c>redis-server</c>, and compares replies and notifications.</summary>
+/// <summary>Sends the same random commands to gache and to Redis 8, and compares replies and notifications.</summary>
 internal static class RedisComparison
 {
     private const int Commands = 10_000;
     private const int MostDifferences = 20;
     private const int CommandsBetweenEvents = 50;
+    private const int CharactersBeforeDifference = 60;
 
     /// <summary>Runs one comparison on new servers.</summary>
     /// <param name="seed">Chooses the commands. An even seed uses version 3 of the protocol. Seed 1 turns notifications on.</param>
@@ -16,7 +17,7 @@ internal static class RedisComparison
     public static async Task RunAsync(int seed, Func<Random, string[]> next, Func<string[], string, string> normalize)
     {
         using var folder = new TestFolder();
-        await using var redis = new RealRedis(folder.Path);
+        await using RealRedis redis = RealRedis.ForComparison(folder.Path);
         await using var node = new Node("node", folder["node"], null, "--request-timeout", "2m") { HasRaft = false };
         await node.StartReadyAsync();
         using RespClient theirs = await redis.ConnectAsync();
@@ -44,8 +45,8 @@ internal static class RedisComparison
                 string answer = await ours.ReadAsync();
                 string command = string.Join(' ', words.Select(word => word.Length is > 0 and < 30 ? word : $"({word.Length} bytes)"));
                 log.Add($"{Shorten(command)} => {Shorten(expected)}");
-                if (normalize(words, expected) != normalize(words, answer) && differences.Count < MostDifferences)
-                    differences.Add($"gache answered {Shorten(answer)} after:\n{string.Join('\n', log.TakeLast(8))}");
+                if (DifferenceOf(normalize(words, expected), normalize(words, answer)) is { } found && differences.Count < MostDifferences)
+                    differences.Add($"{found} after:\n{string.Join('\n', log.TakeLast(8))}");
             }
 
             if (theirEvents is null || ourEvents is null || log.Count < Math.Min(Commands, compared + CommandsBetweenEvents)) continue;
@@ -57,6 +58,14 @@ internal static class RedisComparison
         }
 
         Assert.True(differences.Count == 0, string.Join("\n\n", differences));
+    }
+
+    /// <summary>Returns both replies from shortly before their first difference on; null if they are equal.</summary>
+    private static string? DifferenceOf(string theirs, string ours)
+    {
+        if (theirs == ours) return null;
+        int from = Math.Max(0, theirs.AsSpan().CommonPrefixLength(ours) - CharactersBeforeDifference);
+        return $"gache answered {Shorten(ours[from..])}\nRedis answered {Shorten(theirs[from..])}";
     }
 
     private static string Shorten(string text) => text.Length < 200 ? text : text[..200] + "…";

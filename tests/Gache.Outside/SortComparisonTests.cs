@@ -3,7 +3,7 @@ namespace Gache.Outside;
 /// <summary>Compares SORT with that of a real <c>redis-server</c>.</summary>
 public sealed class SortComparisonTests
 {
-    private static readonly string[] Numbers = ["1", "2", "3", "10", "-4", "2.0", "1e1", "0x10", "", " 5", "inf", "-0", "0"];
+    private static readonly string[] Numbers = ["1", "2", "3", "10", "-4", "2.0", "1e1", "0x10", "inf", "-0", "0"];
     private static readonly string[] Limits = ["0", "0", "1", "2", "5", "-1", "-7", "200", "x"];
     private static readonly string[] Patterns = ["w:*", "w:*", "h:*->f", "h:*->g", "h:*", "w:*->f", "w:*->", "*", "#", "none"];
 

@@ -3,7 +3,7 @@ using System.Text.RegularExpressions;
 
 namespace Gache.Outside;
 
-/// <summary>Compares the commands on sorted sets with a real server. Debian's version has no <c>ZRANK … WITHSCORE</c>.</summary>
+/// <summary>Compares the commands on sorted sets with a real server.</summary>
 public sealed partial class SortedSetComparisonTests
 {
     private const string Large = "large"; // beyond the small form of Redis
@@ -31,13 +31,19 @@ public sealed partial class SortedSetComparisonTests
     public Task Random_commands_on_sorted_sets_are_answered_as_a_real_server_does(int seed) =>
         RedisComparison.RunAsync(seed, static random => new Commands(random).Next(), Normalized);
 
-    /// <summary>Version 7.0 prints 17 digits, and keeps the sign of a zero. Only the size of a random choice can be compared.</summary>
-    private static string Normalized(string[] words, string reply) => words[0] == "ZRANDMEMBER" && reply[0] is '[' or '"'
-        ? $"{reply[0]}{reply.Count('[')} {reply.Count('"')}"
-        : Real().Replace(reply, static real => $"{double.Parse(real.Value, CultureInfo.InvariantCulture) + 0.0:R}");
+    /// <summary>Redis keeps the sign of a zero, and its ZSCAN may print 17 digits. A random choice has only its size in common.</summary>
+    private static string Normalized(string[] words, string reply) => words[0] switch
+    {
+        "ZRANDMEMBER" when reply[0] is '[' or '"' => $"{reply[0]}{reply.Count('[')} {reply.Count('"')}",
+        "ZSCAN" => Real().Replace(reply, static real => $"{double.Parse(real.Value, CultureInfo.InvariantCulture) + 0.0:R}"),
+        _ => NegativeZero().Replace(reply, "0"),
+    };
 
     [GeneratedRegex("""(?<=[",])-?\d[\d.e+-]*""")]
     private static partial Regex Real();
+
+    [GeneratedRegex(@"-0(?![\d.])")]
+    private static partial Regex NegativeZero();
 
     private sealed class Commands(Random random)
     {
@@ -48,7 +54,7 @@ public sealed partial class SortedSetComparisonTests
             return !mayBeDamaged ? words : random.Next(40) switch
             {
                 0 => words[..^1],
-                1 when !words[0].EndsWith("RANK", StringComparison.Ordinal) => [.. words, Pick("x", "LIMIT", "WITHSCORES", "REV", "COUNT")],
+                1 => [.. words, Pick("x", "LIMIT", "WITHSCORES", "REV", "COUNT")],
                 _ => words,
             };
         }
@@ -80,7 +86,7 @@ public sealed partial class SortedSetComparisonTests
             2 => random.Next(2) == 0 ? ["ZCARD", Key()] : ["SET", "text", "a"],
             3 => ["ZCOUNT", Key(), ScoreBound(), ScoreBound()],
             4 => ["ZLEXCOUNT", Level, NameBound(), NameBound()],
-            5 => [Pick("ZRANK", "ZREVRANK"), Key(), Member()],
+            5 => [Pick("ZRANK", "ZREVRANK"), Key(), Member(), .. Some(1, () => ["WITHSCORE"])],
             6 => ["ZREVRANGE", Key(), Pick(Integers), Pick(Integers), .. RangeOptions()],
             7 or 8 => [Pick("ZRANGEBYSCORE", "ZREVRANGEBYSCORE"), Key(), ScoreBound(), ScoreBound(), .. RangeOptions()],
             9 => [Pick("ZRANGEBYLEX", "ZREVRANGEBYLEX"), Level, NameBound(), NameBound(), .. RangeOptions()],

@@ -3,11 +3,9 @@ using System.Text.RegularExpressions;
 
 namespace Gache.Outside;
 
-/// <summary>Compares the commands on streams with a real server. It may be Redis 7.0, so the changes of 7.2 are left out.</summary>
+/// <summary>Compares the commands on streams with a real server.</summary>
 public sealed partial class StreamComparisonTests
 {
-    private const string NotGreater = "-ERR The ID specified in XADD is equal or smaller than the target stream top item";
-
     /// <summary>These streams stay below one step of approximate trimming. The last key holds a string.</summary>
     private static readonly string[] Keys = ["events", "events", "events", "events", "jobs", "jobs", "missing", "text"];
 
@@ -35,8 +33,6 @@ public sealed partial class StreamComparisonTests
 
     private static string Normalize(string[] command, string reply)
     {
-        if (reply.StartsWith("-ERR Unbalanced", StringComparison.Ordinal)) return "unbalanced";
-        if (reply.EndsWith("too large to be stored", StringComparison.Ordinal)) return NotGreater; // 7.0, if no sequence is left
         if (command[0] == "XPENDING") return IdleTime().Replace(reply, "$1");
         return command[0] == "XINFO" ? Date().Replace(UnequalField().Replace(reply, ""), "date") : reply;
     }
@@ -44,8 +40,8 @@ public sealed partial class StreamComparisonTests
     [GeneratedRegex(@" :\d+( :-?\d+\])")]
     private static partial Regex IdleTime();
 
-    /// <summary>Redis 7.0 counts the lag and the read entries wrongly after trimming.</summary>
-    [GeneratedRegex(@" ""(radix-tree-keys|radix-tree-nodes|idle|inactive|seen-time|active-time|lag|entries-read)"" (:-?\d+|nil)")]
+    /// <summary>Matches times, and the fields for what gache lacks: Redis's tree, <c>XADD … IDMP</c> and <c>XNACK</c>.</summary>
+    [GeneratedRegex(@" ""((radix|idmp|pids|iids|nacked)-[a-z-]+|idle|inactive|seen-time|active-time)"" :\d+")]
     private static partial Regex UnequalField();
 
     [GeneratedRegex(@":\d{13}\b")]
@@ -57,8 +53,7 @@ public sealed partial class StreamComparisonTests
     {
         random = given;
         if (planned.Count == 0) Plan(Pick(Keys), Pick(Groups), Pick(Consumers));
-        string[] next = planned.Dequeue();
-        return next[0] == "XREAD" ? [.. next.Select(static word => word == "+" ? "-" : word)] : next; // Redis 7.0 lacks XREAD with +
+        return planned.Dequeue();
     }
 
     private void Plan(string key, string group, string consumer)
@@ -70,10 +65,6 @@ public sealed partial class StreamComparisonTests
             < 9 => OnPending(key, group, consumer),
             _ => random.Next(4) == 0 ? OnLongStream() : Describing(key, group),
         };
-
-        // Redis 7.0 adds a consumer only when it gets an entry.
-        if (command[0] is "XREADGROUP" or "XCLAIM" or "XAUTOCLAIM")
-            foreach (string each in Keys.Distinct()) planned.Enqueue(["XGROUP", "CREATECONSUMER", each, group, consumer]);
 
         bool isSpoilt = random.Next(12) == 0 && command.Length > 3 && command[0] != "XREADGROUP" && command[1] != "long";
         planned.Enqueue(!isSpoilt ? command : random.Next(2) == 0 ? command[..^1] : [.. command, Pick(Words), .. Maybe(2, Pick(Words))]);
@@ -89,13 +80,13 @@ public sealed partial class StreamComparisonTests
         10 => ["XREVRANGE", key, Bound("+"), Bound("-"), .. Maybe(2, "COUNT", Pick(Counts))],
         11 => ["XDEL", key, .. Ids()],
         12 => ["XTRIM", key, .. Trimming()],
-        13 => // Redis 7.0 lets the id go below the greatest deleted one
+        13 =>
         [
-            "XSETID", key, Text(++milliseconds), .. Maybe(3, "ENTRIESADDED", Pick("0", "-1", "x", "500")),
+            "XSETID", key, Pick(Text(++milliseconds), Id()), .. Maybe(3, "ENTRIESADDED", Pick("0", "-1", "x", "500")),
             .. Maybe(3, "MAXDELETEDID", Pick(Id(), Text(milliseconds + 5))),
         ],
         14 => ["XREAD", .. Maybe(2, "COUNT", Pick(Counts)), .. Maybe(20, "BLOCK", Pick("-1", "x")), "STREAMS", key, Id()],
-        _ => ["XREAD", .. Maybe(2, "COUNT", Pick(Counts)), "STREAMS", key, Pick(Keys), Pick(Id(), "$"), Id()],
+        _ => ["XREAD", .. Maybe(2, "COUNT", Pick(Counts)), "STREAMS", key, Pick(Keys), Pick(Id(), "$", "+"), Id()],
     };
 
     private string[] OnGroups(string key, string group, string consumer) => random.Next(14) switch

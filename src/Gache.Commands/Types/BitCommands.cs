@@ -51,12 +51,9 @@ internal static class BitCommands
 
     private static void Count(CommandContext context, in RespArgs args)
     {
-        if (!context.TryFindString(args[1], out StoredString key)) return;
-        string? error = ParseRange(args, 2, key.Length, out BitRange range);
-        if (args.Count == 3) error = CommandErrors.Syntax;
-        if (!key.Exists || range.IsBackwards) context.Reply.Number(0); // as in Redis, also if arguments are wrong
-        else if (error is not null) context.Reply.Error(error);
-        else context.Reply.Number(CountIn(key, range));
+        if (args.Count == 3) context.Reply.Error(CommandErrors.Syntax);
+        else if (TryFindRange(context, args, 2, out StoredString key, out BitRange range))
+            context.Reply.Number(!key.Exists || range.IsBackwards ? 0 : CountIn(key, range));
     }
 
     private static long CountIn(StoredString text, BitRange range)
@@ -95,14 +92,10 @@ internal static class BitCommands
             return;
         }
 
-        if (!context.TryFindString(args[1], out StoredString key)) return;
+        if (!TryFindRange(context, args, 3, out StoredString key, out BitRange range)) return;
         if (!key.Exists)
         {
             context.Reply.Number(bit == 0 ? 0 : -1);
-        }
-        else if (ParseRange(args, 3, key.Length, out BitRange range) is { } error)
-        {
-            context.Reply.Error(error);
         }
         else
         {
@@ -112,21 +105,25 @@ internal static class BitCommands
         }
     }
 
-    /// <summary>Reads the optional arguments from an index on: first, last and their unit. Returns the error, or null.</summary>
-    private static string? ParseRange(in RespArgs args, int index, int length, out BitRange range)
+    /// <summary>Reads the optional arguments from an index on: first, last and their unit. Then finds the key.</summary>
+    /// <returns>False if it has written an error.</returns>
+    private static bool TryFindRange(CommandContext context, in RespArgs args, int index, out StoredString key, out BitRange range)
     {
+        key = default;
         range = default;
         long first = 0, last = -1;
         int count = args.Count - index;
-        if (count > 3) return CommandErrors.Syntax;
-        if (count > 0 && !Numbers.TryParse(args.Span(index), out first)) return CommandErrors.NotANumber;
+        if (count > 3) return context.Fail(CommandErrors.Syntax);
+        if (count > 0 && !Numbers.TryParse(args.Span(index), out first)) return context.Fail(CommandErrors.NotANumber);
         int unitBits = args.Is(index + 2, "BIT"u8) ? 1 : 8;
-        string? wrongUnit = count == 3 && unitBits == 8 && !args.Is(index + 2, "BYTE"u8) ? CommandErrors.Syntax : null;
-        if (wrongUnit is not null && args.Is(0, "BITPOS"u8)) return wrongUnit; // Redis's BITCOUNT looks at the unit last
-        if (count > 1 && !Numbers.TryParse(args.Span(index + 1), out last)) return CommandErrors.NotANumber;
-        (long start, long end) = RangeCommands.RangeOf(first, last, length * 8L / unitBits);
+        bool isWrongUnit = count == 3 && unitBits == 8 && !args.Is(index + 2, "BYTE"u8);
+        if (isWrongUnit && args.Is(0, "BITPOS"u8)) return context.Fail(CommandErrors.Syntax); // Redis's BITCOUNT checks the unit last
+        if (count > 1 && !Numbers.TryParse(args.Span(index + 1), out last)) return context.Fail(CommandErrors.NotANumber);
+        if (isWrongUnit) return context.Fail(CommandErrors.Syntax);
+        if (!context.TryFindString(args[1], out key)) return false;
+        (long start, long end) = RangeCommands.RangeOf(first, last, key.Length * 8L / unitBits);
         range = new BitRange(start * unitBits, end * unitBits, count > 1 && RangeCommands.IsBackwards(first, last));
-        return wrongUnit;
+        return true;
     }
 
     /// <summary>The bits from a start up to, but without, an end.</summary>

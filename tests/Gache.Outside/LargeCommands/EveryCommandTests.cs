@@ -25,7 +25,7 @@ public sealed class EveryCommandTests
         string[]? chosen = Environment.GetEnvironmentVariable("GACHE_GROUPS")?.Split(',', StringSplitOptions.TrimEntries);
         Assert.Empty((chosen ?? []).Except(Cases.Groups.Select(static group => group.Name)));
         using var folder = new TestFolder();
-        await using var redis = new RealRedis(folder.Path);
+        await using RealRedis redis = RealRedis.ForComparison(folder.Path);
         await using var node = new Node("node", folder["node"], null, "--request-timeout", "2m", "--redis-flush") { HasRaft = false };
         await node.StartReadyAsync();
         (await redis.ConnectAsync()).Dispose();
@@ -35,8 +35,8 @@ public sealed class EveryCommandTests
         TestContext.Current.SendDiagnosticMessage("gache ms  real ms  command");
         foreach (LargeCase one in Cases.Groups.Where(group => chosen?.Contains(group.Name) ?? true).SelectMany(static group => group.Cases))
         {
-            byte[] command = one.Encode(), older = one.Equivalent?.Encode() ?? command;
-            (Digest real, Digest got) = await Task.Run(() => (theirs.Ask(older, one.Agreement), ours.Ask(command, one.Agreement)));
+            byte[] command = one.Encode(), other = one.Equivalent?.Encode() ?? command;
+            (Digest real, Digest got) = await Task.Run(() => (theirs.Ask(other, one.Agreement), ours.Ask(command, one.Agreement)));
             string line = one.Line[..Math.Min(ShownLength, one.Line.Length)];
             if (got.Hash != real.Hash || got.FirstLine.StartsWith('-'))
                 differences.Add(line += $" DIFFERS: gache begins with {got.FirstLine}, and the real server with {real.FirstLine}");

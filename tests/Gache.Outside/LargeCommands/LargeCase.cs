@@ -15,7 +15,7 @@ internal sealed partial record LargeCase(string Line, Agreement Agreement = Agre
     /// <summary>The command's name.</summary>
     public string Name => Line.Split(' ')[0];
 
-    /// <summary>An older command with the same effect and reply, if Debian's server lacks this one; else null.</summary>
+    /// <summary>A command with the same effect and reply, if Redis lacks this one; else null.</summary>
     public LargeCase? Equivalent { get; init; }
 
     public static implicit operator LargeCase(string line) => new(line);

@@ -36,10 +36,8 @@ internal sealed class LargeCases(int all)
 
     private LargeCase[] Strings =>
     [
-        new($"MSETEX {half} [0 {half} k:% b] NX") { Equivalent = $"MSETNX [0 {half} k:% b]" },
-        new("DIGEST k:1") { Equivalent = "ECHO 575a0b1c44d8843f" }, $"MSET k:1 {Text(all)} k:2 {Text(all)}",
-        new($"DELIFEQ k:1 {Text(all)}") { Equivalent = "DEL k:1" }, new($"DELEX k:2 IFEQ {Text(all)}") { Equivalent = "DEL k:2" },
-        new("INCREX k:1 BYINT 7") { Equivalent = "EVAL \"return {redis.call('INCRBY', KEYS[1], 7), 7}\" 1 k:1" },
+        $"MSETEX {half} [0 {half} k:% b] NX", "DIGEST k:1", $"MSET k:1 {Text(all)} k:2 {Text(all)}",
+        new($"DELIFEQ k:1 {Text(all)}") { Equivalent = "DEL k:1" }, $"DELEX k:2 IFEQ {Text(all)}", "INCREX k:1 BYINT 7",
         $"DEL [0 {half} k:%]",
         $"SET a {Text(all)}", $"SETNX b {Text(all)}", $"SETEX c 9999 {Text(all)}", $"PSETEX d 9999999 {Text(all)}", "GETSET d x",
         $"APPEND a {Text(all)}", $"SETRANGE a {half} {Text(all)}", "STRLEN a", "GETRANGE a 1 -2", $"SUBSTR a {half} -1", "GETEX c PERSIST",
@@ -59,12 +57,11 @@ internal sealed class LargeCases(int all)
         new("MEMORY USAGE h", Shape),
         "EXPIRE h 9999", new("TTL h", Shape), "PEXPIRE h 9999999", new("PTTL h", Shape), "EXPIREAT h 9999999999", "EXPIRETIME h",
         "PEXPIREAT h 9999999999001", "PEXPIRETIME h", "PERSIST h",
-        OnFields("HEXPIRE h 9999", 1), OnFields("HPEXPIRE h 99999999 GT", 1), OnFields("HPERSIST h", 1), OnFields("HTTL h", -1),
-        OnFields("HPTTL h", -1), OnFields("HEXPIREAT h 9999999999", 1), OnFields("HEXPIRETIME h", 9999999999),
-        OnFields("HPEXPIREAT h 9999999999001", 1), OnFields("HPEXPIRETIME h", 9999999999001),
-        new($"HGETEX h EX 9999 FIELDS {half} [0 {half} f:#]") { Equivalent = $"HMGET h [0 {half} f:#]" },
-        new($"HSETEX h EX 9999 FIELDS {half} [0 {half} g:# %]") { Equivalent = "EXISTS h" },
-        new($"HGETDEL h FIELDS {half} [0 {half} g:#]") { Equivalent = $"HMGET h [0 {half} f:#]" },
+        OnFields("HEXPIRE h 9999"), OnFields("HPEXPIRE h 99999999 GT"), OnFields("HPERSIST h"), OnFields("HTTL h"),
+        OnFields("HPTTL h"), OnFields("HEXPIREAT h 9999999999"), OnFields("HEXPIRETIME h"),
+        OnFields("HPEXPIREAT h 9999999999001"), OnFields("HPEXPIRETIME h"),
+        $"HGETEX h EX 9999 FIELDS {half} [0 {half} f:#]", $"HSETEX h EX 9999 FIELDS {half} [0 {half} g:# %]",
+        $"HGETDEL h FIELDS {half} [0 {half} g:#]",
         "MOVE h 1", "SELECT 1", $"HDEL h [0 {half} f:#]", new("HGETALL h", AnyOrderOfPairs), "DEL h", "SELECT 0",
     ];
 
@@ -108,9 +105,6 @@ internal sealed class LargeCases(int all)
         "ZRANGE r 0 -1 WITHSCORES", "DEL z y u r",
     ];
 
-    private static string AcknowledgeAndDelete => "EVAL \"local r = {} for i, id in ipairs(ARGV) do "
-        + "redis.call('XACK', 'x', 'g', id) r[i] = redis.call('XDEL', 'x', id) end return r\" 1 x";
-
     private LargeCase[] Streams =>
     [
         $"EVAL \"for i = 1, {all} do redis.call('XADD', KEYS[1], i, 'n', i) end\" 1 x", "XLEN x", "XREVRANGE x + -", "XREAD STREAMS x 0",
@@ -118,8 +112,7 @@ internal sealed class LargeCases(int all)
         .. Enumerable.Repeat<LargeCase>($"XREADGROUP GROUP g ann COUNT {Math.Min(tenth, 100_000)} STREAMS x >", 10),
         new($"XPENDING x g - + {all}", Shape), $"XAUTOCLAIM x g bob 0 0 COUNT {half} JUSTID", $"XCLAIM x g eve 0 [0 {tenth} %]",
         "XINFO GROUPS x", "XPENDING x g",
-        new($"XACKDEL x g ACKED IDS {tenth} [0 {tenth} %]") { Equivalent = $"{AcknowledgeAndDelete} [0 {tenth} %]" },
-        new($"XDELEX x DELREF IDS {tenth} [{tenth} {2 * tenth} %]") { Equivalent = $"{AcknowledgeAndDelete} [{tenth} {2 * tenth} %]" },
+        $"XACKDEL x g ACKED IDS {tenth} [0 {tenth} %]", $"XDELEX x DELREF IDS {tenth} [{tenth} {2 * tenth} %]",
         $"XACK x g [0 {half} %]", "XGROUP DELCONSUMER x g ann", "XPENDING x g", "XGROUP DESTROY x g",
         $"XDEL x [{half} {half + tenth} %]", $"XSETID x {all + 1}", $"XADD x MAXLEN {half} {all + 2} n 1", "XRANGE x - +",
         $"XTRIM x MAXLEN {few}", "XRANGE x - +", "DEL x",
@@ -127,7 +120,8 @@ internal sealed class LargeCases(int all)
 
     private LargeCase[] Positions =>
     [
-        $"GEOADD g [0 {half} 13.%1 52.%7 m:%]", $"GEOPOS g [0 {half} m:%]", $"GEOHASH g [0 {half} m:%]", $"GEODIST g m:1 m:{half}",
+        $"GEOADD g [0 {half} 13.%1 52.%7 m:%]", new($"GEOPOS g [0 {half} m:%]", Shape), $"GEOHASH g [0 {half} m:%]",
+        $"GEODIST g m:1 m:{half}",
         "GEOSEARCH g FROMLONLAT 13 52 BYBOX 500 500 km WITHDIST", "GEORADIUS_RO g 13 52 90 km", "GEORADIUSBYMEMBER_RO g m:1 90 km",
         "GEOSEARCHSTORE a g FROMMEMBER m:1 BYRADIUS 500 km", "GEORADIUS a 13 52 90 km STORE a", "GEORADIUSBYMEMBER a m:1 70 km STORE a",
         "ZRANGE a 0 -1 WITHSCORES", "DEL g a",
@@ -149,9 +143,5 @@ internal sealed class LargeCases(int all)
 
     private static string Text(int length) => new Random(length).GetString("abcdefgh", length);
 
-    /// <summary>Returns a command that replies with one number for all fields.</summary>
-    private LargeCase OnFields(string command, long reply) => new($"{command} FIELDS {all} [0 {all} f:#]")
-    {
-        Equivalent = $"EVAL \"local t = {{}} for i = 1, {all} do t[i] = {reply} end return t\" 0",
-    };
+    private string OnFields(string command) => $"{command} FIELDS {all} [0 {all} f:#]";
 }

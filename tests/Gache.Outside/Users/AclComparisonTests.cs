@@ -4,7 +4,7 @@ using Gache.EndToEnd.Scenarios;
 
 namespace Gache.Outside.Users;
 
-/// <summary>P13: random rules and commands go to a follower of two shards, and to the <c>redis-server</c> in the PATH.</summary>
+/// <summary>P13: random rules and commands go to a follower of two shards, and to Redis 8.</summary>
 /// <remarks><c>GACHE_ACL_CASES</c> sets the number of cases, and <c>GACHE_FIRST_SEED</c> the seed.</remarks>
 public sealed partial class AclComparisonTests
 {
@@ -39,7 +39,7 @@ public sealed partial class AclComparisonTests
     {
         await using Shard shard = Shard.NotStarted(1);
         Node follower = await StartTwoShardsAsync(shard);
-        await using var server = new RealRedis(shard.Folder.Path, "--hz", "500");
+        await using RealRedis server = RealRedis.ForComparison(shard.Folder.Path, "--hz", "500");
         using RespClient redis = await server.ConnectAsync(), gache = await RespClient.OpenAsync(follower.Port);
         string[] known = TextsOf(await redis.AskLineAsync("COMMAND LIST")), categories = TextsOf(await redis.AskLineAsync("ACL CAT"));
         string[] commands = [.. Commands.Where(line => known.Contains(line.Split(' ')[0].ToLowerInvariant()))];

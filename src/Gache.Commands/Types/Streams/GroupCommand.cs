@@ -29,7 +29,7 @@ internal static class GroupCommand
             : null;
 
         if (!context.Passes(error)) return;
-        ConsumerGroup.Create(stream, args.Span(3), id, entriesRead);
+        ConsumerGroup.Create(stream, args.Span(3), id, Math.Min(entriesRead, stream.State.Added));
         stream.Notify("xgroup-create"u8);
         context.Reply.Ok();
     }
@@ -44,7 +44,7 @@ internal static class GroupCommand
             : null;
 
         if (!context.Passes(error)) return;
-        group.MoveTo(id, entriesRead);
+        group.MoveTo(id, Math.Min(entriesRead, group.Stream.State.Added));
         group.Stream.Notify("xgroup-setid"u8);
         context.Reply.Ok();
     }

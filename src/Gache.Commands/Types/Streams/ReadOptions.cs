@@ -67,10 +67,10 @@ internal struct ReadOptions
         if (left > 0 && args.Is(at, "STREAMS"u8))
         {
             Keys = new KeyIndexes(at + 1, at + 1 + (left / 2));
-            (string name, char id) = isOfGroup ? ("xreadgroup", '>') : ("xread", '$');
+            (string name, string ids) = isOfGroup ? ("xreadgroup", "an ID or '>'") : ("xread", "an ID, '+', or '$'");
             return left % 2 == 0
                 ? null
-                : $"ERR Unbalanced '{name}' list of streams: for each stream key an ID or '{id}' must be specified.";
+                : $"ERR Unbalanced '{name}' list of streams: for each stream key {ids} must be specified.";
         }
 
         if (left > 1 && args.Is(at, "GROUP"u8))
