@@ -17,6 +17,9 @@ internal sealed class PendingSubscriptions(TimeProvider time)
     private volatile Task all = Task.CompletedTask;
     private volatile Task ofEvents = Task.CompletedTask;
 
+    /// <summary>The task that a write over HTTP must await first. It may publish keyspace notifications.</summary>
+    public Task BeforeWrite => ofEvents;
+
     /// <summary>Holds later commands up until the caller disposes the result, or for <see cref="LongestWait"/>.</summary>
     /// <param name="getsEvents">True if the subscription may get keyspace notifications, which any write may publish.</param>
     public IDisposable Begin(bool getsEvents)

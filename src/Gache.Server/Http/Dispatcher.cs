@@ -129,7 +129,8 @@ internal sealed partial class Dispatcher
         long began = node.Timer.Now;
         try
         {
-            Task answer = Route(context);
+            Task subscribed = node.Channels.Pending.BeforeWrite;
+            Task answer = subscribed.IsCompleted || !MayChangeKeys(context) ? Route(context) : RouteAfterAsync(context, subscribed);
             if (!answer.IsCompletedSuccessfully) return GuardAsync(context, answer, began);
             End(context, began);
             return answer;
@@ -140,6 +141,20 @@ internal sealed partial class Dispatcher
         {
             return AnswerFaultAsync(context, fault, began);
         }
+    }
+
+    /// <summary>Returns true for a request that may write. Redis commands are left out, because their session knows them.</summary>
+    private static bool MayChangeKeys(HttpContext context)
+    {
+        if (HttpMethods.IsGet(context.Request.Method) || HttpMethods.IsHead(context.Request.Method)) return false;
+        ReadOnlySpan<char> path = Target.Parse(RawTarget.Of(context)).Path;
+        return path is "/keys" or "/batch" or "/txn" || path.StartsWith(KeyPrefix, StringComparison.Ordinal);
+    }
+
+    private async Task RouteAfterAsync(HttpContext context, Task subscribed)
+    {
+        await subscribed.ConfigureAwait(false);
+        await Route(context).ConfigureAwait(false);
     }
 
     private void End(HttpContext context, long began)

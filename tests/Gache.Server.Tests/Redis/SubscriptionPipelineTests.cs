@@ -113,6 +113,34 @@ public sealed class SubscriptionPipelineTests
         for (string line = ""; line != "m";) line = await subscriber.ReadLineAsync();
     }
 
+    [Theory]
+    [InlineData("POST", "/key/k", "new", true)]
+    [InlineData("DELETE", "/key/k", "", true)]
+    [InlineData("DELETE", "/keys?prefix=k", "", true)]
+    [InlineData("POST", "/batch", """{"op":"set","key":"k","value":"new"}""", true)]
+    [InlineData("POST", "/txn", """{"then":[{"op":"set","key":"k","value":"new"}]}""", true)]
+    [InlineData("POST", "/redis", """["SET","k","new"]""", true)]
+    [InlineData("POST", "/redis", """["EVAL","redis.call('DEL','k') redis.call('PUBLISH','c','m')","0"]""", false)]
+    public async Task A_request_over_HTTP_waits_for_a_subscription_that_may_get_its_messages(
+        string method, string target, string body, bool getsEvents)
+    {
+        const int Reads = 30;
+        await using TestNode node = await TestNode.StartRealAsync(static settings => settings with { Time = new HeldTime() });
+        await node.AskAsync(method, target, body: body); // compiles its code, so that it could overtake the reads below
+        await node.AskAsync("POST", "/key/k", body: "old");
+
+        Task<RawAnswer> write;
+        using (node.Host.Parts.Channels.Pending.Begin(getsEvents))
+        {
+            if (!getsEvents) await node.AskAsync("POST", "/key/other", body: "does not wait");
+            write = node.AskAsync(method, target, body: body);
+            for (int i = 0; i < Reads; i++) Assert.Equal("old", (await node.AskAsync("GET", "/key/k")).Text);
+        }
+
+        Assert.InRange((await write).Status, 200, 204);
+        Assert.NotEqual("old", (await node.AskAsync("GET", "/key/k")).Text);
+    }
+
     [Fact]
     public async Task A_subscription_that_does_not_end_holds_publishers_only_for_a_moment()
     {
