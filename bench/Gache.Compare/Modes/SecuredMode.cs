@@ -61,12 +61,16 @@ internal static class SecuredMode
             {
                 HasLimit = false,
             },
-            new("bullmq", "jobs of BullMQ", at => new LibraryJobsLoad("node", Path.Combine(jobs, "bullmq.js"), at.Address, Password))
+            new("bullmq", "jobs of BullMQ", BullMq) { HasLimit = false },
+            new("subscribing", "the same while a client subscribes and unsubscribes all the time", at =>
+                new SubscribingLoad(BullMq(at), at.Address, Password))
             {
                 HasLimit = false,
             },
             new("sidekiq", "jobs of Sidekiq", at => new LibraryJobsLoad("ruby", Path.Combine(jobs, "sidekiq.rb"), at.Address, Password)),
         ];
+
+        LibraryJobsLoad BullMq(Target at) => new("node", Path.Combine(jobs, "bullmq.js"), at.Address, Password);
 
         RedisBenchmarkLoad Load(string address, int clients, string[] command, params string[] more) =>
             new(tool, address, new RedisWork(command[0], "", command) { Clients = clients, Options = ["-a", Password, .. more] });
