@@ -206,6 +206,17 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
     public bool SeesCluster(Grant grant) => host.Settings.ShowsRedisCluster && !IsStandalone
         && (grant.User.Rules is { } rules ? ShowsSlots(rules.Commands) : grant.For(Rights.Observe) is not null);
 
+    /// <summary>Finds the keys that commands on a whole database cover.</summary>
+    /// <param name="grant">The client's rights.</param>
+    /// <param name="isOfAllShards">False if they are those of this node's shard, because clients of a cluster ask each shard.</param>
+    /// <param name="error">Why there are none.</param>
+    /// <returns>This node's part of a shard; null if there are none.</returns>
+    public IShard? FindKeys(Grant grant, out bool isOfAllShards, out RespError error)
+    {
+        (isOfAllShards, error) = (host.Router.Cluster is not null && !SeesCluster(grant), RedisErrors.Starting);
+        return isOfAllShards ? host.Shard : host.FindShard(out error);
+    }
+
     /// <summary>Returns a command that has just arrived, with the database in which it will run.</summary>
     public Invocation InvocationOf(RedisCommand command, in RespArgs args) => new(command, args) { Database = Queue?.Database ?? Database };
 

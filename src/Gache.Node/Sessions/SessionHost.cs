@@ -2,13 +2,16 @@ using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Gache.Commands;
 using Gache.Commands.Scripts;
+using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Node.Tracking;
+using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Replication.Node;
+using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Sessions;
 
@@ -30,15 +33,18 @@ internal abstract class SessionHost : IDisposable
     private int isPolling;
 
     /// <summary>Creates the host. Its timers come from the router's clock.</summary>
-    protected SessionHost(ApiSettings settings, Router router, CommandParts parts, RequestTimer requests, CommandIndex<RedisCommand> rows)
+    protected SessionHost(ApiSettings settings, NodeParts node, CommandIndex<RedisCommand> rows, AllNodes nodes)
     {
-        (Settings, Router, Scripts, Timer, Rows) = (settings, router, parts.Scripts, requests, rows);
-        Monitor = parts.Monitor;
+        (Router router, CommandParts parts) = (node.Router, node.Commands);
+        (Settings, Router, Scripts, Timer, Rows) = (settings, router, parts.Scripts, node.Timer, rows);
+        (Monitor, LongScript, Log, AllNodes) = (parts.Monitor, parts.LongScript, node.Log, nodes);
+        Work = new ManyWork(router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         (Queued, Running, Answers) = (NewBudget(), NewBudget(), NewBudget());
         Runner = new CommandRunner(router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, parts);
         Tracking = new TrackingHub(router, () => Shard, settings.Memory);
         freePlaces = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns) - 1; // an idle run may keep 32 KiB
         timer = router.Time.CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        FlushCommands.Serve(this);
     }
 
     /// <summary>The limits.</summary>
@@ -80,6 +86,24 @@ internal abstract class SessionHost : IDisposable
     /// <summary>The number of connections that were served, including the open ones.</summary>
     public long ServedConnections => Interlocked.Read(ref lastId);
 
+    /// <summary>True if this node belongs to no shard, and only forwards commands.</summary>
+    public bool OnlyForwards => Router.Cluster is { RoutesOnly: true };
+
+    /// <summary>Asks leaders for pages of keys.</summary>
+    public ManyWork Work { get; }
+
+    /// <summary>Stops the long script that runs at this node.</summary>
+    public ScriptKill LongScript { get; }
+
+    /// <summary>Asks all living nodes.</summary>
+    public AllNodes AllNodes { get; }
+
+    /// <summary>Limits the flushes that run at once (P10).</summary>
+    public SemaphoreSlim Flushes { get; } = new(ManyLimits.MaxDeletions);
+
+    /// <inheritdoc cref="NodeParts.Log"/>
+    public ILogger Log { get; }
+
     /// <summary>This node's part of a shard; null while it starts.</summary>
     public abstract IShard? Shard { get; }
 
@@ -109,6 +133,13 @@ internal abstract class SessionHost : IDisposable
 
     /// <summary>Disconnects slow clients that hold a part of <see cref="Answers"/>.</summary>
     public abstract void FreeReplyMemory();
+
+    /// <summary>Returns the shard whose keys this node can list and count; null if there is none, with the error.</summary>
+    public IShard? FindShard(out RespError error)
+    {
+        error = OnlyForwards ? RedisErrors.OnlyForwards : RedisErrors.Starting;
+        return OnlyForwards ? null : Shard;
+    }
 
     /// <summary>Returns the id of a new session.</summary>
     public long NextSessionId() => SessionIdBase + Interlocked.Increment(ref lastId);

@@ -2,7 +2,6 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
-using Gache.Node.Tracking;
 
 namespace Gache.Server.Resp;
 
@@ -14,24 +13,20 @@ internal static class ClientCommand
     private const string NotPrintable = "cannot contain spaces, newlines or special characters.";
 
     /// <summary>The row of the table.</summary>
-    public static RedisCommand Row => new(
-        "CLIENT", CommandGroup.Connection,
-        "SETNAME name \\| GETNAME \\| SETINFO attribute value \\| ID \\| INFO \\| LIST [TYPE type] [ID id…] \\| KILL filter… "
-            + "\\| REPLY (ON \\| OFF \\| SKIP) "
-            + "\\| TRACKING (ON \\| OFF) [REDIRECT id] [BCAST] [PREFIX prefix…] [OPTIN] [OPTOUT] [NOLOOP] \\| CACHING (YES \\| NO) "
-            + "\\| GETREDIR \\| TRACKINGINFO "
-            + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF) \\| STANDALONE",
-        -2, "names the connection, or describes or ends connections; LIST needs `--observe`, "
-            + "KILL and UNBLOCK need `--operate`")
+    public static RedisCommand Row => SessionCommands.Client with
     {
+        Syntax = "SETNAME name \\| GETNAME \\| SETINFO attribute value \\| ID \\| INFO \\| LIST [TYPE type] [ID id…] \\| KILL filter… "
+            + $"\\| REPLY (ON \\| OFF \\| SKIP) \\| {SessionCommands.Client.Syntax} "
+            + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF)",
+        Summary = "names the connection, or describes or ends connections; LIST needs `--observe`, KILL and UNBLOCK need `--operate`",
         Answer = Answer, AdminSubcommands = ["LIST", "KILL", "UNBLOCK", "NO-EVICT"],
         WaitsIf = static args =>
             args.Is(1, "LIST"u8) || (args.Is(1, "KILL"u8) && args.Count > 2) || (args.Is(1, "UNBLOCK"u8) && args.Count is 3 or 4)
-            || args.Is(1, "TRACKING"u8),
+            || SessionCommands.Client.WaitsIf!(args),
         Later = static (session, args, reply) => args.Is(1, "LIST"u8) ? ListAsync(session, args, reply)
             : args.Is(1, "KILL"u8) ? KillAsync(session, args, reply)
-            : args.Is(1, "TRACKING"u8) ? TrackingCommands.SwitchAsync(session, args, reply)
-            : UnblockAsync(session, args, reply),
+            : args.Is(1, "UNBLOCK"u8) ? UnblockAsync(session, args, reply)
+            : SessionCommands.Client.Later!(session, args, reply),
     };
 
     /// <summary>Returns the error if a connection cannot have a name, or null. CLIENT LIST shows all names, each in one line.</summary>
@@ -49,23 +44,13 @@ internal static class ClientCommand
         else if (args.Is(1, "ID"u8) && args.Count == 2) reply.Number(session.Id);
         else if (args.Is(1, "INFO"u8) && args.Count == 2) Describe(session, reply);
         else if ((args.Is(1, "NO-EVICT"u8) || args.Is(1, "NO-TOUCH"u8)) && args.Count == 3) OkOr(ErrorOfSwitch(session, args), reply);
-        else if (args.Is(1, "STANDALONE"u8) && args.Count == 2) BecomeStandalone(session, reply);
-        else if (args.Is(1, "CACHING"u8) && args.Count == 3) OkOr(TrackingCommands.ChooseCaching(session, args), reply);
-        else if (args.Is(1, "GETREDIR"u8) && args.Count == 2) reply.Number(session.Tracking?.RedirectId ?? -1);
-        else if (args.Is(1, "TRACKINGINFO"u8) && args.Count == 2) TrackingCommands.Describe(session.Tracking, reply);
-        else reply.Error(RedisCommands.UnknownSubcommand(args));
+        else SessionCommands.Client.Answer!(session, args, reply);
     }
 
     private static void OkOr(RespError? error, RespWriter reply)
     {
         if (error is null) reply.Ok();
         else reply.Error(error);
-    }
-
-    private static void BecomeStandalone(RedisSession session, RespWriter reply)
-    {
-        session.IsStandalone = true;
-        reply.Ok();
     }
 
     private static bool IsPrintable(ReadOnlySpan<byte> text) => !text.ContainsAnyExceptInRange((byte)'!', (byte)'~');

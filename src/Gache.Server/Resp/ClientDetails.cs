@@ -1,16 +1,13 @@
 using System.Net;
 using System.Net.Sockets;
-using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Access;
 using Gache.Node.Channels;
-using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Node.Top;
 using Gache.Node.Tracking;
 using Gache.Replication;
-using Gache.Replication.Node;
 
 namespace Gache.Server.Resp;
 
@@ -130,17 +127,5 @@ internal static class ServerSession
         session.Login.Identify(out Grant grant);
         if (session.Server.Sentinel is not null || session.SeesCluster(grant)) return TimeSpan.Zero;
         return TimeSpan.FromTicks(Math.Min(AllNodes.Timeout.Ticks, session.Deadline.LeftToStart.Ticks));
-    }
-
-    /// <summary>Finds the keys that commands on a whole database cover.</summary>
-    /// <param name="session">The session.</param>
-    /// <param name="grant">The client's rights.</param>
-    /// <param name="isOfAllShards">False if they are those of this node's shard, because clients of a cluster ask each shard.</param>
-    /// <param name="error">Why there are none.</param>
-    /// <returns>This node's part of a shard; null if there are none.</returns>
-    public static IShard? FindKeys(this RedisSession session, Grant grant, out bool isOfAllShards, out RespError error)
-    {
-        (isOfAllShards, error) = (session.Server.Router.Cluster is not null && !session.SeenAs(grant).IsCluster, RedisErrors.Starting);
-        return isOfAllShards ? session.Server.Shard : session.Server.FindShard(out error);
     }
 }

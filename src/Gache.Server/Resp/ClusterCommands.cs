@@ -27,22 +27,8 @@ internal static class ClusterCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("CLUSTER", Syntax, -2, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
-        Of("READONLY", "", 1, "lets a follower answer reads without `MOVED`; without a leader, they may be stale", Fast) with
-        {
-            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
-            {
-                session.IsReadOnly = true;
-                reply.Ok();
-            },
-        },
-        Of("READWRITE", "", 1, "ends READONLY", Fast) with
-        {
-            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
-            {
-                session.IsReadOnly = false;
-                reply.Ok();
-            },
-        },
+        SessionCommands.ReadOnly,
+        SessionCommands.ReadWrite,
         Of("ASKING", "", 1, "does nothing: a node forwards commands for other nodes by itself", Fast) with { Answer = Nothing },
         Of("ROLE", "", 1, "returns `master`, or `slave` at a follower in cluster mode", Fast | Dangerous) with { Answer = Role },
     ];

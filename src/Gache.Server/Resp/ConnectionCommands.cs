@@ -28,20 +28,7 @@ internal static class ConnectionCommands
         },
         AclCommands.Row,
         ClientCommand.Row,
-        Of("SELECT", "database", 2, "chooses one of the databases 0 to 15", Fast | SelectsDatabase) with
-        {
-            Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
-            {
-                if (CommandErrors.OfDatabase(args.Span(1), out int database) is { } error)
-                {
-                    reply.Error(error);
-                    return;
-                }
-
-                session.Database = database;
-                reply.Ok();
-            },
-        },
+        SessionCommands.Select,
         Of("PING", "[text]", -1, "answers PONG, or the text; `LOADING` until the node can serve", Fast | ForSubscribers | HealthCheck) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>

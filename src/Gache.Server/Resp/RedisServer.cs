@@ -1,9 +1,7 @@
 using System.Diagnostics.Metrics;
 using System.Net;
 using Gache.Commands;
-using Gache.Commands.Scripts;
 using Gache.Node.Access;
-using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
@@ -39,7 +37,9 @@ internal sealed class RedisServer : SessionHost
     /// <param name="node">The parts of the node.</param>
     /// <param name="meter">Shows the counters.</param>
     public RedisServer(ApiSettings settings, ServerParts node, Meter meter)
-        : this(settings, node, StandInCommands.CommandsOf(settings), new Outage(node, settings.CloseClientsAfter, node.Router.Time))
+        : this(
+            settings, node, StandInCommands.CommandsOf(settings), node.AllNodes,
+            new Outage(node, settings.CloseClientsAfter, node.Router.Time))
     {
         meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
         meter.CreateObservableCounter("gache.redis.command_time", Counters.ReadSeconds, "s", "the time of these commands by name");
@@ -58,23 +58,19 @@ internal sealed class RedisServer : SessionHost
             null, "connections that have logged in with the second password of the file");
     }
 
-    /// <summary>Creates the server of the Sentinel port.</summary>
+    /// <summary>Creates the server of the Sentinel port. It speaks only for itself, so other nodes cannot ask it.</summary>
     public RedisServer(ApiSettings settings, ServerParts node, NodeSentinel sentinel)
-        : this(settings, node, SentinelCommands.ByName, sentinel.Outage)
+        : this(settings, node, SentinelCommands.ByName, new AllNodes(node.Router, settings.AdvertisedApi), sentinel.Outage)
     {
         (Sentinel, Monitor) = (sentinel, new MonitorFeed(settings.Memory)); // nobody reads this feed
         Tracking = new TrackingHub(Router, shard: null, settings.Memory);
     }
 
-    private RedisServer(ApiSettings settings, ServerParts node, CommandIndex<RedisCommand> rows, Outage outage)
-        : base(settings, node.Router, node.Commands, node.Timer, rows)
+    private RedisServer(ApiSettings settings, ServerParts node, CommandIndex<RedisCommand> rows, AllNodes nodes, Outage outage)
+        : base(settings, node, rows, nodes)
     {
         (this.node, log, Arriving, Unread, Outage) = (node, new CommandLog(node), NewBudget(), NewBudget(), outage);
-        Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         Refusals = new RefusalLog(node.Log, () => Timer.Now);
-
-        // A Sentinel port speaks only for itself, so other nodes cannot ask it.
-        AllNodes = rows.Find("SENTINEL"u8) is null ? node.AllNodes : new AllNodes(Router, settings.AdvertisedApi);
         SlowLog = new SlowLog(AllNodes, Router.Time, hasPeers: settings.IsJoinable);
         node.Live.Follow(SlowLog.Use);
         node.Live.Follow(values => _ = Tracking.LimitKeysAsync(values.MaxTrackedKeys));
@@ -82,7 +78,6 @@ internal sealed class RedisServer : SessionHost
         Statistics = new InfoStatistics(this);
         Redirects = new Redirects(this, AllNodes);
         Shards = new ShardProbe(Router, AllNodes, () => node.Shard?.Status, settings);
-        FlushCommands.Serve(this);
         AclLog.Serve(this);
         Logins.Keeper.Changed += () => RevokedClients.Disconnect(this);
         if (settings.IsJoinable) SessionIdBase = node.Commands.Random.NextInt64(MaxSessionIdBase); // no other process has these ids
@@ -112,29 +107,13 @@ internal sealed class RedisServer : SessionHost
     /// <inheritdoc/>
     public override long NowMilliseconds => Environment.TickCount64;
 
-    /// <summary>True if this node belongs to no shard, and only forwards commands.</summary>
-    public bool OnlyForwards => Router.Cluster is { RoutesOnly: true };
-
     /// <summary>True until the node has caught up with its shard, or knows another one if it only forwards.</summary>
     /// <remarks>A later election does not count. Clients wait for it in their commands.</remarks>
     public bool IsLoading =>
         OnlyForwards ? Router.Cluster!.Map.Shards.Count == 0 : Shard?.Status is not { MayServe: true, HasCaughtUp: true };
 
-    /// <summary>Returns the shard whose keys this node can list and count; null if there is none, with the error.</summary>
-    public IShard? FindShard(out RespError error)
-    {
-        error = OnlyForwards ? RedisErrors.OnlyForwards : RedisErrors.Starting;
-        return OnlyForwards ? null : Shard;
-    }
-
     /// <summary>The slow clients that hold a part of a budget.</summary>
     public SlowClients Clients => node.Clients;
-
-    /// <summary>Asks leaders for pages of keys.</summary>
-    public ManyWork Work { get; }
-
-    /// <summary>Stops the long script that runs at this node.</summary>
-    public ScriptKill LongScript => node.Commands.LongScript;
 
     /// <summary>Limits the memory of commands that are still arriving.</summary>
     public ByteBudget Arriving { get; }
@@ -163,9 +142,6 @@ internal sealed class RedisServer : SessionHost
     /// <inheritdoc cref="Gache.Node.Wiring.NodeParts.SettingsExchange"/>
     public SettingsExchange SettingsExchange => node.SettingsExchange;
 
-    /// <summary>Asks all living nodes.</summary>
-    public AllNodes AllNodes { get; }
-
     /// <summary>Finds the present leaders and members of all shards.</summary>
     public ShardProbe Shards { get; }
 
@@ -190,14 +166,8 @@ internal sealed class RedisServer : SessionHost
     /// <summary>Counts and logs refusals; null if everybody may do everything.</summary>
     public AccessLog? AccessLog => node.AccessLog;
 
-    /// <inheritdoc cref="Gache.Node.Wiring.NodeParts.Log"/>
-    public ILogger Log => node.Log;
-
     /// <summary>The positions at which scans continue.</summary>
     public ScanCursors Cursors { get; } = new();
-
-    /// <summary>Limits the flushes that run at once (P10).</summary>
-    public SemaphoreSlim Flushes { get; } = new(ManyLimits.MaxDeletions);
 
     /// <summary>Lets one ACL command change the users at a time. Several would make each other start again.</summary>
     public SemaphoreSlim UserChanges { get; } = new(1);

@@ -15,7 +15,7 @@ using static Gache.Commands.CommandTraits;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Commands that list or count a database's keys. <see cref="ServerSession.FindKeys"/> says which shards they cover.</summary>
+/// <summary>Commands that list or count a database's keys. <see cref="RedisSession.FindKeys"/> says which shards they cover.</summary>
 internal static class ScanCommands
 {
     /// <summary>RANDOMKEY chooses among this many keys, from a random slot on.</summary>

@@ -19,11 +19,14 @@ internal sealed class Flushes(RedisWorld redis) : IRedisWorkload
     {
         if (!redis.World.Shards.TrueForAll(static shard => shard.Leader?.Run?.Store?.FeatureLevel >= FeatureLevels.Fourth)) return;
         if (database == Databases.Count) return;
-        connection.Select(database);
+
+        // A client that sees a cluster flushes only the shard of its node.
+        int selected = database;
+        string[] setup = redis.World.IsCluster ? ["CLIENT STANDALONE", $"SELECT {selected}"] : [$"SELECT {selected}"];
+        await connection.SendAsync(setup).ConfigureAwait(false);
+        if (selected != database) return;
         if (round is not { } running) await FlushAsync(connection).ConfigureAwait(false);
         else for (int i = 0; i < Increments; i++) await CountAsync(connection, running).ConfigureAwait(false);
-
-        connection.Select(0);
     }
 
     private async Task FlushAsync(RedisSocket connection)

@@ -56,7 +56,7 @@ internal sealed class FreshReads(RedisWorld redis, SeededRandom random, Coups? c
             SeeWritten(value + 1);
         }
 
-        connection.Unwatch();
+        await connection.SendAsync("UNWATCH").ConfigureAwait(false);
     }
 
     private void SeeWritten(long value)

@@ -29,7 +29,7 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
         string[] commands = random.Chance(Grows) ? [samples.Growth(keys)] : [.. Enumerable.Range(0, count).Select(_ => samples.Draw(keys))];
         if (!hasLibrary && Array.Exists(commands, static line => line.StartsWith("FCALL", StringComparison.Ordinal)))
         {
-            if (!(await connection.SendAsync("FUNCTION LOAD").ConfigureAwait(false))[0].IsExecuted) return;
+            if (!(await connection.SendAsync("FUNCTION LOAD REPLACE").ConfigureAwait(false))[0].IsExecuted) return;
             hasLibrary = true;
         }
 

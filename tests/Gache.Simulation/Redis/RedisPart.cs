@@ -1,9 +1,5 @@
 using Gache.Commands;
-using Gache.Commands.Scripts.Functions;
-using Gache.Node.Access;
-using Gache.Node.Batches;
 using Gache.Node.Channels;
-using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Node.Tracking;
@@ -13,38 +9,24 @@ using Gache.Replication.Node;
 using Gache.Simulation.Access;
 using Gache.Simulation.Clock;
 using Gache.Simulation.Nodes;
-using Gache.Store.Slots;
 
 namespace Gache.Simulation.Redis;
 
 /// <summary>Hosts the sessions of one process.</summary>
 internal sealed class RedisPart(SimulatedNode node, NodeParts parts)
-    : SessionHost(parts.Settings, parts.Router, parts.Commands, parts.Timer, AllRows)
+    : SessionHost(parts.Settings, parts, AllRows, parts.AllNodes)
 {
     /// <summary>The options of all commands. Two of the largest values fit into an entry of the simulated log.</summary>
     public static readonly CallOptions Options =
         new(IsVersion3: false, MaxValueBytes: 3_000, MaxReplyBytes: 1 << 20) { Rights = KeyRights.All };
 
-    private static readonly TimeSpan RequestTimeout = TimeSpan.FromSeconds(5); // the default of a server
-
-    private static readonly RedisCommand FlushRow =
-        new("FLUSHDB", CommandGroup.Keys, "", 1, "") { Access = KeyAccess.Write, Later = FlushAsync };
-
-    private static readonly RedisCommand LoadRow =
-        new("FUNCTION", CommandGroup.Scripts, "", 2, "") { Access = KeyAccess.Write, Later = LoadLibraryAsync };
-
-    private static readonly RedisCommand ClientRow = new("CLIENT", CommandGroup.Connection, "", -3, "")
-    {
-        WaitsIf = static args => args.Is(1, "TRACKING"u8), Later = TrackingCommands.SwitchAsync,
-        Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
-            reply.Bulk(TrackingCommands.ChooseCaching(session, args) ?? "OK"),
-    };
-
     private static readonly CommandIndex<RedisCommand> AllRows = new(
     [
         .. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All, .. WaitCommands.All,
-        FlushRow, LoadRow, ClientRow,
+        .. FlushCommands.All, FunctionCommand.Row, SessionCommands.Select, SessionCommands.ReadOnly, SessionCommands.Client,
     ]);
+
+    private readonly NodeParts parts = parts;
 
     /// <summary>The process.</summary>
     public SimulatedProcess Process => node.Process;
@@ -93,23 +75,5 @@ internal sealed class RedisPart(SimulatedNode node, NodeParts parts)
     /// <inheritdoc/>
     public override void FreeReplyMemory()
     {
-    }
-
-    private static async Task LoadLibraryAsync(RedisSession session, RespArgs args, RespWriter reply)
-    {
-        Invariant.Holds(Registration.Describe(SampleScripts.Library, out LibraryEntry entry) is null, "the sample library is wrong");
-        Invocation keeping = StoredLibraries.Keeping(LibraryPolicy.Replace, [entry], [SampleScripts.Library.Text]);
-        CommandOperation done = await ScriptLookup.RunAsync(session, keeping).ConfigureAwait(false);
-        if (done.Error is null) reply.Ok();
-        else reply.Error(done.Error, done.IsUnknown);
-    }
-
-    private static async Task FlushAsync(RedisSession session, RespArgs args, RespWriter reply)
-    {
-        CommandOutcome outcome = session.Host.Shard is not { } own ? CommandOutcome.OfError(RedisErrors.Starting)
-            : await new FlushRun(session, Grant.Open.Present, new ManyWork(session.Host.Router, RequestTimeout), own)
-                .RunAsync(new(session.Database, session.Database, SlotSet.All)).ConfigureAwait(false);
-        if (outcome.Error is null) reply.Ok();
-        else reply.Error(outcome.Error, outcome.Kind == CommandOutcomeKind.Unknown);
     }
 }

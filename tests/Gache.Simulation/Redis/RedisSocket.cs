@@ -76,18 +76,6 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     public async Task<bool> WatchAsync(params string[] keys) =>
         (await SendAsync($"WATCH {string.Join(' ', keys)}").ConfigureAwait(false))[0].IsExecuted;
 
-    /// <summary>Chooses the database of the next commands.</summary>
-    public void Select(int database) => session.Select(database);
-
-    /// <summary>Does what <c>CLIENT STANDALONE</c> does.</summary>
-    public void BecomeStandalone() => session.BecomeStandalone();
-
-    /// <summary>Does what <c>READONLY</c> does.</summary>
-    public void BecomeReadOnly() => session.BecomeReadOnly();
-
-    /// <summary>Forgets the watched keys.</summary>
-    public void Unwatch() => session.Unwatch();
-
     /// <summary>Sends commands between <c>MULTI</c> and <c>EXEC</c>.</summary>
     /// <returns>A reply for each command. If a watched key has changed, all are refused.</returns>
     public async Task<RedisReply[]> ExecAsync(params string[] commands)
@@ -111,9 +99,11 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     }
 
     /// <summary>Splits a line, and replaces the name of a script by its text, or by its hash after the node has loaded it.</summary>
+    /// <remarks><c>FUNCTION LOAD</c> gets the text of the sample library as its last argument.</remarks>
     private RespArgs Encode(string line)
     {
         string[] parts = line.Split(' ');
+        if (parts is ["FUNCTION", "LOAD", ..]) return ArgsOf([.. parts, Encoding.ASCII.GetString(SampleScripts.Library.Text)]);
         if (CommandTable.Find(Encoding.ASCII.GetBytes(parts[0])) is not { Script: ScriptArgument.Text or ScriptArgument.Hash } row)
             return ArgsOf(parts);
 

@@ -58,9 +58,9 @@ internal sealed class ReplicaClients(RedisWorld redis, SeededRandom random) : IR
     private async Task ReadAsync(RedisSocket reader)
     {
         (long least, TimeSpan began) = (acknowledged, redis.Now);
-        reader.BecomeReadOnly();
         string[] commands = random.Chance(0.5) ? [$"GET {key}"] : [$"EXISTS {key}", $"GET {key}"]; // the second takes no shortcut
-        if ((await reader.SendAsync(commands).ConfigureAwait(false))[^1] is not { IsError: false, Number: var found }) return;
+        RedisReply[] replies = await reader.SendAsync(["READONLY", .. commands]).ConfigureAwait(false);
+        if (replies[^1] is not { IsError: false, Number: var found }) return;
         bool wasLeaderless = leaderlessAt.GetValueOrDefault(reader.Machine, TimeSpan.MinValue) >= began - PollInterval;
         if (found >= least) redis.Count(RedisCounts.ReplicaReads);
         else if (wasLeaderless || reader.Node.Settings.HasStaleReplicaReads) redis.Count(RedisCounts.StaleReads);

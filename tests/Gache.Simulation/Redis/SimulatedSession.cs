@@ -126,18 +126,6 @@ internal sealed class SimulatedSession : IClientConnection
         return await RunAsync([]).ConfigureAwait(false);
     }
 
-    /// <summary>Chooses the database of the next commands.</summary>
-    public void Select(int database) => session.Database = database;
-
-    /// <summary>Does what <c>CLIENT STANDALONE</c> does.</summary>
-    public void BecomeStandalone() => session.IsStandalone = true;
-
-    /// <summary>Does what <c>READONLY</c> does.</summary>
-    public void BecomeReadOnly() => session.IsReadOnly = true;
-
-    /// <summary>Forgets the watched keys.</summary>
-    public void Unwatch() => session.Watch.Clear();
-
     void IClientConnection.Wake() => isWoken = true;
 
     bool IClientConnection.IsAway() => isAway;

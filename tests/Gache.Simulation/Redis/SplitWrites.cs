@@ -11,7 +11,7 @@ internal sealed class SplitWrites(RedisWorld redis, SeededRandom random) : IRedi
     /// <inheritdoc/>
     public async Task ActAsync(RedisSocket connection, int focus)
     {
-        connection.BecomeStandalone();
+        await connection.SendAsync("CLIENT STANDALONE").ConfigureAwait(false);
         bool isOwn = random.Chance(0.3); // no other client writes these keys, so their values are known
         string[][] pairs = isOwn ? NewPairs(redis) : shared;
         string[] keys = [.. pairs.Select(static pair => pair[0]), .. pairs.Select(static pair => pair[1])];

@@ -108,7 +108,7 @@ internal sealed class Tallies(RedisWorld redis, SeededRandom random) : IRedisWor
         if (replies is [{ IsExecuted: true } read])
             await SendAsync(connection, [(tally, tally.Add(read.Text))], isTransaction: true).ConfigureAwait(false);
 
-        connection.Unwatch();
+        await connection.SendAsync("UNWATCH").ConfigureAwait(false);
         inUse.Remove(tally);
     }
 

@@ -93,7 +93,7 @@ internal sealed class Transfers : IRedisWorkload
         if (balances is [{ IsExecuted: true } a, { IsExecuted: true } b])
             await connection.ExecAsync($"SET {from} {a.Number - amount}", $"SET {to} {b.Number + amount}").ConfigureAwait(false);
 
-        connection.Unwatch();
+        await connection.SendAsync("UNWATCH").ConfigureAwait(false);
     }
 
     /// <summary>Reads all accounts. A lone MGET is atomic only in one slot, or in one shard of feature level 3.</summary>

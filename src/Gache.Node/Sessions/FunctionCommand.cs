@@ -4,11 +4,10 @@ using Gache.Commands.Scripts;
 using Gache.Commands.Scripts.Functions;
 using Gache.Node.Access;
 using Gache.Node.Commands;
-using Gache.Node.Sessions;
 using Gache.Rdb;
 using Gache.Replication.Node;
 
-namespace Gache.Server.Resp;
+namespace Gache.Node.Sessions;
 
 /// <summary>Answers FUNCTION.</summary>
 internal static class FunctionCommand
@@ -53,7 +52,7 @@ internal static class FunctionCommand
     private static bool Repeats(RedisSession session)
     {
         session.Login.Identify(out Grant grant);
-        return session.SeenAs(grant).IsCluster;
+        return session.SeesCluster(grant);
     }
 
     /// <summary>A function runs with the rights of its caller. So its author must have all those rights already (P13).</summary>

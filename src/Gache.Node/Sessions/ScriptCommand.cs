@@ -3,10 +3,9 @@ using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Access;
 using Gache.Node.Commands;
-using Gache.Node.Sessions;
 using static Gache.Node.Sessions.ScriptLookup;
 
-namespace Gache.Server.Resp;
+namespace Gache.Node.Sessions;
 
 /// <summary>Answers SCRIPT.</summary>
 internal static class ScriptCommand
@@ -27,7 +26,7 @@ internal static class ScriptCommand
             return FlushAsync(session, reply);
 
         if (args.Is(1, "KILL"u8) && args.Count == 2) return KillAsync(session, reply);
-        reply.Error(args.Is(1, "FLUSH"u8) ? "ERR SCRIPT FLUSH only support SYNC|ASYNC option" : RedisCommands.UnknownSubcommand(args));
+        reply.Error(args.Is(1, "FLUSH"u8) ? "ERR SCRIPT FLUSH only support SYNC|ASYNC option" : Row.UnknownSubcommand(args));
         return Task.CompletedTask;
     }
 
@@ -35,13 +34,13 @@ internal static class ScriptCommand
     public static async Task KillAsync(RedisSession session, RespWriter reply)
     {
         session.Login.Identify(out Grant grant);
-        RedisServer server = session.Server;
-        bool isOfAllShards = !session.SeenAs(grant).IsCluster || server.OnlyForwards;
-        IEnumerable<ClusterPeer> leaders = server.Router.OtherMembers()
-            .Where(one => one.IsLeader && (isOfAllShards || one.Peer.Node == server.Shard?.Status.Leader))
+        SessionHost host = session.Host;
+        bool isOfAllShards = !session.SeesCluster(grant) || host.OnlyForwards;
+        IEnumerable<ClusterPeer> leaders = host.Router.OtherMembers()
+            .Where(one => one.IsLeader && (isOfAllShards || one.Peer.Node == host.Shard?.Status.Leader))
             .Select(static one => one.Peer);
         if (grant.ForCommand(Rights.Admin) is null) reply.Error(RedisErrors.Of(Refused.OfRole(grant, Rights.Admin)));
-        else if (await KillHandler.KillAsync(server.LongScript, server.Router, leaders).ConfigureAwait(false)) reply.Ok();
+        else if (await KillHandler.KillAsync(host.LongScript, host.Router, leaders).ConfigureAwait(false)) reply.Ok();
         else reply.Error("NOTBUSY No scripts in execution right now.");
     }
 
@@ -63,7 +62,7 @@ internal static class ScriptCommand
     private static async Task FindAllAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
         byte[][] hashes = [.. Enumerable.Range(2, args.Count - 2).Select(i => Lower(args.Span(i)))];
-        bool[] areHere = [.. hashes.Select(hash => session.Server.Scripts.Find(hash) is not null)];
+        bool[] areHere = [.. hashes.Select(hash => session.Host.Scripts.Find(hash) is not null)];
         CommandOperation? asked =
             areHere.Contains(false) ? await RunAsync(session, StoredScripts.Asking(hashes)).ConfigureAwait(false) : null;
         ReadOnlySpan<byte> stored = asked is { Error: null } ? asked.Result.Value.Span : default;
@@ -83,7 +82,7 @@ internal static class ScriptCommand
             return;
         }
 
-        session.Server.Scripts.Clear();
+        session.Host.Scripts.Clear();
         reply.Ok();
     }
 }

@@ -5,17 +5,16 @@ using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
-using Gache.Node.Sessions;
 using Gache.Primitives;
 using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Slots;
 using static Gache.Node.Sessions.CommandOutcome;
 
-namespace Gache.Server.Resp;
+namespace Gache.Node.Sessions;
 
 /// <summary>Commands that empty databases. They check rights and options, and start a <see cref="FlushRun"/>.</summary>
-/// <remarks>A flush goes on if its client leaves, as in Redis. <see cref="ServerSession.FindKeys"/> says which shards it covers.</remarks>
+/// <remarks>A flush goes on if its client leaves, as in Redis. <see cref="RedisSession.FindKeys"/> says which shards it covers.</remarks>
 internal static class FlushCommands
 {
     private static readonly RespError NotAllowed = new(
@@ -37,10 +36,10 @@ internal static class FlushCommands
     ];
 
     /// <summary>Lets a node learn of the flushes at other nodes.</summary>
-    public static void Serve(RedisServer server) => server.AllNodes.ReplyTo(NodeQuestion.Flushed, body =>
+    public static void Serve(SessionHost host) => host.AllNodes.ReplyTo(NodeQuestion.Flushed, body =>
     {
         var shard = new ShardId(new ByteReader(body.Span).ReadUInt128());
-        server.Tracking.AnnounceFlush(isOfOtherShard: !shard.IsNone && server.Router.IsOtherShard(shard));
+        host.Tracking.AnnounceFlush(isOfOtherShard: !shard.IsNone && host.Router.IsOtherShard(shard));
         return default;
     });
 
@@ -61,47 +60,47 @@ internal static class FlushCommands
     /// <summary>Empties the databases from the first to the last one.</summary>
     private static async Task<CommandOutcome> FlushAsync(RedisSession session, int first, int last)
     {
-        RedisServer server = session.Server;
+        SessionHost host = session.Host;
         session.Login.Identify(out Grant grant);
         if (grant.For(Rights.Write, []) is not { } permit) return OfError(RedisErrors.Of(Refused.OfKeys(grant, Rights.Write)));
-        if (first == 0 && !server.Settings.AllowsRedisFlush) return OfError(NotAllowed);
+        if (first == 0 && !host.Settings.AllowsRedisFlush) return OfError(NotAllowed);
         if (session.FindKeys(grant, out bool isOfAllShards, out RespError none) is not { } own) return OfError(none);
 
-        Inspected<SlotSet> slots = isOfAllShards || server.Router.Cluster is null
+        Inspected<SlotSet> slots = isOfAllShards || host.Router.Cluster is null
             ? new Inspected<SlotSet>(SlotSet.All, null)
             : await own.InspectOwnAsync(permit, static (store, _) => store.ServedSlots()).ConfigureAwait(false);
         if (slots.Refusal is { } refusal) return OfError(RedisErrors.Of(Declined.Of(refusal)));
         if (!session.Deadline.MayStart()) return OfError(RedisErrors.Late); // the client may have written new keys
-        if (!await server.Flushes.WaitAsync(session.Deadline.LeftToStart).ConfigureAwait(false))
+        if (!await host.Flushes.WaitAsync(session.Deadline.LeftToStart).ConfigureAwait(false))
             return OfError(new(ErrorKind.Overloaded, "TRYAGAIN too many flushes are running at this node; nothing was changed"));
 
         try
         {
             session.Deadline.Start(); // the time of the first shard begins here
-            await server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
-            var run = new FlushRun(session, permit, server.Work, own);
+            await host.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
+            var run = new FlushRun(session, permit, host.Work, own);
             CommandOutcome outcome = await run.RunAsync(new(first, last, slots.Seen!)).ConfigureAwait(false);
             if (outcome.Error is not null && outcome.Kind != CommandOutcomeKind.Unknown) return outcome;
-            Announce(server, isOfAllShards ? default : own.Status.Shard);
+            Announce(host, isOfAllShards ? default : own.Status.Shard);
             DeletionLog.Write(
-                server.Log, first == last ? $"FLUSHDB of database {first}" : "FLUSHALL", grant.IsOpen ? null : AccessLog.NameOf(grant),
-                session.Details.Address, run.Removed, isExact: outcome.Error is null && !run.HasLostSlice);
+                host.Log, first == last ? $"FLUSHDB of database {first}" : "FLUSHALL", grant.IsOpen ? null : AccessLog.NameOf(grant),
+                session.Connection.Address, run.Removed, isExact: outcome.Error is null && !run.HasLostSlice);
             return outcome;
         }
         finally
         {
-            server.Flushes.Release();
+            host.Flushes.Release();
         }
     }
 
     /// <summary>Tells the tracking clients of all nodes. The shard is none after a flush of all shards.</summary>
     /// <remarks>It waits for no other node. One that misses the message still gets the removed keys from the leaders.</remarks>
-    private static void Announce(RedisServer server, ShardId shard)
+    private static void Announce(SessionHost host, ShardId shard)
     {
-        server.Tracking.AnnounceFlush(isOfOtherShard: false); // the leaders may report the keys only after the reply
+        host.Tracking.AnnounceFlush(isOfOtherShard: false); // the leaders may report the keys only after the reply
         var body = new ByteWriter(16);
         body.WriteUInt128(shard.Value);
-        foreach (ClusterPeer peer in server.AllNodes.Others())
-            _ = server.AllNodes.AskAsync(peer, NodeQuestion.Flushed, body.WrittenMemory, AllNodes.Timeout);
+        foreach (ClusterPeer peer in host.AllNodes.Others())
+            _ = host.AllNodes.AskAsync(peer, NodeQuestion.Flushed, body.WrittenMemory, AllNodes.Timeout);
     }
 }
