@@ -82,9 +82,15 @@ internal static class SetCommands
         List<long> ranks = scan.Page(set, prefix: default, SetItems.MemberOf);
         context.Reply.Array(ranks.Count);
         ItemsByRank items = set.ByRank(CollectionsMarshal.AsSpan(ranks));
-        var members = new CopiedValues(context.Stored);
-        for (int i = 0; i < ranks.Count && !context.Keys.IsRefused; i++) members.Add(SetItems.MemberOf(items.At(ranks[i])));
-        SetReplies.Write(context, members);
+        var few = new CopiedValues(context.Stored); // only a small set is sorted
+        for (int i = 0; i < ranks.Count && !context.Keys.IsRefused; i++)
+        {
+            ReadOnlySpan<byte> member = SetItems.MemberOf(items.At(ranks[i]));
+            if (set.Count <= ItemScan.OnePageElements) few.Add(member);
+            else context.Reply.Bulk(member);
+        }
+
+        SetReplies.Write(context, few);
     }
 
     private static void GetRandom(CommandContext context, in RespArgs args)
