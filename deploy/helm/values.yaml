@@ -7,6 +7,8 @@ imagePullSecrets: []
 bootstrap: auto
 # True: a Job runs gache cluster init. Set it with bootstrap=manual, for the first install only.
 init: false
+# With bootstrap=manual, at the install: that Job restores a file on the volume of backups, "latest", or s3://BUCKET/PATH.
+initFrom: ""
 
 # You can raise it while the cluster runs. Then give the new shards their slots: see README.md.
 shards: 1

@@ -82,6 +82,20 @@ public sealed partial class KeyValueStore
         return dueAt - (Dates.Is(dueAt) ? Math.Min(Dates.Encode(now.RealDate), dueAt - 1) : present);
     }
 
+    /// <summary>Counts the keys that expire after one time of their slot, and up to another. Keys with a date do not count.</summary>
+    internal long CountKeysDue(int slot, ulong after, ulong until)
+    {
+        if (table.Dues.FirstDueOf(slot) is not { } first || first > until) return 0;
+        long count = 0;
+        var cursor = default(BlockCursor);
+        for (cursor.SeekFrom(table.Blocks, slot, default); !cursor.IsAtEnd; cursor.MoveNext())
+        {
+            if (cursor.Record.Due > after && cursor.Record.Due <= until) count++;
+        }
+
+        return count;
+    }
+
     /// <summary>Returns a slot's time at a moment, in milliseconds.</summary>
     internal ulong SlotTime(int slot, Moment now) => clocks.TimeOf(slot, Math.Max(now.StoreTime, time.Applied));
 

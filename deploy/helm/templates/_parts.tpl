@@ -160,6 +160,17 @@ with_login() {
 }
 {{- end }}
 
+{{/* Turns "latest" in $FILE into the name of a backup. Takes the name of the value that sets it. */}}
+{{- define "gache.chooseBackup" -}}
+cd /backups
+ls -l
+if [ "$FILE" = latest ] && ls old-cluster-* >/dev/null 2>&1; then
+  echo "These backups are of several clusters, and the latest may be an empty one. Set {{ . }} to the name of a file."
+  exit 1
+fi
+if [ "$FILE" = latest ]; then FILE=$(ls [0-9]*Z.gache | tail -n 1); fi
+{{- end }}
+
 {{/* The spec of a claim. Takes values with size and className. */}}
 {{- define "gache.claim" -}}
 accessModes: [ReadWriteOnce]

@@ -30,13 +30,7 @@ spec:
             - sh
             - -ec
             - |
-              cd /backups
-              ls -l
-              if [ "$FILE" = latest ] && ls old-cluster-* >/dev/null 2>&1; then
-                echo "These backups are of several clusters, and the latest may be an empty one. Set restore to the name of a file."
-                exit 1
-              fi
-              if [ "$FILE" = latest ]; then FILE=$(ls [0-9]*Z.gache | tail -n 1); fi
+              {{- include "gache.chooseBackup" "restore" | nindent 14 }}
               gache restore "$FILE" --raft-dir /data/gache ${KEY:+--cluster-key "$KEY"} ${AS_OF:+--as-of "$AS_OF"}
           {{- if and $isInBucket (.Values.archive).secret }}
           envFrom: [{secretRef: {name: {{ quote .Values.archive.secret }}}}]

@@ -95,15 +95,8 @@ internal static class BackupCommand
             Description = "The key with which the new cluster will run. The users of the backup are carried over to it",
             HelpName = "FILE",
         };
-        var retired = new Option<string?>("--retired-key")
-        {
-            Description = "The key that the cluster had at the time of the backup [the file that key rotate has left beside --cluster-key]",
-            HelpName = "FILE",
-        };
-        var downtime = new Option<bool>("--count-downtime")
-        {
-            Description = "Counts the time since the backup against each time to live, so that expired keys do not come back",
-        };
+        Option<string?> retired = CreateRetiredKeyOption("--cluster-key");
+        Option<bool> downtime = CreateDowntimeOption();
         var command = new Command("restore",
             "Makes a new cluster with the data of a backup or an archive.\n"
             + "The new cluster and the old one are separate, so the old one may keep running.\n"
@@ -130,6 +123,20 @@ internal static class BackupCommand
         return command;
     }
 
+    /// <summary>Creates the option for the key that signed the users of a backup.</summary>
+    /// <param name="keyOption">The option that names the present key.</param>
+    public static Option<string?> CreateRetiredKeyOption(string keyOption) => new("--retired-key")
+    {
+        Description = $"The key that the cluster had at the time of the backup [the file that key rotate has left beside {keyOption}]",
+        HelpName = "FILE",
+    };
+
+    /// <summary>Creates the option that keeps expired keys from coming back.</summary>
+    public static Option<bool> CreateDowntimeOption() => new("--count-downtime")
+    {
+        Description = "Counts the time since the backup against each time to live, so that expired keys do not come back",
+    };
+
     private static async Task<int> WritePastAsync(
         string file, PastOptions past, ParseResult parse, ClusterTarget cluster, TextWriter errors, CancellationToken stop)
     {
@@ -152,7 +159,8 @@ internal static class BackupCommand
         ValueTask Write(ReadOnlyMemory<byte> bytes, long storeBytes) => target.WriteAsync(bytes, storeBytes, stop);
     }
 
-    private static async Task<int> RunAsync(Terminal terminal, Func<CancellationToken, Task<int>> run)
+    /// <summary>Runs a command until a signal stops it, and turns its failures into messages and exit codes.</summary>
+    public static async Task<int> RunAsync(Terminal terminal, Func<CancellationToken, Task<int>> run)
     {
         using var stop = new CancellationTokenSource();
         using PosixSignalRegistration interrupt = PosixSignalRegistration.Create(PosixSignal.SIGINT, Stop);

@@ -48,7 +48,7 @@ internal static class RestoreRun
         int atOnce = stream.CanSeek ? 1 : shards;
         var progress = BackupProgress.Of(errors);
         var taken = new List<FolderLock>();
-        long keys = 0;
+        (long keys, int formerShards) = (0, 0);
         bool isDone = false;
         try
         {
@@ -63,7 +63,7 @@ internal static class RestoreRun
                 BackupReader backup = await BackupReader.OpenAsync(stream, stop).ConfigureAwait(false);
                 IReadOnlyList<long> written = await restore.WriteAsync(
                     backup, targets, RealFileSystem.Instance, read => progress.Tell(() => $"restoring: {BackupProgress.Size(read)} read{which}"), stop).ConfigureAwait(false);
-                keys += written.Sum();
+                (keys, formerShards) = (keys + written.Sum(), backup.SlotsByOwner.Count);
             }
 
             isDone = true;
@@ -80,12 +80,25 @@ internal static class RestoreRun
         }
 
         output.WriteLine($"done: {root} has the {BackupProgress.Number(keys)} keys of the backup, as a new cluster that no other node knows.");
-        if (countsDowntime) output.WriteLine("Keys that have expired since the backup are in that count, but no client will get them.");
+        if (DescribeExpired(restore) is { } expired) output.WriteLine(expired);
+        if (shards == 1 && formerShards > 1)
+        {
+            output.WriteLine($"warning: the backup is of {formerShards} shards, and this one shard has the keys of all. "
+                + $"To divide them, restore again with --shards {formerShards}, or use gache cluster init --from.");
+        }
+
         foreach (string line in Next(folder, shards, users.KeyOption).Concat(FormerOptions.Describe(former)).Concat(users.Notes))
             output.WriteLine(line);
         output.WriteLine("If the old nodes were started with a password or with certificates, add those options again.");
         return ServerExitCode.Stopped;
     }
+
+    /// <summary>Returns a line on the keys that have expired since the backup; null if there is nothing to say.</summary>
+    public static string? DescribeExpired(ClusterRestore restore) =>
+        restore.CountsDowntime ? "Keys that have expired since the backup are in that count, but no client will get them."
+        : restore.RevivedKeys == 0 ? null
+        : $"warning: {BackupProgress.Number(restore.RevivedKeys)} of the keys expired after the backup, and come back with the TTL that "
+            + "they had then. A restore with --count-downtime leaves them out.";
 
     private static void Take(string[] folders, List<FolderLock> taken)
     {

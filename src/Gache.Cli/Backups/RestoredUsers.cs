@@ -28,6 +28,16 @@ internal sealed class RestoredUsers
         if (retiredFile is not null) given = Read(retiredFile);
     }
 
+    /// <summary>Takes a key that was read already. A pipe can be read only once.</summary>
+    /// <param name="cluster">The key of the new cluster, with the path of its file.</param>
+    /// <param name="retiredFile">The key of the time of the backup; null to look for it beside that file.</param>
+    /// <exception cref="BackupFailedException">The retired key cannot be used.</exception>
+    public RestoredUsers((ClusterKey Key, string Path) cluster, string? retiredFile)
+    {
+        (key, keyFile) = cluster;
+        if (retiredFile is not null) given = Read(retiredFile);
+    }
+
     /// <summary>What the operator must know about the users, line by line. Empty if the backup has none.</summary>
     public IReadOnlyList<string> Notes { get; private set; } = [];
 
@@ -73,7 +83,7 @@ internal sealed class RestoredUsers
         {
             string other = retired is null ? "" : $", and the retired key is {string.Join(" and ", retired.Key.Digits)}";
             throw Refuse($"nothing was restored. {NameKey(document)} {keyFile} has {string.Join(" and ", key.Digits)}{other}. "
-                + "Name the right one with --retired-key FILE. If it is lost, leave both options out, and add the users again");
+                + "Name the right one with --retired-key FILE. If it is lost, run gache restore without a key, and add the users again");
         }
 
         string carried = $"The users were carried over from the retired key {retired.Key.Digits[0]} to the key {key.Digits[^1]}.";

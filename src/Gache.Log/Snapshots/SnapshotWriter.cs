@@ -14,7 +14,7 @@ public sealed class SnapshotWriter : IDisposable
     private const long SyncEveryBytes = 1 << 20;
     private const long UrgentSyncEveryBytes = 64 << 20; // another node may use the disk
 
-    private readonly SnapshotFolder folder;
+    private readonly SnapshotFolder? folder; // null for a file of the caller
     private readonly SnapshotFileHead head;
     private readonly ByteWriter buffer = new(MaxChunkBytes + SnapshotChunkFormat.HeadBytes);
     private readonly string temporaryPath;
@@ -22,6 +22,17 @@ public sealed class SnapshotWriter : IDisposable
     private long startedBytes; // the disk has been told to write them
     private long syncedBytes;
     private ulong chunks;
+
+    /// <summary>Starts a snapshot in an empty file that belongs to no folder. <see cref="End"/> completes it.</summary>
+    /// <exception cref="FileFailedException">The disk failed or is full.</exception>
+    public SnapshotWriter(IFile file, SnapshotFileHead head)
+    {
+        ArgumentNullException.ThrowIfNull(file);
+        ArgumentNullException.ThrowIfNull(head);
+        (this.file, this.head, temporaryPath) = (file, head, file.Path);
+        head.EncodeTo(buffer);
+        WriteBuffer();
+    }
 
     internal SnapshotWriter(SnapshotFolder folder, SnapshotFileHead head)
     {
@@ -76,15 +87,20 @@ public sealed class SnapshotWriter : IDisposable
     /// <exception cref="FileFailedException">The disk failed or is full. Call <see cref="Abandon"/> then.</exception>
     public SnapshotFile Finish()
     {
-        Invariant.Holds(file is not null, "a snapshot is finished twice");
-        Span<byte> trailer = stackalloc byte[SnapshotChunkFormat.TrailerBytes - SnapshotChunkFormat.HeadBytes];
-        BinaryPrimitives.WriteUInt64LittleEndian(trailer, chunks);
-        BinaryPrimitives.WriteUInt64LittleEndian(trailer[8..], (ulong)(Length + SnapshotChunkFormat.TrailerBytes));
-        WriteFramed(SnapshotChunkFormat.Trailer, trailer);
+        Invariant.Holds(file is not null && folder is not null, "a snapshot is finished twice, or has no folder");
+        WriteTrailer();
         file.Sync();
         file.Dispose();
         file = null;
         return folder.Publish(temporaryPath, head.Mark);
+    }
+
+    /// <summary>Completes a snapshot in a file of the caller. The file stays open.</summary>
+    /// <exception cref="FileFailedException">The disk failed or is full.</exception>
+    public void End()
+    {
+        WriteTrailer();
+        file = null;
     }
 
     /// <summary>Gives up: closes and deletes the file.</summary>
@@ -93,7 +109,7 @@ public sealed class SnapshotWriter : IDisposable
     {
         if (file is null) return;
         Dispose();
-        folder.DeleteTemporary(temporaryPath);
+        folder?.DeleteTemporary(temporaryPath);
     }
 
     /// <summary>Closes the file. An unfinished file stays until <see cref="SnapshotFolder.DeleteLeftovers"/>.</summary>
@@ -101,6 +117,14 @@ public sealed class SnapshotWriter : IDisposable
     {
         file?.Dispose();
         file = null;
+    }
+
+    private void WriteTrailer()
+    {
+        Span<byte> trailer = stackalloc byte[SnapshotChunkFormat.TrailerBytes - SnapshotChunkFormat.HeadBytes];
+        BinaryPrimitives.WriteUInt64LittleEndian(trailer, chunks);
+        BinaryPrimitives.WriteUInt64LittleEndian(trailer[8..], (ulong)(Length + SnapshotChunkFormat.TrailerBytes));
+        WriteFramed(SnapshotChunkFormat.Trailer, trailer);
     }
 
     private void WriteFramed(uint length, ReadOnlySpan<byte> bytes)

@@ -76,6 +76,8 @@ internal sealed partial class ClusterLink : ICallHandler
             IsGossiping = () => cluster is not null,
             OtherShards = NodesOfOtherShards,
             HeardOfGossip = address => BeginGossip([address]),
+            BeginGossip = () => BeginGossip([]),
+            MetCluster = () => cluster?.Stranger?.Cluster ?? cluster?.View.Cluster ?? default,
             Changed = () => cluster?.Rouse(),
         };
         if (!gossipsAtOnce) return;

@@ -185,6 +185,9 @@ public sealed class DataFolder
     /// <summary>Writes that a join has begun. Call this before any other node is asked.</summary>
     public void WriteJoining(FolderJoining joining) => WriteLines(JoiningName, [Format, joining.Node.ToString(), .. joining.ApiAddresses]);
 
+    /// <summary>Ends a join without an identity. Call this only when another file keeps the node from founding a shard (P8).</summary>
+    public void EndJoining() => Remove(JoiningName);
+
     /// <summary>
     /// Makes the node start again as a new member with another id. Writes "joining" first, then sets the old identity aside. The old data
     /// stays in its folder.

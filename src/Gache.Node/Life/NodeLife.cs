@@ -21,6 +21,7 @@ internal sealed class NodeLife : IAsyncDisposable
     private readonly NodeStateMachine states;
     private readonly OptionsFile? optionsFile;
     private readonly CancellationTokenSource stopping = new();
+    private readonly CancellationTokenSource seeking; // ends the first bootstrap or join: at a stop, or for a restore
     private readonly TaskCompletionSource<NodeEnd> ended = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock gate = new(); // held while a member is opened or begun, and while its lineage changes
     private Claim? claimant; // a member of another shard that dialled before this node had a replica
@@ -39,6 +40,8 @@ internal sealed class NodeLife : IAsyncDisposable
         LiveSettings? settings = options.CallAddress is null ? null : options.Replica.Settings;
         optionsFile = settings is null ? null : OptionsFile.Open(Folder, settings, options.Threads);
         Seeker = new ShardSeeker(options, Folder, Waiting, logger) { OptionsFile = optionsFile };
+        Restore = new RestoreTarget(options, this);
+        seeking = CancellationTokenSource.CreateLinkedTokenSource(stopping.Token);
         ulong nonce = (ulong)options.Random.NextInt64(1, long.MaxValue);
         FolderIdentity? who = Folder.ReadIdentity();
         RecoveryRun? recovery = null;
@@ -49,7 +52,11 @@ internal sealed class NodeLife : IAsyncDisposable
         BeganSilent = who is not null && Folder.ReadMute(who.Node) != 0;
         states = new NodeStateMachine(recovery);
         if (who is null || recovery is not null)
-            who = new FolderIdentity(Folder.ReadJoining()?.Node ?? NodeId.New(options.Random), default, default);
+        {
+            NodeId node = Restore.Pending?.Who.Node ?? Folder.ReadJoining()?.Node ?? NodeId.New(options.Random);
+            who = new FolderIdentity(node, default, default);
+        }
+
         var first = new PeerIdentity(who.Node, who.Shard, who.Cluster, nonce, options.RaftAddress ?? "", options.ApiAddress)
         {
             FeatureLevel = options.KnownLevel,
@@ -70,6 +77,9 @@ internal sealed class NodeLife : IAsyncDisposable
 
     /// <summary>Brings a node without a shard into one.</summary>
     public ShardSeeker Seeker { get; }
+
+    /// <summary>Takes a restored shard.</summary>
+    public RestoreTarget Restore { get; }
 
     /// <summary>The transport, after <see cref="Listen"/>.</summary>
     public ITransport Transport { get; private set; } = null!;
@@ -134,6 +144,7 @@ internal sealed class NodeLife : IAsyncDisposable
         bool followsPlan = options.Plan is not null && Folder.IsEmpty;
         if (Phase.Recovery is { } recovery) Run(RecoverAsync(recovery));
         else if (Folder.ReadIdentity() is { } who) Resume(who);
+        else if (Restore.Pending is { } attempt) EnterRestoring(attempt);
         else if (!followsPlan && Folder.ReadJoining() is { } joining) ResumeJoin(joining, Folder.ReadFormerShard());
         else if (IsMeantToJoin) ResumeJoin(new FolderJoining(Identity.Node, []), default);
         else if (Folder.FindOrphan(options.Log) is { } orphan) throw Orphaned(orphan);
@@ -150,6 +161,30 @@ internal sealed class NodeLife : IAsyncDisposable
             NodeStateMachine.Phase phase = Phase;
             if (ReferenceEquals(seen, standing)) return (seen.Identity, seen.Lineage, phase);
         }
+    }
+
+    /// <summary>Says what a node waits for while a restore has its folder.</summary>
+    public static string DescribeRestore(RestoreAttempt attempt) =>
+        $"a restore from {attempt.Source} is not finished. If its gache cluster init --from has ended, run the same command again. "
+        + "To give it up, stop all nodes and empty their data directories";
+
+    /// <summary>Ends a bootstrap or a join for a restore. Returns why that is not possible, or null.</summary>
+    public string? TryEnterRestoring(RestoreAttempt attempt)
+    {
+        if (Seeker.YieldToRestore(DescribeRestore(attempt), seeking) is { } veto) return veto;
+        EnterRestoring(attempt);
+        return null;
+    }
+
+    /// <summary>Makes this node the only member of a restored shard, whose snapshot and log are in the folder.</summary>
+    public void CommitRestore(FolderIdentity who)
+    {
+        if (!options.JoinsCluster) optionsFile?.Publish(options.Time.GetUtcNow());
+        Folder.WriteIdentity(who);
+        Seeker.NoteShard();
+        if (options.Plan is not null) options.BeginGossip(); // as a start with this folder does
+        Waiting.Report("loading the restored data");
+        Run(options.Threads.RunAsync(() => BeginAloneAsync(Open(who))).Unwrap());
     }
 
     /// <summary>Ends the node because of a failure.</summary>
@@ -199,6 +234,7 @@ internal sealed class NodeLife : IAsyncDisposable
     public void Close()
     {
         Transport.Dispose();
+        Restore.Dispose();
         Phase.Member?.Dispose();
     }
 
@@ -206,9 +242,11 @@ internal sealed class NodeLife : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await stopping.CancelAsync().ConfigureAwait(false);
+        Restore.Dispose(); // a commit that runs now adds work
         await work.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         await watching.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Close();
+        seeking.Dispose();
         stopping.Dispose();
     }
 
@@ -220,10 +258,21 @@ internal sealed class NodeLife : IAsyncDisposable
         Waiting.Text = "it only forwards requests (it has no --cluster-slot and no --raft-join)";
     }
 
+    private void EnterRestoring(RestoreAttempt attempt)
+    {
+        Seeker.NoteRestore(DescribeRestore(attempt));
+        if (Phase.State != NodeState.Restoring) states.Enter(NodeState.Restoring);
+        Waiting.Report(DescribeRestore(attempt));
+
+        // Gossip finds the new cluster before the commit, and an earlier id would stay there as a dead node.
+        standing = standing with { Identity = Identity with { Node = attempt.Who.Node } };
+        Transport.SetIdentity(Identity);
+    }
+
     private async Task BootstrapAsync()
     {
         states.Enter(NodeState.Bootstrapping);
-        if (await Seeker.BootstrapAsync(Identity, stopping.Token).ConfigureAwait(false) is not { } who)
+        if (await Seeker.BootstrapAsync(Identity, seeking.Token).ConfigureAwait(false) is not { } who)
         {
             states.Enter(NodeState.Blocked); // the node keeps running, and reports why it does not serve
             return;
@@ -238,19 +287,20 @@ internal sealed class NodeLife : IAsyncDisposable
     private void ResumeJoin(FolderJoining joining, ShardId former)
     {
         states.Enter(former.IsNone ? NodeState.Joining : NodeState.Rejoining);
-        Run(JoinAsync(joining with { ApiAddresses = WithListed(joining.ApiAddresses) }, former));
+        Run(JoinAsync(joining with { ApiAddresses = WithListed(joining.ApiAddresses) }, former, seeking.Token));
     }
 
     /// <summary>Joins a shard, or creates one with the nodes of the list. After a stop, the folder makes the next start continue.</summary>
     /// <param name="joining">The join.</param>
     /// <param name="former">The shard of which the node was a member until now. It joins no other one.</param>
-    private async Task JoinAsync(FolderJoining joining, ShardId former)
+    /// <param name="stop">Ends the search for a shard.</param>
+    private async Task JoinAsync(FolderJoining joining, ShardId former, CancellationToken stop)
     {
         joining = Seeker.BeginJoin(joining);
         standing = standing with { Identity = Identity with { Node = joining.Node, Shard = default, Cluster = default } };
         Transport.SetIdentity(Identity);
         (FolderIdentity who, bool hasCreated) =
-            await Seeker.JoinAsync(Identity, joining.ApiAddresses, former, stopping.Token).ConfigureAwait(false);
+            await Seeker.JoinAsync(Identity, joining.ApiAddresses, former, stop).ConfigureAwait(false);
         RunningMember member = Open(who);
         Begin(member);
         bool mayWait = options.IsSpare || options.Voters > 0;
@@ -260,9 +310,12 @@ internal sealed class NodeLife : IAsyncDisposable
     }
 
     /// <summary>Makes a new shard from the folder's data. After a stop, the next start begins the recovery again.</summary>
-    private async Task RecoverAsync(RecoveryRun recovery)
+    private async Task RecoverAsync(RecoveryRun recovery) =>
+        await BeginAloneAsync(Open(await recovery.RunAsync(stopping.Token).ConfigureAwait(false))).ConfigureAwait(false);
+
+    /// <summary>Begins the only member of a shard that was just recovered or restored.</summary>
+    private async Task BeginAloneAsync(RunningMember member)
     {
-        RunningMember member = Open(await recovery.RunAsync(stopping.Token).ConfigureAwait(false));
         try
         {
             await AwaitOwnListAsync(member).ConfigureAwait(false);
@@ -520,7 +573,7 @@ internal sealed class NodeLife : IAsyncDisposable
         Folder.BeginAnew(joining);
         member.Dispose();
         Transport.SetPeers([]);
-        Run(JoinAsync(joining, member.Who.Shard));
+        Run(JoinAsync(joining, member.Who.Shard, stopping.Token));
     }
 
     private string ClaimOf(PeerIdentity dialler, NodeId replaced) =>

@@ -29,6 +29,9 @@ public enum NodeState
     /// <summary>The node makes a new shard from its folder, unless the old shard is alive.</summary>
     Recovering,
 
+    /// <summary>The node takes a restored shard from <c>gache cluster init --from</c>. It joins no shard, and creates none.</summary>
+    Restoring,
+
     /// <summary>The member has loaded its data. Before it may vote, it asks whether another shard has replaced its own.</summary>
     Checking,
 
@@ -74,9 +77,10 @@ internal sealed class NodeStateMachine(RecoveryRun? recovery)
     public static bool Allows(NodeState from, NodeState to) => from switch
     {
         NodeState.Starting => to is NodeState.RoutingOnly or NodeState.Bootstrapping or NodeState.Joining or NodeState.Rejoining
-            or NodeState.Checking or NodeState.Member or NodeState.Retired,
-        NodeState.Bootstrapping => to is NodeState.Member or NodeState.Blocked,
-        NodeState.Joining or NodeState.Rejoining or NodeState.Recovering => to is NodeState.Member,
+            or NodeState.Restoring or NodeState.Checking or NodeState.Member or NodeState.Retired,
+        NodeState.Bootstrapping => to is NodeState.Member or NodeState.Blocked or NodeState.Restoring,
+        NodeState.Joining => to is NodeState.Member or NodeState.Restoring,
+        NodeState.Rejoining or NodeState.Recovering or NodeState.Restoring => to is NodeState.Member,
         NodeState.Checking => to is NodeState.Member or NodeState.Retired,
         NodeState.Member => to is NodeState.Rejoining or NodeState.Retiring,
         NodeState.Retiring => to is NodeState.Retired,

@@ -53,6 +53,12 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     /// <summary>The data folder.</summary>
     public DataFolder Folder => life.Folder;
 
+    /// <summary>The start options.</summary>
+    internal ShardNodeOptions Options => options;
+
+    /// <inheritdoc cref="NodeLife.Restore"/>
+    internal RestoreTarget Restore => life.Restore;
+
     /// <summary>The replica; null until the node belongs to a shard.</summary>
     public Replica? Replica => life.Phase.Member?.Replica;
 
@@ -189,6 +195,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         if (life.Seeker.FirstVoters.AreLacking(status)) return new InitAnswer(default, FirstVoters.Reason);
         ClusterId cluster = life.Identity.Cluster.IsNone ? status.Cluster : life.Identity.Cluster;
         if (!cluster.IsNone) return new InitAnswer(cluster, "");
+        if (life.Restore.Pending is { } attempt) return new InitAnswer(default, NodeLife.DescribeRestore(attempt)) { IsRefused = true };
         life.Seeker.Gate.NoteInit();
         string? creator = options.Plan is null or { AddTo.Count: 0 } && options.BootstrapList is [var first, _, ..] ? first : null;
         return new InitAnswer(default, WhyOutside(phase).Text)
@@ -381,7 +388,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     private Alarm WhyOutside(NodeStateMachine.Phase phase)
     {
         if ((phase.Alarm ?? life.OtherCluster) is { } alarm) return alarm;
-        string waiting = options.FoundingWaits?.Invoke() is { Length: > 0 } forCluster ? forCluster : life.Waiting.Text;
+        string waiting = life.Restore.Pending is { } attempt ? NodeLife.DescribeRestore(attempt)
+            : phase.State != NodeState.Restoring && options.FoundingWaits?.Invoke() is { Length: > 0 } forCluster ? forCluster
+            : life.Waiting.Text;
         return new Alarm(AlarmCode.NoShard, $"this node belongs to no shard yet: {waiting}");
     }
 

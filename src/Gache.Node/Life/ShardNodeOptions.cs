@@ -73,6 +73,16 @@ public sealed record ShardNodeOptions
         : JoinAddresses.Count == 0 ? ApiAddress
         : JoinAddresses[0];
 
+    /// <summary>The API address of the first node of this node's shard; null if the options put this node into no certain shard.</summary>
+    internal string? FirstOfShard =>
+        RoutesOnly || Plan is { IsUnlisted: true } ? null
+        : JoinAddresses.Count == 0 ? ApiAddress
+        : JoinAddresses[0];
+
+    /// <summary>True if this node is the one that would create its shard.</summary>
+    internal bool CreatesShard =>
+        !IsSpare && JoinAddresses.Count != 1 && FirstOfShard is { } first && BootstrapRule.Same(first, ApiAddress);
+
     /// <summary>All addresses of <c>--raft-join</c>, also those of other shards.</summary>
     internal IReadOnlyList<string> BootstrapList => Plan?.List ?? JoinAddresses;
 
@@ -119,6 +129,12 @@ public sealed record ShardNodeOptions
 
     /// <summary>Called with the cluster address of a member of this node's shard that gossips. This node must gossip, too.</summary>
     public Action<string> HeardOfGossip { get; init; } = static _ => { };
+
+    /// <summary>Makes the node gossip, although it knows no other node yet.</summary>
+    public Action BeginGossip { get; init; } = static () => { };
+
+    /// <summary>Returns the cluster that gossip has found, or whose node has called this one; none if there is no such cluster.</summary>
+    public Func<ClusterId> MetCluster { get; init; } = static () => default;
 
     /// <summary>Finds a live leader of a shard in the cluster, and returns its API address; null without a cluster.</summary>
     public Func<ShardId, CancellationToken, Task<string?>>? FindLeader { get; init; }

@@ -47,6 +47,8 @@ internal static class ProblemTable
     public static readonly Problem SlotsThere = new("slots-there", 409, "The target shard already owns the slots", NotApplied, false);
     public static readonly Problem SlotsBusy = new("slots-busy", 409, "The slots are moving to another shard", NotApplied, true);
     public static readonly Problem NodeAlive = new("node-alive", 409, "The node is alive", NotApplied, false);
+    public static readonly Problem RestoreConflict =
+        new("restore-conflict", 409, "The request conflicts with a restore or with data", NotApplied, false);
     public static readonly Problem LastVoter = new("last-voter", 409, "The shard has no other voter", NotApplied, false);
     public static readonly Problem NotANumber = new("not-a-number", 409, "The key's value is not a number", NotApplied, false);
     public static readonly Problem OutOfRange = new("out-of-range", 409, "The sum is out of range", NotApplied, false);
@@ -119,7 +121,7 @@ internal static class ProblemTable
         ClearText, CertificateRequired,
         CrossOrigin, KeyNotFound, PathUnknown, ShardUnknown, NodeUnknown, UserUnknown, MethodNotAllowed, BodyTooSlow,
         AddressInUse, NotReachable, WrongShard, OptionsDiffer, SlotsThere, SlotsBusy, NodeAlive, LastVoter, NoVoter, NotANumber, OutOfRange,
-        KeyIsCollection,
+        KeyIsCollection, RestoreConflict,
         AnswerTooLarge, WatchCompacted, LengthRequired, PreconditionFailed, ValueTooLarge, TxnTooLarge, BatchTooLarge, KeyTooLong,
         IdempotencyKeyReused, Overloaded, IdempotencyFull, DiskFull, MemoryFull, NoLeader, NoQuorum, QueueTimeout, Superseded,
         RevisionNotReached, HistoryUnreachable, NodeSilent, NotServing, SlotMoving, SlotsUnassigned, MemberTooOld, ChangeUnderWay,

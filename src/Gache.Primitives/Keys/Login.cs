@@ -70,7 +70,7 @@ public sealed class Login
             return false;
         }
 
-        login = new Login(key);
+        login = new Login(key) { KeyFile = (key, path) };
         return true;
     }
 
@@ -82,6 +82,9 @@ public sealed class Login
 
     /// <summary>True if this is the cluster's key.</summary>
     public bool IsClusterKey => key is not null;
+
+    /// <summary>The cluster's key with the path of its file, if this login was read from one; else null.</summary>
+    public (ClusterKey Key, string Path)? KeyFile { get; private init; }
 
     /// <summary>True if the login has a password that is not in a file.</summary>
     public bool HasLoosePassword { get => field || IsClearText; private init; }

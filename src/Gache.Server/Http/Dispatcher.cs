@@ -49,6 +49,7 @@ internal sealed partial class Dispatcher
     private readonly ClusterPage cluster;
     private readonly JoinEndpoint join;
     private readonly InitEndpoint init;
+    private readonly RestoreEndpoint restore;
     private readonly OperatorEndpoints operators;
     private readonly ManyEndpoints many;
     private readonly HelpPage help;
@@ -78,6 +79,7 @@ internal sealed partial class Dispatcher
         cluster = new ClusterPage(settings, node.Access, node.Live);
         join = new JoinEndpoint(new JoinHop(peers));
         init = new InitEndpoint(peers);
+        restore = new RestoreEndpoint(settings);
         backups = new BackupEndpoint(settings, new BackupRelay(peers, router), time => router.Cluster?.HoldMoves(time));
         operators = new OperatorEndpoints(new OperatorForwarding(router), router.Leaders);
         many = new ManyEndpoints(settings, router, node);
@@ -218,6 +220,8 @@ internal sealed partial class Dispatcher
             case "/join": return join.AnswerAsync(context, node.Shard, target.Query);
             case "/join/folder": return FolderPage.AnswerAsync(context, node.Shard);
             case InitEndpoint.Path: return init.AnswerAsync(context, node.Shard);
+            case RestoreEndpoint.Path or RestoreEndpoint.CommitPath:
+                return restore.AnswerAsync(context, node.Shard, target.Path, target.Query);
             case "/metrics": return metrics.AnswerAsync(context);
             case TopPage.Path: return top.AnswerAsync(context, grant, Judged(permit), target.Query);
             case "/openapi.json": return openApi.AnswerAsync(context);

@@ -20,6 +20,7 @@ public sealed class BackupLoader
     private readonly KeyValueStore store;
     private readonly SlotSet wanted;
     private readonly DateTimeOffset? restored;
+    private readonly Dictionary<int, long> revived = []; // by slot
     private int completeSlots;
 
     /// <summary>Prepares a store that has no keys. It must own the wanted slots.</summary>
@@ -33,7 +34,7 @@ public sealed class BackupLoader
         ArgumentNullException.ThrowIfNull(wanted);
         (this.store, this.wanted, this.restored) = (store, wanted, restored);
         if (restored is not null) Do(FeatureLevels.Encode(FeatureLevels.Latest)); // a new shard has no earlier version that it could go back to
-        GiveAway(wanted);
+        if (wanted.Count > 0) GiveAway(wanted);
     }
 
     /// <summary>The value of <see cref="ReservedKeys.Access"/>, once its slot is loaded; null if there is none.</summary>
@@ -41,6 +42,12 @@ public sealed class BackupLoader
 
     /// <summary>Each time to live is shortened by this many milliseconds.</summary>
     public ulong DowntimeMilliseconds { get; init; }
+
+    /// <summary>The time since the backup began that shortens no time to live, in milliseconds.</summary>
+    public ulong UncountedMilliseconds { get; init; }
+
+    /// <summary>The number of loaded keys that would have expired in <see cref="UncountedMilliseconds"/>.</summary>
+    public long RevivedKeys => revived.Values.Sum();
 
     /// <summary>Loads the present frame of a backup.</summary>
     /// <param name="kind">The frame that <see cref="BackupReader.ReadAsync"/> returned.</param>
@@ -64,6 +71,7 @@ public sealed class BackupLoader
     {
         slots.Keep(wanted);
         completeSlots -= slots.Count;
+        foreach (int slot in slots.Slots) revived.Remove(slot);
         if (slots.Contains(AccessSlot)) Access = null;
         if (restored is not null && slots.Count > 0) GiveAway(slots); // a check has forgotten them already
     }
@@ -113,6 +121,7 @@ public sealed class BackupLoader
 
         ulong revision = copied.Revision + RecoveryRaise.At(now, copied.Revision).Revisions;
         ulong time = copied.Time + DowntimeMilliseconds;
+        if (store.CountKeysDue(slot, time, time + UncountedMilliseconds) is > 0 and long count) revived[slot] = count;
         Do(new SlotCommand(CommandKind.TakeOver, slot, state.Epoch, Source, state.Transfer.Stream, revision, copied.Checksum, time)
             .Encode());
     }

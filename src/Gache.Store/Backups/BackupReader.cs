@@ -11,6 +11,7 @@ namespace Gache.Store.Backups;
 public sealed class BackupReader
 {
     private readonly Stream stream;
+    private readonly Dictionary<ShardId, SlotSet> owners = [];
     private byte[] buffer = new byte[1 << 18]; // many slots: a read for each would cost more than all other work
     private int next; // the bytes from here to `filled` were read ahead
     private int filled;
@@ -33,6 +34,9 @@ public sealed class BackupReader
 
     /// <summary>The slots that are complete so far.</summary>
     public SlotSet Complete { get; } = new();
+
+    /// <summary>The same slots, in one set for each shard that owned some.</summary>
+    public IReadOnlyList<SlotSet> SlotsByOwner => [.. owners.Values.Where(static slots => slots.Count > 0)];
 
     /// <summary>The number of keys in them.</summary>
     public long Keys => keys;
@@ -137,6 +141,8 @@ public sealed class BackupReader
                     Complete.Add(slot);
                 }
 
+                if (!owners.TryGetValue(Slots.Shard, out SlotSet? owned)) owners[Slots.Shard] = owned = new SlotSet();
+                owned.AddRange(Slots.First, Slots.Last);
                 keys += Slots.Keys;
                 return true;
             case BackupFrameKind.Withdrawal:
@@ -148,6 +154,7 @@ public sealed class BackupReader
                 {
                     if (!Complete.Contains(slot)) return false;
                     Complete.Remove(slot);
+                    foreach (SlotSet ofOwner in owners.Values) ofOwner.Remove(slot);
                 }
 
                 return true;

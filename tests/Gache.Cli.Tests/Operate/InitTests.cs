@@ -25,6 +25,7 @@ public sealed class InitTests : IDisposable
     [Theory]
     [InlineData(202, Waiting, "there is no cluster yet: n3:8000: nobody answers", 3)]
     [InlineData(401, """{"code":"login-required"}""", "needs a login", 1)]
+    [InlineData(409, """{"title":"Conflict","detail":"a restore is not finished"}""", "a restore is not finished", 1)]
     [InlineData(200, "<html>", "does not answer like a gache node", 1)]
     public async Task It_fails_with_the_reason_and_repeats_only_what_may_pass(int status, string body, string reason, int requests)
     {
@@ -34,6 +35,19 @@ public sealed class InitTests : IDisposable
 
         Assert.Equal((1, requests), (said.ExitCode, node.Changes.Count));
         Assert.Contains(reason, said.Errors, StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("--from", "")]
+    [InlineData("--as-of", "14:02")]
+    [InlineData("--count-downtime")]
+    public async Task An_option_of_a_restore_without_a_source_creates_no_empty_cluster(params string[] options)
+    {
+        node.Answers(Init, 200, Exists);
+
+        Said said = await TypeAsync(options);
+
+        Assert.Equal((64, 0), (said.ExitCode, node.Changes.Count));
     }
 
     public void Dispose() => node.Dispose();

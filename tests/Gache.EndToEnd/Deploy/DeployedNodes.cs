@@ -56,11 +56,12 @@ internal sealed class DeployedNodes : IAsyncDisposable
     }
 
     /// <summary>Starts all nodes at once and waits until they are ready.</summary>
-    public async Task StartAsync()
+    /// <param name="init">As for <see cref="StartMoreAsync"/>.</param>
+    public async Task StartAsync(Func<Task<int>>? init = null)
     {
         foreach (ChildProcess stopped in processes) await stopped.DisposeAsync();
         processes.Clear();
-        await StartMoreAsync(nodes.Length);
+        await StartMoreAsync(nodes.Length, init);
     }
 
     /// <summary>Starts the next nodes at once and waits until they are ready.</summary>

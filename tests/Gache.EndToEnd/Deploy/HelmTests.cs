@@ -79,6 +79,32 @@ public sealed class HelmTests
         Assert.Equal(0, await RunAsync(nodes, manifest["Job"]));
     }
 
+    [Theory(Explicit = true)]
+    [InlineData("passwordSecret=login", Password)]
+    [InlineData("keySecret=key", null)]
+    public async Task The_init_job_restores_each_shard_with_its_slots(string secret, string? password)
+    {
+        string values = $"{secret},shards=2,bootstrap=manual,backup.enabled=true";
+        Manifest first = await RenderAsync($"{secret},shards=2,bootstrap=manual,init=true"), running = await RenderAsync(values);
+        Manifest restoring = await RenderAsync($"{secret},shards=2,bootstrap=manual,init=true,initFrom=latest");
+        await using DeployedNodes nodes = await StartAsync(first, password, started => RunAsync(started, first["Job"]));
+        await Wait.ForAnswerAsync(() => nodes.Client.SendAsync(HttpMethod.Post, $"{nodes.Url(1)}/key/a", "kept"u8.ToArray()));
+        await nodes.SlotsOfShardsAsync(node: 0, count: 2);
+        string[] move = ["gache", "cluster", "move", "15495", "--to", nodes.Here(3, "0.0.0.0:8000"), "--yes", "--at", "0.0.0.0:8000"];
+        Dictionary<string, string> login = new() { [password is null ? "GACHE_LOGIN" : "GACHE_PASSWORD"] = password ?? "/key/cluster.key" };
+        Assert.Equal(0, await nodes.RunAsync(0, move, login));
+        Assert.Equal(0, await RunAsync(nodes, running["CronJob"]["spec"]["jobTemplate"]));
+        Assert.NotEqual(0, await RunAsync(nodes, restoring["Job"])); // the pods still have data
+        await nodes.StopAsync(Wait.Deadline);
+        for (int i = 0; i < 6; i++) Directory.Delete(nodes.Here(i, "/data/gache"), recursive: true);
+
+        await nodes.StartAsync(() => RunAsync(nodes, restoring["Job"]));
+
+        int[] slots = await nodes.SlotsOfShardsAsync(node: 1, count: 2);
+        Assert.Equal([16_383, 1], slots);
+        Assert.Equal("kept", (await Wait.ForAnswerAsync(() => nodes.Client.SendAsync(HttpMethod.Get, $"{nodes.Url(2)}/key/a"))).Text);
+    }
+
     [Fact(Explicit = true)]
     public async Task The_archive_and_its_restore_get_the_bucket_and_only_the_restore_gets_the_key()
     {
@@ -138,6 +164,7 @@ public sealed class HelmTests
     [Theory(Explicit = true)]
     [InlineData("shards=0", "shards")]
     [InlineData("init=true", "bootstrap=manual")]
+    [InlineData("initFrom=latest", "bootstrap=manual")]
     [InlineData("keySecret=key,archive.address=s3://copies/shop", "backup.userSecret")]
     [InlineData("tls.clientCertificates=required", "tls.secret")]
     [InlineData("voters=4", "voters")]

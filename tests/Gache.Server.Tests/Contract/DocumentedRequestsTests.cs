@@ -10,6 +10,7 @@ using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
+using Gache.Server.Http.Cluster;
 using Gache.Server.Http.Cluster.Operate;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Tests.Access;
@@ -69,7 +70,8 @@ public sealed class DocumentedRequestsTests
         var wrong = new List<string>();
         foreach ((string path, string method, JsonElement operation) in document.Operations)
         {
-            bool isCarriedOut = (method, path) is ("POST", "/access"); // it needs the cluster's key
+            // The first needs the cluster's key. The others need a waiting node, which InitFromTests has.
+            bool isCarriedOut = (method, path) is ("POST", "/access") || path.StartsWith(RestoreEndpoint.Path, StringComparison.Ordinal);
             foreach (DocumentedRequest request in RequestsOf(node, path, method, operation))
             {
                 await node.AskAsync("POST", "/key/greeting", body: "5"); // an earlier request may have changed it
@@ -88,6 +90,7 @@ public sealed class DocumentedRequestsTests
         Mark(shape, document, MoveText.OfShard(new MoveList([], [], 0), FullReport(), showsPrefixes: true), wrong);
         Mark(shape, document, FullTop(), wrong, "/top");
         wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys, .. FieldsOfRules])
+            .Except(RestoreForms.OfReport.Select(field => $"GET {RestoreEndpoint.Path} 200.{field.Name}"))
             .Select(field => $"{field} is in the document, but in no answer"));
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
     }

@@ -225,6 +225,30 @@ public sealed class DumpAndBackupTests
         Assert.Equal([":0", ":1", ":1"], reads.Select(line => Run(restored, line)).ToList());
     }
 
+    [Theory]
+    [InlineData(false, "warning: 1 of the keys expired after the backup")]
+    [InlineData(true, "no client will get them")]
+    public async Task A_restore_counts_the_expired_keys_that_come_back(bool countsDowntime, string text)
+    {
+        string folder = Directory.CreateTempSubdirectory("gache-test-").FullName, file = Path.Combine(folder, "night.gache");
+        try
+        {
+            byte[] backup = BackupOfAnHourAgo(["SET token 1 EX 900", "SET gone 1 EX 900"], ["DEL gone", "SET session 1 EX 4500"]);
+            await File.WriteAllBytesAsync(file, backup, TestContext.Current.CancellationToken);
+            using var said = new StringWriter();
+            string[] line = ["restore", file, "--raft-dir", Path.Combine(folder, "new"), $"--count-downtime={countsDowntime}"];
+
+            Assert.Equal(0, await TypedCommand.RunAsync(line, said, said));
+
+            Assert.Contains(text, said.ToString(), StringComparison.Ordinal);
+            Assert.DoesNotContain("--shards", said.ToString(), StringComparison.Ordinal);
+        }
+        finally
+        {
+            Directory.Delete(folder, recursive: true);
+        }
+    }
+
     /// <summary>Returns a backup that has all slots once for each round of commands, and withdraws them in between.</summary>
     private static byte[] BackupOfAnHourAgo(params string[][] rounds)
     {

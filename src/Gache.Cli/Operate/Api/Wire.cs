@@ -203,6 +203,13 @@ internal sealed record MaintenanceRequest(string For, string Shard);
 /// <summary>The answer to <c>POST /cluster/init</c>: the id of the cluster, or else what the nodes wait for.</summary>
 internal sealed record InitJson(string? Cluster = null, string? Waiting = null);
 
+/// <summary>The answer to <c>GET /cluster/restore</c>. The API's description explains its fields.</summary>
+internal sealed record RestoreJson(
+    [property: JsonRequired] string Id, [property: JsonRequired] string Api, [property: JsonRequired] string[] Listed,
+    string? First = null, bool CreatesShard = false, bool CreatesCluster = false, string? Slots = null, bool Spare = false,
+    bool Open = false, uint FeatureLevel = 0, long MaxStoreBytes = 0, long FreeDiskBytes = 0, string? Cluster = null,
+    string? Obstacle = null, long Attempt = 0, string? Source = null);
+
 /// <summary>The body of <c>POST /cluster/voters</c>.</summary>
 internal sealed record VotersRequest(int Voters, string Shard);
 
@@ -284,6 +291,7 @@ internal sealed record TokenRequest(string? Ttl, string? Password = null);
 [JsonSerializable(typeof(MaintenanceRequest))]
 [JsonSerializable(typeof(VotersRequest))]
 [JsonSerializable(typeof(InitJson))]
+[JsonSerializable(typeof(RestoreJson))]
 [JsonSerializable(typeof(AccessJson))]
 [JsonSerializable(typeof(TokenJson))]
 [JsonSerializable(typeof(UserJson))]

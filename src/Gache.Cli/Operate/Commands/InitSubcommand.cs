@@ -1,4 +1,5 @@
 using System.CommandLine;
+using Gache.Cli.Backups.Restores;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
@@ -21,11 +22,13 @@ internal static class InitSubcommand
         var options = new ClusterOptions();
         Option<TimeSpan?> timeout =
             TimeOption.Create("--timeout", "How long to wait for the nodes [1m]", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
-        const string Description = "Creates a new, empty cluster from nodes that wait with --bootstrap manual.\n"
+        const string Description = "Creates a new cluster from nodes that wait with --bootstrap manual: empty, or from a backup.\n"
             + "All nodes of their --raft-join must answer, with empty data folders. An existing cluster stays as it is.";
-        Command command = options.AddTo(new Command("init", Description), timeout);
+        var restore = new InitFromOptions(clock);
+        Command command = options.AddTo(new Command("init", Description), [.. restore.All, timeout]);
         command.SetAction((parse, _) => options.Read(parse, out ClusterTarget target) is { } fault
             ? Task.FromResult(terminal.Refuse(ToolExitCode.Usage, fault))
+            : restore.AreGiven(parse) ? restore.RunAsync(parse, terminal, target, parse.GetValue(timeout) ?? DefaultTimeout)
             : RunAsync(terminal, clock, target, parse.GetValue(timeout) ?? DefaultTimeout));
         return command;
     }

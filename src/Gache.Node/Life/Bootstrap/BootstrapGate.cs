@@ -25,7 +25,7 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
     public string? Veto => Objection ?? (AwaitsInit ? InitAdvice(options.ClusterCreator!) : null);
 
     /// <summary>Says which living shard had a member at this address; null if no probe has said so recently.</summary>
-    private string? Objection => IsValid(probe) ? probe!.Text : null;
+    public string? Objection => IsValid(probe) ? probe!.Text : null;
 
     private bool AwaitsInit =>
         options is { BootstrapsManually: true, ClusterCreator: not null }

@@ -27,6 +27,7 @@ internal sealed class ShardSeeker
     private readonly Lock founding = new(); // held while this node agrees to a founding or founds itself, so that it never does both
     private volatile bool hasHeardOfShard;
     private volatile string? leftData; // says that the folder has data without an identity; null if it has none
+    private volatile string? restoring; // says that a restore has taken the folder; null if none has
     private volatile FoundingConsent? consent;
     private volatile string? objection = "it has just started";
 
@@ -53,7 +54,18 @@ internal sealed class ShardSeeker
     public OptionsFile? OptionsFile { get; init; }
 
     /// <summary>Returns how this node itself heard of a shard; null if it did not.</summary>
-    public string? SignOfShard =>
+    public string? SignOfShard => SignOfOtherShard ?? restoring;
+
+    /// <summary>Why no restore may take this node's folder; null if one may. Each reason also keeps an init from a new cluster.</summary>
+    public string? RestoreVeto =>
+        SignOfOtherShard ?? Gate.Objection ?? options.FoundingVeto()
+            ?? (options.MetCluster() is { IsNone: false } other ? $"it has met cluster {other}. If that is gone, restart this node" : null)
+            ?? (consent is { } given
+                ? $"it agreed that node {given.Founder} at {given.ApiAddress} creates shard {given.Shard}. "
+                    + "If that shard is gone, stop this node and empty its data directory"
+                : null);
+
+    private string? SignOfOtherShard =>
         hasHeardOfShard ? "it has created or joined a shard"
         : met is { } member
             ? $"member {member.Node} of shard {member.Shard} looks for another member at this address ({options.RaftAddress})"
@@ -93,6 +105,24 @@ internal sealed class ShardSeeker
         return report();
     }
 
+    /// <summary>Leaves the folder to a restore, unless this node has found a shard at the last moment.</summary>
+    /// <param name="reason">What the node waits for from here on.</param>
+    /// <param name="seeking">Cancels the bootstrap or the join that runs. That then writes no identity.</param>
+    /// <returns>The <see cref="RestoreVeto"/>; null if the restore has the folder.</returns>
+    public string? YieldToRestore(string reason, CancellationTokenSource seeking)
+    {
+        lock (founding)
+        {
+            if (RestoreVeto is { } veto) return veto;
+            NoteRestore(reason);
+            seeking.Cancel();
+            return null;
+        }
+    }
+
+    /// <summary>Notes that a restore has the folder. Other nodes then create no shard and no cluster with this one.</summary>
+    public void NoteRestore(string reason) => restoring = reason;
+
     /// <summary>Founds a shard without asking other nodes.</summary>
     /// <returns>This node's identity, or null if this address belongs to another shard.</returns>
     public async Task<FolderIdentity?> BootstrapAsync(PeerIdentity self, CancellationToken stop)
@@ -113,9 +143,10 @@ internal sealed class ShardSeeker
             if (options.RaftAddress is not null) await AwakeDelay.WaitAsync(Listen, options.Time, stop).ConfigureAwait(false);
             if (met is not null) break;
             FoundingPermit permit = await asked.ConfigureAwait(false);
-            if (met is null && (options.FoundingVeto() ?? Gate.Veto) is null) return Found(self, shard, permit);
+            if (met is null && (options.FoundingVeto() ?? Gate.Veto) is null) return Found(self, shard, permit, stop);
         }
 
+        lock (founding) stop.ThrowIfCancellationRequested(); // a restore may have begun just before the call
         return null;
     }
 
@@ -185,7 +216,7 @@ internal sealed class ShardSeeker
                 var wanted = new FoundingConsent(shard, self.Node, self.ApiAddress);
                 heard = await listed.AskConsentAsync(options.JoinAddresses, wanted, stop).ConfigureAwait(false);
                 decision = rule.Decide(heard, others, Veto(), isConsentAsked: true);
-                if (decision.Action == BootstrapAction.Create && TryBeginBootstrap()) return (Found(self, shard, permit), true);
+                if (decision.Action == BootstrapAction.Create && TryBeginBootstrap()) return (Found(self, shard, permit, stop), true);
             }
 
             choosesShard |= was.IsNone && options is { IsSpare: false, Slots: null or { Count: 0 } } && Vacancies.HasSeveralShards(heard);
@@ -234,7 +265,7 @@ internal sealed class ShardSeeker
                 if (answer is { Refusal: null, Verdict: JoinRefusal.None })
                 {
                     if (answer.Shard == member.Shard)
-                        return (Join(self.Node, answer, member.ByClockOfAsker(asked, options.Time.GetUtcNow())), false);
+                        return (Join(self.Node, answer, member.ByClockOfAsker(asked, options.Time.GetUtcNow()), stop), false);
 
                     // The report is older than that node's shard, so it lacks the shards that this one has replaced.
                     words += $"{address} has accepted this node, but has not described its shard yet; ";
@@ -320,9 +351,19 @@ internal sealed class ShardSeeker
         return true;
     }
 
-    private FolderIdentity Found(PeerIdentity self, ShardId shard, FoundingPermit permit)
+    /// <summary>Takes the folder for a shard that was founded or joined, unless <see cref="YieldToRestore"/> came first.</summary>
+    private void TakeFolder(CancellationToken stop)
     {
-        hasHeardOfShard = true;
+        lock (founding)
+        {
+            if (restoring is not null) stop.ThrowIfCancellationRequested();
+            hasHeardOfShard = true;
+        }
+    }
+
+    private FolderIdentity Found(PeerIdentity self, ShardId shard, FoundingPermit permit, CancellationToken stop)
+    {
+        TakeFolder(stop);
         var who = new FolderIdentity(self.Node, shard, permit.Cluster);
         var member = new Member(who.Node, self.RaftAddress, self.ApiAddress);
         var alone = new Configuration([member], [member.Id]);
@@ -333,9 +374,9 @@ internal sealed class ShardSeeker
         return who;
     }
 
-    private FolderIdentity Join(NodeId self, JoinAnswer answer, FolderReport member)
+    private FolderIdentity Join(NodeId self, JoinAnswer answer, FolderReport member, CancellationToken stop)
     {
-        hasHeardOfShard = true;
+        TakeFolder(stop);
         var who = new FolderIdentity(self, answer.Shard, answer.Cluster);
         ReplicaStart.CreateLog(options.Files, folder, who, options.Log);
 

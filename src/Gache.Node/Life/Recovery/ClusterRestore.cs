@@ -2,6 +2,7 @@ using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Primitives;
+using Gache.Raft.Log;
 using Gache.Raft.Membership;
 using Gache.Store;
 using Gache.Store.Backups;
@@ -14,6 +15,12 @@ namespace Gache.Node.Life.Recovery;
 /// <param name="Who">The identity of its only member.</param>
 /// <param name="Slots">The slots that it owns.</param>
 public sealed record RestoredShard(FolderIdentity Who, SlotSet Slots);
+
+/// <summary>The snapshot of a restored shard, in a file that is sent to a waiting node.</summary>
+/// <param name="Index">The log index at which the shard begins.</param>
+/// <param name="Keys">The number of keys.</param>
+/// <param name="StoreBytes">The memory that the data takes, in bytes.</param>
+public sealed record RestoredSnapshot(ulong Index, long Keys, long StoreBytes);
 
 /// <summary>Makes a new cluster from a backup: a data folder for each shard, whose node is the shard's only member.</summary>
 /// <remarks>
@@ -33,19 +40,24 @@ public sealed class ClusterRestore
     /// <param name="now">The wall clock. The later it is, the more the revisions are raised.</param>
     /// <param name="random">The source of ids.</param>
     public ClusterRestore(int shards, DateTimeOffset now, Random random)
+        : this(SplitEvenly(shards), now, random)
     {
-        Invariant.Holds(shards is > 0 and <= MaxShards, $"a cluster of {shards} shards");
-        this.now = now;
-        ClusterId cluster = ClusterId.New(random);
-        Shards =
-        [
-            .. Enumerable.Range(0, shards).Select(number => new RestoredShard(
-                new FolderIdentity(NodeId.New(random), ShardId.New(random), cluster),
-                SlotSet.Of(number * Slot.Count / shards, ((number + 1) * Slot.Count / shards) - 1))),
-        ];
     }
 
-    /// <summary>The shards, in the order of their slots. The first one founds the cluster.</summary>
+    /// <summary>Makes the ids.</summary>
+    /// <param name="slots">The slots of each shard. Together they must have each slot once.</param>
+    /// <param name="now">The wall clock. The later it is, the more the revisions are raised.</param>
+    /// <param name="random">The source of ids.</param>
+    public ClusterRestore(IReadOnlyList<SlotSet> slots, DateTimeOffset now, Random random)
+    {
+        ArgumentNullException.ThrowIfNull(slots);
+        Invariant.Holds(slots.Sum(static one => one.Count) == Slot.Count, "the shards of a restore lack slots, or share some");
+        this.now = now;
+        ClusterId cluster = ClusterId.New(random);
+        Shards = [.. slots.Select(own => new RestoredShard(new FolderIdentity(NodeId.New(random), ShardId.New(random), cluster), own))];
+    }
+
+    /// <summary>The shards, in the given order. The first one founds the cluster.</summary>
     public IReadOnlyList<RestoredShard> Shards { get; }
 
     /// <summary>Returns the value of <see cref="ReservedKeys.Access"/> for the new cluster. It is called if the backup has one.</summary>
@@ -53,6 +65,16 @@ public sealed class ClusterRestore
 
     /// <summary>True if the time since the backup began counts against each time to live.</summary>
     public bool CountsDowntime { get; init; }
+
+    /// <summary>The number of keys in the written shards that have expired since the backup began, and live again.</summary>
+    public long RevivedKeys { get; private set; }
+
+    /// <summary>Divides all slots into ranges of the same size, one for each of 1 to <see cref="MaxShards"/> shards.</summary>
+    public static IReadOnlyList<SlotSet> SplitEvenly(int shards)
+    {
+        Invariant.Holds(shards is > 0 and <= MaxShards, $"a cluster of {shards} shards");
+        return [.. Enumerable.Range(0, shards).Select(i => SlotSet.Of(i * Slot.Count / shards, ((i + 1) * Slot.Count / shards) - 1))];
+    }
 
     /// <summary>Reads a whole backup, and then writes the folders of some shards. Their data is in memory meanwhile.</summary>
     /// <param name="backup">The backup, of which only the head was read.</param>
@@ -68,35 +90,65 @@ public sealed class ClusterRestore
         BackupReader backup, IReadOnlyList<(RestoredShard Shard, DataFolder Folder)> targets, IFileSystem files, Action<long> read,
         CancellationToken cancel)
     {
-        ArgumentNullException.ThrowIfNull(backup);
         ArgumentNullException.ThrowIfNull(targets);
-        ArgumentNullException.ThrowIfNull(read);
         KeyValueStore[] stores = [.. targets.Select(_ => new KeyValueStore())];
         try
         {
-            BackupLoader[] loaders = [.. targets.Select((target, i) => Prepare(stores[i], target.Shard, backup.Begun))];
-            BackupFrameKind kind;
-            while ((kind = await backup.ReadAsync(cancel).ConfigureAwait(false)) != BackupFrameKind.End)
-            {
-                foreach (BackupLoader loader in loaders) loader.Take(kind, backup);
-                read(backup.Length);
-            }
-
-            backup.CheckThatAllIsThere();
-            byte[]? users = Array.Find(loaders, static one => one.Access is not null)?.Access is { } found ? CarryAccess(found) : null;
+            byte[]? users = await LoadAsync(backup, [.. targets.Select(static one => one.Shard)], stores, read, cancel)
+                .ConfigureAwait(false);
             byte[]? copy = users is not null && AccessDocument.Closes(users) ? users : null;
-            for (int i = 0; i < stores.Length; i++)
-            {
-                if (loaders[i].Access is not null) Do(stores[i], Command.EncodeSet(ReservedKeys.Access, users));
-                Write(files, targets[i].Folder, targets[i].Shard.Who, stores[i], copy);
-            }
-
+            for (int i = 0; i < stores.Length; i++) Write(files, targets[i].Folder, targets[i].Shard.Who, stores[i], copy);
             return [.. stores.Select(store => store.KeyCount)];
         }
         finally
         {
             foreach (KeyValueStore store in stores) store.Dispose();
         }
+    }
+
+    /// <summary>Reads a whole backup, and then writes the snapshot of one shard for <see cref="RestoreTarget"/>.</summary>
+    /// <param name="backup">The backup, of which only the head was read.</param>
+    /// <param name="shard">The shard.</param>
+    /// <param name="file">An empty file. It stays open.</param>
+    /// <param name="read">Called after each part with the number of bytes that were read.</param>
+    /// <param name="cancel">Stops while nothing is written yet.</param>
+    /// <exception cref="BackupDamagedException">The backup is damaged, cut off, or lacks slots.</exception>
+    /// <exception cref="FileFailedException">The disk failed or is full.</exception>
+    public async Task<RestoredSnapshot> WriteSnapshotAsync(
+        BackupReader backup, RestoredShard shard, IFile file, Action<long> read, CancellationToken cancel)
+    {
+        ArgumentNullException.ThrowIfNull(shard);
+        using var store = new KeyValueStore();
+        await LoadAsync(backup, [shard], [store], read, cancel).ConfigureAwait(false);
+        MemberSeed.WriteSnapshot(file, shard.Who.Shard, MarkOf(shard.Who.Node, store.AppliedIndex), store);
+        return new RestoredSnapshot(store.AppliedIndex, store.KeyCount, store.Bytes);
+    }
+
+    /// <summary>Returns the mark of a restored shard's snapshot. Its only member announces its addresses when it runs.</summary>
+    internal static SnapshotMark MarkOf(NodeId node, ulong index) =>
+        new(index, FirstTerm, new Configuration([new Member(node, "", "")], [node]));
+
+    /// <summary>Loads each shard into its store. Returns the users, if one of these shards keeps them.</summary>
+    private async Task<byte[]?> LoadAsync(
+        BackupReader backup, RestoredShard[] shards, KeyValueStore[] stores, Action<long> read, CancellationToken cancel)
+    {
+        ArgumentNullException.ThrowIfNull(backup);
+        ArgumentNullException.ThrowIfNull(read);
+        BackupLoader[] loaders = [.. shards.Select((shard, i) => Prepare(stores[i], shard, backup.Begun))];
+        BackupFrameKind kind;
+        while ((kind = await backup.ReadAsync(cancel).ConfigureAwait(false)) != BackupFrameKind.End)
+        {
+            foreach (BackupLoader loader in loaders) loader.Take(kind, backup);
+            read(backup.Length);
+        }
+
+        backup.CheckThatAllIsThere();
+        RevivedKeys += loaders.Sum(static loader => loader.RevivedKeys);
+        int keeper = Array.FindIndex(loaders, static loader => loader.Access is not null);
+        if (keeper < 0) return null;
+        byte[] users = CarryAccess(loaders[keeper].Access!);
+        Do(stores[keeper], Command.EncodeSet(ReservedKeys.Access, users));
+        return users;
     }
 
     private BackupLoader Prepare(KeyValueStore store, RestoredShard shard, DateTimeOffset begun)
@@ -109,8 +161,12 @@ public sealed class ClusterRestore
                 Do(store, new SlotsCommand(CommandKind.Grant, other.Who.Shard, false, other.Slots));
         }
 
-        ulong downtime = CountsDowntime && now > begun ? (ulong)(now - begun).TotalMilliseconds : 0;
-        return new BackupLoader(store, shard.Slots, now) { DowntimeMilliseconds = downtime };
+        ulong downtime = now > begun ? (ulong)(now - begun).TotalMilliseconds : 0;
+        return new BackupLoader(store, shard.Slots, now)
+        {
+            DowntimeMilliseconds = CountsDowntime ? downtime : 0,
+            UncountedMilliseconds = CountsDowntime ? 0 : downtime,
+        };
     }
 
     private static void Write(IFileSystem files, DataFolder folder, FolderIdentity who, KeyValueStore store, byte[]? users)

@@ -31,19 +31,25 @@ internal static class MemberSeed
     {
         Configuration members = dropped.Aggregate(new Configuration([own], [own.Id]), static (all, node) => all.WithDropped(node));
         var mark = new SnapshotMark(store.AppliedIndex, term, members);
-        store.ForgetCalendar();
-        WriteSnapshot(files, folder, who, mark, store);
+        var snapshots = new SnapshotFolder(files, folder.SnapshotsOf(who.Node), who.Shard);
+        WriteSnapshot(who.Shard, mark, store, snapshots.Write, static writer => writer.Finish());
         WriteLog(files, folder, who, mark, logOptions);
     }
 
-    private static void WriteSnapshot(IFileSystem files, DataFolder folder, FolderIdentity who, SnapshotMark mark, KeyValueStore store)
+    /// <summary>Writes only the snapshot, into a file that is sent to the member's node.</summary>
+    /// <exception cref="FileFailedException">The disk failed or is full.</exception>
+    public static void WriteSnapshot(IFile file, ShardId shard, SnapshotMark mark, KeyValueStore store) =>
+        WriteSnapshot(shard, mark, store, head => new SnapshotWriter(file, head), static writer => writer.End());
+
+    private static void WriteSnapshot(
+        ShardId shard, SnapshotMark mark, KeyValueStore store, Func<SnapshotFileHead, SnapshotWriter> begin, Action<SnapshotWriter> end)
     {
-        var snapshots = new SnapshotFolder(files, folder.SnapshotsOf(who.Node), who.Shard);
+        store.ForgetCalendar();
         SnapshotCapture capture = store.BeginSnapshot();
         try
         {
-            using SnapshotWriter writer = snapshots.Write(new SnapshotFileHead(
-                who.Shard, mark, capture.Head.FeatureLevel, capture.Head.Checksum, capture.Head.StoreTimeMilliseconds));
+            using SnapshotWriter writer = begin(new SnapshotFileHead(
+                shard, mark, capture.Head.FeatureLevel, capture.Head.Checksum, capture.Head.StoreTimeMilliseconds));
             writer.IsUrgent = true;
             var head = new ByteWriter();
             capture.Head.WriteTo(head);
@@ -56,7 +62,7 @@ internal static class MemberSeed
                 if (length > 0) writer.Append(chunk.AsSpan(0, length));
             }
 
-            writer.Finish();
+            end(writer);
         }
         finally
         {
@@ -64,7 +70,10 @@ internal static class MemberSeed
         }
     }
 
-    private static void WriteLog(IFileSystem files, DataFolder folder, FolderIdentity who, SnapshotMark mark, LogOptions logOptions)
+    /// <summary>Writes the empty log that continues from a snapshot.</summary>
+    /// <exception cref="FileFailedException">The disk failed or is full.</exception>
+    /// <exception cref="LogFailedException">The same.</exception>
+    public static void WriteLog(IFileSystem files, DataFolder folder, FolderIdentity who, SnapshotMark mark, LogOptions logOptions)
     {
         using WriteAheadLog log = WriteAheadLog.Open(files, folder.LogOf(who.Node), who.Shard, who.Node, logOptions, out _);
         log.Submit(new LogWrite { Number = 1, HardState = new HardState(mark.Term, default), Snapshot = mark });

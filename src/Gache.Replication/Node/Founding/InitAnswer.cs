@@ -9,4 +9,7 @@ public sealed record InitAnswer(ClusterId Cluster, string Waiting)
 {
     /// <summary>The API address of the node that must get the request, too, because only it may create the cluster; else null.</summary>
     public string? Creator { get; init; }
+
+    /// <summary>True if waiting does not help, because a restore has begun. <see cref="Waiting"/> then says what to do.</summary>
+    public bool IsRefused { get; init; }
 }

@@ -35,7 +35,13 @@ internal sealed class InitEndpoint(HttpClient peers)
         }
 
         if (answer.Creator is { } creator && !context.Request.Headers.ContainsKey(Headers.JoinHop))
-            answer = answer with { Waiting = await PassOnAsync(creator, context.RequestAborted).ConfigureAwait(false) ?? answer.Waiting };
+            answer = await PassOnAsync(creator, context.RequestAborted).ConfigureAwait(false) ?? answer;
+        if (answer.IsRefused)
+        {
+            await ProblemAnswer.SendAsync(context, ProblemTable.RestoreConflict, answer.Waiting).ConfigureAwait(false);
+            return;
+        }
+
         if (answer.Cluster.IsNone) context.Response.StatusCode = StatusCodes.Status202Accepted;
         await Page.SendAsync(context, Headers.Json, Write(answer)).ConfigureAwait(false);
     }
@@ -52,7 +58,7 @@ internal sealed class InitEndpoint(HttpClient peers)
             : null);
 
     /// <summary>Returns what the first node waits for; null if it has its cluster, which this node is then about to join.</summary>
-    private async Task<string?> PassOnAsync(string creator, CancellationToken aborted)
+    private async Task<InitAnswer?> PassOnAsync(string creator, CancellationToken aborted)
     {
         string first = $"{creator}, the first address in --raft-join";
         using var limit = CancellationTokenSource.CreateLinkedTokenSource(aborted);
@@ -66,17 +72,18 @@ internal sealed class InitEndpoint(HttpClient peers)
             return answer.StatusCode switch
             {
                 HttpStatusCode.OK => null,
-                HttpStatusCode.Accepted => $"{first}, says: {TextOf(body, "waiting")}",
-                _ => $"{first}, refuses the request: {TextOf(body, "detail") ?? answer.ReasonPhrase}",
+                HttpStatusCode.Accepted => new(default, $"{first}, says: {TextOf(body, "waiting")}"),
+                HttpStatusCode.Conflict => new(default, $"{first}, says: {TextOf(body, "detail")}") { IsRefused = true },
+                _ => new(default, $"{first}, refuses the request: {TextOf(body, "detail") ?? answer.ReasonPhrase}"),
             };
         }
         catch (HttpRequestException failure)
         {
-            return $"{first}, does not answer: {ConnectFaults.Describe(failure)}";
+            return new(default, $"{first}, does not answer: {ConnectFaults.Describe(failure)}");
         }
         catch (OperationCanceledException) when (!aborted.IsCancellationRequested)
         {
-            return $"{first}, does not answer in time";
+            return new(default, $"{first}, does not answer in time");
         }
     }
 }

@@ -2,6 +2,7 @@ using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Problems;
 using Gache.Server.Http.Access;
+using Gache.Server.Http.Cluster;
 using Gache.Server.Http.Cluster.Operate;
 using Gache.Server.Http.Health;
 using Gache.Server.Http.Keys;
@@ -461,8 +462,25 @@ internal static class Operations
                 new(202, "this node belongs to no cluster yet", new Content(
                     Json, "the reason", new Field("waiting", "string", "what the nodes wait for") { IsRequired = true })),
             ],
-            Problems = [NotServing],
+            Problems = [NotServing, RestoreConflict],
         },
+        new("GET", RestoreEndpoint.Path, Rights.Admin, Cluster, "Ask whether this node can take a restored shard")
+        {
+            Words = "gache cluster init --from asks all nodes. It sends the other requests at this path to the first node of each shard.",
+            Answers = [new(200, "the report", new Content(Json, "the node's place, limits and state", RestoreForms.OfReport))],
+            Problems = [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed],
+        },
+        RestoreStep("POST", RestoreEndpoint.Path, "Begin a restore at a waiting node", "the node waits for the snapshot") with
+        {
+            Parameters = RestoreForms.OfBegin,
+        },
+        RestoreStep("PUT", RestoreEndpoint.Path, "Upload the snapshot of a restored shard", "the snapshot is checked and synced") with
+        {
+            Body = new Content(Bytes, "the whole snapshot") { Examples = ["GACHESNP"] },
+            Problems = [.. RestoreProblems, BodyIncomplete, BodyTooSlow, BodyMalformed],
+        },
+        RestoreStep("POST", RestoreEndpoint.CommitPath, "Make this node the first member of the restored shard", "the node is that member"),
+        RestoreStep("DELETE", RestoreEndpoint.Path, "End a restore whose shards all serve", "the node has forgotten the attempt"),
         new("POST", "/cluster/maintenance", Rights.Operate, Cluster, "Pause a shard's automatic repairs")
         {
             Words = "Meanwhile the shard drops no member, and no --spare gets a vote. A later request replaces the duration.",
@@ -657,6 +675,14 @@ internal static class Operations
 
         return all;
     }
+
+    private static Problem[] RestoreProblems => [NotServing, RestoreConflict, ParameterUnknown, ParameterAmbiguous, ParameterMalformed];
+
+    private static ApiOperation RestoreStep(string method, string path, string summary, string done) =>
+        new(method, path, Rights.Admin, Cluster, summary)
+        {
+            Parameters = RestoreForms.OfStep, Answers = [new(204, done)], Problems = RestoreProblems,
+        };
 
     /// <summary>
     /// Returns true if a path matches a path of the table. <c>{key}</c> stands for the whole rest of the path, each other name in braces for one part

@@ -134,8 +134,8 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
         Node(node).Start();
     }
 
-    /// <summary>Stops a node and drops its unsynced data.</summary>
-    public async Task CrashAsync(int node)
+    /// <summary>Stops a node. A power cut drops its unsynced data.</summary>
+    public async Task CrashAsync(int node, bool isPowerCut = true)
     {
         Threads.RunUntilIdle(); // the end of a node waits for its work
         ShardNode gone = Node(node);
@@ -149,7 +149,8 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
             // Its disk had failed before.
         }
 
-        Disk(node).Crash();
+        if (isPowerCut) Disk(node).Crash();
+        else Disk(node).Kill();
     }
 
     /// <summary>Gives a stopped node another disk.</summary>

@@ -1,0 +1,66 @@
+using System.CommandLine;
+using Gache.Cli.CommandLine;
+using Gache.Cli.Past;
+using Gache.Cli.Terminals;
+
+namespace Gache.Cli.Backups.Restores;
+
+/// <summary>The options with which <c>gache cluster init</c> restores a backup or an archive.</summary>
+internal sealed class InitFromOptions(TimeProvider clock)
+{
+    private readonly PastOptions past = new(clock);
+    private readonly Option<bool> downtime = BackupCommand.CreateDowntimeOption();
+    private readonly Option<string?> retired = BackupCommand.CreateRetiredKeyOption("--as");
+
+    private readonly Option<string?> from = new("--from")
+    {
+        HelpName = "SOURCE",
+        Description = "Restores an archive or a backup file, also as s3://BUCKET/PATH; - for stdin. "
+            + "Without --shards at the nodes, --at must name a node of each shard",
+    };
+
+    /// <summary>The options, in the order of the help.</summary>
+    public Option[] All => [from, past.AsOf, downtime, retired];
+
+    /// <summary>Returns true if any of the options was given.</summary>
+    public bool AreGiven(ParseResult parse) => Array.Exists(All, option => parse.GetResult(option) is { Implicit: false });
+
+    /// <summary>Restores, and returns the exit code.</summary>
+    /// <param name="parse">The command line.</param>
+    /// <param name="terminal">Gets the progress and the result.</param>
+    /// <param name="target">The nodes that the operator named.</param>
+    /// <param name="timeout">How long to wait for a node.</param>
+    public Task<int> RunAsync(ParseResult parse, Terminal terminal, ClusterTarget target, TimeSpan timeout) =>
+        BackupCommand.RunAsync(terminal, async stop =>
+        {
+            // An empty variable in a script must not create an empty cluster.
+            if (parse.GetValue(from) is not { } source || string.IsNullOrWhiteSpace(source))
+                throw Usage("a restore needs the archive or the backup in --from. For an empty cluster, give only --at and the login");
+            string? retiredFile = parse.GetValue(retired);
+            if (retiredFile is not null && target.Login?.KeyFile is null) throw Usage("--retired-key needs the cluster key in --as FILE");
+            RestoredUsers users = target.Login?.KeyFile is { } key
+                ? await Task.Run(() => new RestoredUsers(key, retiredFile)).WaitAsync(stop).ConfigureAwait(false) // a FIFO may block
+                : new RestoredUsers(keyFile: null, retiredFile: null);
+            var progress = BackupProgress.Of(terminal.Errors);
+            string moment = parse.GetResult(past.AsOf)?.Tokens is [var typed] ? $" as of {typed.Value}" : "";
+            var run = new InitFromRun(new RestoreClient(target, timeout, progress, clock), progress, clock)
+            {
+                File = source,
+                Source = Printable.Line(source + moment),
+                Users = users,
+                CountsDowntime = parse.GetValue(downtime),
+                Open = () => past.OpenAsync(parse, source, progress.Say, text => progress.Tell(() => text), stop),
+            };
+            try
+            {
+                foreach (string line in await run.RunAsync(stop).ConfigureAwait(false)) terminal.Output.WriteLine(Printable.Line(line));
+                return ToolExitCode.Done;
+            }
+            finally
+            {
+                progress.Clear();
+            }
+        });
+
+    private static BackupFailedException Usage(string text) => new(ToolExitCode.Usage, text);
+}

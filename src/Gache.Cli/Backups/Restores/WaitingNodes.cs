@@ -1,0 +1,111 @@
+using Gache.Cli.Operate.Api;
+using Gache.Primitives;
+using Gache.Store.Commands;
+using Gache.Store.Slots;
+
+namespace Gache.Cli.Backups.Restores;
+
+/// <summary>A shard that waits for its data.</summary>
+/// <param name="Address">The address at which the tool reaches its first node.</param>
+/// <param name="Slots">The slots with which its options would create it.</param>
+/// <param name="Nodes">Its known nodes.</param>
+internal sealed record WaitingShard(string Address, SlotSet Slots, IReadOnlyList<RestoreJson> Nodes)
+{
+    /// <summary>Returns why a node cannot hold the shard's data; null if all can.</summary>
+    /// <param name="storeBytes">The memory that the data takes.</param>
+    /// <param name="snapshotBytes">The length of its snapshot.</param>
+    public string? WhyTooSmall(long storeBytes, long snapshotBytes)
+    {
+        long diskBytes = 2 * snapshotBytes; // a node takes no writes without space for its next snapshot
+        RestoreJson[] voters = [.. Nodes.Where(static node => !node.Spare)];
+        if (Array.Find(voters, node => node.MaxStoreBytes <= storeBytes) is { } small)
+        {
+            return $"the shard of {Address} needs {ByteSize.Describe(storeBytes)} of memory for its keys, and {small.Api} has "
+                + $"{ByteSize.Describe(small.MaxStoreBytes)}. Raise --max-memory";
+        }
+
+        return Array.Find(voters, node => node.FreeDiskBytes < diskBytes) is { } full
+            ? $"the shard of {Address} needs {ByteSize.Describe(diskBytes)} on each disk, and {full.Api} has "
+                + $"{ByteSize.Describe(full.FreeDiskBytes)} beside its reserve. Give it a larger disk"
+            : null;
+    }
+}
+
+/// <summary>The reports of the nodes that a restore is to fill. It has no side effects.</summary>
+internal sealed class WaitingNodes
+{
+    private readonly List<(string Address, RestoreJson Report)> nodes = []; // each node once, at the address that was asked first
+    private readonly Dictionary<string, string> ids = new(StringComparer.OrdinalIgnoreCase); // by each address that leads to a node
+
+    /// <summary>The reports.</summary>
+    public IEnumerable<RestoreJson> All => nodes.Select(static node => node.Report);
+
+    /// <summary>A number above that of each attempt that any node knows.</summary>
+    public long NextAttempt => All.Max(static node => node.Attempt) + 1;
+
+    /// <summary>Adds the answer from an address.</summary>
+    public void Add(string address, RestoreJson report)
+    {
+        if (!ids.ContainsValue(report.Id)) nodes.Add((address, report));
+        ids[address] = report.Id;
+        ids.TryAdd(report.Api, report.Id); // the operator may reach the node only by another address, as through a tunnel
+    }
+
+    /// <summary>Returns the addresses without an answer, among the given ones and those that the nodes list.</summary>
+    public IEnumerable<string> FindUnasked(IEnumerable<string> given) =>
+        given.Concat(All.SelectMany(static node => node.Listed)).Distinct().Where(address => !ids.ContainsKey(address));
+
+    /// <summary>Returns the cluster that an interrupted restore of this source has committed; null if there is none.</summary>
+    public string? FindCommitted(string source) =>
+        All.FirstOrDefault(node => node is { CreatesCluster: true, Cluster: not null } && node.Source == source)?.Cluster;
+
+    /// <summary>Returns why a restore must not begin; null if all nodes are empty and nobody claims them.</summary>
+    public string? FindObstacle()
+    {
+        if (All.OrderByDescending(static node => node.CreatesCluster).FirstOrDefault(static node => node.Cluster is not null) is { } member)
+        {
+            string advice = member is { CreatesCluster: true, Source: { } source }
+                ? $"It was restored from {source}: to finish that, run its command again"
+                : "To copy keys into that cluster, use gache import. To replace it, stop its nodes, move their data directories away, "
+                    + "and start them with --bootstrap manual";
+            return $"{member.Api} has data: it belongs to cluster {member.Cluster}. {advice}";
+        }
+
+        return All.Select(static node => node.Obstacle is { } obstacle ? $"{node.Api} cannot take a restore: {obstacle}"
+                : node.FeatureLevel < FeatureLevels.Latest ? $"{node.Api} runs an earlier version: start this version there"
+                : null)
+            .FirstOrDefault(static text => text is not null);
+    }
+
+    /// <summary>Returns the shards. The first one creates the cluster.</summary>
+    /// <exception cref="BackupFailedException">The nodes do not make exactly one whole cluster.</exception>
+    public IReadOnlyList<WaitingShard> ListShards()
+    {
+        string[] creators = [.. All.Where(static node => node.CreatesCluster).Select(static node => node.Api)];
+        if (creators is [var one, var other, ..])
+            throw Refuse($"{one} and {other} would each create a cluster: name the nodes of only one in --at");
+        if (creators is [])
+        {
+            throw Refuse("none of the nodes would create a cluster: name a node of the first shard in --at, too. "
+                + "The first address of its --raft-join must be exactly the address of that node (--advertise)");
+        }
+
+        WaitingShard[] shards =
+        [
+            .. nodes.Where(static node => node.Report.CreatesShard).OrderByDescending(static node => node.Report.CreatesCluster)
+                .Select(first => new WaitingShard(
+                    first.Address,
+                    SlotSet.TryParse(first.Report.Slots, out SlotSet slots) ? slots : new SlotSet(),
+                    [.. All.Where(node => FirstOf(node) == first.Report.Id)])),
+        ];
+        SlotSet missing = shards.Aggregate(SlotSet.All, static (rest, shard) => rest.Except(shard.Slots));
+        return missing.Count == 0
+            ? shards
+            : throw Refuse($"none of these nodes has the slots {missing} in its options: name a node of each shard in --at, with commas");
+    }
+
+    private static BackupFailedException Refuse(string why) => new(ToolExitCode.Failed, $"nothing was restored: {why}");
+
+    /// <summary>Returns the id of the first node of a node's shard; null if there is none.</summary>
+    private string? FirstOf(RestoreJson node) => node.First is { } first ? ids.GetValueOrDefault(first) : null;
+}

@@ -1,0 +1,246 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
+using System.Text.Json;
+using Gache.Node.Access;
+using Gache.Primitives;
+using Gache.Primitives.Keys;
+using Gache.Server.Http.Cluster;
+using Gache.Server.Tests.Access;
+using Gache.Store;
+using Gache.Store.Backups;
+using Gache.Store.Commands;
+using Gache.Store.Slots;
+using Gache.Tests;
+using Xunit;
+
+namespace Gache.Server.Tests.ClusterPort;
+
+/// <summary>Checks <c>gache cluster init --from</c> with whole servers. Each shard is complete or unavailable (P8, P9).</summary>
+[StartsFirst]
+public sealed class InitFromTests : IAsyncDisposable
+{
+    /// <summary>The key <c>a</c> is in slot 15495, and <c>d</c> in 11298. An even split would put both into the second shard.</summary>
+    private static readonly string[] FormerSlots = ["0-8191,15495", "8192-15494,15496-16383"];
+
+    private readonly ServerGroup group = new();
+
+    private string Backup => $"{group.FolderOf(0)}.gache";
+
+    private string[] TwoShards => ["--shards", "2", "--raft-join", $"{group.Api(0)},{group.Api(1)}"];
+
+    private static CancellationToken Cancel => TestContext.Current.CancellationToken;
+
+    public ValueTask DisposeAsync() => group.DisposeAsync();
+
+    [Theory]
+    [InlineData("--shards")]
+    [ThoroughData("--add-to")]
+    [ThoroughData("--cluster-slot")]
+    public async Task Each_shard_gets_its_former_slots_and_a_cluster_with_data_is_left_alone(string layout)
+    {
+        WriteBackup(FormerSlots);
+        string[] manual = ["--bootstrap", "manual", "--routing", "proxy"];
+        ProcessTests.Run[] runs = layout switch
+        {
+            "--shards" => [Start(0, TwoShards), Start(1, TwoShards)],
+            "--add-to" => [Start(0), Start(1, "--add-to", group.Api(0))],
+            _ => [group.Start(0, [.. manual, layout, "0-8191"]), group.Start(1, [.. manual, layout, "8192-16383"])],
+        };
+        string at = layout == "--shards" ? group.Api(1) : $"{group.Api(1)},{group.Api(0)}";
+
+        string said = await InitAsync(0, at);
+
+        Assert.Contains("serves the 2 keys", said, StringComparison.Ordinal);
+        Assert.DoesNotContain("warning", said, StringComparison.Ordinal);
+        await AssertRestoredAsync(runs);
+        Assert.Contains("has data", await InitAsync(1, at), StringComparison.Ordinal);
+        using JsonDocument nodes = JsonDocument.Parse(await GetAsync(runs[0], "/cluster"));
+        Assert.All(nodes.RootElement.EnumerateArray(), shard => Assert.Single(shard.GetProperty("members").EnumerateArray()));
+    }
+
+    /// <summary>The requests of the tool to the second shard end at one point, and then both nodes restart.</summary>
+    [Theory]
+    [InlineData("PUT /cluster/restore?", false)]
+    [InlineData("POST /cluster/restore/commit", true)]
+    [ThoroughData("POST /cluster/restore?", false)]
+    public async Task After_a_failure_no_shard_is_empty_and_the_same_command_finishes(string request, bool isDecided)
+    {
+        WriteBackup(FormerSlots);
+        Start(0, TwoShards);
+        Start(1, TwoShards);
+        await RunAsync(73, "cluster", "init", "--from", $"{Backup}.missing", "--at", group.Api(0), "--timeout", "3m"); // both answer now
+        await using (var proxy = new BreakingProxy(IPEndPoint.Parse(group.Api(1)), request))
+        {
+            string said = await RunAsync(69, [.. Init(proxy.Address), "--timeout", "1s"]);
+            Assert.Contains("run the same command again", said, StringComparison.Ordinal);
+        }
+
+        await group.StopAllAsync();
+        ProcessTests.Run[] runs = [Start(0, TwoShards), Start(1, TwoShards)];
+        string plain = await RunAsync(isDecided ? 0 : 1, "cluster", "init", "--at", group.Api(isDecided ? 0 : 1));
+        Assert.Contains(isDecided ? "belongs to cluster" : "is not finished", plain, StringComparison.Ordinal);
+        if (isDecided) await RunAsync(1, "cluster", "init", "--from", $"{Backup}.other", "--at", group.Api(0));
+
+        Assert.Equal(isDecided, (await InitAsync(0, group.Api(0))).Contains("An earlier run", StringComparison.Ordinal));
+        await AssertRestoredAsync(runs);
+    }
+
+    [Fact]
+    public async Task What_cannot_be_restored_changes_no_node()
+    {
+        ProcessTests.Run run = Start(0, "--max-memory", "16MiB");
+        WriteBackup(FormerSlots, [.. Enumerable.Range(0, 20).Select(static i => (Encoding.UTF8.GetBytes($"k{i}"), new byte[1 << 20]))]);
+        Assert.Contains("does not fit", await InitAsync(1), StringComparison.Ordinal);
+
+        await File.WriteAllBytesAsync(Backup, (await File.ReadAllBytesAsync(Backup, Cancel))[..100_000], Cancel);
+        Assert.Contains("cut off", await InitAsync(65), StringComparison.Ordinal);
+
+        AccessDocument users = AccessDocument.Empty.With("ann", new AccessUser { Roles = Rights.Admin });
+        WriteBackup(FormerSlots, (ReservedKeys.Access.ToArray(), users.Write(null)));
+        Assert.Contains("would serve everybody", await InitAsync(1), StringComparison.Ordinal);
+        WriteBackup(FormerSlots, (ReservedKeys.Access.ToArray(), users.Write(SecuredNode.Key)));
+        Assert.Contains("log in with that file", await InitAsync(1), StringComparison.Ordinal);
+
+        string report = await GetAsync(run, RestoreEndpoint.Path);
+        using JsonDocument fields = JsonDocument.Parse(report);
+        Assert.Equal(
+            RestoreForms.OfReport.Select(static field => field.Name).Except(["cluster", "obstacle", "attempt", "source"]),
+            fields.RootElement.EnumerateObject().Select(static field => field.Name));
+
+        WriteBackup(["0-16383"]);
+        Assert.Contains("serves the 2 keys", await InitAsync(0), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task The_users_are_carried_over_to_the_key_of_the_login()
+    {
+        (string key, string retired) = ($"{Backup}.key", $"{Backup}.retired");
+        await File.WriteAllTextAsync(key, ClusterKey.Create().ToSecretPem(), Cancel);
+        await File.WriteAllTextAsync(retired, new RetiredKey(SecuredNode.Key, IsStolen: false).ToSecretPem(), Cancel);
+        AccessDocument users = AccessDocument.Empty.With("ann", new AccessUser { Roles = Rights.Admin });
+        WriteBackup(["0-16383"], (ReservedKeys.Access.ToArray(), users.Write(SecuredNode.Key)));
+        Start(0, "--cluster-key", key);
+        string[] line = [.. Init(group.Api(0)), "--as", key, "--timeout", "3m"];
+        Assert.Contains("--retired-key", await RunAsync(64, line), StringComparison.Ordinal);
+
+        Assert.Contains("were carried over", await RunAsync(0, [.. line, "--retired-key", retired]), StringComparison.Ordinal);
+
+        string saved = Path.Combine(group.FolderOf(0), SavedAccess.Name); // a node saves only users that count
+        await Polling.UntilAsync(() => File.Exists(saved));
+        Assert.Contains("\"ann\"", await File.ReadAllTextAsync(saved, Cancel), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_restore_into_one_folder_names_the_option_for_the_shards_of_the_source()
+    {
+        WriteBackup(FormerSlots);
+
+        Assert.Contains("--shards 2", await RunAsync(0, "restore", Backup, "--raft-dir", group.FolderOf(0)), StringComparison.Ordinal);
+    }
+
+    [ThoroughFact]
+    public async Task A_further_shard_begins_without_slots()
+    {
+        WriteBackup(["0-16383"]);
+        ProcessTests.Run[] runs = [Start(0, TwoShards), Start(1, TwoShards)];
+
+        Assert.Contains("begin without slots", await InitAsync(0), StringComparison.Ordinal);
+
+        Assert.Equal("d", await GetAsync(runs[1], "/key/d"));
+        await group.MoveAsync("11298", to: 1);
+        Assert.Equal("d", await GetAsync(runs[0], "/key/d"));
+    }
+
+    private static Task<string> GetAsync(ProcessTests.Run run, string path) =>
+        run.Client.GetStringAsync(new Uri(path, UriKind.Relative), Cancel);
+
+    private static async Task<string> RunAsync(int exitCode, params string[] line)
+    {
+        using var said = new StringWriter();
+        Assert.True(await TypedCommand.RunAsync(line, said, said) == exitCode, said.ToString());
+        return said.ToString();
+    }
+
+    private string[] Init(string at) => ["cluster", "init", "--from", Backup, "--at", at];
+
+    private Task<string> InitAsync(int exitCode, string? at = null) => RunAsync(exitCode, [.. Init(at ?? group.Api(0)), "--timeout", "3m"]);
+
+    private ProcessTests.Run Start(int node, params string[] options) => group.StartWithoutClusterPort(
+        node, ["--raft-addr", group.Raft(node), "--bootstrap", "manual", "--routing", "proxy", .. options]);
+
+    /// <summary>Reads both keys at both nodes. Checks the slots of each shard.</summary>
+    private async Task AssertRestoredAsync(ProcessTests.Run[] runs)
+    {
+        foreach ((string key, int owner) in new[] { ("a", 0), ("d", 1) })
+        {
+            foreach (ProcessTests.Run run in runs) Assert.Equal(key, await GetAsync(run, $"/key/{key}"));
+            using JsonDocument shards = JsonDocument.Parse(await GetAsync(runs[0], "/cluster"));
+            JsonElement shard =
+                shards.RootElement.EnumerateArray().Single(one => one.GetProperty("leader").GetString() == group.Api(owner));
+            IEnumerable<string> ranges = shard.GetProperty("slots").EnumerateArray()
+                .Select(static range => string.Join('-', range.EnumerateArray().Select(static end => end.GetRawText()).Distinct()));
+            Assert.Equal(FormerSlots[owner], string.Join(',', ranges));
+        }
+    }
+
+    private void WriteBackup(string[] slotsOfShards, params (byte[] Key, byte[] Value)[] more)
+    {
+        using var store = new KeyValueStore();
+        store.Apply(1, FeatureLevels.Encode(FeatureLevels.Latest));
+        foreach ((byte[] key, byte[] value) in more.Concat([("a"u8.ToArray(), "a"u8.ToArray()), ("d"u8.ToArray(), "d"u8.ToArray())]))
+            store.Apply(store.AppliedIndex + 1, Command.EncodeSet(key, value));
+        var backup = new BackupWriter(new ClusterId(1), DateTimeOffset.UtcNow);
+        foreach ((int number, string text) in slotsOfShards.Index())
+        {
+            Assert.True(SlotSet.TryParse(text, out SlotSet slots));
+            var copier = new SlotCopier(slots, new ShardId((ulong)number + 1), maxKeptBytes: 1 << 20);
+            while (copier.CopyNext(store, now: 1, backup) == CopyState.More) continue;
+            copier.Abandon();
+        }
+
+        backup.WriteEnd();
+        File.WriteAllBytes(Backup, backup.Pending.Span);
+    }
+
+    /// <summary>Passes connections on to a node, and breaks those whose request begins with a text.</summary>
+    private sealed class BreakingProxy : IAsyncDisposable
+    {
+        private readonly TcpListener listener = new(IPAddress.Loopback, 0);
+        private readonly CancellationTokenSource stop = new();
+        private readonly Task accepting;
+
+        public BreakingProxy(IPEndPoint node, string request)
+        {
+            listener.Start();
+            accepting = AcceptAsync(node, Encoding.ASCII.GetBytes(request));
+        }
+
+        public string Address => listener.LocalEndpoint.ToString()!;
+
+        public async ValueTask DisposeAsync()
+        {
+            await stop.CancelAsync();
+            await accepting.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            listener.Dispose();
+            stop.Dispose();
+        }
+
+        private async Task AcceptAsync(IPEndPoint node, byte[] request)
+        {
+            while (true) _ = PassAsync(await listener.AcceptTcpClientAsync(stop.Token), node, request);
+        }
+
+        private static async Task PassAsync(TcpClient accepted, IPEndPoint node, byte[] request)
+        {
+            using TcpClient client = accepted, server = new();
+            byte[] head = new byte[request.Length];
+            await client.GetStream().ReadExactlyAsync(head, Cancel);
+            if (head.AsSpan().SequenceEqual(request)) return;
+            await server.ConnectAsync(node, Cancel);
+            await server.GetStream().WriteAsync(head, Cancel);
+            await Task.WhenAny(
+                client.GetStream().CopyToAsync(server.GetStream(), Cancel), server.GetStream().CopyToAsync(client.GetStream(), Cancel));
+        }
+    }
+}
