@@ -26,7 +26,7 @@ public sealed class BulkComparisonTests
     public async Task Random_bulk_commands_agree_with_a_real_server_through_failovers_and_backups()
     {
         await using Shard shard = await Shard.StartAsync(3, [.. Shard.Steady, "--redis-mode", "standalone"]);
-        await using var redis = new RealRedis(shard.Folder.Path);
+        await using RealRedis redis = RealRedis.ForComparison(shard.Folder.Path);
         using RespClient theirs = await redis.ConnectAsync();
         var random = new Random(1);
         for (int round = 0; round < Rounds; round++)
