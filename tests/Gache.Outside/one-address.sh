@@ -42,7 +42,7 @@ eventually cluster transfer 127.0.0.1:8001 --to 127.0.0.1:8003 --yes
 for name in a b; do far "$tool" lock $name --server $at $as -- true; done
 far "$bench" bench $at $as --only PGet --keys 50 -c 2 --seconds 1 --warm-up 0 --json /dev/stdout >figures
 grep '"redirected": 0' figures
-far "$server" backup /dev/stdout --at $at $as | "$server" backup --verify /dev/stdin 2>&1 | grep 'is whole'
+far "$server" backup /dev/stdout --at $at $as | "$server" backup --verify /dev/stdin 2>&1 | grep 'is intact'
 eventually cluster upgrade --yes
 if [ "$shards" = 2 ]; then cluster move 0-1 --to 127.0.0.1:8004 --yes; fi
 

@@ -140,7 +140,7 @@ public sealed class BackupMomentTests : IDisposable
         (string said, long sum, _) = await BackUpAsync(node.EndPoint);
 
         Assert.Equal(Accounts * Balance, sum);
-        Assert.Equal(spoiledCopies > 1, said.Contains($"of shard {Ids[0]} were copied at different moments", StringComparison.Ordinal));
+        Assert.Equal(spoiledCopies > 1, said.Contains($"of shard {Ids[0]} were copied at different times", StringComparison.Ordinal));
     }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;

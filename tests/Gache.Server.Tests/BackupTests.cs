@@ -65,7 +65,7 @@ public sealed class BackupTests : IDisposable
 
         Assert.Equal((0, $"{file} has 3 keys of cluster {new ClusterId(3)}"), await RunAsync(": 0", "backup", file, "--at", node.EndPoint.ToString()));
         Assert.Equal([file], Directory.EnumerateFiles(folder));
-        Assert.Equal((0, $"{file} is whole: 3 keys of cluster {new ClusterId(3)}"), await RunAsync(", begun", "backup", "--verify", file));
+        Assert.Equal((0, $"{file} is intact: 3 keys of cluster {new ClusterId(3)}"), await RunAsync(", begun", "backup", "--verify", file));
         Assert.Equal((0, $"done: {made} has the 3 keys of the backup"), await RunAsync(", as", "restore", file, "--raft-dir", made));
         Assert.Equal((73, $"gache: {made} is not empty"), await RunAsync(": name", "restore", file, "--raft-dir", made));
     }
@@ -82,7 +82,7 @@ public sealed class BackupTests : IDisposable
         node.Shard.Status = node.Shard.Status with { Cluster = new ClusterId(4) };
 
         Assert.Equal((73, $"gache: {file} was not replaced: it is a backup of another cluster"), await RunAsync(" (", backup));
-        Assert.Equal((0, $"{file} is whole: 3 keys of cluster {new ClusterId(3)}"), await RunAsync(", begun", "backup", "--verify", file));
+        Assert.Equal((0, $"{file} is intact: 3 keys of cluster {new ClusterId(3)}"), await RunAsync(", begun", "backup", "--verify", file));
         Assert.Equal([file], Directory.EnumerateFiles(folder));
     }
 
@@ -158,7 +158,7 @@ public sealed class BackupTests : IDisposable
         (int code, string words) = await RunAsync("", "backup", file, "--at", named.EndPoint.ToString());
 
         Assert.True(code == 0, words);
-        Assert.Equal((0, $"{file} is whole: 6 keys of cluster {new ClusterId(3)}"), await RunAsync(", begun", "backup", "--verify", file));
+        Assert.Equal((0, $"{file} is intact: 6 keys of cluster {new ClusterId(3)}"), await RunAsync(", begun", "backup", "--verify", file));
     }
 
     /// <summary>A mounted disk has "lost+found", and a killed program leaves its lock.</summary>

@@ -51,7 +51,7 @@ internal sealed class ArchivePast(Archive archive, ClusterId cluster, ArchivedSh
             if (firstFailure is PastRefusedException) throw firstFailure;
             throw member == all[^1] && HasSlots
                 ? new ArchiveException(
-                    ArchiveFault.Damaged, $"{firstFailure.Message}. gache backup --verify names the moments that are left")
+                    ArchiveFault.Damaged, $"{firstFailure.Message}. gache backup --verify lists the remaining restore points")
                 : new PastRefusedException(PastFault.Unavailable, firstFailure.Message);
         }
     }

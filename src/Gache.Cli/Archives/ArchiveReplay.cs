@@ -42,7 +42,7 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
         if (whole is null)
         {
             IReadOnlyList<ArchivedShard> found = await FindUnmarkedAsync(stop).ConfigureAwait(false);
-            tell("warning: the archive has no checkpoint with all slots, so each shard is taken as far as it was copied");
+            tell("warning: the archive has no checkpoint with all slots, so each shard is restored as far as it was copied");
             return await ReplayAsync(found, AtPoints(found), newest, stop).ConfigureAwait(false);
         }
 
@@ -78,7 +78,7 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
         }
         catch (Exception failure) when (IsOfMoment(failure))
         {
-            tell($"warning: that point cannot be restored, so the checkpoint is taken: {failure.Message}");
+            tell($"warning: that point cannot be restored, so the checkpoint is used: {failure.Message}");
             return null;
         }
     }
@@ -95,7 +95,7 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
             Mark? earlier = await new MarkSearch(archive, whole).FindRestorableAsync(lost, stop).ConfigureAwait(false);
             if (earlier is null || earlier.Name == whole.Name) throw;
             string text = $"{failure.Message}. The newest restore point with all its objects is {Describe(earlier)}. "
-                + $"To take it, add --as-of {NamePoints(earlier.Current)}";
+                + $"To restore it, add --as-of {NamePoints(earlier.Current)}";
             throw failure is ArchiveException loss
                 ? new ArchiveException(loss.Fault, text)
                 : new BackupFailedException(BackupCommand.NotDone, text);
@@ -109,13 +109,13 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
         string[] away = [.. ends.Where(static shard => !shard.IsCurrent).Select(static shard => PastMoment.NameShard(shard.Id))];
         tell($"warning: after that, {(away is [] ? "some slots" : $"shard {string.Join(" and ", away)}")} could not be copied. "
             + $"The others have writes up to {PastMoment.NameDate(ends.Max(static shard => shard.Point.Date))}. "
-            + $"To take the last of each shard, add --as-of {NamePoints(ends)}");
+            + $"To restore all of them, add --as-of {NamePoints(ends)}");
     }
 
     private async Task<IReadOnlyList<ArchivedShard>> FindUnmarkedAsync(CancellationToken stop) =>
         await ArchiveTail.FindUnmarkedAsync(archive, stop).ConfigureAwait(false) is [_, ..] found
             ? found
-            : throw new BackupFailedException(BackupCommand.NotDone, $"{archive.Address} has no moment with all slots");
+            : throw new BackupFailedException(BackupCommand.NotDone, $"{archive.Address} has no restore point that covers all slots");
 
     private async Task<IReadOnlyList<ArchivedShard>> ExtendAsync(
         IEnumerable<ArchivedShard> shards, Func<ArchivedShard, bool> isWanted, CancellationToken stop)
@@ -152,7 +152,7 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
             lost.UnionWith(shards.SelectMany(static shard => shard.Lost));
             if (failure is not (IOException or UnauthorizedAccessException)) throw;
             throw new BackupFailedException(
-                ServerExitCode.DiskFailed, $"{failure.Message}. TMPDIR must name a folder with space for a backup");
+                ServerExitCode.DiskFailed, $"{failure.Message}. TMPDIR must name a directory with space for a backup");
         }
     }
 }

@@ -15,11 +15,11 @@ internal sealed class FollowOptions
 
     private readonly Option<bool> follow = new("--follow")
     {
-        Description = "Keeps an archive of every moment in FILE, a folder or s3://BUCKET/PATH, until it is stopped",
+        Description = "Continuous backup: copies every write to FILE (a directory or s3://BUCKET/PATH) until it is stopped",
     };
 
     private readonly Option<TimeSpan?> keep = TimeOption.Create(
-        "--keep", "with --follow: how far back the archive reaches, as in 30d [the archive's last value, or 7d]",
+        "--keep", "with --follow: the retention of the archive, as in 30d [the archive's last value, or 7d]",
         TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
 
     private readonly Option<bool> shorten = new("--shorten")
@@ -53,7 +53,7 @@ internal sealed class FollowOptions
             : !follows && parse.GetValue(interval) is not null ? "--interval needs --follow"
             : parse.GetValue(shorten) && parse.GetValue(keep) is null ? "--shorten needs --keep"
             : ends && (follows || hasOtherMode) ? "--unfollow takes only an archive, and the options that find the cluster"
-            : follows && hasOtherMode ? "--follow runs by itself, without --verify, --list or --as-of"
+            : follows && hasOtherMode ? "--follow cannot be combined with --verify, --list or --as-of"
             : !ends && file is null ? "FILE is missing, as in gache backup nightly.gache, or gache backup --follow s3://BUCKET/PATH"
             : null;
         return fault is null ? follows || ends : throw new BackupFailedException(ServerExitCode.Usage, fault);

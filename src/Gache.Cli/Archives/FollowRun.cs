@@ -77,7 +77,7 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
         throw new BackupFailedException(
             ServerExitCode.Usage,
             $"the cluster expects no archive at {address}{(known is [] ? "" : $", only at {string.Join(" and ", known)}")}. "
-            + "Without an address, --unfollow gives up all archives");
+            + "Without an address, --unfollow turns off all archives");
     }
 
     /// <summary>Returns the same text for each way to type an address.</summary>
@@ -89,7 +89,7 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
 
     private static string ReachOf(Archiver archiver) => archiver.Whole is { } whole
         ? $"the archive has all writes up to {PastMoment.NameDate(whole.Date)}"
-        : "the archive has no whole moment yet";
+        : "the archive has no restore point yet";
 
     /// <summary>Returns the cluster to go on with; null after a signal.</summary>
     private async Task<FollowedCluster?> FollowAsync(
@@ -140,12 +140,12 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
                 IReadOnlyList<Archive> all = await Archive.FindAllAsync(store, time, stop).ConfigureAwait(false);
                 if (all is [{ IsRoot: true } one])
                     throw new BackupFailedException(
-                        ServerExitCode.Usage, $"{one.Address} is the part of one cluster: name the folder above");
+                        ServerExitCode.Usage, $"{one.Address} is one cluster's subdirectory of an archive: name its parent directory");
                 Archiver archiver = await Archiver.OpenAsync(parts, stop).ConfigureAwait(false);
                 Tell($"copying the cluster to {own.Address}, with a retention of {Retention.Name(archiver.Retention.Time)}");
                 foreach (Archive other in all.Where(other => other.Address != own.Address && archiver.Whole is null))
                 {
-                    Tell($"warning: {other.Address} is of another cluster, and stays as it is until you delete it. "
+                    Tell($"warning: {other.Address} belongs to another cluster, and stays as it is until you delete it. "
                         + "That is expected after a restore. But if the nodes have come up empty, restore it");
                 }
 

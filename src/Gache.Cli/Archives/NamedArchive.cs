@@ -18,7 +18,7 @@ internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
     public static IObjectStore StoreAt(string address, Action<string> tell, bool failsQuickly = false) =>
         (IObjectStore?)S3Store.Parse(address, tell, failsQuickly)
         ?? (address is not ("" or ['-', ..]) && !File.Exists(address) ? new FolderStore(address)
-            : throw new BackupFailedException(ServerExitCode.Usage, $"'{address}' is neither a folder nor s3://BUCKET/PATH"));
+            : throw new BackupFailedException(ServerExitCode.Usage, $"'{address}' is neither a directory nor s3://BUCKET/PATH"));
 
     /// <summary>Returns true for an address in a bucket, and for a folder that has an archive.</summary>
     public static bool MayBeAt(string address)
@@ -82,7 +82,7 @@ internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
             (Mark? newest, Mark? whole) = await archive.FindNewestAsync(tell, stop).ConfigureAwait(false);
             if (Clusters.Count == 1) return (archive, newest, whole);
             choices.Add(whole is null
-                ? $"{archive.Address} has no moment with all slots"
+                ? $"{archive.Address} has no restore point that covers all slots"
                 : $"{archive.Address} has {BackupProgress.Number(whole.Keys)} keys at {PastMoment.NameDate(whole.Date)}");
         }
 

@@ -45,7 +45,7 @@ internal static class VerifyRun
             terminal.Output.WriteLine(Printable.Line($"{archive.Address} has {(spans is [] ? "no " : "")}restore points{retention}"));
             foreach (string line in Describe(spans)) terminal.Output.WriteLine(line);
             if (whole is not null && (spans is [] || spans[^1].Last.Name != whole.Name))
-                tell($"warning: its checkpoints go on until {PastMoment.NameDate(whole.Date)}, but objects for those times are missing");
+                tell($"warning: its checkpoints continue until {PastMoment.NameDate(whole.Date)}, but objects for those times are missing");
             hasAny |= spans is not [];
         }
 
@@ -58,9 +58,9 @@ internal static class VerifyRun
         string verdict = found switch
         {
             { Faults: not [] } => "is damaged",
-            { Spans: [] } => "has no moment with all slots",
-            { Spans: [_] } => "is whole",
-            _ => "has all its objects, but has holes",
+            { Spans: [] } => "has no restore point that covers all slots",
+            { Spans: [_] } => "is intact",
+            _ => "has all its objects, but has gaps",
         };
         yield return $"{archive.Address} {verdict}: {BackupProgress.Number(found.Objects)} objects were read";
         foreach (string fault in found.Faults.Take(MaxFaultLines)) yield return $"  {fault}";
@@ -75,8 +75,8 @@ internal static class VerifyRun
             // A moment is cut a little before its date, and the clocks of the shards differ.
             string from = PastMoment.NameDate(Math.Min(last.Date, first.FirstMoment));
             string to = PastMoment.NameDate(last.Date);
-            if (number > 0) yield return $"  a hole until {from}";
-            yield return $"  moments from {from} to {to}, the last with {BackupProgress.Number(last.Keys)} keys";
+            if (number > 0) yield return $"  a gap until {from}";
+            yield return $"  restore points from {from} to {to}, the last with {BackupProgress.Number(last.Keys)} keys";
         }
     }
 }

@@ -112,8 +112,8 @@ internal sealed class BackupRun
         foreach (string shard in copied.Torn)
         {
             errors.WriteLine(
-                $"{Warning}: the slots of shard {shard} were copied at different moments. "
-                + "Its member needs free disk space for two copies of its data, and the node of --at needs this version");
+                $"{Warning}: the slots of shard {shard} were copied at different times. "
+                + "Its member needs free disk space for two copies of its data, and the node at --at needs this version");
         }
     }
 

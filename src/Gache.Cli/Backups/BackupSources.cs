@@ -234,7 +234,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
             HttpRequestException tls when ConnectFaults.IsOfTls(tls) => $"{node}: {ConnectFaults.Describe(tls)}",
             HttpRequestException { InnerException: not IOException } request =>
                 $"{node} does not answer: {ConnectFaults.Describe(request)}",
-            OperationCanceledException => $"{node} was silent for too long",
+            OperationCanceledException => $"{node} did not respond in time",
             _ => $"{node} broke off",
         };
     }
@@ -315,18 +315,18 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
             }
 
             using JsonDocument page = JsonDocument.Parse(await answer.Content.ReadAsByteArrayAsync(limit.Token).ConfigureAwait(false));
-            if (page.RootElement.GetArrayLength() == 0) Trouble = $"{node} belongs to no shard yet, and knows of none; its /readyz says what it waits for";
+            if (page.RootElement.GetArrayLength() == 0) Trouble = $"{node} has not joined a shard yet; its /readyz says what it waits for";
             foreach (JsonElement shard in page.RootElement.EnumerateArray())
             {
                 string cluster = shard.GetProperty("cluster").GetString()!;
                 if (Cluster.Length == 0 || Cluster == UnknownCluster) Cluster = cluster;
                 if (cluster == Cluster || cluster == UnknownCluster) shards.Add(Read(shard));
-                else Trouble = $"{node} belongs to another cluster by now"; // as a node may that was started at the address of an old one
+                else Trouble = $"{node} now belongs to another cluster"; // as a node may that was started at the address of an old one
             }
         }
         catch (Exception foreign) when (foreign is JsonException or InvalidOperationException or KeyNotFoundException)
         {
-            Trouble = $"{node} is no node of gache";
+            Trouble = $"{node} is not a gache node";
         }
         catch (Exception failure) when (!stop.IsCancellationRequested && failure is HttpRequestException or OperationCanceledException)
         {

@@ -33,7 +33,7 @@ internal sealed class BackupTarget : IBackupTarget
         }
 
         if (Directory.Exists(file))
-            throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{file} is a folder: name a file in it, or add --follow");
+            throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{file} is a directory: name a file in it, or add --follow");
         try
         {
             return new BackupTarget(OutputFile.Open(file, isSecret: true));

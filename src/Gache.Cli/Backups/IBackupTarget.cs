@@ -14,7 +14,7 @@ internal interface IBackupTarget : IAsyncDisposable
     {
         { IsBucket: false } store when !file.EndsWith('/') => new S3BackupTarget(store),
         null => await Task.Run(() => BackupTarget.Open(file)).WaitAsync(stop).ConfigureAwait(false), // a FIFO may block
-        _ => throw new BackupFailedException(ServerExitCode.Usage, $"{file} is a folder: name a file in it, or add --follow"),
+        _ => throw new BackupFailedException(ServerExitCode.Usage, $"{file} is a directory: name a file in it, or add --follow"),
     };
 
     /// <summary>Writes the next bytes. It leaves disk space for a snapshot of the cluster's largest store.</summary>

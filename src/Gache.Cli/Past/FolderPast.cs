@@ -27,7 +27,7 @@ internal sealed record FolderPast(ShardId Id, ClusterId Cluster, IReadOnlyList<s
         ];
         return all.TrueForAll(shard => shard.Cluster == all[0].Cluster)
             ? all
-            : throw new BackupFailedException(ServerExitCode.FolderNotUsable, "the folders of --raft-dir belong to different clusters");
+            : throw new BackupFailedException(ServerExitCode.FolderNotUsable, "the directories of --raft-dir belong to different clusters");
     }
 
     /// <inheritdoc/>
@@ -61,7 +61,7 @@ internal sealed record FolderPast(ShardId Id, ClusterId Cluster, IReadOnlyList<s
         {
             bool exists = Directory.Exists(path);
             return (exists ? new DataFolder(new OverlayFileSystem(RealFileSystem.Instance), Path.GetFullPath(path)).ReadIdentity() : null)
-                ?? throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{path} is not the data folder of a node");
+                ?? throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{path} is not the data directory of a node");
         }
         catch (LogDamagedException damage)
         {

@@ -14,13 +14,13 @@ internal sealed class PastOptions(TimeProvider clock)
     private readonly Option<string?> asOf = new("--as-of")
     {
         HelpName = "TIME",
-        Description = "take the data of an earlier moment: 14:02, 2027-01-31T14:02Z, 10m, or a place from a node's log",
+        Description = "use the data of an earlier point in time: 14:02, 2027-01-31T14:02Z, 10m, or a log position",
     };
 
     private readonly Option<string[]> folders = new("--raft-dir", "--data-dir")
     {
         HelpName = "DIR",
-        Description = "with --as-of: read the folder of a stopped node; repeat it for each shard",
+        Description = "with --as-of: read the directory of a stopped node; repeat it for each shard",
     };
 
     /// <summary>The option for the moment, for a command that reads only archives.</summary>

@@ -60,7 +60,8 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         SlotSet missing = backup is null ? SlotSet.All : await backup.FinishAsync().ConfigureAwait(false);
         if (backup is null || missing.Count > 0) throw shards[0] is ArchivePast ? NotArchived(missing) : Incomplete(missing);
         if (backup.Overlapping.Count > 0)
-            tell($"warning: slots {backup.Overlapping} moved at that moment, so a transaction on several slots may be there only in part");
+            tell($"warning: slots {backup.Overlapping} were moving at that time, so a transaction on several slots may "
+                + "be there only in part");
         Settings = backup.Settings;
         return backup.Keys;
     }
@@ -84,13 +85,15 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
 
     private BackupFailedException NotArchived(SlotSet missing) => new(
         BackupCommand.NotDone,
-        string.Join("; ", leftOut.Values.Select(static one => one.Message).Prepend($"the archive lacks slots {missing} for that moment")));
+        string.Join("; ", leftOut.Values.Select(static one => one.Message).Prepend($"the archive lacks slots {missing} "
+            + "for that point in time")));
 
     private BackupFailedException Incomplete(SlotSet missing) => new(
         BackupCommand.NotDone,
         leftOut.Count > 0
             ? DescribeEarliest()
-            : $"slots {missing} cannot be had for that moment. If their shard is stopped or retired, add --raft-dir with the folder of "
+            : $"slots {missing} cannot be restored to that point in time. If their shard is stopped or retired, add --raft-dir "
+                + "with the directory of "
                 + "one of its members. If they were just moving, try a second earlier");
 
     /// <summary>A shard that was added later is not needed for the moments before it had slots. So the oldest past counts.</summary>
@@ -100,15 +103,15 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         (IPastShard shard, PastRefusedException newest) = leftOut.MaxBy(static one => one.Value.EarliestDate);
         return newest.EarliestDate == oldest.EarliestDate ? oldest.Message
             : $"{oldest.Message}, if no other shard was needed then. "
-                + $"The past of shard {NameOf(shard)} begins at {PastMoment.NameDate(newest.EarliestDate)}";
+                + $"The history of shard {NameOf(shard)} begins at {PastMoment.NameDate(newest.EarliestDate)}";
     }
 
     private void WarnOfMissingPlaces(IReadOnlyList<IPastShard> shards)
     {
         foreach (IPastShard shard in shards.Where(shard => shard.HasSlots && typed.PlaceOf(shard.Id) is null))
         {
-            tell($"warning: --as-of has no place for shard {NameOf(shard)}, so the writes of its last second may be missing. "
-                + "Add its place after a comma");
+            tell($"warning: --as-of has no log position for shard {NameOf(shard)}, so the writes of its last second may be missing. "
+                + "Add its log position after a comma");
         }
     }
 
@@ -120,7 +123,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         if (shard is FolderPast && !replay.IsProven) // it may be an old copy
         {
             ulong last = replay.Store.Calendar.DateOf(replay.Store.StoreTimeMilliseconds);
-            tell($"warning: the folder of shard {NameOf(shard)} has no write after {PastMoment.NameDate(last)}");
+            tell($"warning: the directory of shard {NameOf(shard)} has no write after {PastMoment.NameDate(last)}");
         }
 
         if (typed.PlaceOf(shard.Id) is not null) return;
@@ -128,7 +131,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         {
             if (date + CloseDeletionMilliseconds < replay.Date) continue;
             tell($"warning: {name} began just before, at {PastMoment.NameDate(date)}. "
-                + $"The place before it is {PastMoment.NamePlace(shard.Id, before)}");
+                + $"The log position before it is {PastMoment.NamePlace(shard.Id, before)}");
         }
     }
 
@@ -145,7 +148,8 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
                 bool hasAll = await shard.ReadAsync(member, moment, piece => Take(replay, piece) && !isProbe, stop).ConfigureAwait(false);
                 if (isProbe || hasAll || replay.IsProven) return replay;
                 string last = PastMoment.NamePlace(shard.Id, replay.Store.AppliedIndex);
-                refusals.Add(new(PastFault.Unavailable, $"{member} may lack the last writes before it. --as-of {last} gives what it has"));
+                refusals.Add(new(PastFault.Unavailable, $"{member} may lack the last writes before it. --as-of {last} "
+                    + "restores all that it has"));
             }
             catch (PastRefusedException refusal)
             {
@@ -156,9 +160,9 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         }
 
         PastRefusedException best = Best(refusals);
-        string text = $"shard {NameOf(shard)} cannot give that moment: {best.Message}";
+        string text = $"shard {NameOf(shard)} cannot be restored to that point in time: {best.Message}";
         if (best.Fault == PastFault.OutOfReach && refusals.Find(static one => one.Fault == PastFault.Unavailable) is { } other)
-            text += $". Another member may reach further back, so try again: {other.Message}";
+            text += $". Another member may have a longer history, so try again: {other.Message}";
         leftOut[shard] = new PastRefusedException(best.Fault, text, best.EarliestDate);
         return null;
 

@@ -21,7 +21,7 @@ internal sealed partial record TypedMoment(DateTimeOffset? Time, IReadOnlyDictio
             if (Place().Match(part) is not { Success: true, Groups: var place })
                 time = time is null ? TypedTime.Parse(part, clock) : throw new FormatException("give only one time");
             else if (!places.TryAdd(place[1].Value.ToLowerInvariant(), ulong.Parse(place[2].Value, CultureInfo.InvariantCulture)))
-                throw new FormatException("give only one place for each shard");
+                throw new FormatException("give only one log position for each shard");
         }
 
         return time > clock.GetUtcNow()

@@ -18,7 +18,7 @@ internal static partial class TypedTime
     private const string LateYear = $@"(?(year)|(?(day)(?:\s+{Year})?|))";
 
     private const string Forms = "give a time such as 14:02, \"yesterday 23:50\" or 2027-01-31T14:02:00Z, an age such as 10m, "
-        + "or the place from a node's log";
+        + "or a log position";
 
     private static readonly string[] TimeFormats = ["H:mm", "H:mm:ss.FFFFFFF", "h:mmtt", "h:mm:ss.FFFFFFFtt"];
 
@@ -84,7 +84,8 @@ internal static partial class TypedTime
 
         return text.Contains('/') && TimeZoneInfo.TryFindSystemTimeZoneById(text, out TimeZoneInfo? named)
             ? named
-            : throw new FormatException($"{text} is no known zone: use UTC, an offset such as +01:00, or a name such as Europe/Berlin");
+            : throw new FormatException($"{text} is not a known time zone: use UTC, an offset such as +01:00, or a name "
+                + "such as Europe/Berlin");
     }
 
     /// <summary>Knows common abbreviations with one meaning. Others, such as IST and CST, count only for the user's own zone.</summary>

@@ -67,7 +67,7 @@ internal sealed class CopiedNode
             // With the note, TTLs count the time since the copy was made.
             if (ClockFile.Read(data, who.Node) is { } clock) ClockFile.Write(data, data.ReadIdentity()!.Node, clock);
             Directory.Delete(Path.Combine(data.Location, who.Node.ToString()), recursive: true);
-            warn($"{data.Location} is a copy, so this is a new server with the same keys. Its history and its archive begin anew");
+            warn($"{data.Location} is a copy, so this is a new server with the same keys. Its history and its archive start over");
         }
         catch (LogDamagedException damage)
         {

@@ -22,7 +22,7 @@ internal static class DumpLoader
     /// <exception cref="StartException">A key is missing. The folder is deleted.</exception>
     public static async Task LoadAsync(string file, string folder, ServerOptions options)
     {
-        if (FolderLock.IsHeld(folder)) throw new IOException("an earlier start is still ending; try again");
+        if (FolderLock.IsHeld(folder)) throw new IOException("an earlier process is still shutting down; try again");
         if (Directory.Exists(folder)) Directory.Delete(folder, recursive: true);
         using var hidden = new TemporaryFolder();
         string socket = Path.Combine(hidden.FullName, "s");

@@ -47,7 +47,7 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
                 return revision;
             }
 
-            warn("clients wait for this save, because the memory or the disk cannot hold a copy beside their writes");
+            warn("this save blocks clients, because there is too little memory or disk space for a background save");
         }
 
         var saved = new TaskCompletionSource<ulong>(TaskCreationOptions.RunContinuationsAsynchronously);

@@ -39,7 +39,7 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
 
     private string Aside => Path.Combine(folder.Home, "aside");
 
-    private string Choices => $"To load Redis's files, move {folder.Home} away. To go on with gache's data, create the file {KeepFile}";
+    private string Choices => $"To load Redis's files, move {folder.Home} away. To keep gache's data, create the file {KeepFile}";
 
     private string[] FoundFingerprints => [.. appended.Append(dump).OfType<RedisFile>().Select(static file => file.Fingerprint)];
 
@@ -76,8 +76,8 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         IsDumpOutdated = dump is not null && (isKept || note.State == FolderState.Loaded);
         (HasUnsavedWrites, keepsOwnDump) = (!isSaved || isKept || note.DumpStamp is not null, !isSaved);
         if (isSaved || dump is null) return;
-        warn($"{folder.Dump} is not loaded, because {folder.Home} has each write up to the last end"
-            + (IsDumpOutdated ? "" : ". To return to the dump, send SHUTDOWN NOSAVE and move that folder away"));
+        warn($"{folder.Dump} is not loaded, because {folder.Home} has every write up to the last shutdown"
+            + (IsDumpOutdated ? "" : ". To return to the dump, send SHUTDOWN NOSAVE and move that directory away"));
     }
 
     /// <summary>Notes that the files get old from now on, and keeps Redis from append-only ones. Call it before the first write.</summary>
@@ -162,7 +162,7 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
     {
         if (FindMarks().Length > (note.State == FolderState.Loaded ? 0 : 1))
         {
-            throw RedisFolder.Refuse($"{folder.Home} has files of two times, as if a backup was unpacked over it. "
+            throw RedisFolder.Refuse($"{folder.Home} mixes older and newer files, as if a backup was unpacked over it. "
                 + $"Move all files out of {folder.Dir}, and unpack the backup again. "
                 + $"If that does not help, move {folder.Home} away to load Redis's files");
         }
@@ -191,7 +191,7 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
     /// <summary>Returns false if the copy was torn, and the dump has taken its place.</summary>
     private async Task<bool> TryOpenCopyAsync(CopiedNode copy, bool isKept, Func<string, string, Task> load)
     {
-        string? obstacle = dump is null ? "It has no dump either. Copy the folder of a stopped server, or use gache backup"
+        string? obstacle = dump is null ? "It has no dump either. Copy the directory of a stopped server, or use gache backup"
             : isKept ? $"To start from {folder.Dump}, remove {KeepFile}"
             : folder.IsAppendOnly
                 ? $"With appendonly yes, {folder.Dump} may be far older. "
@@ -220,7 +220,7 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
             if (!FolderLock.DataIn(Path.Combine(other, RedisFolder.NodeName)).Any()) continue;
             if (FolderNote.Read(other).State is not (FolderState.None or FolderState.Loaded)) continue;
             throw RedisFolder.Refuse($"{other} may have this server's data, under an earlier dbfilename. "
-                + $"Start and stop gache once with that name, or move that folder out of {folder.Dir}");
+                + $"Start and stop gache once with that name, or move that directory out of {folder.Dir}");
         }
     }
 
@@ -294,7 +294,8 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
 
         foreach (RedisFile file in isOverwritten[false].Reverse()) Move(file.FullName, PlaceOf(file)); // the manifest goes last
         note = note with { Files = after, Written = [.. note.Written.Intersect(after)] };
-        if (Directory.Exists(aside)) warn($"the files of Redis that gache has replaced are in {aside}; delete them when you are sure");
+        if (Directory.Exists(aside)) warn($"gache moved the Redis files that it replaced to {aside}; delete them when "
+            + "you no longer need them");
 
         // Only the latest of gache's own files stay, or each restart would add a copy of all data.
         string PlaceOf(RedisFile file) =>

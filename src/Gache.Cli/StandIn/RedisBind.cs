@@ -42,7 +42,7 @@ internal static class RedisBind
         }
 
         if (addresses.Contains(IPAddress.IPv6Any) && !addresses.Contains(IPAddress.Any))
-            throw bind.Refuse("in gache, :: also takes clients of IPv4: add * if that is right, or name the addresses of IPv6");
+            throw bind.Refuse("in gache, :: also accepts IPv4 clients: add * to allow that, or list the IPv6 addresses");
         bind.Check(OptionValues.Listen(draft, string.Join(',', addresses.AsEnumerable())));
     }
 
@@ -50,7 +50,7 @@ internal static class RedisBind
     {
         string host = item.TrimStart('-') switch { "*" => "0.0.0.0", "::*" => "::", var other => other };
         IPAddress[] found = Uri.CheckHostName(host) == UriHostNameType.Unknown ? [] : LookUp(host);
-        if (found.Length == 0) throw bind.Refuse($"'{item}' is not an address: separate addresses by blanks, as in 127.0.0.1 -::1");
+        if (found.Length == 0) throw bind.Refuse($"'{item}' is not an address: separate addresses by spaces, as in 127.0.0.1 -::1");
         return found.Take(1).Where(address => item[0] != '-' || Exists(address)); // a dash marks an address that may be missing
     }
 

@@ -45,7 +45,7 @@ internal sealed class RedisConf
         if (OptionTable.OfClusters.Concat(["--raft-dir", "--temporary"]).FirstOrDefault(draft.Given.Contains) is { } flag)
         {
             string variable = OptionTable.Rows.First(row => row.Flag == flag).Variable;
-            throw new StartException($"redis-server is one node, and dir and save decide about its data: unset {variable}");
+            throw new StartException($"redis-server is one node, and the settings dir and save control its data: unset {variable}");
         }
 
         foreach ((string names, Action<OptionsDraft, Directive> set) in RedisOptions.Rows)
@@ -157,7 +157,7 @@ internal sealed class RedisConf
 
     private RedisFolder ChooseFolder(bool hasSavePoints)
     {
-        if (Take("dir") is { } named && !Directory.Exists(dir)) throw named.Refuse($"there is no folder {dir}: create it");
+        if (Take("dir") is { } named && !Directory.Exists(dir)) throw named.Refuse($"there is no directory {dir}: create it");
         var folder = new RedisFolder(
             dir, NameOf("dbfilename") ?? "dump.rdb", NameOf("appenddirname") ?? "appendonlydir",
             NameOf("appendfilename") ?? "appendonly.aof", IsAppendOnly: Take("appendonly") is { IsOn: true });
@@ -169,7 +169,7 @@ internal sealed class RedisConf
 
     private string? NameOf(string setting) => Take(setting) is not { Value: { Length: > 0 } name } line ? null
         : name == Path.GetFileName(name) ? name
-        : throw line.Refuse("give a name without a folder; the folder is the setting dir");
+        : throw line.Refuse("give a name without a directory; the directory is the setting dir");
 
     private string? CreateLog(Directive? line)
     {

@@ -44,8 +44,8 @@ internal sealed class RedisConfReader
             return [.. Enumerable.Range(0, args.Count).Select(i => Encoding.UTF8.GetString(args.Span(i)))];
 
         throw new StartException(args.Count == 0
-            ? $"{place}: a quote is not closed, or no blank follows it"
-            : $"{place}: this is not the name of a setting. Use plain blanks, and save the file as UTF-8");
+            ? $"{place}: a quote is not closed, or no space follows it"
+            : $"{place}: this is not the name of a setting. Use plain spaces, and save the file as UTF-8");
     }
 
     private void ReadArgument(string[] args, ref int at)
@@ -69,7 +69,7 @@ internal sealed class RedisConfReader
 
     private void ReadFile(string path, Directive? include, int depth)
     {
-        if (!open.Add(path) || depth > MaxDepth) throw include!.Refuse("the files include each other without end: remove this line");
+        if (!open.Add(path) || depth > MaxDepth) throw include!.Refuse("the files include each other in a loop: remove this line");
         string text;
         try
         {
@@ -99,12 +99,12 @@ internal sealed class RedisConfReader
     private void Add(Directive directive, int depth)
     {
         if (!directive.Name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_'))
-            throw new StartException($"{directive.Place}: write the name of a setting, a blank, and its value");
+            throw new StartException($"{directive.Place}: write the name of a setting, a space, and its value");
         if (directive.Values.Any(static value => value.AsSpan().ContainsAny('\0', '\uFFFD')))
             throw directive.Refuse("its value is not UTF-8 text: save the file as UTF-8");
 
         if (directive.Name == "dir" && string.IsNullOrWhiteSpace(directive.Value))
-            throw directive.Refuse("its value is empty, as from a variable that is not set: name a folder");
+            throw directive.Refuse("its value is empty, as from a variable that is not set: name a directory");
 
         // Redis changes its working folder at once, so this also moves the includes that follow.
         if (directive.Name == "dir") directive = directive with { Values = [folder = Path.GetFullPath(directive.Value, folder)] };

@@ -60,7 +60,7 @@ internal sealed record RedisFolder(string Dir, string DumpName, string AppendFol
     /// <summary>Creates <see cref="Home"/>, and keeps other servers out of it.</summary>
     public FolderLock LockHome() =>
         FolderLock.Take(Home, out FolderLock? held, "--dir or --dbfilename") is { } why
-            ? throw Refuse($"{why}. With --save \"\" and no appendonly, a server keeps no data and needs no such folder")
+            ? throw Refuse($"{why}. With --save \"\" and no appendonly, a server keeps no data and needs no such directory")
             : held!;
 
     /// <summary>Returns this server's append-only files. The manifest comes first.</summary>
@@ -82,8 +82,9 @@ internal sealed record RedisFolder(string Dir, string DumpName, string AppendFol
         if (appended is not [var first, ..]) return File.Exists(Dump) ? Dump : null;
         if (appended.Select(GuardedHomeOf).OfType<string>().FirstOrDefault() is { } home)
         {
-            throw Refuse($"{first} has no keys: they are in {Path.Combine(Dir, home)}, whose server still runs or did not stop in order. "
-                + "Start and stop gache with that folder and its dbfilename, or give this server another appendfilename. "
+            throw Refuse($"{first} has no keys: they are in {Path.Combine(Dir, home)}, whose server still runs or did "
+                + "not shut down cleanly. "
+                + "Start and stop gache with that directory and its dbfilename, or give this server another appendfilename. "
                 + $"To load the older {DumpName} instead, move the append-only files away");
         }
 

@@ -16,7 +16,7 @@ internal static class RedisServerProgram
     public static Command Describe() => new Command(
         Name,
         "Starts one node with the arguments of Redis.\nA link to gache with this name does the same. The port is 6379, and FLUSHALL "
-        + "and SHUTDOWN work. A setting that gache cannot keep stops the start.")
+        + "and SHUTDOWN work. An unsupported setting stops the start.")
     {
         new Argument<string[]>("SETTINGS") { Description = "a redis.conf, or - for stdin; then settings, as in --port 6380" },
     }.WithExamples("gache redis-server --save '' --port 6380", "gache redis-server /etc/redis/redis.conf");

@@ -8,7 +8,7 @@ namespace Gache.Cli.StandIn;
 internal static class RedisUsers
 {
     private const string HidesSignedUsers =
-        "a node with the cluster's key keeps its own users, which these would hide: remove the setting, and use gache import --users";
+        "a node with the cluster key keeps its own users, which these would hide: remove the setting, and use gache import --users";
 
     private const string Replaced = "this password has no effect, because a line for the user 'default' replaces it, as in Redis";
 

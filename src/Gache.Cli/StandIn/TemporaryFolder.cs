@@ -27,7 +27,7 @@ internal sealed class TemporaryFolder : IDisposable
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new StartException(
-                $"no folder can be created in {Path.GetTempPath()}; name another place in TMPDIR. {failure.Message}",
+                $"no directory can be created in {Path.GetTempPath()}; name another place in TMPDIR. {failure.Message}",
                 ServerExitCode.FolderNotUsable);
         }
 

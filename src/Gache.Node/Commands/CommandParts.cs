@@ -65,6 +65,6 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>Logs a fault in a command's function.</summary>
     public void Failed(Exception fault) => CommandFailed(log, fault);
 
-    [LoggerMessage(EventId = 560, Level = LogLevel.Error, Message = "a command met a fault in gache and was undone. Please report this")]
+    [LoggerMessage(EventId = 560, Level = LogLevel.Error, Message = "a command hit a bug in gache and was undone. Please report this")]
     private static partial void CommandFailed(ILogger log, Exception fault);
 }

@@ -128,7 +128,7 @@ internal static class NodeAnswer
         {
             return (needs & Rights.Write) == 0
                 ? Fail(RedisErrors.Of(Refused.OfEnded(permit)), isUnknown: false)
-                : Fail(RedisErrors.UnknownBecause("your rights changed before the reply was sent"), isUnknown: true);
+                : Fail(RedisErrors.UnknownBecause("your permissions changed before the reply was sent"), isUnknown: true);
         }
 
         // A transaction that has changed keys cannot be refused any more.

@@ -26,7 +26,7 @@ internal sealed class RedisLogin(
 
     /// <summary>The error of a node that has no copy of the users yet.</summary>
     public const string RightsUnknown =
-        "LOADING this node has started, and the shard that keeps the rights has not answered yet: try again";
+        "LOADING this node has started, and the shard that stores the permissions has not answered yet: try again";
 
     private Grant? login;
     private Grant? accepted; // the result of the last login; for a password of the node it differs from `login`
@@ -113,7 +113,7 @@ internal sealed class RedisLogin(
     public async ValueTask<RespError?> LogInAsync(string? name, string secret)
     {
         if (trust?.Refusal is not null)
-            return trust.IsEncrypted ? Identify(out _) : $"{OnlyTls}. Others could read the token or password on the way: replace it";
+            return trust.IsEncrypted ? Identify(out _) : $"{OnlyTls}. Others may have read the token or password in transit: replace it";
         bool isNeedless = name is null && logins?.Anyone?.Name == Passwords.DefaultUser && logins.Keeper.Rules!.Find(secret) is null;
         if (logins is null || logins.Keeper.IsDormant || isNeedless)
         {
@@ -154,7 +154,7 @@ internal sealed class RedisLogin(
         bool isTooLong = args.Count > MaxUnmeteredArguments
             && (command.Run is null ? !command.IsSubscription : command.Blocking?.TimeoutOf(args) is not null);
         error = isTooLong
-            ? new(ErrorKind.CommandTooLarge, $"ERR a command has at most {MaxUnmeteredArguments} arguments if it waits, or is not on keys")
+            ? new(ErrorKind.CommandTooLarge, $"ERR a command has at most {MaxUnmeteredArguments} arguments if it blocks, or takes no keys")
             : null;
         if (isTooLong) return null;
         Permit present = grant.Present; // it ends if the user gets other rules during the checks

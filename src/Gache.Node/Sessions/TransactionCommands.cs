@@ -17,7 +17,7 @@ internal static class TransactionCommands
     /// <summary>A transaction with more commands and watched keys, or more KiB, does not begin on the socket's thread.</summary>
     private const int SmallCount = 1_024;
 
-    private static readonly RespError LeftOut = new(ErrorKind.ReplyTooLarge, "ERR the replies are too long; this command was left out");
+    private static readonly RespError LeftOut = new(ErrorKind.ReplyTooLarge, "ERR the replies are too long; this command was skipped");
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
@@ -251,7 +251,7 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
     {
         (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
         if (command.IsForAll || command is { Run: null, Answer: null, IsScriptInTransaction: false })
-            return new(ErrorKind.Unsupported, $"ERR {command.Name} can be no part of a transaction here");
+            return new(ErrorKind.Unsupported, $"ERR {command.Name} is not supported inside MULTI");
 
         Bytes += args.Length;
         heldBytes += args.Length + CommandBytes + ((long)args.Count * ArgumentBytes);

@@ -9,7 +9,7 @@ internal static class WaitCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("WAIT", "replicas ms", 3, "waits until so many followers have the connection's writes on disk, and returns their number"),
+        Of("WAIT", "replicas ms", 3, "waits until that many followers have the connection's writes on disk, and returns their number"),
         Of("WAITAOF", "local replicas ms", 4, "the same; returns 1 for the leader's disk, and that number"),
     ];
 

@@ -60,7 +60,7 @@ public sealed class Archive(IObjectStore store, string root, TimeProvider clock)
             }
             catch (ArchiveException loss) when (loss.IsLoss)
             {
-                warn($"warning: {loss.Message}, so an earlier mark counts");
+                warn($"warning: {loss.Message}, so an earlier checkpoint is used");
             }
         }
 

@@ -49,10 +49,10 @@ public readonly record struct ArchiveReport(ulong Date, string Shards)
     {
         string named = Address.Length > 0 ? $" {Address}" : "";
         string? text = IsBefore(now - OldAfter)
-            ? $"the archive{named} has no write after {PastMoment.NameDate(Date)}. See whether gache backup --follow runs, "
-                + $"and read its output. To give this archive up, run gache backup --unfollow{named}"
+            ? $"the archive{named} has no write after {PastMoment.NameDate(Date)}. Check that gache backup --follow runs, "
+                + $"and read its output. To turn this archive off, run gache backup --unfollow{named}"
             : SnapshotsFail
-            ? $"the archive{named} takes the log, but has got no snapshot since {PastMoment.NameDate(SnapshotDate)}. "
+            ? $"the archive{named} receives the log, but has had no snapshot since {PastMoment.NameDate(SnapshotDate)}. "
                 + "It grows, and a restore takes ever longer. The output of gache backup --follow has the reason"
             : null;
         return text is null ? null : new Alarm(AlarmCode.ArchiveOld, text) { Subject = Address };

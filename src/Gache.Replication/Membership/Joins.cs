@@ -21,10 +21,10 @@ internal sealed class Joins(
     private static readonly Refusal JoinNotBegun = new(RefusalCode.NoQuorum, "the join did not start in time. Try again", RetryAfter: TimeSpan.FromSeconds(1));
 
     private static readonly Refusal JoinNotKnown = new(
-        RefusalCode.Timeout, "the join is in the log, but it may not be committed. /cluster tells whether the node is a member. It is safe to try again");
+        RefusalCode.Timeout, "the join is in the log, but it may not be committed. /cluster shows whether the node is a member. It is safe to try again");
 
     private static readonly Refusal JoinLost = new(
-        RefusalCode.LeadershipLost, "leadership changed while the join was being committed. /cluster tells whether the node is a member. It is safe to try again");
+        RefusalCode.LeadershipLost, "leadership changed while the join was being committed. /cluster shows whether the node is a member. It is safe to try again");
 
     private static readonly Refusal NoSpares = new(RefusalCode.MemberTooOld, JoinRequest.NoSpares, RetryAfter: TimeSpan.FromSeconds(5));
 

@@ -14,7 +14,7 @@ internal sealed class MemberRemoval(StepState state, KnownPeers peers, LostMembe
         RefusalCode.NoQuorum, "the shard would stop, because no majority of the remaining voters answers. Start them first, or remove those that are gone", RetryAfter: TimeSpan.FromSeconds(5));
 
     private static readonly Refusal NotKnownRemoved = new(
-        RefusalCode.Timeout, "the removal is in the log, but it may not be committed. /cluster tells whether the node is still a member");
+        RefusalCode.Timeout, "the removal is in the log, but it may not be committed. /cluster shows whether the node is still a member");
 
     private static readonly Refusal SuccessorNotReady = new(
         RefusalCode.NotServing,

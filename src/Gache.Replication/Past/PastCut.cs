@@ -23,7 +23,7 @@ internal sealed class PastCut(ShardId shard, PastStart start, PastMoment moment)
 
     /// <summary>Returns the refusal of a time that has come twice, with the places to choose from.</summary>
     public static PastRefusedException Ambiguous(string places) =>
-        new(PastFault.Ambiguous, $"a leader's clock went back, and has shown this time more than once. Name a place instead: {places}");
+        new(PastFault.Ambiguous, $"a leader's clock was set back, so this time is ambiguous. Give a log position instead: {places}");
 
     /// <summary>Takes the next entry. Returns true if the state at the moment has it.</summary>
     public bool Includes(in Entry entry)

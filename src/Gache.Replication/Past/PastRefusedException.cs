@@ -30,13 +30,13 @@ public sealed class PastRefusedException(PastFault fault, string message, ulong 
 
     /// <summary>Returns the refusal of a shard below feature level 5.</summary>
     public static PastRefusedException BelowLevel() =>
-        new(PastFault.Undated, "it keeps its past only from feature level 5 on: see gache cluster upgrade --help");
+        new(PastFault.Undated, "it keeps history only from feature level 5 on: see gache cluster upgrade --help");
 
     /// <summary>Returns the refusal of a moment before the oldest state.</summary>
     /// <param name="date">The date of that state.</param>
     /// <param name="wasDated">False if the shard had no calendar at the moment.</param>
     internal static PastRefusedException TooEarly(ulong date, bool wasDated) => new(
         wasDated ? PastFault.OutOfReach : PastFault.Undated,
-        $"the earliest moment that can be had is {PastMoment.NameDate(PastMoment.FirstAfter(date))}",
+        $"the oldest restore point is {PastMoment.NameDate(PastMoment.FirstAfter(date))}",
         PastMoment.FirstAfter(date));
 }

@@ -69,7 +69,7 @@ public sealed class PastReplay(ShardId shard) : IDisposable
             case PastPieceKind.End:
                 (Date, StoreTime, IsProven, HasEnded) = (body.ReadUInt64(), body.ReadUInt64(), body.ReadBoolean(), true);
                 if (body.Remaining > 0 && body.ReadUInt128() != Store.Checksum)
-                    throw new PastRefusedException(PastFault.Unavailable, "the replay gives another state than its leader had");
+                    throw new PastRefusedException(PastFault.Unavailable, "the replayed state does not match the leader's");
                 break;
         }
     }

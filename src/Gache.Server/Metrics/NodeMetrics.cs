@@ -32,7 +32,7 @@ internal sealed class NodeMetrics
             "machines that may still fail before the weakest shard stops");
         meter.CreateObservableGauge(
             "gache.backup.last_timestamp", () => node.Live.Values.LastBackupSeconds, "s",
-            "when the last complete backup of the cluster ended; 0 if there was none");
+            "when the last complete backup of the cluster finished; 0 if there was none");
         meter.CreateObservableGauge(
             "gache.archive.last_timestamp", () => OldestSecond(node.Live.Archives.Select(static archive => archive.Date)), "s",
             "the newest restore point of the archive that lags most; 0 if the cluster has no archive");
@@ -197,7 +197,7 @@ internal sealed class NodeMetrics
     {
         meter.CreateObservableGauge("gache.watchers", () => watches.Open, null, "watches that are open; at most 10,000");
         meter.CreateObservableCounter("gache.watch.events", () => watches.Events, null, "change events sent to watchers");
-        meter.CreateObservableCounter("gache.watch.cut_off", () => watches.CutOff, null, "watches ended because their clients read too slowly");
+        meter.CreateObservableCounter("gache.watch.cut_off", () => watches.CutOff, null, "watches closed because their clients read too slowly");
     }
 
     private void Gauge(string name, string words, Func<ReplicaStatus, long> read, string? unit = null) =>

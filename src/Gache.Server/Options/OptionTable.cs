@@ -76,7 +76,7 @@ internal static class OptionTable
                 + "already stored overrides it",
             OptionValues.Voters),
         new("priority", "NUMBER", "1",
-            "0 to 255: a leader hands over to a voter with a higher one. Give a distant site 0; a --spare with 0 never votes",
+            "0 to 255: the leader hands over to a voter with a higher priority. Give a distant site 0; a --spare with 0 never votes",
             OptionValues.Priority),
         new("spare", null, "off", "joins without a vote: the node keeps a copy and serves clients, and replaces a dead voter",
             OptionValues.Spare),

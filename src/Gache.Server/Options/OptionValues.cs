@@ -72,7 +72,7 @@ internal static class OptionValues
 
     public static string? Advertise(OptionsDraft draft, string value)
     {
-        const string Form = "a host that others can reach, with a port if it is not the API's: HOST or HOST:PORT";
+        const string Form = "give a host that others can reach, as HOST, or as HOST:PORT if the port is not the API port";
         if (Addresses.ReadHostOrAddress(value, out string host, out int? port) is { } wrong) return $"{wrong}; give {Form}";
         draft.AdvertiseHost = host;
         draft.AdvertisePort = port;

@@ -18,7 +18,7 @@ internal static class ClientCommand
         Syntax = "SETNAME name \\| GETNAME \\| SETINFO attribute value \\| ID \\| INFO \\| LIST [TYPE type] [ID id…] \\| KILL filter… "
             + $"\\| REPLY (ON \\| OFF \\| SKIP) \\| {SessionCommands.Client.Syntax} "
             + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF)",
-        Summary = "names the connection, or describes or ends connections; LIST needs `--observe`, KILL and UNBLOCK need `--operate`",
+        Summary = "names the connection, or lists or closes connections; LIST needs `--observe`, KILL and UNBLOCK need `--operate`",
         Answer = Answer, AdminSubcommands = ["LIST", "KILL", "UNBLOCK", "NO-EVICT"],
         WaitsIf = static args =>
             args.Is(1, "LIST"u8) || (args.Is(1, "KILL"u8) && args.Count > 2) || (args.Is(1, "UNBLOCK"u8) && args.Count is 3 or 4)

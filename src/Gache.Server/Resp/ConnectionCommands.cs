@@ -51,7 +51,7 @@ internal static class ConnectionCommands
                 else reply.Bulk(args.Span(1));
             },
         },
-        Of("QUIT", "", -1, "ends the connection", Fast | ForSubscribers | EndsConnection) with
+        Of("QUIT", "", -1, "closes the connection", Fast | ForSubscribers | EndsConnection) with
         {
             IsForAll = true, IsNeverQueued = true,
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>

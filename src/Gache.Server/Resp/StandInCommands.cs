@@ -12,7 +12,7 @@ internal static class StandInCommands
     /// <summary>The rows. SHUTDOWN is the first.</summary>
     private static RedisCommand[] All =>
     [
-        Row("SHUTDOWN", "[NOSAVE \\| SAVE] [NOW] [FORCE]", -1, "ends the process", ShutDownAsync),
+        Row("SHUTDOWN", "[NOSAVE \\| SAVE] [NOW] [FORCE]", -1, "stops the process", ShutDownAsync),
         Row("SAVE", "", 1, "writes the dump", SaveAsync),
         Row("BGSAVE", "[SCHEDULE]", -1, "begins to write the dump", BeginSaveAsync),
     ];

@@ -222,7 +222,7 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
         _ when Subscribes => TakesMany ? $"send it alone to {RedisPath.Root}" : null,
         { IsSubscription: true } => "a subscription ends with its request",
         { Name: "SYNC" or "REPLCONF" } => "use GET /backup, or redis-cli --rdb",
-        { Name: "SHUTDOWN" } => "it has no reply, so use redis-cli, or stop the process",
+        { Name: "SHUTDOWN" } => "it has no reply: use redis-cli, or stop the process",
         { Name: "CLIENT" } when Ascii.EqualsIgnoreCase(subcommand, "REPLY"u8) || Ascii.EqualsIgnoreCase(subcommand, "TRACKING"u8) =>
             "REPLY and TRACKING need a client of the Redis protocol",
         _ => null,

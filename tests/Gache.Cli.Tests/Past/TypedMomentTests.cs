@@ -51,7 +51,7 @@ public sealed class TypedMomentTests
     [InlineData("25:00", "no time 25:00")]
     [InlineData("2027-02-30 10:00", "no day")]
     [InlineData("01/02/2027 10:00", "give a time")]
-    [InlineData("10:00 IST", "no known zone")]
+    [InlineData("10:00 IST", "not a known time zone")]
     [InlineData("10:00,11:00", "only one time")]
     [InlineData("2026-10-25 02:30", "add an offset")]
     [InlineData("10:00 SUMMER", "did not show SUMMER")]

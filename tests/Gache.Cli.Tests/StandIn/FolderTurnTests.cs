@@ -127,7 +127,7 @@ public sealed class FolderTurnTests : IDisposable
         Save(turn, isLast: true);
         Copy(archive, folder.Dir);
 
-        await AssertStopsAsync("two times");
+        await AssertStopsAsync("older and newer files");
     }
 
     [Fact]

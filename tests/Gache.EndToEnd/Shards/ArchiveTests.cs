@@ -25,7 +25,7 @@ public sealed class ArchiveTests
         Directory.Delete(node.Folder, recursive: true);
         await node.StartReadyAsync();
         await Wait.UntilAsync("the new cluster has its own archive", async () => await IsArchivedAsync(node));
-        Assert.True(archiver.Log.Contains("is of another cluster, and stays as it is"));
+        Assert.True(archiver.Log.Contains("belongs to another cluster, and stays as it is"));
 
         string choices = await RunAsync(folder, 64, "restore", "archive", "--raft-dir", "restored");
         string old = choices.Split('\n').Skip(1).First(static line => !line.Contains("has 0 keys", StringComparison.Ordinal)).Split(' ')[0];
@@ -75,7 +75,7 @@ public sealed class ArchiveTests
         Assert.Contains($"shard {shards[1][..8]} could not be copied", told, StringComparison.Ordinal);
         await ImportAsync("3", "--as-of", told.Split("add --as-of ")[1].Split('\n')[0]);
         await ImportAsync("1", "--as-of", $"{before:O}");
-        Assert.Contains("is whole", await RunAsync(folder, 0, "backup", "--verify", "archive"), StringComparison.Ordinal);
+        Assert.Contains("is intact", await RunAsync(folder, 0, "backup", "--verify", "archive"), StringComparison.Ordinal);
 
         Task RetireUntilAsync(string words) => Wait.UntilAsync(words, async () =>
         {

@@ -28,7 +28,7 @@ public sealed class AsOfTests
         Assert.Contains("4 keys skipped as existing and equal", await RunAsync(shard.Folder, 0, import), StringComparison.Ordinal);
 
         string refusal = await RunAsync(shard.Folder, 1, "import", "--as-of", "2h", "--at", shard.First.Api);
-        string earliest = refusal.Split("can be had is ")[1].Trim();
+        string earliest = refusal.Split("oldest restore point is ")[1].Trim();
         await Wait.UntilAsync("cluster show names the same moment", async () =>
             (await RunAsync(shard.Folder, 0, "cluster", "show", "--at", shard.First.Api)).Contains(earliest, StringComparison.Ordinal));
     }
@@ -40,7 +40,7 @@ public sealed class AsOfTests
         string[] shards = [.. (await cluster.ShardIdsAsync()).Select(static id => id[..8])];
         string behindTheLog = $"{shards[0]}:1000000"; // the warning comes before any replay
         string told = await RunAsync(cluster.Folder, 1, "import", "--as-of", behindTheLog, "--at", cluster.Nodes[0].Api);
-        Assert.Equal(shards[1..], shards.Where(id => told.Contains($"no place for shard {id}", StringComparison.Ordinal)));
+        Assert.Equal(shards[1..], shards.Where(id => told.Contains($"no log position for shard {id}", StringComparison.Ordinal)));
     }
 
     [Fact]

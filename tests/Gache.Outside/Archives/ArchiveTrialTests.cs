@@ -43,7 +43,7 @@ public sealed class ArchiveTrialTests
         }
 
         string verdict = await bucket.RunAsync(0, "backup", "--verify", Archive);
-        Assert.Contains("is whole", verdict, StringComparison.Ordinal);
+        Assert.Contains("is intact", verdict, StringComparison.Ordinal);
         string latest = await CheckAsync(bucket, writers, lost.AddSeconds(-5), DateTimeOffset.MaxValue);
         for (int n = 0; n < 50; n++)
         {

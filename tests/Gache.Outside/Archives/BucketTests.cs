@@ -45,7 +45,7 @@ public sealed class BucketTests
         await Wait.UntilAsync("it follows again", () => archiver.Log.Lines[^1].Contains("following:", StringComparison.Ordinal));
         await archiver.KillAsync();
 
-        Assert.Contains("is whole", await bucket.RunAsync(0, "backup", "--verify", Archive), StringComparison.Ordinal);
+        Assert.Contains("is intact", await bucket.RunAsync(0, "backup", "--verify", Archive), StringComparison.Ordinal);
         Assert.Contains(
             "the 1 key", await bucket.RunAsync(0, "restore", " S3://bucket/shop/", "--raft-dir", "a"), StringComparison.Ordinal);
         Assert.Contains("no backup", await bucket.RunAsync(73, "restore", "s3://bucket/sho", "--raft-dir", "b"), StringComparison.Ordinal);

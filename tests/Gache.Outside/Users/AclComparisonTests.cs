@@ -163,6 +163,6 @@ public sealed partial class AclComparisonTests
     [GeneratedRegex("NOPERM|ACL failure|executing the script can't|insufficient ACL")]
     private static partial Regex Denied();
 
-    [GeneratedRegex("not allowed from script|Unknown Redis command|no part of a transaction|not supported inside MULTI")]
+    [GeneratedRegex("not allowed from script|Unknown Redis command|not supported inside MULTI")]
     private static partial Regex NotRun();
 }

@@ -82,7 +82,7 @@ public sealed class ArchiveTests : IDisposable
         Moment after = Write(archiver);
 
         Assert.Equal([before.Checksum, hasHole ? null : inside.Checksum, after.Checksum], ((Moment[])[before, inside, after]).Select(Of));
-        Assert.Equal(hasHole, told.Exists(static line => line.Contains("a hole from", StringComparison.Ordinal)));
+        Assert.Equal(hasHole, told.Exists(static line => line.Contains("a gap from", StringComparison.Ordinal)));
         CheckedArchive found = Archive.Check();
         Assert.Equal((0, hasHole ? 2 : 1), (found.Faults.Count, found.Spans.Count));
         Assert.Equal(NamesOf(found.Spans), NamesOf(Search().FindSpansAsync(default).Now()));
@@ -314,7 +314,7 @@ public sealed class ArchiveTests : IDisposable
         Archiver archiver = Start(keepSeconds: 10);
         bucket.Refuses = static name => name.EndsWith(".snapshot", StringComparison.Ordinal);
         for (int round = 0; round < 15; round++) Write(archiver, writes: 1);
-        Assert.Contains("near takes the log", live.Archives[0].AlarmAt(room.Time.GetUtcNow())?.Text, StringComparison.Ordinal);
+        Assert.Contains("near receives the log", live.Archives[0].AlarmAt(room.Time.GetUtcNow())?.Text, StringComparison.Ordinal);
 
         bucket.Refuses = static _ => false;
         for (int round = 0; round < 15; round++) Write(archiver, writes: 1);

@@ -118,7 +118,7 @@ public sealed class DatabaseTests
     [InlineData("-ERR syntax error", "FLUSHALL SYNC ASYNC")]
     [InlineData("-ERR syntax error", "SCAN 0 TYPE")]
     [InlineData("-ERR unknown command", "FLUSH.SHARD x")]
-    [InlineData("-ERR FLUSHDB can be no part of a transaction", "MULTI", "FLUSHDB")]
+    [InlineData("-ERR FLUSHDB is not supported inside MULTI", "MULTI", "FLUSHDB")]
     [InlineData("-ERR unknown command 'SWAPDB': a database is a part of its keys", "SWAPDB 0 1")]
     public async Task A_bad_command_is_refused_and_changes_nothing(string error, params string[] lines)
     {

@@ -211,7 +211,7 @@ public sealed class ProtocolTests
         await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("MULTI"));
-        Assert.Equal($"-ERR {command.Split(' ')[0]} can be no part of a transaction here", await client.AskLineAsync(command));
+        Assert.Equal($"-ERR {command.Split(' ')[0]} is not supported inside MULTI", await client.AskLineAsync(command));
         Assert.StartsWith("-EXECABORT", await client.AskAsync("EXEC"), StringComparison.Ordinal);
     }
 

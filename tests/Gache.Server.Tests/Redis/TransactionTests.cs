@@ -28,7 +28,7 @@ public sealed class TransactionTests
             "MULTI", "dbsize", "RANDOMKEY", "SET a 1", "RANDOMKEY", "PING", "SET b 1", "KEYS a*", "DBSIZE", "SELECT 1", "KEYS *", "EXEC");
         Assert.Equal("[:0 nil OK \"a\" PONG OK [\"a\"] :2 OK []]", replies[^1]);
         Assert.Equal("[:2]", (await client.AskLinesAsync("SELECT 0", "MULTI", "DBSIZE", "EXEC"))[^1]);
-        Assert.StartsWith("-ERR SCAN can be no part", (await client.AskLinesAsync("MULTI", "SCAN 0"))[^1], StringComparison.Ordinal);
+        Assert.StartsWith("-ERR SCAN is not supported", (await client.AskLinesAsync("MULTI", "SCAN 0"))[^1], StringComparison.Ordinal);
     }
 
     [Fact]

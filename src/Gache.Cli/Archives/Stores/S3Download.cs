@@ -67,7 +67,8 @@ internal sealed class S3Download(S3Bucket bucket, string key) : Stream
             catch (Exception failure) when (!cancellationToken.IsCancellationRequested)
             {
                 Disconnect();
-                var broken = new ArchiveException(ArchiveFault.Unavailable, $"{Address} breaks off: {failure.Message}");
+                var broken = new ArchiveException(ArchiveFault.Unavailable, $"the download of {Address} was "
+                    + $"interrupted: {failure.Message}");
                 tries = await bucket.PauseAsync(tries, broken, isOfLongUpload: false, cancellationToken).ConfigureAwait(false);
             }
         }

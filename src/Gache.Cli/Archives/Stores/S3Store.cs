@@ -47,7 +47,7 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
 
         bool isAddress = text.Contains("://", StringComparison.Ordinal) || text.StartsWith("s3:", StringComparison.OrdinalIgnoreCase);
         return !isAddress ? null : throw new BackupFailedException(
-            ServerExitCode.Usage, "a bucket is named as s3://BUCKET/PATH. A server other than Amazon's goes into AWS_ENDPOINT_URL");
+            ServerExitCode.Usage, "a bucket is named as s3://BUCKET/PATH. For a server other than Amazon's, set AWS_ENDPOINT_URL");
     }
 
     /// <inheritdoc/>

@@ -20,7 +20,7 @@ internal static class ForgetSubcommand
         if (unknown is not null && !ClusterView.IsId(name)) return Plan.Refused(unknown);
 
         string id = unknown is null ? node.Member.Id : name;
-        List<string> does = [$"tells every node to forget the addresses and the state of node {(unknown is null ? ClusterView.Name(node.Member) : id)}, and to stop looking for it"];
+        List<string> does = [$"makes every node forget the addresses and the state of node {(unknown is null ? ClusterView.Name(node.Member) : id)}, and to stop looking for it"];
         if (unknown is null) does.Add($"it stays a member of shard {ClusterView.Name(node.Shard)}: to remove it, see gache cluster remove --help");
         if (unknown is null && node.Member.Reachable is true) does.Add("it is reachable now, so it will announce itself to the cluster again");
         if (unknown is null && node.Shard.Slots.Length > 0 && node.Shard.Members.All(member => member.Reachable is false))

@@ -136,7 +136,7 @@ internal static class RetireSubcommand
             [
                 $"removes shard {name}, which has no slots, from the cluster; shard "
                     + $"{ClusterView.Short(successor.Shard)} records the removal",
-                .. shard.Members.Select(member => $"tells every node to forget node {ClusterView.Name(member)}"),
+                .. shard.Members.Select(member => $"makes every node forget node {ClusterView.Name(member)}"),
             ],
             Needs = ["a leader in every other shard"],
             Requests =

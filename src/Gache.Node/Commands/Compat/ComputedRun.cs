@@ -29,7 +29,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
         + "or allow all keys of a shard with gache cluster upgrade";
 
     private static readonly RespError Busy =
-        new(ErrorKind.Overloaded, "TRYAGAIN others are changing these keys all the time; nothing was done");
+        new(ErrorKind.Overloaded, "TRYAGAIN other clients keep changing these keys; nothing was done");
 
     private static readonly RespError NeedsUpgrade = new(
         ErrorKind.NeedsNewerLeader,
@@ -38,7 +38,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
 
     private static readonly RespError ExpiryTooFar = new(
         ErrorKind.FeatureLevel,
-        "ERR invalid expire time: 10 years are the longest before gache cluster upgrade, "
+        "ERR invalid expire time: the maximum is 10 years before gache cluster upgrade, "
         + "and in a transaction that takes very long; nothing was done");
 
     private static readonly RespError TooLarge = new(

@@ -132,7 +132,7 @@ public sealed class Archiver
         foreach (ShardArchiver shard in shards.Values) shard.Added.Clear();
         if (!isWhole) return;
         if (Whole is not null && !mark.Continues(Whole))
-            parts.Tell($"warning: the archive has a hole from {PastMoment.NameDate(Whole.Date)} to {PastMoment.NameDate(mark.Date)}");
+            parts.Tell($"warning: the archive has a gap from {PastMoment.NameDate(Whole.Date)} to {PastMoment.NameDate(mark.Date)}");
         Whole = mark;
     }
 
@@ -173,7 +173,7 @@ public sealed class Archiver
         foreach (ShardId shard in cut)
         {
             parts.Tell($"warning: objects of shard {PastMoment.NameShard(shard)} are gone, so it begins with a new snapshot. "
-                + "Does the bucket have a lifecycle rule? gache backup --verify names the moments that are left");
+                + "Does the bucket have a lifecycle rule? gache backup --verify lists the remaining restore points");
             shards.GetValueOrDefault(shard)?.Restart();
         }
     }

@@ -69,7 +69,7 @@ internal sealed class ShardArchiver(ArchiverParts parts, ArchivedShard? archived
         {
             if (hasDiverged) throw Diverged();
             if (refusal.Fault != PastFault.OutOfReach && ++failedRounds < MaxFailedRounds) throw;
-            parts.Tell($"warning: no member gives the log after {PastMoment.NamePlace(shard.Id, end.Index)}, so a new snapshot is copied");
+            parts.Tell($"warning: no member has the log after {PastMoment.NamePlace(shard.Id, end.Index)}, so a new snapshot is copied");
             Restart();
             return false;
         }
@@ -86,7 +86,7 @@ internal sealed class ShardArchiver(ArchiverParts parts, ArchivedShard? archived
         hasDiverged = true;
         return new ArchiveException(
             ArchiveFault.Refused,
-            "its log is not the one that the archive has, as after a start from old copies of its folders. "
+            "its log differs from the archive's, for example after a start from old copies of its directories. "
             + "The archive has writes that the shard lacks. Restore it, or give --follow a new address");
     }
 

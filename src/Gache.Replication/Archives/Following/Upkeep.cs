@@ -98,7 +98,7 @@ internal sealed class Upkeep(ArchiverParts parts, ulong deletedBefore)
         }
         catch (ArchiveException failure)
         {
-            if (failure.Fault != lastFault) parts.Tell($"old objects stay for now: {failure.Message}");
+            if (failure.Fault != lastFault) parts.Tell($"old objects could not be deleted yet: {failure.Message}");
             lastFault = failure.Fault;
         }
 

@@ -61,7 +61,7 @@ internal sealed class ObjectReader(Stream stream, ObjectName name, string addres
     {
         int count = await ReadSomeAsync(bytes, stop).ConfigureAwait(false);
         offset += count;
-        if (count < bytes.Length) throw Damaged($"is cut off after {offset} bytes");
+        if (count < bytes.Length) throw Damaged($"is truncated after {offset} bytes");
     }
 
     private async ValueTask<int> ReadSomeAsync(Memory<byte> bytes, CancellationToken stop)

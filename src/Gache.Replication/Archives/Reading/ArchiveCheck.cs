@@ -157,9 +157,9 @@ public sealed class ArchiveCheck(Archive archive, Action<string> showProgress)
         (string name, ulong index) = (PastMoment.NameShard(shard.Id), shard.Point.Index);
         if (shards.GetValueOrDefault(shard.Id)?.ReachedFrom(index) is not { } reached)
             return $"the oldest log of shard {name} has no snapshot in {archive.AddressOf(ObjectName.SnapshotsOf(shard.Id))}";
-        if (reached < index) return $"the log breaks off before {archive.AddressOf(ObjectName.LogOf(shard.Id))}*-{reached}-*.log";
+        if (reached < index) return $"the log has a gap before {archive.AddressOf(ObjectName.LogOf(shard.Id))}*-{reached}-*.log";
         bool isSame = shards[shard.Id].Checksums.GetValueOrDefault(index, shard.Point.Checksum) == shard.Point.Checksum;
-        return isSame ? null : $"a replay of {archive.AddressOf(shard.Chain.Snapshot.Path)} gives another state than the leader had";
+        return isSame ? null : $"a replay of {archive.AddressOf(shard.Chain.Snapshot.Path)} does not match the leader's state";
     }
 
     /// <summary>Returns the last stamp whose moment needs an object.</summary>

@@ -119,5 +119,5 @@ public sealed class ArchiveReader(Archive archive, ArchivedShard shard, PastMome
     private PastRefusedException Gap(LogEnd end) => new(
         PastFault.OutOfReach,
         $"the archive lacks its log after {PastMoment.NamePlace(shard.Id, end.Index)}, of {PastMoment.NameDate(end.Date)}. "
-        + "gache backup --list names the times that can be restored");
+        + "gache backup --list lists the restore points");
 }

@@ -49,7 +49,7 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
     /// <summary>Answers <c>POST /backup/done</c>. Only the client knows when it has all shards, and has stored them.</summary>
     public static Task NoteDoneAsync(HttpContext context, LiveSettings live)
     {
-        if (context.Request.Method != HttpMethods.Post) return RefuseMethod(context, "use POST to say that a backup has ended");
+        if (context.Request.Method != HttpMethods.Post) return RefuseMethod(context, "use POST to report a completed backup");
         live.NoteBackup(TimeProvider.System.GetUtcNow());
         context.Response.StatusCode = StatusCodes.Status204NoContent;
         return Task.CompletedTask;
@@ -58,7 +58,8 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
     /// <summary>Answers <c>POST /backup/archive</c>.</summary>
     public Task NoteArchiveAsync(HttpContext context, LiveSettings live, ReadOnlySpan<char> rawQuery)
     {
-        if (context.Request.Method != HttpMethods.Post) return RefuseMethod(context, "use POST to say how far the archive reaches");
+        if (context.Request.Method != HttpMethods.Post) return RefuseMethod(context, "use POST to report the archive's "
+            + "newest restore point");
         var report = new ArchiveReport(0, "");
         var parameters = new QueryReader(rawQuery, HttpMethods.Post, "/backup/archive", QueryParameters.OfArchive);
         while (parameters.Read())
@@ -71,7 +72,7 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
             else if (parameters.Parameter == QueryParameters.ArchiveAddress)
                 report = report with { Address = Encoding.UTF8.GetString(parameters.Bytes) };
             else if (Array.TrueForAll(text.Split(','), IsShard)) report = report with { Shards = text };
-            else parameters.RefuseValue("shards has the first eight digits of each shard's id, with commas");
+            else parameters.RefuseValue("shards must list the first eight digits of each shard's id, separated by commas");
         }
 
         if (report.Address.Length > ArchiveReport.MaxAddressLength || report.Address.Any(char.IsControl))

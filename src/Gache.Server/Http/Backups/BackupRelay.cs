@@ -36,7 +36,7 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
         }
         catch (Exception failure) when (failure is HttpRequestException or IOException or OperationCanceledException)
         {
-            string why = failure is HttpRequestException refused ? ConnectFaults.Describe(refused) : "it broke off, or was silent";
+            string why = failure is HttpRequestException refused ? ConnectFaults.Describe(refused) : "the connection broke or timed out";
             if (context.Response.HasStarted || context.RequestAborted.IsCancellationRequested) context.Abort();
             else await ProblemAnswer.SendAsync(context, ProblemTable.NodeSilent, $"{node} could not be asked: {why}").ConfigureAwait(false);
         }

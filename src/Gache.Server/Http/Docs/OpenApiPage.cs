@@ -25,7 +25,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         new("status", "integer", "the HTTP status") { IsRequired = true }, new("detail", "string", "what happened, and what to do") { IsRequired = true },
         new("code", "string", "the error code") { IsRequired = true, Choices = [.. ProblemTable.All.Select(problem => problem.Code)] },
         new("outcome", "string", "whether this request had an effect") { IsRequired = true, Choices = [Outcomes.NotApplied, Outcomes.Unknown] },
-        new("retryable", "boolean", "whether it is safe to send the same request again, and it may then succeed") { IsRequired = true },
+        new("retryable", "boolean", "whether a retry of the same request is safe and may succeed") { IsRequired = true },
         new("error", "string", "at /redis and below: a copy of detail, for Upstash clients"),
         new("cursor", "string", "for a scan that was stopped: where to continue"),
         new("skip", "string", "for a listing that was stopped: a cursor that leaves out the keys which no node serves now"),

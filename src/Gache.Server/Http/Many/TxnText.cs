@@ -102,7 +102,7 @@ internal static class TxnText
     }
 
     private static (TxnCommand?, Problem?, string) TooMany() =>
-        (null, ProblemTable.TxnTooLarge, $"a transaction has at most {TxnCommand.MaxOperations} operations in then and else together, and as many comparisons");
+        (null, ProblemTable.TxnTooLarge, $"a transaction has at most {TxnCommand.MaxOperations} operations in 'then' and 'else' together, and at most as many comparisons");
 
     private static (TxnCommand?, Problem?, string) Malformed(string words) => (null, ProblemTable.BodyMalformed, words);
 }

@@ -182,7 +182,7 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter ArchiveAddress = new(
-        "address", Place.Query, "string", "tells the archive from others; without it and until, all archives are given up")
+        "address", Place.Query, "string", "identifies the archive; without it and until, all archives are turned off")
     {
         Example = "/mnt/archive",
     };
@@ -199,7 +199,7 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter HoldMoves = new(
-        "hold-moves", Place.Query, "integer", "the node hands no slot to another shard for this many seconds; 0 ends that")
+        "hold-moves", Place.Query, "integer", "the node pauses slot moves for this many seconds; 0 resumes them")
     {
         Minimum = 0, Maximum = 60, Example = "0",
     };
