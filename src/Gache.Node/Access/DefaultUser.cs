@@ -10,7 +10,7 @@ internal static class DefaultUser
         "with a cluster key, 'default' cannot have nopass: to admit clients without a login, use gache access add anyone";
 
     /// <summary>Says why other rules are refused at a node with <c>--requirepass</c>.</summary>
-    public const string HasRequiredPassword = "the user 'default' has the password of requirepass, and always has all permissions. "
+    public const string HasRequiredPassword = "the user 'default' has the password of requirepass, which keeps all rights. "
         + "No rule can restrict it or change its password: give applications users of their own";
 
     /// <summary>Says that the user stays, in the words of Redis.</summary>

@@ -9,7 +9,7 @@ namespace Gache.Node.Commands;
 /// <summary>The errors that a node gives to Redis clients, beside those of the commands themselves (<see cref="CommandErrors"/>).</summary>
 internal static class RedisErrors
 {
-    public const string LateDetail = "the node did not get to this command in time; nothing was changed";
+    public const string LateDetail = "the command timed out before the node began it; nothing was changed";
     public const string NoLogin = "NOAUTH Authentication required. Log in with AUTH PASSWORD or AUTH NAME TOKEN";
     public const string Loading = "LOADING this node cannot serve commands yet; its /readyz says why";
 
@@ -57,7 +57,7 @@ internal static class RedisErrors
         new(ErrorKind.Overloaded, "TRYAGAIN this node is running too many large commands at once");
 
     public static readonly RespError OnlyForwards =
-        new(ErrorKind.Unsupported, "ERR this node has no shard, it only forwards commands on keys: ask another node");
+        new(ErrorKind.Unsupported, "ERR this node belongs to no shard, and only forwards commands on keys: ask another node");
 
     public static readonly RespError LeaderTooOld = new(
         ErrorKind.FeatureLevel,
@@ -85,7 +85,7 @@ internal static class RedisErrors
 
     public static RespError TooManyChanges(int maxBytes) => new(
         ErrorKind.TransactionTooLarge,
-        $"ERR a command or a transaction stores at most {maxBytes >> 20} MiB; nothing was done. gache cluster upgrade ends this limit");
+        $"ERR a command or a transaction stores at most {maxBytes >> 20} MiB; nothing was done. gache cluster upgrade lifts this limit");
 
     public static RespError ItemTooLarge(int maxBytes) =>
         new(ErrorKind.ValueTooLarge, $"ERR a value has at most {maxBytes >> 20} MiB, also as one item of a collection; nothing was done");

@@ -262,6 +262,6 @@ internal sealed class ShardRequest : StoreRequest
             CommandEnd.NoSpace => (ShardResult.Refused(noSpace ?? WouldFillMemory), null),
             _ when reply == ReplyState.TooLarge => (default, RedisErrors.ReplyTooLarge(call.Options.MaxReplyBytes)),
             _ when reply == ReplyState.NoMemory => (WithoutMemory(from), null),
-            _ => (default, "ERR the command met a fault in gache, and has changed nothing. The log of the shard's leader tells more"),
+            _ => (default, "ERR the command hit a bug in gache, and has changed nothing. See the log of the shard's leader"),
         };
 }

@@ -199,7 +199,7 @@ public sealed class ShardingTests
 
         using RespClient redis = await RespClient.OpenAsync(router.Port);
         Assert.Equal("\"value-1\"", await redis.RepeatAsync("GET", "key-1"));
-        foreach (string whole in new[] { "DBSIZE", "KEYS *", "SCAN 0" }) Assert.StartsWith("-ERR this node has no shard", await redis.AskLineAsync(whole), StringComparison.Ordinal);
+        foreach (string whole in new[] { "DBSIZE", "KEYS *", "SCAN 0" }) Assert.StartsWith("-ERR this node belongs to no shard", await redis.AskLineAsync(whole), StringComparison.Ordinal);
         Assert.Matches("(?s)loading:0.*role:master", await redis.AskAsync("INFO"));
         Assert.Matches($"[0-9a-f]{{40}} {router.Api}@0 myself,master - ", await redis.AskLineAsync("CLUSTER NODES"));
         await Wait.UntilAsync("it names the first node", async () => (await redis.AskLineAsync("CLUSTER SLOTS")).Contains($":{cluster.Nodes[0].Port} ", StringComparison.Ordinal));
