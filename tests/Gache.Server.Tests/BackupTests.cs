@@ -205,7 +205,7 @@ public sealed class BackupTests : IDisposable
 
         (int code, string words) = await RunAsync("", "restore", file, "--raft-dir", Path.Combine(folder, "new"));
 
-        Assert.Equal((0, isSaid), (code, words.Contains("look through gache access list", StringComparison.Ordinal)));
+        Assert.Equal((0, isSaid), (code, words.Contains("check gache access list", StringComparison.Ordinal)));
     }
 
     [Theory]

@@ -87,9 +87,9 @@ internal static class BackupCommand
         var past = new PastOptions(TimeProvider.System);
         var folder = new Option<string>("--raft-dir", "--data-dir")
         {
-            Description = "The new data folder. It must be missing or empty", HelpName = "DIR", Required = true,
+            Description = "The new data directory. It must be missing or empty", HelpName = "DIR", Required = true,
         };
-        var shards = new Option<int>("--shards") { Description = "Divides the slots evenly over this many shards, and makes a folder DIR/shardN for each", HelpName = "N", DefaultValueFactory = _ => 1 };
+        var shards = new Option<int>("--shards") { Description = "Divides the slots evenly over this many shards, and makes a directory DIR/shardN for each", HelpName = "N", DefaultValueFactory = _ => 1 };
         var key = new Option<string?>("--cluster-key")
         {
             Description = "The key with which the new cluster will run. The users of the backup are carried over to it",
@@ -100,7 +100,7 @@ internal static class BackupCommand
         var command = new Command("restore",
             "Makes a new cluster with the data of a backup or an archive.\n"
             + "The new cluster and the old one are separate, so the old one may keep running.\n"
-            + "Keys with a time to live, such as locks, get the time that was left when the backup was taken.")
+            + "Keys with a TTL, such as locks, get the time that was left when the backup was taken.")
         {
             file, folder, past.AsOf, shards, downtime, key, retired,
         };
@@ -134,7 +134,7 @@ internal static class BackupCommand
     /// <summary>Creates the option that keeps expired keys from coming back.</summary>
     public static Option<bool> CreateDowntimeOption() => new("--count-downtime")
     {
-        Description = "Counts the time since the backup against each time to live, so that expired keys do not come back",
+        Description = "Subtracts the time since the backup from each TTL, so that expired keys do not come back",
     };
 
     private static async Task<int> WritePastAsync(
@@ -148,7 +148,7 @@ internal static class BackupCommand
             long keys = await past.WriteAsync(parse, cluster, progress.Say, text => progress.Tell(() => text), Write, stop)
                 .ConfigureAwait(false);
             await target.FinishAsync(stop).ConfigureAwait(false);
-            progress.Say($"{(file == Pipe ? "the backup" : file)} has the {BackupProgress.Number(keys)} keys of that moment");
+            progress.Say($"{(file == Pipe ? "the backup" : file)} has the {BackupProgress.Number(keys)} keys of that point in time");
             return ServerExitCode.Stopped;
         }
         finally
@@ -171,7 +171,7 @@ internal static class BackupCommand
         }
         catch (OperationCanceledException) when (stop.IsCancellationRequested)
         {
-            return terminal.Refuse(NotDone, "stopped; nothing is left of it");
+            return terminal.Refuse(NotDone, "stopped; the partial result was removed");
         }
         catch (BackupFailedException failure)
         {
@@ -219,5 +219,5 @@ internal static class BackupCommand
 
     /// <summary>Returns the failure for a backup that cannot be used.</summary>
     public static BackupFailedException NotUsable(string file, BackupDamagedException damage) =>
-        new(ServerExitCode.DamagedData, $"{(file == Pipe ? "what came by stdin" : file)} cannot be restored: {damage.Message}");
+        new(ServerExitCode.DamagedData, $"{(file == Pipe ? "the input from stdin" : file)} cannot be restored: {damage.Message}");
 }

@@ -38,7 +38,7 @@ internal static class RestoreRun
         };
         string[] folders = shards == 1 ? [root] : [.. Enumerable.Range(1, shards).Select(number => Path.Combine(root, FormattableString.Invariant($"shard{number}")))];
         if (FolderLock.DataIn(root).Except(folders).Concat(folders.SelectMany(FolderLock.DataIn)).Any())
-            throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{root} is not empty: name a new folder with --raft-dir");
+            throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{root} is not empty: name a new directory with --raft-dir");
         string[] missing = [.. folders.Append(root).Distinct().Where(one => !Directory.Exists(one))];
 
         // A file is read once for each shard, so that only one shard is in memory. A pipe can be read only once. The file stays open, because its name
@@ -79,7 +79,7 @@ internal static class RestoreRun
             foreach (FolderLock one in taken) one.Dispose();
         }
 
-        output.WriteLine($"done: {root} has the {BackupProgress.Number(keys)} keys of the backup, as a new cluster that no other node knows.");
+        output.WriteLine($"done: {root} has the {BackupProgress.Number(keys)} keys of the backup, as a new, separate cluster.");
         if (DescribeExpired(restore) is { } expired) output.WriteLine(expired);
         if (shards == 1 && formerShards > 1)
         {
@@ -95,7 +95,7 @@ internal static class RestoreRun
 
     /// <summary>Returns a line on the keys that have expired since the backup; null if there is nothing to say.</summary>
     public static string? DescribeExpired(ClusterRestore restore) =>
-        restore.CountsDowntime ? "Keys that have expired since the backup are in that count, but no client will get them."
+        restore.CountsDowntime ? "That count includes keys that have expired since the backup. Clients will not see them."
         : restore.RevivedKeys == 0 ? null
         : $"warning: {BackupProgress.Number(restore.RevivedKeys)} of the keys expired after the backup, and come back with the TTL that "
             + "they had then. A restore with --count-downtime leaves them out.";
@@ -131,7 +131,8 @@ internal static class RestoreRun
         {
             yield return "Start it:";
             yield return $"  {OwnCommand.Typed} --raft-dir {folder}{key}";
-            yield return "For several nodes, add its usual options. The others need empty folders and --raft-join.";
+            yield return "For several nodes, add the usual options to that command. The other nodes need empty "
+                + "directories and --raft-join.";
             yield break;
         }
 

@@ -8,8 +8,8 @@ namespace Gache.Cli.Backups;
 /// <summary>Carries the users of a backup over to the key of the new cluster. Nodes ignore users that their key has not signed.</summary>
 internal sealed class RestoredUsers
 {
-    private const string OldTokens = "Tokens that were revoked since the backup are valid again: look through gache access list.";
-    private const string EndedLogins = "all tokens and the rights of 'anyone' have ended: look through gache access list.";
+    private const string OldTokens = "Tokens that were revoked since the backup are valid again: check gache access list.";
+    private const string EndedLogins = "all tokens and the permissions of 'anyone' are revoked: check gache access list.";
 
     private readonly string? keyFile;
     private readonly ClusterKey? key;
@@ -49,8 +49,8 @@ internal sealed class RestoredUsers
 
     /// <summary>Returns a sentence that names the key which the users of a backup need.</summary>
     public static string NameKey(ReadOnlyMemory<byte> document) => AccessDocument.SignersOf(document) is { Count: > 0 } signers
-        ? $"The users in the backup were signed with the cluster's key {string.Join(" and ", signers)}."
-        : "The users in the backup were not signed with a cluster's key.";
+        ? $"The users in the backup were signed with the cluster key {string.Join(" and ", signers)}."
+        : "The users in the backup were not signed with a cluster key.";
 
     /// <summary>Returns the users as the new cluster stores them.</summary>
     /// <param name="document">The users, as the backup has them.</param>
@@ -67,7 +67,7 @@ internal sealed class RestoredUsers
 
         if (key is null)
         {
-            Notes = [NameKey(document), "If the cluster has another key by now, restore with --cluster-key FILE.", OldTokens];
+            Notes = [NameKey(document), "If the cluster now has a different key, restore with --cluster-key FILE.", OldTokens];
             return document;
         }
 

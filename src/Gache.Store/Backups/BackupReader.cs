@@ -81,7 +81,7 @@ public sealed class BackupReader
         int head = await TakeAsync(BackupFormat.FrameHeadBytes, "its end", cancel).ConfigureAwait(false);
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(buffer.AsSpan(head));
         uint expected = BinaryPrimitives.ReadUInt32LittleEndian(buffer.AsSpan(head + sizeof(uint)));
-        if (length is 0 or > BackupFormat.MaxBodyBytes) throw Damaged("a length cannot be right");
+        if (length is 0 or > BackupFormat.MaxBodyBytes) throw Damaged("a length field is invalid");
         bodyLength = (int)length;
         body = await TakeAsync(bodyLength, "its end", cancel).ConfigureAwait(false);
         checksum = BackupFormat.Checksum(checksum, buffer.AsSpan(body, bodyLength));
@@ -90,7 +90,7 @@ public sealed class BackupReader
         if (!TryRead(kind)) throw Damaged("a part cannot be read");
         if (kind != BackupFrameKind.End) return kind;
         hasEnded = true;
-        if (next < filled || await stream.ReadAsync(buffer.AsMemory(0, 1), cancel).ConfigureAwait(false) != 0) throw Damaged("there is more behind its end");
+        if (next < filled || await stream.ReadAsync(buffer.AsMemory(0, 1), cancel).ConfigureAwait(false) != 0) throw Damaged("there is data after its end");
         return kind;
     }
 
@@ -118,9 +118,9 @@ public sealed class BackupReader
 
     private void ReadHead(int at)
     {
-        if (!Recognizes(buffer.AsSpan(at))) throw new BackupDamagedException("it is no backup of gache");
+        if (!Recognizes(buffer.AsSpan(at))) throw new BackupDamagedException("it is not a gache backup");
         (uint version, Cluster, Begun, checksum) =
-            BackupHead.Read(buffer.AsSpan(at)) ?? throw Damaged("the head does not match its checksum");
+            BackupHead.Read(buffer.AsSpan(at)) ?? throw Damaged("the header does not match its checksum");
         if (version != BackupFormat.Version) throw new BackupDamagedException($"it has format version {version}, and this program knows only {BackupFormat.Version}: use the version that wrote it, or a newer one");
     }
 

@@ -240,7 +240,7 @@ public sealed partial class AclTests
             AUTH {SecuredNode.TokenOf("root")} => OK
             ACL LIST => ["user ann on %R~shop:\** resetchannels +@all -@dangerous
             ACL GETUSER default => ["flags" ["off"] "passwords" [] "commands" "-@all"
-            ACL SETUSER default on nopass => -ERR a cluster with a key
+            ACL SETUSER default on nopass => -ERR with a cluster key
             ACL SETUSER ann -get => -ERR Error in ACL SETUSER modifier '-get': the user has --observe
             ACL SETUSER ann >more => OK
             ACL DRYRUN ann GET a => -ERR User 'ann' has prefixes

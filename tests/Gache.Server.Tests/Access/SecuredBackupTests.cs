@@ -92,7 +92,7 @@ public sealed class SecuredBackupTests : IDisposable
         })
         {
             (int Code, string Words) said = await RunAsync(line);
-            Assert.Contains($"signed with the cluster's key {Digits}", said.Words, StringComparison.Ordinal);
+            Assert.Contains($"signed with the cluster key {Digits}", said.Words, StringComparison.Ordinal);
             Assert.Equal(code, said.Code);
         }
 

@@ -57,7 +57,7 @@ public sealed class OneFunctionTests
 
         await RunAsync(node, log, steps);
 
-        Assert.Matches("^-ERR the command met a fault[^\r]*\r\n$", Encoding.UTF8.GetString(steps[1].Result.Value.Span));
+        Assert.Matches("^-ERR the command hit a bug[^\r]*\r\n$", Encoding.UTF8.GetString(steps[1].Result.Value.Span));
         Assert.Equal([true, false, true], steps.Select(step => node.Shard.Stored(step.Command.Args.Span(1)) is not null));
         Assert.Equal("planted", Assert.Single(log)?.Message);
     }

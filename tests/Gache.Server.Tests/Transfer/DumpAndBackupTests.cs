@@ -227,7 +227,7 @@ public sealed class DumpAndBackupTests
 
     [Theory]
     [InlineData(false, "warning: 1 of the keys expired after the backup")]
-    [InlineData(true, "no client will get them")]
+    [InlineData(true, "Clients will not see them")]
     public async Task A_restore_counts_the_expired_keys_that_come_back(bool countsDowntime, string text)
     {
         string folder = Directory.CreateTempSubdirectory("gache-test-").FullName, file = Path.Combine(folder, "night.gache");

@@ -100,8 +100,8 @@ public sealed class BackupFileTests : IDisposable
     [Fact]
     public async Task A_file_of_another_kind_is_named_as_such()
     {
-        Assert.Contains("no backup of gache", await RefusedAsync(new byte[100], "zeros"), StringComparison.Ordinal);
-        Assert.Contains("no backup of gache", await RefusedAsync(Encoding.UTF8.GetBytes(new string('x', 100)), "text"), StringComparison.Ordinal);
+        Assert.Contains("not a gache backup", await RefusedAsync(new byte[100], "zeros"), StringComparison.Ordinal);
+        Assert.Contains("not a gache backup", await RefusedAsync(Encoding.UTF8.GetBytes(new string('x', 100)), "text"), StringComparison.Ordinal);
     }
 
     private static async Task<string> RefusedAsync(byte[] damaged, string what)

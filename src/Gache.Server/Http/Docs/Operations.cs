@@ -420,7 +420,7 @@ internal static class Operations
         new("DELETE", "/cluster/move", Rights.Operate, Cluster, "Stop moving slots that have not changed their owner yet")
         {
             Body = OperatorForms.ToKeep,
-            Answers = [new(200, "the slots stay, or their copies are deleted", new Content(Json, "how many", OperatorForms.Kept, OperatorForms.Dropped)), Elsewhere],
+            Answers = [new(200, "the moves are stopped, or the copies are deleted", new Content(Json, "how many", OperatorForms.Kept, OperatorForms.Dropped)), Elsewhere],
             Problems = [.. OfOperators, ShardUnknown, SlotsUnassigned, SlotMoving],
         },
         .. Read("/cluster/moves", Rights.Observe, Cluster, "List the slots that are moving between shards",
@@ -725,7 +725,7 @@ internal static class Operations
         new("plan", "string", "its --shards or --add-to, with a checksum of its list"),
         new("manual", "boolean", "whether it waits with --bootstrap manual"), new("init", "boolean", "whether it has just received an init"),
         new("calls", "string", "its address for calls of other shards"), new("gossips", "boolean", "whether it gossips there"),
-        new("otherShards", "array", "with --shards: the API addresses of some living nodes of each other shard"),
+        new("otherShards", "array", "with --shards: the API addresses of some live nodes of each other shard"),
         new("cluster", "string", "the id of the node's cluster"),
         new("shortPast", "integer", "the start of a new member's history, in milliseconds since 1970, if it is shorter than --keep-log"),
         new("settings", "string", "the settings of its cluster, in base64"),
