@@ -137,7 +137,7 @@ internal sealed record ShardView
     /// <summary>Counts by gossip how many more voters may fail, because a leader of an earlier version does not tell it.</summary>
     private static int EstimateFailuresTolerated(MemberView[] members)
     {
-        MemberView[] voters = Array.FindAll(members, static member => member.Role != "learner");
+        MemberView[] voters = Array.FindAll(members, static member => member.IsVoter);
         return Math.Max(0, voters.Count(static voter => voter.IsReachable is true) - ((voters.Length / 2) + 1));
     }
 }
@@ -153,6 +153,9 @@ internal sealed record ShardView
 internal sealed record MemberView(
     NodeId Node, string RaftAddress, string ApiAddress, string ClusterAddress, string Role, ulong? LagEntries, bool? IsReachable)
 {
+    /// <inheritdoc cref="MemberStatus.IsVoter"/>
+    public bool IsVoter => Role != "learner";
+
     /// <summary>True if the leader has not heard the member for a minute.</summary>
     public bool IsMissing { get; init; }
 

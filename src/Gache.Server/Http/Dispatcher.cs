@@ -1,6 +1,7 @@
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Clients;
+using Gache.Node.Operate;
 using Gache.Node.Problems;
 using Gache.Node.Scans;
 using Gache.Node.Top;
@@ -215,7 +216,7 @@ internal sealed partial class Dispatcher
             case "/readyz": return HealthPages.AnswerReadyAsync(context, this, grant, target.Query);
             case "/cluster": return cluster.AnswerAsync(context, Judged(permit), node.Shard, router, target.Query);
             case NodesPage.Path: return NodesPage.AnswerAsync(context, grant, node.Shard?.Status, router.Cluster, settings);
-            case AlarmsPage.Path: return AlarmsPage.AnswerAsync(context, Judged(permit), node.ClusterAlarms, target.Query);
+            case AlarmsPage.Path: return AlarmsPage.AnswerAsync(context, Judged(permit), node.ClusterAlarms, ListShards, target.Query);
             case "/join" when context.Request.Method == HttpMethods.Get && OriginRule.CheckChangingGet(context) is { } refused: return refused;
             case "/join": return join.AnswerAsync(context, node.Shard, target.Query);
             case "/join/folder": return FolderPage.AnswerAsync(context, node.Shard);
@@ -256,6 +257,8 @@ internal sealed partial class Dispatcher
 
     /// <summary>Returns the permit of a request whose row in the table names all rights that it needs.</summary>
     private static Permit Judged(Permit? permit) => permit ?? throw new InvariantBrokenException("the permissions of a request were not checked, because its row in Operations names no role");
+
+    private IEnumerable<ShardView> ListShards() => ShardView.All(node.Shard?.Status, router.Cluster, settings);
 
     private async Task GuardAsync(HttpContext context, Task answer, long began)
     {

@@ -37,6 +37,7 @@ export default {
   "no-leader": "Keys in {n} slots are not served: shard {shard} has no leader.",
   "no-leader.start": "Start these nodes again: {nodes}.",
   "no-leader.wait": "It is electing one. This usually takes less than a second.",
+  "leader-silent": "Keys in {n} slots may not be served: the leader of shard {shard} does not answer.",
   "no-owner": "Keys in {n} slots are not served: no shard has them.",
   "no-owner.do": "Start the nodes that had these slots.",
   "not-ready": "This node takes no requests at the moment.",

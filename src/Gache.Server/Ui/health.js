@@ -2,7 +2,6 @@
 
 import { t } from './text.js';
 
-const ALL_SLOTS = 16_384;
 const NEWS = 15_000; // milliseconds for which a new leader is shown
 const NODES_SHOWN = 3; // of an alarm
 
@@ -42,7 +41,7 @@ function linesToShow(lines, report) {
 }
 
 /**
- * Returns the health that follows from the node's answers.
+ * Puts the node's verdict on the cluster into words. Without the right to see it, only this node's /readyz counts.
  * @returns {{level: 'good'|'warning'|'bad'|'unknown', text: string, advice: {text: string, command?: string}[], told: string[]}}
  * 'told' has the nodes' own sentences.
  */
@@ -50,61 +49,56 @@ export function judge({ isSilent, isReady, lines, alarms, shards, at, login }) {
   if (isSilent) return { level: 'bad', text: t('silent'), advice: [{ text: t('silent.do') }], told: [] };
   if (lines === null) return { level: 'unknown', text: t('asking'), advice: [], told: [] };
   const told = linesToShow(lines, shards && alarms);
-  const notices = shards && alarms ? alarms.alarms.filter(alarm => alarm.notice).length : 0;
-  const needsAction = told.length > notices;
   if (!shards) {
-    return { level: !isReady ? 'bad' : needsAction ? 'warning' : 'good', text: t(isReady ? 'ready' : 'not-ready'), advice: [], told };
+    return { level: !isReady ? 'bad' : told.length > 0 ? 'warning' : 'good', text: t(isReady ? 'ready' : 'not-ready'), advice: [], told };
   }
 
-  const members = shards.flatMap(shard => shard.members.map(member => ({ ...member, shard })));
-  const down = members.filter(member => member.reachable === false);
-  const leaderless = shards.filter(shard => !shard.leader && slotsOf(shard) > 0);
-  const unowned = ALL_SLOTS - shards.reduce((sum, shard) => sum + slotsOf(shard), 0);
-  const addresses = list => list.map(member => member.apiAddr).sort().join(', ');
   const news = newLeaders(shards).map(shard => ({ text: t('new-leader', { shard: nameOfShard(shard), leader: shard.leader }) }));
-
-  if (leaderless.length > 0) {
-    const [shard] = leaderless;
-    const missing = shard.members.filter(member => member.reachable === false);
-    return {
-      level: 'bad',
-      text: t('no-leader', { n: leaderless.reduce((sum, one) => sum + slotsOf(one), 0), shard: nameOfShard(shard) }),
-      advice: [missing.length > 0 ? { text: t('no-leader.start', { nodes: addresses(missing) }) } : { text: t('no-leader.wait') }],
-      told,
-    };
+  const verdict = alarms?.verdict;
+  const members = shards.flatMap(shard => shard.members.map(member => ({ ...member, shard })));
+  const down = members.filter(member => verdict?.silent.includes(member.apiAddr));
+  const unserved = verdict && { n: verdict.slots, shard: nameOfShard(verdict) };
+  if (verdict?.finding === 'no-leader') {
+    const nodes = down.filter(member => member.shard.shard === verdict.shard).map(member => member.apiAddr).sort().join(', ');
+    const advice = [nodes ? { text: t('no-leader.start', { nodes }) } : { text: t('no-leader.wait') }];
+    return { level: 'bad', text: t('no-leader', unserved), advice, told };
   }
-  if (unowned > 0 && !isReady) return { level: 'bad', text: t('no-owner', { n: unowned }), advice: [{ text: t('no-owner.do') }], told };
+  if (verdict?.finding === 'no-owner') return { level: 'bad', text: t('no-owner', unserved), advice: [{ text: t('no-owner.do') }], told };
+  if (verdict?.finding === 'leader-silent') return { level: 'bad', text: t('leader-silent', unserved), advice: [], told };
   if (!isReady) return { level: 'bad', text: t('not-ready'), advice: [{ text: t('not-ready.do') }], told };
+  if (!verdict) return { level: 'unknown', text: t('asking'), advice: [], told };
 
-  if (down.length > 0) {
-    const atRisk = shards.find(shard => {
-      const voters = shard.members.filter(votes);
-      const alive = voters.filter(member => member.reachable !== false).length;
-      return alive < voters.length && alive - 1 < Math.floor(voters.length / 2) + 1;
-    });
-    const voter = down.find(votes);
-    const successor = voter?.shard.members.find(member => !votes(member) && !member.spare && member.reachable !== false);
-    const hasSpare = !successor && voter?.shard.members.some(member => member.spare && member.priority !== 0 && member.reachable !== false);
-    return {
-      level: voter || needsAction ? 'warning' : 'good',
-      text: t('down', { n: down.length, nodes: addresses(down) }),
-      advice: [
-        { text: t(voter ? 'down.start' : 'down.learner') },
-        ...(successor ? [{ text: t('down.joining', { nodes: successor.apiAddr }) }] : []),
-        ...(hasSpare ? [{ text: t('down.spare') }] : []),
-        ...(voter && !hasSpare && !successor ? [{
-          text: t(voter.shard.size ? 'down.successor' : 'down.replace'),
-          command: `gache cluster replace ${voter.apiAddr} --with HOST:RAFTPORT --at ${at}${login}`,
-        }] : []),
-        ...(atRisk ? [{ text: t('down.risk', { shard: nameOfShard(atRisk) }) }] : []),
-        ...news,
-      ],
-      told,
-    };
+  const level = verdict.needsAction ? 'warning' : 'good';
+  if (verdict.finding === 'alarm') return { level, text: t('warned'), advice: news, told };
+  if (verdict.silent.length > 0) {
+    const text = t('down', { n: verdict.silent.length, nodes: verdict.silent.join(', ') });
+    return { level, text, advice: [...adviceForSilent(down, shards, at, login), ...news], told };
   }
-  if (needsAction) return { level: 'warning', text: t('warned'), advice: news, told };
 
   const nodes = members.length;
   const text = nodes === 1 ? t('well.node') : shards.length === 1 ? t('well.shard', { nodes }) : t('well', { shards: shards.length, nodes });
-  return { level: 'good', text, advice: news, told };
+  return { level, text, advice: news, told };
+}
+
+/** Says what to do about members that do not answer. */
+function adviceForSilent(down, shards, at, login) {
+  const isUp = member => !down.some(silent => silent.apiAddr === member.apiAddr);
+  const atRisk = shards.find(shard => {
+    const voters = shard.members.filter(votes);
+    const alive = voters.filter(isUp).length;
+    return alive < voters.length && alive - 1 < Math.floor(voters.length / 2) + 1;
+  });
+  const voter = down.find(votes);
+  const successor = voter?.shard.members.find(member => !votes(member) && !member.spare && isUp(member));
+  const hasSpare = !successor && voter?.shard.members.some(member => member.spare && member.priority !== 0 && isUp(member));
+  return [
+    { text: t(voter ? 'down.start' : 'down.learner') },
+    ...(successor ? [{ text: t('down.joining', { nodes: successor.apiAddr }) }] : []),
+    ...(hasSpare ? [{ text: t('down.spare') }] : []),
+    ...(voter && !hasSpare && !successor ? [{
+      text: t(voter.shard.size ? 'down.successor' : 'down.replace'),
+      command: `gache cluster replace ${voter.apiAddr} --with HOST:RAFTPORT --at ${at}${login}`,
+    }] : []),
+    ...(atRisk ? [{ text: t('down.risk', { shard: nameOfShard(atRisk) }) }] : []),
+  ];
 }

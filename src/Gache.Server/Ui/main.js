@@ -101,7 +101,7 @@ async function lookAtMoves() {
   state.moves = await (await ask('/cluster/moves')).json();
 }
 
-/** Asks for the alarms of all nodes. Without an answer the page shows those in this node's /readyz. */
+/** Asks for the alarms of all nodes, and the verdict. Without an answer the page shows those in this node's /readyz. */
 async function lookAtAlarms() {
   state.alarms = state.rights.observe ? await ask('/cluster/alarms').then(answer => answer.json()).catch(() => null) : null;
   draw();

@@ -37,6 +37,7 @@ export default {
   "no-leader": "{n} 个槽中的键无法访问：分片 {shard} 没有领导者。",
   "no-leader.start": "请重新启动这些节点：{nodes}。",
   "no-leader.wait": "正在选举领导者，通常不到一秒。",
+  "leader-silent": "{n} 个槽中的键可能无法访问：分片 {shard} 的领导者没有响应。",
   "no-owner": "{n} 个槽中的键无法访问：这些槽不属于任何分片。",
   "no-owner.do": "请启动原来拥有这些槽的节点。",
   "not-ready": "本节点暂时不接受请求。",

@@ -48,6 +48,7 @@ public sealed class HealingTests : IDisposable
     [InlineData(503, "", "the alarms are not known")]
     public async Task Check_fails_unless_all_voters_say_that_nobody_must_act(int status, string alarms, string? fault)
     {
+        node.Answers("GET /cluster", 200, TwoShards.Replace("\"reachable\":false", "\"missing\":true", StringComparison.Ordinal));
         node.Answers("GET /cluster/alarms", status, alarms);
         foreach (string[] line in (string[][])[["show", "--check"], ["show", "--check", "--json"]])
         {
@@ -59,6 +60,10 @@ public sealed class HealingTests : IDisposable
 
         Assert.Equal(0, (await TypeAsync("show")).ExitCode);
     }
+
+    [Fact]
+    public async Task Check_fails_if_the_first_line_doubts_that_keys_are_served() =>
+        Assert.Contains("no answer from a:1", (await TypeAsync("show", "--check")).Errors, StringComparison.Ordinal);
 
     [Theory]
     [InlineData("30m", "30m", "repairs are paused for 30m")]

@@ -19,7 +19,7 @@ public sealed class HealthTextTests
     }
 
     [Fact]
-    public void A_silent_node_goes_before_an_alarm()
+    public void A_silent_voter_goes_before_an_alarm()
     {
         const string Served = "All keys are served, but ";
         var raised = new AlarmsJson([new("memory-low", "text", ["n0:0"])], []);
@@ -30,6 +30,17 @@ public sealed class HealthTextTests
         Assert.Equal($"{Served}the alarms are not known.", Sentence(null, whole));
         Assert.Equal($"{Served}n0:1 does not answer.", Sentence(raised with { Missing = ["n0:1", "no-member:1"] }, whole));
         Assert.Equal($"{Served}2 nodes do not answer: n0:1, n0:4.", Sentence(raised, Shard(0, 16_383, true, false, true, true, false)));
+    }
+
+    [Fact]
+    public void A_silent_learner_hides_no_alarm_and_fails_no_check()
+    {
+        ShardJson shard = Shard(0, 16_383, true, false);
+        shard = shard with { Members = [shard.Members[0], shard.Members[1] with { Role = "learner" }] };
+
+        Assert.Equal("All keys are served, but n0:1 does not answer.", Sentence(NoAlarms, shard));
+        Assert.Null(HealthText.FindFault(new([shard]), NoAlarms));
+        Assert.Equal("All keys are served, but an alarm is raised.", Sentence(new([new("memory-low", "text", ["n0:0"])], []), shard));
     }
 
     [Fact]
@@ -49,6 +60,6 @@ public sealed class HealthTextTests
         Shard = $"s{first}",
         Leader = $"n{first}:0",
         Slots = [[first, last]],
-        Members = [.. reachable.Select((isReachable, i) => new MemberJson { Api = $"n{first}:{i}", Reachable = isReachable })],
+        Members = [.. reachable.Select((isUp, i) => new MemberJson { Api = $"n{first}:{i}", Role = "voter", Reachable = isUp })],
     };
 }

@@ -63,6 +63,8 @@ public sealed class AlarmPagesTests
             StringComparison.Ordinal);
         JsonElement json = JsonElement.Parse(await TypeAsync("cluster", "show", "--json")).GetProperty("alarms");
         Assert.Equal((3, "n2:1"), (json.GetProperty("alarms").GetArrayLength(), json.GetProperty("missing")[0].GetString()));
+        JsonElement verdict = json.GetProperty("verdict");
+        Assert.Equal(("alarm", true), (verdict.GetProperty("finding").GetString(), verdict.GetProperty("needsAction").GetBoolean()));
         Assert.Contains(
             "\nalarm import-unfinished at n1:1, n3:1: finish it\n", await TypeAsync("top", "--wait", "1s"), StringComparison.Ordinal);
 

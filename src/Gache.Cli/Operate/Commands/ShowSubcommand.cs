@@ -4,7 +4,6 @@ using Gache.Cli.Operate.Act;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
 using Gache.Cli.Terminals;
-using Gache.Replication;
 
 namespace Gache.Cli.Operate.Commands;
 
@@ -28,39 +27,25 @@ internal static class ShowSubcommand
     private static async Task<int> ShowAsync(ClusterClient client, ClusterView view, Terminal terminal, bool isCheck)
     {
         Task<Reply> asking = AskForAlarmsAsync(client, view);
+        if (!terminal.IsJson) view = await MemberSight.AddAsync(client, view).ConfigureAwait(false);
         int code = await (terminal.IsJson ? WriteJsonAsync(client, asking, terminal) : WriteTextAsync(client, view, asking, terminal))
             .ConfigureAwait(false);
         AlarmsJson? alarms = AlarmsOf(await asking.ConfigureAwait(false));
-        return code == ToolExitCode.Done && isCheck && FindFault(view, alarms) is { } fault
+        return code == ToolExitCode.Done && isCheck && HealthText.FindFault(view, alarms) is { } fault
             ? terminal.Refuse(ToolExitCode.Failed, $"the check fails: {fault}")
             : code;
     }
 
     private static AlarmsJson? AlarmsOf(Reply reply) => reply.IsSuccess ? reply.Read(Wire.Default.AlarmsJson) : null;
 
-    /// <summary>Returns why <c>--check</c> fails, or null. A voter that cannot be asked may have an alarm, so it fails, too.</summary>
-    /// <remarks>A silent member without a vote is usually a replaced machine. If it matters, the others raise an alarm.</remarks>
-    private static string? FindFault(ClusterView view, AlarmsJson? report)
-    {
-        if (report is null) return "the alarms are not known";
-        string[] codes = [.. report.Alarms.Select(static alarm => alarm.Code).Where(AlarmCodes.NeedsAction).Distinct()];
-        if (codes.Length > 0) return $"alarm {string.Join(", ", codes)}";
-        string[] silent =
-            [.. report.Missing.Where(api => view.Members.Any(pair => pair.Member.Api == api && MemberSubcommands.IsVoter(pair.Member)))];
-        if (silent.Length > 0) return $"no answer from {string.Join(", ", silent)}";
-        ShardJson?[] owners = view.Owners();
-        return Array.Exists(owners, static owner => owner is not { Leader.Length: > 0 }) ? "some slots have no owner or no leader" : null;
-    }
-
     private static async Task<int> WriteTextAsync(ClusterClient client, ClusterView view, Task<Reply> asking, Terminal terminal)
     {
         MovesJson? under = await ClusterCommand.MovesAsync(client).ConfigureAwait(false);
-        ClusterView whole = await MemberSight.AddAsync(client, view).ConfigureAwait(false);
         Reply reply = await asking.ConfigureAwait(false);
         AlarmsJson? alarms = AlarmsOf(reply);
         IEnumerable<string> ofAlarms = alarms is not null ? AlarmText.Lines(alarms)
             : [reply.Status == NotFound ? AlarmText.TooOld : Printable.Line($"alarms are not shown: {reply.Words}")];
-        foreach (string line in ClusterText.Lines(whole, under, alarms).Concat(ofAlarms)) terminal.Output.WriteLine(line);
+        foreach (string line in ClusterText.Lines(view, under, alarms).Concat(ofAlarms)) terminal.Output.WriteLine(line);
         return ToolExitCode.Done;
     }
 

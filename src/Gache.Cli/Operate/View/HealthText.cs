@@ -1,51 +1,59 @@
 using Gache.Cli.Operate.Api;
+using Gache.Cli.Operate.Commands;
 using Gache.Cli.Terminals;
-using Gache.Replication;
+using Gache.Node.Alarms;
 
 namespace Gache.Cli.Operate.View;
 
-/// <summary>Describes the health of a cluster in one sentence, in the words of <c>/ui</c> (<c>Ui/health.js</c>).</summary>
+/// <summary>Describes the <see cref="Verdict"/> on a cluster, in the words of <c>/ui</c> (<c>Ui/health.js</c>).</summary>
+/// <remarks>The tool judges by itself, because a node of an earlier version sends no verdict.</remarks>
 internal static class HealthText
 {
+    private const string Served = "All keys are served, but ";
+
     /// <summary>Returns the sentence about the worst fault, or that all is well.</summary>
     /// <param name="view">The cluster, with at least one shard.</param>
     /// <param name="report">The alarms of all nodes; null if they are not known.</param>
-    public static string Sentence(ClusterView view, AlarmsJson? report) =>
-        Printable.Line(DescribeUnserved(view) ?? DescribeWarning(view, report) ?? DescribeWell(view));
+    public static string Sentence(ClusterView view, AlarmsJson? report)
+    {
+        Verdict verdict = Judge(view, report);
+        string keys = verdict.Slots == 1 ? "Keys in 1 slot" : FormattableString.Invariant($"Keys in {verdict.Slots} slots");
+        string shard = ClusterView.Short(verdict.Shard);
+        return Printable.Line(verdict.Finding switch
+        {
+            Finding.NoLeader => $"{keys} are not served: shard {shard} has no leader.",
+            Finding.NoOwner => $"{keys} are not served: no shard has them.",
+            Finding.LeaderSilent => $"{keys} may not be served: the leader of shard {shard} does not answer.",
+            Finding.VoterSilent or Finding.LearnerSilent => verdict.Silent is [var only]
+                ? $"{Served}{only} does not answer."
+                : FormattableString.Invariant($"{Served}{verdict.Silent.Length} nodes do not answer: {AlarmText.Few(verdict.Silent)}."),
+            Finding.AlarmsUnknown => $"{Served}the alarms are not known.",
+            Finding.Alarm => $"{Served}an alarm is raised.",
+            _ => DescribeWell(view),
+        });
+    }
 
-    private static string? DescribeUnserved(ClusterView view)
+    /// <summary>Returns why <c>--check</c> fails; null if nobody must act.</summary>
+    public static string? FindFault(ClusterView view, AlarmsJson? report) => Judge(view, report) switch
+    {
+        { NeedsAction: false } => null,
+        { Codes: [_, ..] codes } => $"alarm {string.Join(", ", codes)}",
+        { Finding: Finding.LeaderSilent or Finding.VoterSilent, Silent: var silent } => $"no answer from {string.Join(", ", silent)}",
+        { Finding: Finding.AlarmsUnknown } => "the alarms are not known",
+        _ => "some slots have no owner or no leader",
+    };
+
+    private static Verdict Judge(ClusterView view, AlarmsJson? report)
     {
         ShardJson?[] owners = view.Owners();
-        ShardJson[] owned = [.. owners.OfType<ShardJson>()]; // one item for each slot
-        if (Array.FindAll(owned, static shard => shard.Leader.Length == 0) is [var leaderless, ..] lost)
-            return $"{Keys(lost.Length)} are not served: shard {ClusterView.Short(leaderless.Shard)} has no leader.";
-        if (owned.Length < owners.Length) return $"{Keys(owners.Length - owned.Length)} are not served: no shard has them.";
-        if (Array.FindAll(owned, HasSilentLeader) is [var silent, ..] doubtful)
-            return $"{Keys(doubtful.Length)} may not be served: the leader of shard {ClusterView.Short(silent.Shard)} does not answer.";
-        return null;
+        return Verdict.Of([.. view.Shards.Select(Describe)], report?.Alarms.Select(static alarm => alarm.Code), report?.Missing ?? []);
 
-        static bool HasSilentLeader(ShardJson shard) =>
-            shard.Members.Any(member => member.Api == shard.Leader && member.Reachable == false);
-
-        static string Keys(int slots) => slots == 1 ? "Keys in 1 slot" : FormattableString.Invariant($"Keys in {slots} slots");
+        JudgedShard Describe(ShardJson shard) =>
+            new(shard.Shard, owners.Count(owner => ReferenceEquals(owner, shard)), shard.Leader, [.. shard.Members.Select(DescribeMember)]);
     }
 
-    private static string? DescribeWarning(ClusterView view, AlarmsJson? report)
-    {
-        string[] down =
-        [
-            .. view.Members.Select(static pair => pair.Member)
-                .Where(member => member.Reachable == false || report?.Missing.Contains(member.Api) is true)
-                .Select(static member => member.Api is { Length: > 0 } api ? api : ClusterView.Short(member.Id))
-                .Order(StringComparer.Ordinal),
-        ];
-        string? fault = down is [var only] ? $"{only} does not answer"
-            : down.Length > 1 ? FormattableString.Invariant($"{down.Length} nodes do not answer: {AlarmText.Few(down)}")
-            : report is null ? "the alarms are not known"
-            : report.Alarms.Any(static alarm => AlarmCodes.NeedsAction(alarm.Code)) ? "an alarm is raised"
-            : null;
-        return fault is null ? null : $"All keys are served, but {fault}.";
-    }
+    private static JudgedMember DescribeMember(MemberJson member) =>
+        new(member.Api is { Length: > 0 } api ? api : ClusterView.Short(member.Id), MemberSubcommands.IsVoter(member), member.Reachable);
 
     private static string DescribeWell(ClusterView view) => (view.Shards.Count, view.Members.Count()) switch
     {

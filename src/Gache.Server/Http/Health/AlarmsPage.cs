@@ -1,6 +1,8 @@
+using System.Text.Json;
 using Gache.Node.Access;
 using Gache.Node.Alarms;
 using Gache.Node.Json;
+using Gache.Node.Operate;
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication.Node;
@@ -10,7 +12,7 @@ using Gache.Server.Http.Requests;
 
 namespace Gache.Server.Http.Health;
 
-/// <summary><c>GET /cluster/alarms</c>: the alarms of all nodes, each once.</summary>
+/// <summary><c>GET /cluster/alarms</c>: the alarms of all nodes, each once, and the <see cref="Verdict"/>.</summary>
 internal static class AlarmsPage
 {
     /// <summary>The path.</summary>
@@ -33,16 +35,50 @@ internal static class AlarmsPage
     };
 
     /// <summary>Describes the answer.</summary>
-    public static Content Report { get; } =
-        new(Headers.Json.ToString(), "the alarms", Alarms, new("missing", "array", "the API addresses of nodes that did not answer"));
+    public static Content Report { get; } = new(
+        Headers.Json.ToString(),
+        "the alarms",
+        Alarms,
+        new("missing", "array", "the API addresses of nodes that did not answer"),
+        new("verdict", "object", "the health of the cluster, as gache cluster show --check judges it")
+        {
+            Fields =
+            [
+                new("finding", "string", "the worst finding") { Choices = [.. Enum.GetValues<Finding>().Select(NameOf)] },
+                new("needsAction", "boolean", "true if somebody must act"),
+                new("slots", "integer", "the number of slots that are not served, or may not be"),
+                new("shard", "string", "the id of a shard that has some of these; else empty"),
+                new("silent", "array", "the API addresses of members that do not answer"),
+            ],
+        });
 
     /// <summary>Answers the request.</summary>
-    public static Task AnswerAsync(HttpContext context, Permit permit, ClusterAlarms cluster, ReadOnlySpan<char> query) =>
+    public static Task AnswerAsync(
+        HttpContext context, Permit permit, ClusterAlarms cluster, Func<IEnumerable<ShardView>> shards, ReadOnlySpan<char> query) =>
         Page.RefuseUnlessRead(context) ?? (query.IsEmpty
-            ? SendAsync(context, permit, cluster)
+            ? SendAsync(context, permit, cluster, shards)
             : ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, $"{Path} takes no parameters"));
 
-    private static async Task SendAsync(HttpContext context, Permit permit, ClusterAlarms cluster)
+    private static string NameOf(Finding finding) => JsonNamingPolicy.KebabCaseLower.ConvertName(finding.ToString());
+
+    private static JudgedShard Describe(ShardView shard) => new(
+        shard.Shard.ToString(),
+        shard.Slots.Sum(static range => range.Last - range.First + 1),
+        shard.LeaderApi,
+        [.. shard.Members.Select(static member => new JudgedMember(member.ApiAddress, member.IsVoter, member.IsReachable))]);
+
+    private static void Write(Utf8JsonWriter json, Verdict verdict)
+    {
+        json.WriteStartObject("verdict");
+        json.WriteString("finding", NameOf(verdict.Finding));
+        json.WriteBoolean("needsAction", verdict.NeedsAction);
+        json.WriteNumber("slots", verdict.Slots);
+        json.WriteString("shard", verdict.Shard);
+        json.WriteStrings("silent", verdict.Silent);
+        json.WriteEndObject();
+    }
+
+    private static async Task SendAsync(HttpContext context, Permit permit, ClusterAlarms cluster, Func<IEnumerable<ShardView>> shards)
     {
         long began = RequestTime.Now;
         AlarmReport report = await cluster.GatherAsync().WaitAsync(context.RequestAborted).ConfigureAwait(false);
@@ -57,6 +93,7 @@ internal static class AlarmsPage
         {
             AlarmReport.Write(json, report.Alarms);
             json.WriteStrings("missing", report.Missing);
+            Write(json, Verdict.Of([.. shards().Select(Describe)], report.Alarms.Select(static alarm => alarm.Code), report.Missing));
         });
         await Page.SendAsync(context, Headers.Json, body.WrittenMemory).ConfigureAwait(false);
     }
