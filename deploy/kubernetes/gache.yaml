@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 702978efb8272232
+# Written by ./render from ../helm. Checksum: e9067eff53c96b1b
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.
@@ -135,6 +135,7 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
             - {name: GACHE_INSECURE_CLUSTER, value: "true"}
+            - {name: GACHE_BOOTSTRAP, value: manual}
           ports:
             - {name: api, containerPort: 8000}
             - {name: raft, containerPort: 7000}

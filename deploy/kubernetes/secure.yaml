@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 1849a46dbd4b236d
+# Written by ./render from ../helm. Checksum: 7cd8a101ab3f7a16
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.
@@ -140,6 +140,7 @@ spec:
               valueFrom:
                 fieldRef: {fieldPath: metadata.namespace}
             - {name: GACHE_ALLOWED_HOSTS, value: "gache-client,gache-client.$(POD_NAMESPACE),gache-client.$(POD_NAMESPACE).svc,gache-client.$(POD_NAMESPACE).svc.cluster.local"}
+            - {name: GACHE_BOOTSTRAP, value: manual}
           ports:
             - {name: api, containerPort: 8000}
             - {name: raft, containerPort: 7000}

@@ -74,12 +74,32 @@ public sealed class ComposeTests
     }
 
     [Fact]
-    public void The_file_for_Redis_clients_gives_each_service_the_profile()
+    public async Task With_the_file_for_production_the_init_of_the_guide_creates_the_shard()
     {
-        IReadOnlyDictionary<string, Yaml> changed = Assert.Single(Yaml.Read("deploy/compose/redis.yaml"))["services"].Fields;
+        await using var nodes = new DeployedNodes(
+            Services.Select(static service => new DeployedNode(
+                service.Key,
+                service.Value["command"].Texts,
+                new(service.Value["environment"].Fields.ToDictionary(static one => one.Key, static one => one.Value.Text))
+                {
+                    ["GACHE_BOOTSTRAP"] = "manual",
+                })),
+            apiPort: 8000);
+
+        await nodes.StartWithInitAsync("deploy/compose/README.md");
+
+        await nodes.OneShardAsync(voters: 3);
+    }
+
+    [Theory]
+    [InlineData("redis.yaml", "GACHE_PROFILE=redis")]
+    [InlineData("production.yaml", "GACHE_BOOTSTRAP=manual")]
+    public void A_further_file_gives_each_service_its_option(string file, string variable)
+    {
+        IReadOnlyDictionary<string, Yaml> changed = Assert.Single(Yaml.Read($"deploy/compose/{file}"))["services"].Fields;
 
         Assert.Equal(Services.Keys, changed.Keys);
-        Assert.All(changed.Values, static service => Assert.Equal(["GACHE_PROFILE=redis"], service["environment"].Pairs));
+        Assert.All(changed.Values, service => Assert.Equal([variable], service["environment"].Pairs));
     }
 
     /// <summary>Compose puts the second file over the first: variables by their names.</summary>

@@ -94,6 +94,18 @@ internal sealed class DeployedNodes : IAsyncDisposable
         return await process.ExitAsync();
     }
 
+    /// <summary>Starts all nodes, and runs a guide's <c>gache cluster init</c> as if in the first container.</summary>
+    /// <param name="guide">The path of the guide in the repository. It has the command once with a login and once without, at most.</param>
+    public Task StartWithInitAsync(string guide)
+    {
+        const string Init = " gache cluster init ";
+        string line = Assert.Single(
+            File.ReadLines(Path.Combine(ServerBinary.Root, guide)),
+            one => one.Contains(Init, StringComparison.Ordinal) && one.Contains("--as", StringComparison.Ordinal) == (keyPath is not null));
+        string[] command = [ServerBinary.Path, "cluster", "init", .. line.Split(Init)[1].Split(' ')];
+        return StartMoreAsync(nodes.Length, () => RunAsync(0, command, nodes[0].Environment));
+    }
+
     /// <summary>
     /// Writes through each node and reads through every other one without following redirects. Any node must take any request.
     /// </summary>

@@ -18,7 +18,7 @@ public sealed class GrowTests
     {
         await using var nodes = new DeployedNodes([.. NodesOf("--evict", 1, 3), .. NodesOf("--add-to", 4, 3)], 8000, password: Password);
         await File.WriteAllTextAsync(nodes.Here(0, "/login/password"), Password, TestContext.Current.CancellationToken);
-        await nodes.StartMoreAsync(3);
+        await nodes.StartMoreAsync(3, () => InitAsync(nodes, new() { ["GACHE_PASSWORD"] = Password }));
         await nodes.StartMoreAsync(3);
         await nodes.SlotsOfShardsAsync(node: 0, count: 2);
         await nodes.AllServeAsync();
@@ -41,7 +41,7 @@ public sealed class GrowTests
     public async Task One_list_makes_two_shards_and_a_successor_with_the_same_line_finds_its_place()
     {
         await using var nodes = new DeployedNodes(NodesOf("--shards", 1, 7), 8000);
-        await nodes.StartMoreAsync(6);
+        await nodes.StartMoreAsync(6, () => InitAsync(nodes, []));
         int[] slots = await nodes.SlotsOfShardsAsync(node: 0, count: 2);
         Assert.Equal([8_192, 8_192], slots);
         await Wait.UntilAsync("all vote", async () => !(await TextAsync(5, "/cluster")).Contains("learner", StringComparison.Ordinal));
@@ -55,6 +55,9 @@ public sealed class GrowTests
 
         async Task<string> TextAsync(int node, string path) => (await nodes.Client.SendAsync(HttpMethod.Get, nodes.Url(node) + path)).Text;
     }
+
+    private static Task<int> InitAsync(DeployedNodes nodes, Dictionary<string, string> variables) =>
+        nodes.RunAsync(0, [ServerBinary.Path, .. LineWith("cluster init"), "--timeout", "5m"], variables);
 
     /// <summary>Returns the arguments of the only command that has these words.</summary>
     private static string[] LineWith(string words) => Assert.Single(

@@ -10,6 +10,8 @@ public sealed class KubernetesTests
     /// <summary>The most seconds from SIGTERM to the end of the process (deploy/docker/README.md; ServerProcess).</summary>
     internal const int StopSeconds = 10;
 
+    private const string Guide = "deploy/kubernetes/README.md";
+
     private static readonly IReadOnlyList<Yaml> Objects = Yaml.Read("deploy/kubernetes/gache.yaml");
 
     private static Yaml Set => Of("StatefulSet")["spec"];
@@ -64,11 +66,12 @@ public sealed class KubernetesTests
     [Theory]
     [InlineData("gache.yaml")]
     [InlineData("secure.yaml")]
-    public void Applying_a_changed_manifest_stops_no_pod(string file)
+    public void Applying_a_manifest_stops_no_pod_and_creates_no_cluster(string file)
     {
         var manifest = new Manifest(Yaml.Read($"deploy/kubernetes/{file}"));
 
         Assert.Equal("OnDelete", manifest["StatefulSet"]["spec"]["updateStrategy"]["type"].Text);
+        Assert.All(manifest.PodsOf(), static pod => Assert.Equal("manual", pod.Environment["GACHE_BOOTSTRAP"]));
     }
 
     [Fact]
@@ -162,7 +165,7 @@ public sealed class KubernetesTests
         Assert.StartsWith(mount["mountPath"].Text + "/", variables["GACHE_CLUSTER_KEY"], StringComparison.Ordinal);
 
         await using DeployedNodes nodes = manifest.Deploy();
-        await nodes.StartAsync();
+        await nodes.StartWithInitAsync(Guide);
         await nodes.AllServeAsync();
         using var stranger = new Client();
         Assert.Equal(401, (await stranger.SendAsync(HttpMethod.Get, $"{nodes.Url(0)}/key/a")).Status);
@@ -173,7 +176,7 @@ public sealed class KubernetesTests
     {
         await using DeployedNodes nodes = new Manifest(Objects).Deploy();
 
-        await nodes.StartAsync();
+        await nodes.StartWithInitAsync(Guide);
         await nodes.AllServeAsync();
 
         await nodes.OneShardAsync(voters: 3);
