@@ -1,4 +1,3 @@
-using Gache.Simulation.Faults;
 using Gache.Simulation.Nodes;
 using Gache.Tests;
 using Xunit;
@@ -18,16 +17,6 @@ public class HealingSeedsTests
         Duration = TimeSpan.FromMinutes(3),
         TraceLines = SeedVariables.TraceLines,
     };
-
-    /// <summary>Machines restart, are wiped, join and die, with the default times.</summary>
-    internal static WorldOptions OfRestarts { get; } = MixedWorld.Of(Features.Deaths | Features.DefaultTimes, seconds: 40) with
-    {
-        ChecksAlarms = true,
-        Faults = [FaultKind.Kill, FaultKind.Stop, FaultKind.Stop, FaultKind.Wipe, FaultKind.Join, FaultKind.PowerLoss],
-    };
-
-    [Fact]
-    public void The_voters_settle_after_restarts_and_alarms_tell_what_lacks() => PlayedSeeds.Play(OfRestarts, 2);
 
     [Fact]
     public void A_shard_outlives_any_number_of_deaths_in_turn() => HaveDeaths(PlayedSeeds.Play(Options, Thorough.IsOn ? 3ul : 1ul));

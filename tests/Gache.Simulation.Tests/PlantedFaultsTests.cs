@@ -83,8 +83,8 @@ public class PlantedFaultsTests
         OlderStreamTakesOver => ShardSeedsTests.Options with { Faults = [], HasForeigners = false },
         KeptWithoutNewEpoch or FirstCallerJoined => ShardSeedsTests.Options,
         RecoveredSlotsTaken or HandedToLostStays => DisasterSeedsTests.Options with { Faults = [], HasForeigners = false },
-        ClusterCreatedWithoutInit or InitNeverExpires => BootstrapSeedsTests.Options(Features.None),
-        LateNameAnswerDropped => NameSeedsTests.Options,
+        ClusterCreatedWithoutInit or InitNeverExpires or RestartCostsVote or MissingVoterRaisesNoAlarm => OperatorSeedsTests.Options(),
+        LateNameAnswerDropped => OperatorSeedsTests.Options() with { HasNames = true },
         RevokedTokenWorks => MixedWorld.Of(Features.Users),
         RightsFromBeforePause => MixedWorld.Of(Features.Users | Features.Shards) with { Faults = [FaultKind.Pause], MovesSlots = false },
         >= UnansweredEntriesRepeated and <= EquallySlowHeirTaken => SickLeaderSeedsTests.Options,
@@ -107,7 +107,6 @@ public class PlantedFaultsTests
         FollowerWatchesAlone => MixedWorld.Of(Features.Subscribers, seconds: 10),
         WidenedWithoutMap => MixedWorld.Of(Features.Subscribers | Features.Growth),
         RemovedBeforeSuccessorCaughtUp or RemovedWithoutSuccessor => HealingSeedsTests.Options,
-        RestartCostsVote or MissingVoterRaisesNoAlarm => HealingSeedsTests.OfRestarts,
         SilentVoterKeepsItsVote => HealingSeedsTests.OfRollouts(seed: 1),
         MissingReceiptTrusted => MixedWorld.Of(Features.Tallies | Features.Shards) with
         {

@@ -54,6 +54,7 @@ public sealed class World
     private readonly ForeignCluster? foreigners;
     private readonly Disasters? disasters;
     private readonly Deaths? deaths;
+    private readonly SettledVoters? voters;
     private readonly Nemesis nemesis;
     private Violation? violation;
     private readonly List<MachineClock> clocks = []; // also of machines that have died
@@ -89,7 +90,7 @@ public sealed class World
         if (new RedisWorld(this, random.Fork(), this.options.Plot) is { HasClients: true } redis) Parts.Add(redis);
         if (IsCluster && this.options.HasDisasters) disasters = new Disasters(this, random.Fork(), this.options.Workload);
         if (HasDeaths && !this.options.HasRollouts) deaths = new Deaths(this, random.Fork());
-        if (HasDeaths && !this.options.HasRollouts) Parts.Add(new SettledVoters(this));
+        if (HasDeaths && !this.options.HasRollouts) Parts.Add(voters = new SettledVoters(this));
         if (ReplicaOptions.Past is not null) Past = new PastMoments(this, random.Fork());
         if (Has(Features.ManualBootstrap)) Inits = new InitOperator(this, random.Fork());
         if (this.options.HasNames) Names = new NameServer(this, random.Fork());
@@ -196,9 +197,14 @@ public sealed class World
     /// <summary>Adds to one of <see cref="WorldReport.Counts"/>.</summary>
     internal void Count(string name, int more = 1) => counts[name] = counts.GetValueOrDefault(name) + more;
 
-    internal Machine AddMachine(SimulatedShard shard)
+    /// <summary>Adds a machine that is switched off. It has new addresses, unless it takes the name of one that is gone.</summary>
+    internal Machine AddMachine(SimulatedShard shard, string? name = null)
     {
-        var machine = new Machine(this, shard, clocks.Count + 1, random.Fork(), isOfTheBeginning: Scheduler.Now == TimeSpan.Zero);
+        int number = clocks.Count + 1;
+        var machine = new Machine(this, shard, number, random.Fork(), isOfTheBeginning: Scheduler.Now == TimeSpan.Zero)
+        {
+            Name = name ?? $"n{number}",
+        };
         bool isSkewed = Has(Features.Downtime) && !Has(Features.Past); // points in time need leaders that agree on the date
         if (isSkewed) machine.Clock.SetWallClock(random.Between(TimeSpan.FromDays(-400), TimeSpan.FromDays(400)));
         if (options.Plot == RedisPlot.Coups) machine.Clock.SetDrift(random.Pick([-1, 1]) * MachineClock.MaxDriftPartsPerMillion);
@@ -221,6 +227,20 @@ public sealed class World
         foreach (Machine machine in lost.Machines) machine.Lose(successor, keepsFolder: machine == survivor);
         Shards[Shards.IndexOf(lost)] = successor;
         return successor;
+    }
+
+    /// <summary>Empties the disks of a shard, and gives its machines to the shard that a restore will make.</summary>
+    internal SimulatedShard Renew(SimulatedShard lost, ShardId restored)
+    {
+        var successor = new SimulatedShard(this, lost.Number, lost.Slots) { Id = restored };
+        successor.Machines.AddRange(lost.Machines);
+        foreach (Machine machine in lost.Machines)
+        {
+            machine.Lose(successor, keepsFolder: false);
+            machine.IsGone = false;
+        }
+
+        return Shards[Shards.IndexOf(lost)] = successor;
     }
 
     /// <summary>Called when a replica starts with the recovered data of a lost shard.</summary>
@@ -338,7 +358,8 @@ public sealed class World
         nemesis.Begin();
         Names?.Begin();
         disasters?.Begin();
-        deaths?.Begin();
+        if (options.HasOperator) new MachineOperator(this, random.Fork(), deaths!.Begin).Begin();
+        else deaths?.Begin();
         if (options.HasRollouts) new Rollouts(this, random.Fork()).Begin();
         Past?.Begin();
         RunFor(options.Duration);
@@ -404,7 +425,7 @@ public sealed class World
         foreach (WatchingClient watcher in watchers) watcher.Judge(Changes!);
         foreach (Ledger ledger in ledgers) violation ??= ledger.Check();
         violation ??= HistoryChecker.Check(History.Operations, isOneShard: !IsCluster, History.Losses);
-        if (options.ChecksAlarms) CheckAlarms();
+        if (options.HasOperator) CheckCalmAroundADeath();
         if (violation is null && Inits is not null) RunFor(Inits.ReimageAll());
     }
 
@@ -449,13 +470,22 @@ public sealed class World
         return mover;
     }
 
-    /// <summary>Checks the alarms of the whole shard, and again after the loss of a machine that nobody replaces.</summary>
-    private void CheckAlarms()
+    /// <summary>Checks voters and alarms of the whole cluster, and often again after the loss of a machine that nobody replaces.</summary>
+    private void CheckCalmAroundADeath()
     {
-        violation ??= RedundancyAlarms.Check(Shards[0]);
-        deaths!.KillLast(random.Pick(Shards[0].Machines));
+        CheckCalm();
+        if (random.Chance(0.5)) return; // the wait after a death takes minutes
+        deaths!.KillLast(random.Pick(Machines));
         RunFor(RedundancyAlarms.SettlesWithin(ReplicaOptions));
-        violation ??= RedundancyAlarms.Check(Shards[0]);
+        CheckCalm();
+
+        void CheckCalm()
+        {
+            voters!.MustStay = true;
+            RunFor(SettledVoters.Watch);
+            voters.MustStay = false;
+            foreach (SimulatedShard shard in Shards) violation ??= RedundancyAlarms.Check(shard) ?? SettledVoters.FindDueSwap(shard);
+        }
     }
 
     private void RunFor(TimeSpan time)

@@ -32,7 +32,7 @@ public sealed record WorldOptions
     /// <summary>False if the slots of a cluster stay where they are, and no shard joins later.</summary>
     public bool MovesSlots { get; init; } = true;
 
-    /// <summary>True if Raft and joins look names up, in a DNS that is slow, fails and changes.</summary>
+    /// <summary>True if Raft, calls and joins look names up, in a DNS that is slow, fails and changes.</summary>
     public bool HasNames { get; init; }
 
     /// <summary>True if another cluster calls the nodes of a cluster, and a node that only routes comes and goes.</summary>
@@ -52,8 +52,10 @@ public sealed record WorldOptions
     /// <summary>True if machines die for good, successors and spares join, and zones are cut off.</summary>
     public bool HasDeaths { get; init; }
 
-    /// <summary>True if the world ends with one more death, and a check of the alarms. Only with <see cref="HasDeaths"/>.</summary>
-    public bool ChecksAlarms { get; init; }
+    /// <summary>
+    /// True if the deaths are the work of a <see cref="MachineOperator"/>. The world ends with checks of voters and alarms.
+    /// </summary>
+    public bool HasOperator { get; init; }
 
     /// <summary>True if an operator replaces machines as fast as P17 allows.</summary>
     public bool HasRollouts { get; init; }

@@ -90,7 +90,10 @@ internal sealed class Owners
         int port = int.Parse(address.AsSpan(colon + 1), NumberStyles.None, CultureInfo.InvariantCulture);
         if (Array.Find(endpoints, known => known.Name == address) is { } met) return met;
         if (!IPAddress.TryParse(host, out IPAddress? ip))
-            ip = Choose([.. Dns.GetHostAddresses(host).OrderBy(one => one.AddressFamily)], port);
+        {
+            IPAddress[] found = AddressRace.ResolveAsync(host, CancellationToken.None).GetAwaiter().GetResult();
+            ip = Choose([.. found.OrderBy(one => one.AddressFamily)], port);
+        }
 
         lock (gate)
         {

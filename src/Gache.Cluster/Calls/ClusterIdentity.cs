@@ -14,6 +14,13 @@ public readonly record struct ClusterIdentity(NodeId Node, ClusterId Cluster, ul
     /// <summary>True while the node seeks its cluster. It then learns which one that is only from nodes that it dialled itself.</summary>
     public bool SeeksCluster => Cluster.IsNone && Members is not null && !Planted.Is(PlantedFault.FirstCallerJoined);
 
+    /// <summary>
+    /// Which earlier answer of DNS the node's calls take, and how long they wait for a fresh one. A node without a cluster could not
+    /// notice that an earlier address leads to a stranger, whose answer would decide its bootstrap.
+    /// </summary>
+    public (NameFallback Fallback, TimeSpan Limit) NameLookUp =>
+        Cluster.IsNone ? (NameFallback.None, NameResolver.LongestWait) : (NameFallback.WhileNameExists, CallTimes.Connect);
+
     /// <summary>Returns why the dialler must not be served here, in words that name both sides. Returns null if it may be served.</summary>
     /// <param name="dialler">The node that dialled.</param>
     /// <param name="expected">The node that it expected. None if any node will do.</param>

@@ -1,4 +1,5 @@
 using System.Net;
+using System.Net.Sockets;
 using Gache.Cluster.Calls;
 using Gache.Primitives;
 using Xunit;
@@ -65,6 +66,24 @@ public sealed class SharedNameTests
         }
 
         Assert.Equal((1, 1, 1), (one.Arrived.Count, two.Arrived.Count, three.Arrived.Count));
+    }
+
+    [Theory]
+    [InlineData(true, CallOutcome.Answered)]
+    [InlineData(false, CallOutcome.NotSent)]
+    public async Task Only_a_node_with_a_cluster_calls_the_last_good_address(bool hasCluster, CallOutcome outcome)
+    {
+        await using var other = new Port(2);
+        var time = new ManualTime();
+        Task<IPAddress[]> lookUp = Task.FromResult<IPAddress[]>([First]);
+        var names = new NameResolver(_ => lookUp, time);
+        await names.ResolveAsync("other", NameFallback.None, NameResolver.LongestWait, TestContext.Current.CancellationToken);
+        lookUp = Task.FromException<IPAddress[]>(new SocketException((int)SocketError.TryAgain));
+        time.Advance(NameResolver.Grace);
+        ClusterIdentity own = hasCluster ? Calling.Me : Calling.Me with { Cluster = default };
+        await using var client = new CallClient(new CallClientOptions { Identity = () => own, Time = PatientTime.Instance, Names = names });
+
+        Assert.Equal(outcome, (await client.CallAsync($"other:{PortOf(other)}", CallKind.FolderState, default)).Outcome);
     }
 
     private static int PortOf(Port port) => IPEndPoint.Parse(port.Address).Port;

@@ -28,6 +28,7 @@ internal sealed class SimulatedCalls : ICalls
     private readonly string line;
     private readonly SimulatedProcess process;
     private readonly List<Action> stuck = []; // late deliveries to this node, which come sooner when a later stream of a slot begins
+    private readonly Dictionary<string, SimulatedCalls> connected = []; // only a new connection looks its name up
     private Func<ClusterIdentity> identity = static () => default;
     private ICallHandler? handler;
 
@@ -41,6 +42,9 @@ internal sealed class SimulatedCalls : ICalls
     /// The machine's address in <see cref="Lines"/>. A node that cannot reach its raft port cannot reach its cluster port.
     /// </summary>
     public string Line => line;
+
+    /// <summary>Returns the address that a connection to a name reaches, or null. It is null itself in a world without DNS.</summary>
+    public Func<string, NameFallback, TimeSpan, Task<string?>>? Resolve { get; set; }
 
     /// <summary>Starts to serve. Until then, every dialler is refused.</summary>
     public void Serve(Func<ClusterIdentity> own, ICallHandler takes) => (identity, handler) = (own, takes);
@@ -58,7 +62,25 @@ internal sealed class SimulatedCalls : ICalls
     {
         network.CallCount++;
         var call = new PendingCall(this, timeout, done, givenUp);
-        if (network.CallsAt(address) is not { } there)
+        if (Resolve is null) Send(network.CallsAt(address), address, call, expectedReceiver, kind, body);
+        else if (connected.GetValueOrDefault(address) is { IsOpen: true } there) Send(there, address, call, expectedReceiver, kind, body);
+        else _ = DialAsync(body.ToArray());
+
+        async Task DialAsync(byte[] kept)
+        {
+            (NameFallback fallback, TimeSpan limit) = identity().NameLookUp;
+            string? reached = await Resolve(address, fallback, limit).ConfigureAwait(false);
+            SimulatedCalls? found = reached is null ? null : network.CallsAt(reached);
+            if (found is not null) connected[address] = found;
+            if (reached is not null && reached != address) network.Trace?.Invoke($"{process.Name} calls {address} and reaches {reached}");
+            if (call.IsPending) Send(found, address, call, expectedReceiver, kind, kept);
+        }
+    }
+
+    private void Send(
+        SimulatedCalls? there, string address, PendingCall call, NodeId expectedReceiver, CallKind kind, ReadOnlyMemory<byte> body)
+    {
+        if (there is null)
         {
             call.EndAfter(Way() + Way(), CallOutcome.NotSent, "connection refused");
             return;
@@ -91,6 +113,7 @@ internal sealed class SimulatedCalls : ICalls
         ClusterIdentity own = identity();
         if ((own.MismatchWith(dialler, expected) ?? dialler.MismatchAt(address, own, expected)) is { } why)
         {
+            caller.connected.Remove(address);
             Carry(caller, kind, () => call.End(CallOutcome.Refused, why, met: own.Cluster));
             return;
         }
@@ -165,6 +188,8 @@ internal sealed class SimulatedCalls : ICalls
             deadline = caller.process.After(timeout, () => End(CallOutcome.Unknown, "no answer in time"));
             givingUp = givenUp.Register(() => EndAfter(TimeSpan.Zero, CallOutcome.Unknown, "the caller gave up"));
         }
+
+        public bool IsPending => done is not null;
 
         public void EndAfter(TimeSpan delay, CallOutcome outcome, string detail) => caller.process.After(delay, () => End(outcome, detail));
 

@@ -60,7 +60,8 @@ internal sealed class Deaths(World world, SeededRandom random)
         joiner is { Folder: null, Run.JoinList.Count: > 0 } && !ListsTheLiving(joiner);
 
     private static bool ListsTheLiving(Machine joiner) =>
-        joiner.Shard.Machines.Exists(machine => machine != joiner && joiner.Run!.JoinList.Contains(machine.ApiAddress));
+        joiner.Shard.Machines.Exists(
+            machine => machine != joiner && machine.Folder is not null && joiner.Run!.JoinList.Contains(machine.ApiAddress));
 
     private static void Hold(SimulatedShard shard, TimeSpan time)
     {
@@ -141,6 +142,7 @@ internal sealed class Deaths(World world, SeededRandom random)
             if (AsksOnlyTheDead(machine))
             {
                 machine.LosePower();
+                machine.HasFirstList = false;
                 machine.Start(); // with the present addresses
             }
 

@@ -29,13 +29,14 @@ internal sealed class Machine : IEndpoint
     private readonly SeededRandom random;
     private readonly bool leavesOutList;
     private string? oldContact; // the one address of an old command line; that machine may have died since
+    private IReadOnlyList<string>? firstList;
     private int starts;
     private int reads;
 
     /// <summary>Creates a machine that is switched off.</summary>
     /// <param name="world">The world of the machine.</param>
     /// <param name="shard">The shard that the machine belongs to.</param>
-    /// <param name="number">The number in the machine's name.</param>
+    /// <param name="number">The machine's number in its world.</param>
     /// <param name="random">The machine's random source.</param>
     /// <param name="isOfTheBeginning">
     /// True if the machine exists from the start. Only such a machine may run a version that does not know all commands.
@@ -44,7 +45,6 @@ internal sealed class Machine : IEndpoint
     {
         (this.world, Shard) = (world, shard);
         this.random = random;
-        Name = $"n{number}";
         Zone = !world.HasDeaths ? "" : $"zone-{(isOfTheBeginning ? number % 3 : random.Next(3))}";
         Priority = (byte)(world.HasDeaths && random.Chance(0.25) ? 0 : 1);
         Clock = new MachineClock(world.Scheduler);
@@ -55,7 +55,7 @@ internal sealed class Machine : IEndpoint
     }
 
     /// <summary>The name for traces, which is also the host in the machine's addresses.</summary>
-    public string Name { get; }
+    public required string Name { get; init; }
 
     /// <summary>The shard that the machine belongs to.</summary>
     public SimulatedShard Shard { get; private set; }
@@ -71,6 +71,9 @@ internal sealed class Machine : IEndpoint
 
     /// <summary>True if <c>--raft-join</c> has the machines of all shards. The node must find its shard by itself.</summary>
     public bool ListsAllShards { get; set; }
+
+    /// <summary>True if the machine starts with the <c>--raft-join</c> of its first start, as from an old image.</summary>
+    public bool HasFirstList { get; set; }
 
     /// <summary>True from a death or a disaster until the machine is started again.</summary>
     public bool IsGone { get; set; }
@@ -146,6 +149,8 @@ internal sealed class Machine : IEndpoint
     /// <remarks>The machine that creates a shard needs no list, and neither does one whose folder knows the others.</remarks>
     public IReadOnlyList<string> ChooseJoinList()
     {
+        firstList ??= [.. Shard.Machines.Select(machine => machine.ApiAddress)];
+        if (HasFirstList) return firstList;
         if (ListsAllShards) return [.. world.Machines.Select(machine => machine.ApiAddress)];
         oldContact ??= Shard.Machines.Find(machine => machine != this)?.ApiAddress;
         if (world.HasDeaths && Folder is not null && !leavesOutList && !IsSpare && oldContact is not null) return [oldContact];

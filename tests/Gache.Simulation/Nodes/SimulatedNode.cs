@@ -215,6 +215,7 @@ internal sealed class SimulatedNode : INodeThreads
     private NodeNetwork OpenNetwork()
     {
         SimulatedCalls calls = world.Network.OpenClusterPort(Machine.ClusterAddress, Machine.RaftAddress, Process);
+        if (names is not null) calls.Resolve = ResolveAsync;
         return new NodeNetwork(calls, Process.Nonce, calls.Serve, AnswerHttp)
         {
             ClusterAddress = world.HasClusterPorts ? Machine.ClusterAddress : null,

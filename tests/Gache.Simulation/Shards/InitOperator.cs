@@ -27,6 +27,9 @@ internal sealed class InitOperator(World world, SeededRandom random)
         if (whyNoCluster is not null) world.Fail(new("an empty database serves without an init", $"{machine.Name}: {whyNoCluster}"));
     }
 
+    /// <summary>Called when a machine has got a restored folder. Its shard is the only one that may open.</summary>
+    public void NoteRestore() => whyNoCluster = null;
+
     /// <summary>Gives all machines empty disks. In half of the worlds an init is given up, because one machine comes late.</summary>
     /// <returns>How long the world must go on.</returns>
     public TimeSpan ReimageAll()
@@ -37,10 +40,10 @@ internal sealed class InitOperator(World world, SeededRandom random)
         {
             machine.LosePower();
             machine.Wipe();
+            machine.HasFirstList = false; // an old list may not need the late machine
         }
 
-        // After deaths, a node may have a list that does not need the late machine.
-        Machine? late = world.Shards[0].Machines is [_, var second, _, ..] && !world.HasDeaths && random.Chance(0.5) ? second : null;
+        Machine? late = world.Shards[0].Machines is [_, var second, _, ..] && random.Chance(0.5) ? second : null;
         foreach (Machine machine in world.Machines.Where(machine => machine != late)) machine.Start();
         if (late is null) return Watch;
 

@@ -48,7 +48,7 @@ internal sealed class SimulatedShard
     public List<Machine> Machines { get; } = [];
 
     /// <summary>The shard's id; none before it is founded.</summary>
-    public ShardId Id { get; private set; }
+    public ShardId Id { get; set; }
 
     /// <summary>The number of terms that had a leader.</summary>
     public int LedTerms => elections.LedTerms;

@@ -38,7 +38,7 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
         var best = new CallDialled(null, $"{target.Host} has no address");
         try
         {
-            IPAddress[] found = await ResolveAsync(target.Host, turn, cancel).ConfigureAwait(false);
+            IPAddress[] found = await ResolveAsync(target.Host, own, turn, cancel).ConfigureAwait(false);
             foreach (IPAddress ip in found)
             {
                 bool isOneOfMany = found.Count(other => other.AddressFamily == ip.AddressFamily) > 1;
@@ -60,10 +60,10 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
     private static bool IsBetter(in CallDialled next, in CallDialled best, ClusterIdentity own) =>
         next.Connection is { } met ? best.Connection is null || met.Met.Node != own.Node : best.Connection is null && (next.IsRefused || !best.IsRefused);
 
-    private async Task<IPAddress[]> ResolveAsync(string host, int turn, CancellationToken cancel)
+    private async Task<IPAddress[]> ResolveAsync(string host, ClusterIdentity own, int turn, CancellationToken cancel)
     {
-        (IPAddress[] found, _) =
-            await options.Names.ResolveAsync(host, NameFallback.WhileNameExists, CallTimes.Connect, cancel).ConfigureAwait(false);
+        (NameFallback fallback, TimeSpan limit) = own.NameLookUp;
+        (IPAddress[] found, _) = await options.Names.ResolveAsync(host, fallback, limit, cancel).ConfigureAwait(false);
         return [.. found.GroupBy(ip => ip.AddressFamily).OrderBy(family => family.Key).SelectMany(family => InTurn([.. family], turn))];
     }
 

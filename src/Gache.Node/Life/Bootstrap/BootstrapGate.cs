@@ -16,7 +16,7 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
     private volatile Message? probe;
 
     /// <summary>True if this node has got an init recently.</summary>
-    public bool HasInit => IsValid(init);
+    public bool HasInit => IsValid(init) || (init is not null && Planted.Is(PlantedFault.InitNeverExpires));
 
     /// <summary>Why this node must not consent to a new cluster now; null if it may. An init at any node of its list counts.</summary>
     public string? ConsentVeto => IsValid(listedInit) ? Objection : Veto;
@@ -30,7 +30,6 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
     private bool AwaitsInit =>
         options is { BootstrapsManually: true, ClusterCreator: not null }
         && !HasInit
-        && !(init is not null && Planted.Is(PlantedFault.InitNeverExpires))
         && !Planted.Is(PlantedFault.ClusterCreatedWithoutInit);
 
     /// <summary>Tells the operator of a waiting node what to do.</summary>

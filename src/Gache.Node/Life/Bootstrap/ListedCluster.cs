@@ -5,6 +5,12 @@ namespace Gache.Node.Life.Bootstrap;
 /// <summary>Keeps a node with an empty folder out of the wrong cluster. A cloud gives a free address to any new machine.</summary>
 internal sealed class ListedCluster
 {
+    /// <summary>How long a list may have no member before a node joins a shard that only calls its address.</summary>
+    public static readonly TimeSpan ListTimeout = TimeSpan.FromSeconds(15);
+
+    /// <summary>The same while a listed name has no address. The name servers may only be down.</summary>
+    public static readonly TimeSpan NamesTimeout = TimeSpan.FromMinutes(2);
+
     private readonly SortedDictionary<string, FolderReport> latest = new(StringComparer.Ordinal);
 
     /// <summary>Returns why the node must join nobody; null if its list means one cluster.</summary>
@@ -34,6 +40,30 @@ internal sealed class ListedCluster
 
         ListedAnswer WithoutForeign(ListedAnswer answer) =>
             answer.Report is { } report && members.Any(one => Differ(one, report)) ? answer with { Report = null } : answer;
+    }
+
+    /// <summary>
+    /// Returns why the node must not join at a member that its list does not name; null if it may. That member has called, or an earlier
+    /// list had it. Its shard may look for a former machine at this address, while the operator means the shard of the list.
+    /// </summary>
+    /// <param name="member">The report of that member.</param>
+    /// <param name="listed">The latest answers from the list, after <see cref="Check"/>.</param>
+    /// <param name="ownAddress">This node's API address.</param>
+    /// <param name="waited">How long the node has asked its list.</param>
+    public string? WhyNotFollow(FolderReport member, IReadOnlyList<ListedEntry> listed, string ownAddress, TimeSpan waited)
+    {
+        if (listed.Count == 0 || member.Shard.IsNone) return null;
+        string unlisted = $"{member.ApiAddress} of shard {member.Shard} is not in --raft-join";
+        if (MembersAmong(latest.Values) is [var first, ..] met)
+        {
+            bool isMeant = met.Any(one => one.Shard == member.Shard || member.Succeeds.Any(old => old.Shard == one.Shard));
+            return isMeant ? null : $"{unlisted}, which leads to shard {first.Shard}";
+        }
+
+        IEnumerable<string> others = member.Members.Select(static one => one.ApiAddress).Where(api => !BootstrapRule.Same(api, ownAddress));
+        if (others.Any(api => listed.Any(entry => BootstrapRule.Same(entry.Address, api)))) return null;
+        TimeSpan timeout = listed.All(static entry => entry.Answers.Count > 0) ? ListTimeout : NamesTimeout;
+        return waited >= timeout ? null : $"{unlisted}, so this node first waits for the listed nodes";
     }
 
     /// <summary>Names the listed nodes that belong to another cluster than a member's own. Returns null if there are none.</summary>

@@ -255,6 +255,13 @@ internal sealed class ShardSeeker
                     continue;
                 }
 
+                bool isLearnt = was.IsNone && !asksVacancy && !heard.Any(entry => entry.Answers.Any(one => one.Address == address));
+                if (isLearnt && cluster.WhyNotFollow(member, heard, options.ApiAddress, waited) is { } whyNot)
+                {
+                    words += $"{whyNot}; ";
+                    continue;
+                }
+
                 if (options.IsSpare && !member.Shard.IsNone && member.FeatureLevel < FeatureLevels.Fifth)
                 {
                     words += $"{JoinRequest.NoSpares}; "; // a leader of an earlier version would give it a vote

@@ -82,6 +82,48 @@ public sealed class ReusedAddressTests
         Assert.Contains($"gache cluster remove {new NodeId(8)} --at {Api(9)}", world.Words(1), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_new_node_waits_for_its_list_while_another_shard_calls_its_address(bool isListSilent)
+    {
+        await using ListedWorld world = WithTwoClusters();
+        world.JoinAnswers = static node => node == 1 ? null : new(new Refusal(RefusalCode.NoLeader, "later"), default, "later");
+        if (isListSilent) world.Cut.Add((4, 2));
+        StartAndCall(world);
+
+        world.Pass(ListedCluster.ListTimeout / 2);
+
+        Assert.True(world.ShardOf(4).IsNone);
+        world.Cut.Clear();
+        world.JoinAnswers = static _ => null;
+        world.Until("it joins", () => world.ShardOf(4) == world.ShardOf(2));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task A_node_whose_list_is_gone_joins_the_shard_that_calls_it_and_does_so_later_without_DNS(bool isNameKnown)
+    {
+        await using ListedWorld world = WithTwoClusters();
+        await world.CrashAsync(2);
+        world.Names = (_, name) => name == Api(2) && !isNameKnown ? [] : [name];
+        StartAndCall(world);
+
+        world.Pass(2 * ListedCluster.ListTimeout);
+
+        Assert.Equal(isNameKnown, !world.ShardOf(4).IsNone);
+        world.Until("it joins", () => world.ShardOf(4) == world.ShardOf(1));
+    }
+
+    /// <summary>Starts n4 with a list of n2. The shard of n1 looks for a former member at its address.</summary>
+    private static void StartAndCall(ListedWorld world)
+    {
+        world.Start(4, Api(2));
+        FolderReport caller = world.Node(1).Report();
+        world.Node(4).Judge(new PeerIdentity(caller.Node, caller.Shard, caller.Cluster, 1, "n1:7000", Api(1)), new NodeId(8));
+    }
+
     private static ListedWorld WithTwoClusters()
     {
         var world = new ListedWorld(4, seed: 1);
