@@ -257,6 +257,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
             TimeSpan told = clock.Elapsed;
             await page.ShowsAsync("#sentence", $"All keys are served, but {leader.Api} does not answer.");
             await page.ShowsAsync("#advice", $"gache cluster replace {leader.Api}");
+            await page.ShowsAsync("tr.down", leader.Api); // the verdict may come before the table
             Assert.NotEqual(await ColourAsync(page, "tr.up td", "color"), await ColourAsync(page, "tr.down td", "color"));
             await leader.StartReadyAsync();
             await page.ShowsAsync("#sentence", "All is well");
