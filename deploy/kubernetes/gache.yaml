@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: e9067eff53c96b1b
+# Written by ./render from ../helm. Checksum: 965d5b1effba88bd
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

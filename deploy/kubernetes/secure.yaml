@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 7cd8a101ab3f7a16
+# Written by ./render from ../helm. Checksum: 6cf00d393b76a2c8
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.
