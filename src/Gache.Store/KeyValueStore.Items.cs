@@ -1,7 +1,6 @@
 using System.Runtime.CompilerServices;
 using Gache.Primitives;
 using Gache.Store.Blocks;
-using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Slots;
@@ -90,10 +89,9 @@ public sealed partial class KeyValueStore
         }
     }
 
-    /// <summary>From level 7 on, a time entry deletes more slices of small items. Its sync would cost more than one slice.</summary>
+    /// <summary>Deletes more slices of small items, if a time entry says so. Its sync would cost more than one slice.</summary>
     private void SweepFurther()
     {
-        if (sweeping.Count == 0 || FeatureLevel < FeatureLevels.Seventh) return;
         long end = sweptItemBytes + MaxFurtherBytes;
         for (int slice = 0; slice < FurtherSlices && sweptItemBytes < end; slice++) Sweep(ItemsOfFurtherSlice);
     }

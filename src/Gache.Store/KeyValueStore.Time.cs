@@ -29,10 +29,11 @@ public sealed partial class KeyValueStore
     /// <summary>True while items of removed collections still take memory.</summary>
     public bool HasDroppedItems => sweeping.Count > 0;
 
+    /// <summary>True if these items should go quickly. Not beside a snapshot or a backup, which must keep each deleted item.</summary>
+    public bool HurriesDroppedItems => HasDroppedItems && !table.IsCaptured;
+
     /// <summary>True if records wait for their deletion, so that a leader should propose the next time entry at once.</summary>
-    /// <remarks>Removed collections are not hurried beside a snapshot or a backup. It would have to keep each deleted item.</remarks>
-    public bool IsBehind => due.NextAt <= time.Applied || (hasFieldsLeft && HasExpired)
-        || (sweeping.Count > 0 && table.Capture is null && table.Backups.Length == 0);
+    public bool IsBehind => due.NextAt <= time.Applied || (hasFieldsLeft && HasExpired) || HurriesDroppedItems;
 
     /// <summary>
     /// The next date at which a key expires, in milliseconds since 1970, or <see cref="ulong.MaxValue"/> if there is none.
@@ -120,7 +121,6 @@ public sealed partial class KeyValueStore
     private void DeleteWhatIsOver(int most)
     {
         if (sweeping.Count > 0) Sweep(most); // with a limit of its own, so that a huge collection delays no expiry
-        if (most == DeletedByATime) SweepFurther();
         while (most > 0 && due.NextAt <= time.Applied)
         {
             int slot = due.NextSlot;

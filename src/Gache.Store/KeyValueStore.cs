@@ -150,7 +150,7 @@ public sealed partial class KeyValueStore : IDisposable
         if (view.Kind.IsOfSlots()) return ApplySlots(view, out int taken) ? new ApplyResult(ApplyStatus.Done, Revision, false, taken) : new ApplyResult(ApplyStatus.Outdated, Revision, false);
         return view.Kind switch
         {
-            CommandKind.Time => ApplyTime(),
+            CommandKind.Time => ApplyTime(sweepsFurther: !view.Value.IsEmpty),
             CommandKind.Level => ApplyLevel(view),
             CommandKind.Bundle => ApplyBundle(view),
             CommandKind.Txn => ApplyTxn(view),
@@ -159,8 +159,9 @@ public sealed partial class KeyValueStore : IDisposable
         };
     }
 
-    private ApplyResult ApplyTime()
+    private ApplyResult ApplyTime(bool sweepsFurther)
     {
+        if (sweepsFurther) SweepFurther();
         DeleteExpiredFields();
         return new ApplyResult(ApplyStatus.Done, Revision, false);
     }

@@ -1,5 +1,6 @@
 using Gache.Store.Commands;
 using Gache.Store.Effects;
+using Gache.Store.Snapshots;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -113,14 +114,43 @@ public sealed class BulkEffectsTests : IDisposable
     }
 
     [Fact]
-    public void One_time_entry_deletes_thousands_of_small_items()
+    public void A_time_entry_deletes_thousands_of_small_items_only_if_it_says_so()
     {
         Script("for i = 1, 4000 do r('ZADD', 'z', i, i) end");
         long before = keys.Store.Bytes;
         AskBoth("DEL z");
         Pass(1);
-        Assert.Equal((ulong.MaxValue, 0UL), (keys.Store.NextDueMilliseconds, earlier.Store.NextDueMilliseconds));
+        Assert.Equal((true, earlier.Store.Bytes), (keys.Store.HurriesDroppedItems, keys.Store.Bytes));
+        SnapshotCapture snapshot = keys.Store.BeginSnapshot();
+        Assert.False(keys.Store.HurriesDroppedItems);
+        snapshot.Abandon();
+
+        keys.Apply(Command.EncodeTime(keys.Now.StoreTime, sweepsFurther: true));
+        Assert.False(keys.Store.HasDroppedItems);
         Assert.InRange(keys.Store.Bytes, 0, before - 100_000);
+    }
+
+    [Fact]
+    public void A_snapshot_keeps_only_the_items_that_a_scattered_removal_takes()
+    {
+        Script("for i = 1, 4000 do r('ZADD', 'z', i, i) end");
+        SnapshotCapture thinned = keys.Store.BeginSnapshot(), oneByOne = earlier.Store.BeginSnapshot();
+        AskBoth("ZREMRANGEBYRANK z 0 599");
+        Assert.InRange(thinned.PreimageBytes, 1, oneByOne.PreimageBytes * 11 / 10);
+        AskBoth("ZSCAN z 0 COUNT 9999");
+    }
+
+    [Fact]
+    public void A_pending_id_that_returns_to_the_stream_is_claimed()
+    {
+        const string ClaimOld = "XREADGROUP GROUP g bob CLAIM 1000000 STREAMS x >";
+        Deliver(400);
+        foreach (string line in (string[])["XCLAIM x g ann 0 1-0 IDLE 9000000", "XTRIM x MAXLEN 399", ClaimOld, "XTRIM x MAXLEN 0"])
+            AskBoth(line);
+
+        AskBoth("XSETID x 0-1");
+        AskBoth("XADD x 1-0 f again");
+        Assert.Contains("again", AskBoth(ClaimOld), StringComparison.Ordinal);
     }
 
     private static string[] TwoNamesWithOneChecksum()

@@ -56,8 +56,10 @@ internal sealed class TimeEntries(StepState state, OverdueReads overdue)
     public ulong Propose()
     {
         Moment now = state.Now;
-        (lastTick, lastDate) = (state.NowTick, store.HasDates ? now.Date : 0);
-        lastIndex = core.Propose(store.HasDates ? EffectsEntry.EncodeEmpty(now) : Command.EncodeTime(now.StoreTime));
+        bool sweepsFurther = store.HurriesDroppedItems && store.FeatureLevel >= FeatureLevels.Seventh;
+        bool hasDate = store.HasDates && (!sweepsFurther || overdue.NeedEntry || store.NextDate <= now.Date);
+        (lastTick, lastDate) = (state.NowTick, hasDate ? now.Date : 0);
+        lastIndex = core.Propose(hasDate ? EffectsEntry.EncodeEmpty(now) : Command.EncodeTime(now.StoreTime, sweepsFurther));
         overdue.Proposed(lastIndex);
         return lastIndex;
     }

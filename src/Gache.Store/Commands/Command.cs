@@ -40,9 +40,11 @@ public static class Command
     public static byte[] EncodeDelete(ReadOnlySpan<byte> key) => Encode(CommandKind.Delete, key, default);
 
     /// <summary>Encodes a command that only sets the store time and changes no key by itself.</summary>
-    public static byte[] EncodeTime(ulong storeTimeMilliseconds)
+    /// <param name="storeTimeMilliseconds">The time.</param>
+    /// <param name="sweepsFurther">True to delete more items of removed collections. It adds a byte, and needs feature level 7.</param>
+    public static byte[] EncodeTime(ulong storeTimeMilliseconds, bool sweepsFurther = false)
     {
-        byte[] command = new byte[HeadBytes];
+        byte[] command = new byte[HeadBytes + (sweepsFurther ? 1 : 0)];
         command[0] = (byte)CommandKind.Time;
         command[1] = Format;
         StampTime(command, storeTimeMilliseconds);
@@ -124,8 +126,8 @@ public static class Command
         ulong time = TimeOf(command);
         if (kind == CommandKind.Time)
         {
-            view = new CommandView(kind, time, default, default);
-            return command.Length == HeadBytes;
+            view = new CommandView(kind, time, default, command[HeadBytes..]);
+            return view.Value is [] or [0];
         }
 
         if (kind.IsOfSlots() || kind.IsOfKeys() || kind is CommandKind.Links or CommandKind.Bundle or CommandKind.Calendar

@@ -42,6 +42,7 @@ public static class FeatureLevels
         _ when Command.IsTagged(command) => Seventh,
         _ when command.Length > StoreLimits.MaxKeyBytes && IsOverReleasedLimits(command) => Fifth,
         _ when Command.IsNumbered(command) => Fourth,
+        CommandKind.Time when command.Length > Command.HeadBytes => Seventh,
         CommandKind.Adopt => Second,
         CommandKind.Txn when TxnCommand.SpansSlots(command) => Third,
         CommandKind.Effects => Third,

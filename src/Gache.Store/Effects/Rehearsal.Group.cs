@@ -39,7 +39,7 @@ public sealed partial class Rehearsal
     private void EndPart()
     {
         if (EntryBytes > MaxEntryBytes) Refuse(CommandEnd.TooLarge); // one effect alone
-        if (bytesOfParts + EntryBytes > Math.Max(MaxGroupBytes, MaxEntryBytes)) Refuse(CommandEnd.GroupTooLarge);
+        if (unloggedBytes + bytesOfParts + EntryBytes > Math.Max(MaxGroupBytes, MaxEntryBytes)) Refuse(CommandEnd.GroupTooLarge);
         if (effects.Length == 0 || !MayAllocate(EntryBytes)) return;
         parts.Add(EffectsEntry.Encode(Now, changes: 0, receipts: default, effects.Written));
         bytesOfParts += EntryBytes;

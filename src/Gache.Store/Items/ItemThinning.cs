@@ -36,7 +36,8 @@ internal static unsafe class ItemThinning
         for (int done = 0, range; done < effect.Count; done += range)
         {
             Invariant.Holds(cursor.IsAtPrefix(prefix), "an effect passes items that are missing");
-            range = SlotTable.RangeAt(in cursor.Path, prefix, effect.Count - done);
+            int most = table.IsCaptured ? 1 : effect.Count - done; // a capture would also keep the items that are inserted again
+            range = SlotTable.RangeAt(in cursor.Path, prefix, most);
             (BlockRecords records, int first, int before) = (cursor.Path.Leaf.Records, cursor.Path.IndexAt(0), items);
             for (int i = 0; i < range; i++)
             {

@@ -8,7 +8,8 @@ namespace Gache.Store.Slots;
 /// <summary>Changes items leaf by leaf. A range is one item, or neighbours in a leaf without large value, long key or expiry.</summary>
 internal sealed unsafe partial class SlotTable
 {
-    private bool IsCaptured => Capture is not null || Backups.Length > 0;
+    /// <summary>True while a snapshot or a backup keeps the old form of each record that changes.</summary>
+    public bool IsCaptured => Capture is not null || Backups.Length > 0;
 
     /// <summary>Returns the number of items in the range that begins at the end of a path.</summary>
     /// <param name="path">The path to an item.</param>
@@ -36,7 +37,7 @@ internal sealed unsafe partial class SlotTable
         }
 
         (Block leaf, int first) = (path.Leaf, path.IndexAt(0));
-        for (int i = first + count - 1; IsCaptured && i >= first; i--)
+        for (int i = IsCaptured ? first + count - 1 : -1; i >= first; i--)
         {
             path.Set(0, leaf, i);
             BeforeChange(path.Slot, leaf[i].Key, in path);

@@ -1,3 +1,4 @@
+using Gache.Store.Items;
 using static Gache.Commands.CommandTraits;
 using static Gache.Commands.KeyAccess;
 
@@ -147,7 +148,19 @@ internal static class StreamCommands
             Added = added < 0 ? old.Added : added,
             MaxDeletedId = deleted == 0 ? old.MaxDeletedId : deleted,
         };
+        if (id < old.LastId) ForgetOldestDeliveries(stream);
         stream.Notify("xsetid"u8);
         context.Reply.Ok();
+    }
+
+    /// <summary>The lists leave out pending entries that the stream has lost. After a lower last id, such an id can come back.</summary>
+    private static void ForgetOldestDeliveries(StoredStream stream)
+    {
+        Ranks all = ConsumerGroup.AllOf(stream);
+        List<ConsumerGroup> listing = [];
+        foreach (Item item in stream.Items.Read(all.First, all.Count))
+            if (ConsumerGroup.Of(stream, item) is { Horizon: not null } group) listing.Add(group);
+
+        foreach (ConsumerGroup group in listing) group.ListOldest([], horizon: null);
     }
 }
