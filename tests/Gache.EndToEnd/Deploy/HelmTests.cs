@@ -90,7 +90,7 @@ public sealed class HelmTests
         await using DeployedNodes nodes = await StartAsync(first, password, started => RunAsync(started, first["Job"]));
         await Wait.ForAnswerAsync(() => nodes.Client.SendAsync(HttpMethod.Post, $"{nodes.Url(1)}/key/a", "kept"u8.ToArray()));
         await nodes.SlotsOfShardsAsync(node: 0, count: 2);
-        string[] move = ["gache", "cluster", "move", "15495", "--to", nodes.Here(3, "0.0.0.0:8000"), "--yes", "--at", "0.0.0.0:8000"];
+        string[] move = ["sh", "-ec", "gache cluster move 15495 --to $0 --yes --at 0.0.0.0:8000", nodes.Here(3, "0.0.0.0:8000")];
         Dictionary<string, string> login = new() { [password is null ? "GACHE_LOGIN" : "GACHE_PASSWORD"] = password ?? "/key/cluster.key" };
         Assert.Equal(0, await nodes.RunAsync(0, move, login));
         Assert.Equal(0, await RunAsync(nodes, running["CronJob"]["spec"]["jobTemplate"]));
