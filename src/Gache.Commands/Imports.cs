@@ -60,7 +60,7 @@ public static class Imports
         context.Replies.Truncate(from);
         if (error is not null || !context.HasChosenAmongEquals) return error;
         return row.Group == CommandGroup.Streams
-            ? "the source may have trimmed fewer entries behind the pending ones"
+            ? "the source may have trimmed fewer of the entries that follow the pending entries"
             : "the source may have chosen other members among equal ones";
     }
 

@@ -21,7 +21,7 @@ public static class MissingCommands
         ("nodes find each other, and a client may ask any of them", "REPLICAOF SLAVEOF FAILOVER"),
         (NoReplicas, "PSYNC"),
         ("it works on Redis's internals, which gache does not have: see MONITOR, SLOWLOG and /metrics", "DEBUG"),
-        ("stop the process instead; only gache --temporary and gache redis-server have it", "SHUTDOWN"),
+        ("stop the process instead; only gache --temporary and gache redis-server support this command", "SHUTDOWN"),
     ];
 
     private static readonly Dictionary<string, string> ByName =

@@ -45,11 +45,11 @@ internal static class VerifyRun
             terminal.Output.WriteLine(Printable.Line($"{archive.Address} has {(spans is [] ? "no " : "")}restore points{retention}"));
             foreach (string line in Describe(spans)) terminal.Output.WriteLine(line);
             if (whole is not null && (spans is [] || spans[^1].Last.Name != whole.Name))
-                tell($"warning: its checkpoints continue until {PastMoment.NameDate(whole.Date)}, but objects for those times are missing");
+                tell($"warning: checkpoints continue until {PastMoment.NameDate(whole.Date)}, but objects for those times are missing");
             hasAny |= spans is not [];
         }
 
-        tell("this list relies on the checkpoints; gache backup --verify reads all objects");
+        tell("this list was made from the checkpoints only; gache backup --verify reads all objects");
         return hasAny ? ServerExitCode.Stopped : ServerExitCode.DamagedData;
     }
 

@@ -81,7 +81,8 @@ internal static class KeyCommand
         };
         var keep = new Option<bool>("--keep-tokens")
         {
-            Description = "With --force, if nothing was stolen: tokens stay valid. Running nodes must trust both keys; --at checks that",
+            Description = "With --force, if nothing was stolen: tokens stay valid. "
+                + "Add --at to check that all running nodes trust both keys",
         };
         var target = new Option<string?>("--out") { HelpName = "FILE", Description = "Writes the changed key to this file instead" };
         var retired = new Option<string?>("--retired-key")

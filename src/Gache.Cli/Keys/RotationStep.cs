@@ -44,6 +44,6 @@ internal sealed record RotationStep(ClusterKey Next, RetiredKey? Retired)
         yield return retiredPath is not null
             ? $"{retiredPath} has the retired key {Retired.Key.Digits[0]}. Keep it: the users in earlier backups need it for a restore."
             : $"Keep the retired key {Retired.Key.Digits[0]}: the users in earlier backups need it for a restore."
-                + (Retired.IsStolen ? " Revoke their tokens after such a restore." : "");
+                + (Retired.IsStolen ? " After such a restore, revoke the users' tokens." : "");
     }
 }

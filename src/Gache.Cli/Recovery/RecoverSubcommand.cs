@@ -33,7 +33,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
         {
             Description = "The data directory of the stopped member from which the shard continues. If you give several, they are compared, and nothing is done", HelpName = "DIR", Required = true,
         };
-        var copy = new Option<bool>("--copy") { Description = "Confirms that the directory is a copy (a backup), not the member's own. Needed only if this member and the reachable ones are a majority of the shard" };
+        var copy = new Option<bool>("--copy") { Description = "Confirms that the directory is a copy (a backup), not the member's own. Needed only if starting this member would give the shard its quorum back" };
         var loses = new Option<string?>("--yes-lose") { Description = "Accepts the loss without asking. SHARD is the shard's id", HelpName = "SHARD" };
         var apart = new Option<string?>("--apart") { Description = "Recovers nothing. Copies the data to this new directory as a separate database, so that you can inspect it while the shard runs", HelpName = "NEW" };
         var node = new Option<string?>("--node") { Description = "With --apart: the beginning of the id of the member whose data is copied, if the directory also has data that was set aside", HelpName = "ID" };

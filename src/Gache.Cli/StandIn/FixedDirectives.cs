@@ -43,7 +43,7 @@ internal static class FixedDirectives
         ("min-replicas-to-write min-slaves-to-write", "0", $"this node has no replicas: {UseMembers}"),
         ("cluster-enabled", "no", $"this is one node: {UseMembers}, or try gache playground"),
         ("sentinel", null, "a node is its own Sentinel: start gache with --sentinel-port"),
-        ("loadmodule", null, $"gache loads no modules: {Remove} if you use none of its commands"),
+        ("loadmodule", null, $"gache loads no modules: {Remove} if you use none of the module's commands"),
         ("enable-debug-command enable-module-command", "no", $"gache has neither DEBUG nor modules: {Remove}"),
         ("enable-protected-configs", "no", $"CONFIG SET cannot move the data: {Remove}"),
         ("aof-load-truncated", "yes", $"gache loads a truncated file, and warns: check it with redis-check-aof, and {Remove}"),
@@ -58,8 +58,8 @@ internal static class FixedDirectives
     [
         ("latency-monitor-threshold", "0", "gache has SLOWLOG and /metrics in place of the latency monitor"),
         ("syslog-enabled", "no", "gache logs to stderr, or to the logfile"),
-        ("maxmemory-clients", "0", "gache sizes the buffers of clients by its memory"),
-        ("client-query-buffer-limit", "1gb", "gache sizes the buffers of clients by its memory"),
+        ("maxmemory-clients", "0", "gache derives the size of the clients' buffers from its memory"),
+        ("client-query-buffer-limit", "1gb", "gache derives the size of the clients' buffers from its memory"),
     ];
 
     /// <summary>Stops the start if gache cannot run with a directive. Else it returns a warning, or null.</summary>

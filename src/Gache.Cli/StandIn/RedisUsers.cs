@@ -36,7 +36,8 @@ internal static class RedisUsers
             // CONFIG REWRITE adds a line for the default user to each file.
             AccessDocument users = UsersOf([.. lines.Select(LineOf)]);
             if (path is null && !SaysMore(users)) return null;
-            if (path is not null && SaysMore(users)) throw lines[0].Refuse("give the users either in these lines, or in the aclfile");
+            if (path is not null && SaysMore(users))
+                throw lines[0].Refuse("define the users either in user lines or in the aclfile, but not in both");
             if (path is not null) users = UsersOf(AclFile.Read(path));
             if (hasKey && !users.HasAclUsers) return null;
             if (hasKey) throw (path is null ? lines[0] : file!).Refuse(HidesSignedUsers);

@@ -52,7 +52,7 @@ internal static class ExportCommand
                 : path is [.., '/'] ? "FILE names a directory: to choose keys, use --prefix"
                 : path is [.., '.', 'g', 'z'] ? "gache export does not compress: use gache export | gzip > FILE"
                 : chosen is not (null or "jsonl" or "rdb") ? $"--format {chosen} is not known: give jsonl or rdb"
-                : chosen is not null && url is not null ? "--format is for a file, and --to writes none: give one of them"
+                : chosen is not null && url is not null ? "--format applies to a file, but --to writes to a server: give one of them"
                 : isRdb && usesStdout && terminal.IsScreen ? "RDB is not text: give a FILE, as in gache export dump.rdb"
                 : null;
             if (wrong is not null) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, wrong));

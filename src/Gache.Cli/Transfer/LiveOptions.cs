@@ -20,7 +20,10 @@ internal sealed class LiveOptions
     public Option<bool> Abort { get; } = new("--abort") { Description = "abort an unfinished --follow; its keys stay" };
 
     /// <summary>The option <c>--mirror</c>.</summary>
-    public Option<bool> Mirror { get; } = new("--mirror") { Description = "write what differs, and remove what the source does not have" };
+    public Option<bool> Mirror { get; } = new("--mirror")
+    {
+        Description = "write the keys that differ, and remove the keys that the source does not have",
+    };
 
     /// <summary>Adds the options to a command.</summary>
     public void AddTo(Command command)

@@ -15,7 +15,10 @@ internal sealed class TransferOptions
     private readonly Option<string?> prefix = new("--prefix") { HelpName = "TEXT", Description = "only keys that begin with this text" };
     private readonly Option<int?> database = new("--db") { HelpName = "N", Description = "only keys of this database [all]" };
     private readonly Option<bool> overwrite = new("--overwrite") { Description = "replace keys that exist, instead of skipping them" };
-    private readonly Option<bool> dryRun = new("--dry-run") { Description = "write nothing; count, and name the keys that would fail" };
+    private readonly Option<bool> dryRun = new("--dry-run")
+    {
+        Description = "write nothing; count the keys, and name those that would fail",
+    };
     private readonly Option<bool> verify = new("--verify") { Description = "write nothing; compare the keys of both sides" };
     private readonly Option<bool> allowIncomplete = new("--allow-incomplete")
     {

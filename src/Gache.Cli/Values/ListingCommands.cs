@@ -43,7 +43,11 @@ internal static class ListingCommands
     public static Command CreateWatch(Terminal terminal)
     {
         Argument<string> prefix = ValueCommand.PrefixArgument();
-        var from = new Option<string?>("--from") { HelpName = "ID", Description = "Continues after an event whose id --json printed" };
+        var from = new Option<string?>("--from")
+        {
+            HelpName = "ID",
+            Description = "Resumes the watch after the event with this id. --json prints the ids",
+        };
         Option<int?> count = NumberOption.Create("--count", "N", "Exits after N changes [never]", 1, int.MaxValue);
         string description = "Prints each change of the keys that have a prefix.\nIt continues through a failover, and misses no change.";
         return new Command("watch", description) { prefix, from, count }

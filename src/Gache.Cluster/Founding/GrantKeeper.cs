@@ -67,7 +67,7 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
             + "when it was created. It keeps them even if it has lost its directories, or its nodes have other options now. "
             + "To add a shard, start its nodes with --add-to or --cluster-slot none, "
             + "then give it slots with gache cluster rebalance or move. "
-            + $"If shard {holder} is lost for good, first run gache cluster adopt {holder} --to and the shard that takes its slots";
+            + $"If shard {holder} is lost for good, first run gache cluster adopt {holder} --to SHARD, where SHARD takes over its slots";
     }
 
     private static GrantAnswer Elsewhere(GossipView known)

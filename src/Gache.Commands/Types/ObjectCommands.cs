@@ -19,7 +19,8 @@ internal static class ObjectCommands
         {
             Keys = AfterSubcommand,
         },
-        Row("MEMORY", MemorySyntax, -3, "returns the bytes of a key and its items", Read, Measure) with { Keys = AfterSubcommand },
+        Row("MEMORY", MemorySyntax, -3,
+            "returns the memory that a key and its items use, in bytes", Read, Measure) with { Keys = AfterSubcommand },
     ];
 
     private static KeyPositions AfterSubcommand => new(2, 2, 1);

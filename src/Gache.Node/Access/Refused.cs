@@ -44,9 +44,11 @@ internal static class Refused
     /// <summary>Returns the answer to a client that lacks rights for a key, or for the keys with a prefix.</summary>
     public static Declined OfKeys(Grant grant, Rights rights) => Of(grant, rights switch
     {
-        Rights.Read when grant.User.Rules is not null => "may not read all of these keys: it needs ~ or %R~ with their pattern",
-        Rights.Write when grant.User.Rules is not null => "may not write all of these keys: it needs ~ or %W~ with their pattern",
-        _ when grant.User.Rules is not null => "may not both read and write these keys: it needs ~ with their pattern",
+        Rights.Read when grant.User.Rules is not null =>
+            "may not read all of these keys: it needs a rule ~PATTERN or %R~PATTERN that matches them",
+        Rights.Write when grant.User.Rules is not null =>
+            "may not write all of these keys: it needs a rule ~PATTERN or %W~PATTERN that matches them",
+        _ when grant.User.Rules is not null => "may not both read and write these keys: it needs a rule ~PATTERN that matches them",
         Rights.Read => "may not read all of these keys: it needs --read with their prefix",
         Rights.Write => "may not write all of these keys: it needs --write with their prefix",
         _ => "may not both read and write these keys: it needs --read and --write with their prefix",

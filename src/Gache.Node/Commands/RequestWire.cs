@@ -69,7 +69,7 @@ internal static class RequestWire
         new Refusal(RefusalCode.Superseded, "leadership changed, and the command had no effect. Try again"));
 
     private static readonly ShardResult ReplyLost = ShardResult.Refused(
-        new Refusal(RefusalCode.LeadershipLost, "the command was executed, but its long reply was lost with the leader"));
+        new Refusal(RefusalCode.LeadershipLost, "the command was executed, but its long reply was lost when the leader failed"));
 
     /// <summary>Stands for <see cref="ShardResultKind.MustQueue"/> between nodes. Released versions send and expect this reply.</summary>
     private static readonly ShardResult Queued = new(ShardResultKind.Replied, Value: "+INLINE\r\n"u8.ToArray());

@@ -583,8 +583,8 @@ internal sealed class NodeLife : IAsyncDisposable
 
     private string ClaimOf(PeerIdentity dialler) =>
         $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}: "
-        + $"its member {dialler.Node} at {dialler.RaftAddress} looks for another member here. "
-        + "If that member is no longer needed, stop it: this node then serves. "
+        + $"its member {dialler.Node} at {dialler.RaftAddress} calls it, and looks for another member here. "
+        + "If that shard is no longer needed, stop its nodes. This node then serves. "
         + $"To rejoin its shard instead, move this node's data directory away, and start it with --raft-join {dialler.ApiAddress}";
 
     private LogDamagedException Orphaned(NodeId node) => new(

@@ -10,7 +10,7 @@ internal static class WaitCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("WAIT", "replicas ms", 3, "waits until that many followers have the connection's writes on disk, and returns their number"),
-        Of("WAITAOF", "local replicas ms", 4, "the same; returns 1 for the leader's disk, and that number"),
+        Of("WAITAOF", "local replicas ms", 4, "is like `WAIT`, but returns 1 for the leader's disk, and then the number of followers"),
     ];
 
     private static RedisCommand Of(string name, string syntax, int arity, string summary) =>

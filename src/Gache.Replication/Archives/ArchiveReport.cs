@@ -53,7 +53,7 @@ public readonly record struct ArchiveReport(ulong Date, string Shards)
                 + $"and read its output. To turn this archive off, run gache backup --unfollow{named}"
             : SnapshotsFail
             ? $"the archive{named} receives the log, but has had no snapshot since {PastMoment.NameDate(SnapshotDate)}. "
-                + "It grows, and a restore takes ever longer. The output of gache backup --follow has the reason"
+                + "The log keeps growing, so a restore takes longer and longer. The output of gache backup --follow has the reason"
             : null;
         return text is null ? null : new Alarm(AlarmCode.ArchiveOld, text) { Subject = Address };
     }

@@ -24,7 +24,7 @@ internal sealed class OwnVote(StepState state, MemberWatch watch, KnownPeers pee
         : AwaitsClaim ? "this node waits to get its vote back. Stop no other node of its shard yet"
         : state.Identity.IsSpare ? "this spare waits until all voters answer, or until it has replaced an unresponsive one "
             + "after --replace-after"
-        : "this node waits for its vote, or until all voters answer. Stop no other node of its shard yet";
+        : "this node waits until it becomes a voter, or until all voters answer. Stop no other node of its shard yet";
 
     private bool AwaitsClaim => state.NowTick - claimTick < ClaimTicks;
 

@@ -42,7 +42,7 @@ internal sealed class KeptFiles(
         ? new Alarm(
             AlarmCode.FileRepaired,
             $"{damage.What}. Nothing was lost: a new snapshot has all data. Check the disk. "
-            + "gache deletes the damaged file by itself. The next restart after that clears this message")
+            + "gache deletes the damaged file by itself. This message ends at the first restart after the deletion")
         {
             Subject = damage.File,
         }

@@ -106,7 +106,8 @@ internal static class CommandLine
     {
         if (parse.UnmatchedTokens is not [var unknown, ..]) return parse.Errors[0].Message.TrimEnd('.');
         if (!unknown.StartsWith("--", StringComparison.Ordinal) && args.Any(IsSecretOption))
-            return "an argument belongs to no option. It is not shown, because it may be a part of the password: put that in quotes";
+            return "an argument belongs to no option. It is not shown, because it may be a part of the password. "
+                + "Put the password in quotes";
         return unknown.StartsWith('-')
             ? $"{unknown.Split('=', ' ', ':')[0]} is not an option of gache{Meant(unknown, row => row.Flag)}"
             : $"unexpected argument '{unknown}': a list needs commas between its items, "

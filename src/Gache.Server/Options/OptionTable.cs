@@ -76,7 +76,8 @@ internal static class OptionTable
                 + "already stored overrides it",
             OptionValues.Voters),
         new("priority", "NUMBER", "1",
-            "0 to 255: the leader hands over to a voter with a higher priority. Give a distant site 0; a --spare with 0 never votes",
+            "0 to 255: the leader hands over to a voter with a higher priority. Give 0 to the nodes of a distant site. "
+                + "A --spare with priority 0 never votes",
             OptionValues.Priority),
         new("spare", null, "off", "joins without a vote: the node keeps a copy and serves clients, and replaces a dead voter",
             OptionValues.Spare),
@@ -198,8 +199,8 @@ internal static class OptionTable
         new("log-level", "LEVEL", "info", "lowest level that is logged: trace, debug, info, warn, error", OptionValues.LogLevel),
         new("log-format", "FORMAT", "auto", "plain, json, or auto: plain on a terminal, else json", OptionValues.LogFormat),
         new("access-log", null, "off", "logs every request: method, path, status and time; never a query or a value", OptionValues.AccessLog),
-        new("slow-request", "TIME", "500ms", "logs requests that take longer, with the stage they waited for; 0 for none, or 10ms to 5m", OptionValues.SlowRequest),
+        new("slow-request", "TIME", "500ms", "logs requests that take longer, with the stage they waited for; give 10ms to 5m, or 0 to turn it off", OptionValues.SlowRequest),
         new("log-keys", "MODE", "hash", "how log lines about requests show a key: hash, prefix (its first 32 characters), or none", OptionValues.LogKeys),
-        new("otlp-endpoint", "URL", "none", "collector, as in http://127.0.0.1:4318, that gets the spans of traced requests by OTLP over HTTP; a request is traced if its traceparent says so", OptionValues.OtlpEndpoint),
+        new("otlp-endpoint", "URL", "none", "collector, as in http://127.0.0.1:4318, that gets the spans of traced requests by OTLP over HTTP; a request is traced if its traceparent header is marked as sampled", OptionValues.OtlpEndpoint),
     ];
 }

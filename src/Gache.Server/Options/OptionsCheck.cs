@@ -21,7 +21,8 @@ internal static class OptionsCheck
         if ((CompleteTemporary(draft) ?? CheckUnixSocket(draft)) is { } conflict) return conflict;
         if (draft.Tls.FindFault(draft.ApiCertificateFile is not null, draft.ClusterKeyFile is not null) is { } missing) return missing;
         if (draft.Passwords is not null && draft.PasswordFile is not null)
-            return "both --requirepass and --requirepass-file are given, as options or variables: keep one; the file takes two passwords";
+            return "both --requirepass and --requirepass-file are given, as options or variables: keep one; "
+                + "the file can hold two passwords";
         if (draft.RaftJoin.Count > 0 && draft.RaftAddress is null)
             return "--raft-join needs --raft-addr: the members must be able to reach this node";
         if (draft.IsSpare && draft.RaftJoin.Count == 0) return "--spare needs --raft-join: a spare joins a shard, and never creates one";

@@ -218,7 +218,7 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     private string? RemedyFor(ReadOnlySpan<byte> subcommand) => row switch
     {
         { Group: CommandGroup.Transactions } => $"send only the commands of a transaction to {RedisPath.Transaction}, or use a script",
-        { IsForAll: true } => "each request is a connection of its own, and logs in with the header Authorization",
+        { IsForAll: true } => "each HTTP request is a separate connection. Log in with the Authorization header",
         _ when Subscribes => TakesMany ? $"send it alone to {RedisPath.Root}" : null,
         { IsSubscription: true } => "a subscription ends with its request",
         { Name: "SYNC" or "REPLCONF" } => "use GET /backup, or redis-cli --rdb",

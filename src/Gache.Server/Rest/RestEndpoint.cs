@@ -79,7 +79,7 @@ internal sealed class RestEndpoint(RedisServer server)
 
         ReadOnlySpan<char> query = Target.Parse(RawTarget.Of(context)).Query;
         if ($"&{query}".Contains("&_token=", StringComparison.Ordinal))
-            return new(ProblemTable.ParameterUnknown, "proxies log addresses, so send the token as Authorization: Bearer TOKEN");
+            return new(ProblemTable.ParameterUnknown, "proxies log URLs, so send the token as Authorization: Bearer TOKEN");
         if (!isSpelled && !query.IsEmpty) return new(ProblemTable.ParameterUnknown, $"{route} takes a JSON body and no parameters");
 
         IHeaderDictionary headers = context.Request.Headers;

@@ -109,7 +109,7 @@ public sealed class CacheKeys
             : item.TrimEnd('*').Length == 0 ? "write db0 for all keys of database 0, with its locks and jobs"
             : item.All(char.IsAsciiDigit) ? $"write db{item} for the database, or {item}* for the prefix"
             : isVolatile ? $"write {VolatileLru} for the keys that have an expiry; the least recently used go first"
-            : isSetting ? "name the keys that may be evicted, as in cache:,db2. With none alone, no key is evicted"
+            : isSetting ? "name the keys that may be evicted, as in cache:,db2. To evict no key, give only none"
             : prefix.AsSpan().ContainsAny('*', '?', '\0') ? "give the beginning of the keys, as in cache:; patterns are not supported"
             : Encoding.UTF8.GetByteCount(prefix) > Databases.MaxNameBytes(database) ? "a prefix is longer than any key"
             : null;

@@ -26,7 +26,8 @@ internal sealed record SlotPlan(IReadOnlyList<SlotSet> Slots, string? Warning)
 
         string counts = $"warning: the backup is of {Shards(sources.Length)}, and the nodes make {Shards(kept.Length)}";
         var together = new SlotPlan(kept, sources.Length > kept.Length
-            ? $"{counts}, so former shards were merged. Shards with --add-to that --at did not name begin without slots."
+            ? $"{counts}, so some shards got the slots of several former shards. "
+                + "Shards with --add-to that --at did not name begin without slots."
             : $"{counts}. The further ones begin without slots: let all your jobs run once, and then run gache cluster rebalance.");
         if (kept.Length == 1) return [together];
 

@@ -89,7 +89,7 @@ internal static class LinkText
     private static string Cure(IReadOnlyList<SlotGroup> groups) =>
         (groups.Any(group => group.IsGrowing) ? "the names of these keys keep changing, so the next one may be in any slot. " : "")
         + "To fix this, give the keys of one command the same {tag}, as in {jobs}:waiting and {jobs}:17. "
-        + "Job queues and session stores have a setting for such a prefix. New names without a tag are not protected";
+        + "Job queues and session stores have a setting for such a prefix. New key names without a tag can still land in different shards";
 
     private static string List(IEnumerable<string> names) => names.Distinct().ToArray() switch
     {

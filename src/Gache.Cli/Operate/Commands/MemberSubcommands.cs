@@ -79,7 +79,7 @@ internal static class MemberSubcommands
         }
 
         string who = $"{ClusterView.Name(node.Member)}, {ClusterView.RoleOf(node.Member)}";
-        List<string> does = [$"removes {who}, from shard {ClusterView.Name(node.Shard)}; its copy of the shard no longer counts"];
+        List<string> does = [$"removes {who}, from shard {ClusterView.Name(node.Shard)}; its data then no longer counts as a replica"];
         int voters = node.Shard.Members.Count(IsVoter);
         if (voters > 1 && node.Member.Api is { Length: > 0 } api && api == node.Shard.Leader)
             does.Add("it is the leader, so it transfers leadership to another voter first, and the new leader removes it; requests "

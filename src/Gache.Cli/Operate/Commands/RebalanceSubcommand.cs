@@ -40,7 +40,7 @@ internal static class RebalanceSubcommand
         Command command = common.Acting(
             "rebalance",
             "Spreads the slots evenly over the shards, with as few moves as possible, and the leaders over the hosts. "
-            + "The cluster does not remember weights",
+            + "--weight applies only to this run",
             async (parse, client, view) =>
             {
                 (view, SlotSurvey survey) =

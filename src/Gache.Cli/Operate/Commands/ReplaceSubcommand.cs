@@ -44,7 +44,7 @@ internal static class ReplaceSubcommand
         return new Intention
         {
             Does = [.. Steps(old.Shard, old.Member, present, address)],
-            Needs = [.. present is null ? [MemberSubcommands.WaitingNode] : Array.Empty<string>(), "a majority of the voters at each step; at the last step, a majority without the old member", GoesOn],
+            Needs = [.. present is null ? [MemberSubcommands.WaitingNode] : Array.Empty<string>(), "a majority of the voters at each step. For the last step, the majority must not depend on the old member", GoesOn],
             Requests = present is null ? [Request.Post(MemberSubcommands.Path, new MembersRequest(Add: address, Shard: old.Shard.Shard), Wire.Default.MembersRequest)] : [],
             Replacement = new Replacement(old.Shard.Shard, old.Member, address, going.Request, going.Staying),
         };
@@ -56,7 +56,8 @@ internal static class ReplaceSubcommand
             : MemberSubcommands.IsVoter(present) ? $"{address} is {ClusterView.Name(present)} already, which votes in shard {ClusterView.Name(shard)}"
             : present.Spare ? $"{address} is {ClusterView.Name(present)} already, a spare: it replaces the old member as a voter"
             : $"{address} is {ClusterView.Name(present)} already, a learner of shard {ClusterView.Name(shard)}: waits until it votes";
-        string what = $"removes {ClusterView.Name(old)}, {ClusterView.RoleOf(old)}, from the shard; its copy of the shard no longer counts";
+        string what = $"removes {ClusterView.Name(old)}, {ClusterView.RoleOf(old)}, from the shard; "
+            + "its data then no longer counts as a replica";
         yield return present is not null && MemberSubcommands.IsVoter(present) ? what : $"when the new member votes, {what}";
 
         int before = shard.Members.Count(MemberSubcommands.IsVoter);

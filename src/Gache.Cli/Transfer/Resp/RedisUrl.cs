@@ -77,7 +77,7 @@ internal sealed class RedisUrl
     public RespEndpoint ToEndpoint(string? authorityFile, string? certificateFile, string? keyFile)
     {
         if (!UsesTls && (authorityFile ?? certificateFile ?? keyFile) is not null)
-            throw new TransferException("certificates are for TLS: begin the address with rediss://", ToolExitCode.Usage);
+            throw new TransferException("certificates apply only to TLS connections: begin the address with rediss://", ToolExitCode.Usage);
         X509Certificate2Collection authorities = [];
         if (authorityFile is not null) ReadPem(authorityFile, text => authorities.ImportFromPem(text));
         if (authorityFile is not null && authorities.Count == 0)

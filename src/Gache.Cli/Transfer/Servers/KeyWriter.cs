@@ -161,7 +161,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
         draft = null;
         if (part.Index == 0 && reply.Number == PartCommands.Skipped && report.SkippedDifferent is not null) skippedItems = [.. part.Items];
         else if (reply.Number == PartCommands.Skipped && report.SkippedDifferent is not null)
-            report.Name(KeyOutcome.Failed, part.Key, "a client created it during the copy: run the command again");
+            report.Name(KeyOutcome.Failed, part.Key, "a client created this key during the copy: run the command again");
         else if (reply.Number != PartCommands.DraftLost) Count(part.Key, reply);
         else if (part.IsLast && command.HadUnknownOutcome && Exists(part.Key)) Count(part.Key, KeyOutcome.Copied); // by the first try
         else report.Name(KeyOutcome.Failed, part.Key, "its temporary copy has expired, or another import writes it: run the command again");
@@ -186,7 +186,8 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     /// <summary>Counts a key. A renamed one counts as such also if an earlier run has written it.</summary>
     private void Count(SourceKey key, KeyOutcome outcome)
     {
-        if (WritesRenamed) report.Name(KeyOutcome.Renamed, key, "copied under this name, because its own name has other content");
+        if (WritesRenamed)
+            report.Name(KeyOutcome.Renamed, key, "copied under this name, because the original key exists with other content");
         else report.Count(outcome);
     }
 

@@ -116,7 +116,7 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
 
         (long Keys, long Expiring) own = last is { HasKeyspace: true } ? last.Databases.GetValueOrDefault(place.Database) : (0, expiring);
         long counted = Math.Max(size.Number ?? 0, own.Keys), changes = last?.CountChangesSince(first!) ?? 0;
-        if (changes > 0) report.Warn($"clients have written to {session.Name} meanwhile. Stop them before the last run");
+        if (changes > 0) report.Warn($"clients have written to {session.Name} meanwhile. Stop them before the last run of the import");
         if (counted <= keys) return;
 
         // A replica and a paused primary count expired keys, but do not list them.

@@ -114,7 +114,7 @@ internal sealed class Exchanges(
             GossipAlarmKind.AnotherCluster,
             $"the node at {address} belongs to cluster {cluster}, but this node belongs to {table.Cluster}, and two clusters never merge. "
             + "Correct the addresses of --add-to or --raft-join. If this shard was created without --add-to by mistake, "
-            + "stop its nodes, and move their data directories away. Keep them if clients have written there",
+            + "stop its nodes, and move their data directories away. Keep those directories if clients have written to this shard",
             now);
     }
 

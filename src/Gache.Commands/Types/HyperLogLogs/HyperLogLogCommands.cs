@@ -25,7 +25,8 @@ internal static class HyperLogLogCommands
             Keys = KeyPositions.One, Traits = Fast | Cardinality,
         },
         Row("PFCOUNT", "key…", "estimates the number of different elements in all keys", Read, Count),
-        Row("PFMERGE", "target [source…]", "adds the elements of other keys", ReadWrite, Merge) with { AccessByPlace = (ReadWrite, Read) },
+        Row("PFMERGE", "target [source…]",
+            "merges other HyperLogLogs into this one", ReadWrite, Merge) with { AccessByPlace = (ReadWrite, Read) },
     ];
 
     private static CommandRow Row(string name, string syntax, string summary, KeyAccess access, CommandFunction run) =>

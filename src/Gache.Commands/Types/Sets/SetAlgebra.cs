@@ -17,9 +17,10 @@ internal static class SetAlgebra
         Listing("SUNION", "returns the members that any set has", Unite),
         Listing("SDIFF", "returns the members that only the first set has", Subtract),
         Storing("SINTERSTORE", "stores the members that all sets have", Intersect),
-        Storing("SUNIONSTORE", "stores the members that any set has", Unite, isUnion: true),
+        Storing("SUNIONSTORE", "stores the union of the sets", Unite, isUnion: true),
         Storing("SDIFFSTORE", "stores the members that only the first set has", Subtract),
-        SetCommands.Row("SINTERCARD", "count key… [LIMIT most]", -3, "counts the members that all sets have", Read, CountCommon) with
+        SetCommands.Row("SINTERCARD", "count key… [LIMIT most]", -3,
+            "counts the members of the intersection of the sets", Read, CountCommon) with
         {
             Keys = KeyPositions.Counted(1),
         },

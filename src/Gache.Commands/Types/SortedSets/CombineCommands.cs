@@ -23,10 +23,11 @@ internal static class CombineCommands
     [
         Row("ZUNION", $"{Weighted} [WITHSCORES]", "returns the members of any key", Combining.Union, Output.Reply),
         Row("ZUNIONSTORE", $"target {Weighted}", "stores them", Combining.Union, Output.Target),
-        Row("ZINTER", $"{Weighted} [WITHSCORES]", "returns the members that all keys have", Combining.Intersection, Output.Reply),
+        Row("ZINTER", $"{Weighted} [WITHSCORES]", "returns the members that are in all of the keys", Combining.Intersection, Output.Reply),
         Row("ZINTERSTORE", $"target {Weighted}", "stores them", Combining.Intersection, Output.Target),
         Row("ZINTERCARD", $"{Keys} [LIMIT n]", "counts them", Combining.Intersection, Output.Count),
-        Row("ZDIFF", $"{Keys} [WITHSCORES]", "returns the members that only the first key has", Combining.Difference, Output.Reply),
+        Row("ZDIFF", $"{Keys} [WITHSCORES]",
+            "returns the members that are in the first key and in no other", Combining.Difference, Output.Reply),
         Row("ZDIFFSTORE", $"target {Keys}", "stores them", Combining.Difference, Output.Target),
     ];
 

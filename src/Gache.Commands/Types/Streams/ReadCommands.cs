@@ -28,7 +28,7 @@ internal static class ReadCommands
         },
         Row(
             "XREADGROUP", $"GROUP group consumer {Options} [CLAIM min-idle-milliseconds] [NOACK] {Streams}", -7,
-            "delivers new entries for the id `>`, and else the consumer's pending ones", KeyAccess.ReadWrite, Read) with
+            "delivers new entries for the id `>`, and otherwise the consumer's pending entries", KeyAccess.ReadWrite, Read) with
         {
             Keys = AfterKeyword,
             Blocking = new Blocking(TimeoutOf, EntriesOfGroup) { PollIntervalOf = PollIntervalOf },

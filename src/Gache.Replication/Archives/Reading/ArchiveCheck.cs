@@ -156,7 +156,8 @@ public sealed class ArchiveCheck(Archive archive, Action<string> showProgress)
     {
         (string name, ulong index) = (PastMoment.NameShard(shard.Id), shard.Point.Index);
         if (shards.GetValueOrDefault(shard.Id)?.ReachedFrom(index) is not { } reached)
-            return $"the oldest log of shard {name} has no snapshot in {archive.AddressOf(ObjectName.SnapshotsOf(shard.Id))}";
+            return $"the oldest log of shard {name} cannot be replayed: "
+                + $"its snapshot is missing from {archive.AddressOf(ObjectName.SnapshotsOf(shard.Id))}";
         if (reached < index) return $"the log has a gap before {archive.AddressOf(ObjectName.LogOf(shard.Id))}*-{reached}-*.log";
         bool isSame = shards[shard.Id].Checksums.GetValueOrDefault(index, shard.Point.Checksum) == shard.Point.Checksum;
         return isSame ? null : $"a replay of {archive.AddressOf(shard.Chain.Snapshot.Path)} does not match the leader's state";

@@ -51,7 +51,7 @@ internal static class Operations
         Example = "order-17",
     };
 
-    private static readonly Parameter LastEventId = new("Last-Event-ID", Place.Header, "string", "the same as from; if both are given this one counts") { Needs = (QueryParameters.WatchedPrefix, "") };
+    private static readonly Parameter LastEventId = new("Last-Event-ID", Place.Header, "string", "the same as from; if both are given, this one is used") { Needs = (QueryParameters.WatchedPrefix, "") };
     private static readonly Parameter Scope = new("scope", Place.Query, "string", "node (default), or cluster: every slot must have an owner that can be reached") { Choices = ["node", "cluster"], Example = "cluster" };
     private static readonly Parameter JoinerAddress = new("addr", Place.Query, "string", "the raft address of the new member") { IsRequired = true, Example = "127.0.0.1:7004" };
 
@@ -123,7 +123,7 @@ internal static class Operations
 
     private static readonly Field[] Results =
     [
-        new("status", "integer", "the status that a request with only this command would get") { IsRequired = true },
+        new("status", "integer", "the HTTP status that this command would get as a request of its own") { IsRequired = true },
         new("revision", "integer", "the revision of the key"), new("value", JsonValue, $"the value of a get, or the sum of an add: {Base64}"),
         .. CollectionFields.Size, Error,
     ];
@@ -134,7 +134,7 @@ internal static class Operations
     [
         new("op", "string", "the operation") { IsRequired = true, Choices = ["set", "get", "delete", "add", "touch"] },
         new("key", JsonValue, $"the key: {Base64}") { IsRequired = true },
-        new("value", JsonValue + "|integer", $"set: the value, {Base64}; add: the number to add"), new("ttl", "string|integer", "set, add: the TTL, as in ?ttl=; touch needs it, and changes nothing else"),
+        new("value", JsonValue + "|integer", $"set: the value, {Base64}; add: the number to add"), new("ttl", "string|integer", "the TTL, as in ?ttl=. It is optional for set and add, and required for touch"),
         new("min", "integer|string", "add: the smallest sum that is allowed"), new("max", "integer|string", "add: the largest sum that is allowed"),
     ];
 
@@ -234,8 +234,8 @@ internal static class Operations
         {
             Words = "The body is the value; without a body the value is empty. With add the body is empty and the answer is the sum. With touch the body is empty and only the TTL changes; with value=true the answer is the value.",
             Parameters = [Key, .. QueryParameters.OfKey("POST"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
-            Body = new Content("*/*", "the value, whatever Content-Type says; none with add or touch") { IsRequired = false, Examples = ["some value"] },
-            Answers = [new(200, "it is on the disks of a majority; with add the sum is the body", new Content(Bytes, "empty, the sum, or the value of the touched key"), Tag, Revision), Elsewhere],
+            Body = new Content("*/*", "the value, whatever Content-Type says. With add or touch, send no body") { IsRequired = false, Examples = ["some value"] },
+            Answers = [new(200, "the write is on the disks of a majority. With add, the body is the sum", new Content(Bytes, "empty, the sum, or the value of the touched key"), Tag, Revision), Elsewhere],
             Problems = [.. OfPuts, KeyNotFound, NotANumber, OutOfRange, KeyIsCollection, AnswerTooLarge],
             Curl = "-L -d 'some value' ADDRESS/key/greeting",
         },
@@ -367,7 +367,8 @@ internal static class Operations
                 new("term", "integer", "its term") { IsRequired = true },
                 new("size", "integer", "the number of voters that it maintains automatically; missing below feature level 5"),
                 new("failuresTolerated", "integer", "how many more machines may fail before it stops"),
-                new("archivedUntil", "string", "the oldest until of its archives; missing if no archive has slots of the shard"),
+                new("archivedUntil", "string",
+                    "the newest restore point of its archive that lags most; missing if no archive has slots of the shard"),
                 new("archives", "array", "the archives that have slots of the shard")
                 {
                     Item = new("", "object", "an archive")
@@ -401,7 +402,7 @@ internal static class Operations
                 ShuttingDown, QueueTimeout, Overloaded, NodeUnknown, NodeSilent], "-L -o part.gache ADDRESS/backup"),
         new("POST", "/backup/done", AccessGate.ToBackUp, Cluster, "Report a completed backup")
         {
-            Words = "gache backup sends this. LASTSAVE and a metric of each node then show its time.",
+            Words = "gache backup sends this. LASTSAVE and a metric of each node then show the time of the backup.",
             Answers = [new(204, "the time is recorded")],
         },
         new("POST", "/backup/archive", AccessGate.ToBackUp, Cluster, "Report the archive's newest restore point")
@@ -454,7 +455,8 @@ internal static class Operations
         },
         new("POST", "/cluster/init", Rights.Operate, Cluster, "Let nodes with --bootstrap manual create their cluster")
         {
-            Words = "The permission lasts ten seconds, so repeat the request until the answer is 200. An existing cluster stays as it is.",
+            Words = "The request stays in effect for ten seconds, so repeat the request until the answer is 200. "
+                + "An existing cluster stays as it is.",
             Answers =
             [
                 new(200, "this node belongs to a cluster", new Content(
@@ -467,7 +469,8 @@ internal static class Operations
         new("GET", RestoreEndpoint.Path, Rights.Admin, Cluster, "Ask whether this node can take a restored shard")
         {
             Words = "gache cluster init --from asks all nodes. It sends the other requests at this path to the first node of each shard.",
-            Answers = [new(200, "the report", new Content(Json, "the node's place, limits and state", RestoreForms.OfReport))],
+            Answers = [new(200, "the report", new Content(Json,
+                "the node's position in the cluster, its limits and its state", RestoreForms.OfReport))],
             Problems = [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed],
         },
         RestoreStep("POST", RestoreEndpoint.Path, "Begin a restore at a waiting node", "the node waits for the snapshot") with
@@ -559,7 +562,7 @@ internal static class Operations
         },
         new("POST", "/access/{name}/tokens", Rights.Admin, Access, "Create a login token for a user")
         {
-            Words = "Only this answer has the token: it is stored nowhere.",
+            Words = "The token is shown only in this answer. The cluster stores only its hash.",
             Parameters = [UserName],
             Body = new Content(
                 Json, "its options",
@@ -589,7 +592,7 @@ internal static class Operations
         .. Read("/nodes", Rights.None, Cluster, "List the addresses of all nodes, for clients", [],
             [new(200, "the nodes", new Content(Json, "the nodes",
                 new("cluster", "string", "the cluster's id") { IsRequired = true },
-                new("nodes", "array", "their API addresses; absent without --observe or a right for some key")
+                new("nodes", "array", "their API addresses; absent unless the user has --observe or a permission for some key")
                 {
                     Item = new("", "string", "an address"),
                 }))],
@@ -602,21 +605,21 @@ internal static class Operations
                 new(503, "not ready", new Content(Plain, "one line per reason"))],
             [ParameterUnknown], "'ADDRESS/readyz?scope=cluster'"),
         .. Read(AlarmsPage.Path, Rights.Observe, Health, "List the alarms of all nodes", [],
-            [new(200, "each alarm once; an unresponsive node delays this by a second", AlarmsPage.Report)],
+            [new(200, "the alarms, each listed once. An unresponsive node delays the answer by a second", AlarmsPage.Report)],
             [ParameterUnknown], "ADDRESS/cluster/alarms"),
         .. Read("/metrics", Rights.Observe, Health, "Read the metrics for Prometheus", [], [new(200, "docs/observing.md lists them", new Content("text/plain; version=0.0.4", "Prometheus text, or OpenMetrics if Accept asks for it"))], [], "ADDRESS/metrics"),
         .. Read("/top", Rights.Observe, Health, "Find hot and large keys, slow commands and clients", QueryParameters.OfTop,
-            [new(200, "the figures of all nodes; the first request samples for a second", TopFields.Report)],
+            [new(200, "the figures of all nodes. The first request takes a second, to collect samples", TopFields.Report)],
             [ParameterUnknown, ParameterAmbiguous, ParameterMalformed], "ADDRESS/top"),
         .. Read("/", Rights.None, Documents, "Show short usage examples for curl", [], [new(200, "a page", new Content(Plain, "words"))], [], "ADDRESS/"),
         .. Read("/openapi.json", Rights.None, Documents, "Get this API description as OpenAPI JSON", [], [new(200, "OpenAPI 3.1", new Content(Json, "the document", new("openapi", "string", "3.1.x") { IsRequired = true }, new("paths", "object", "all operations") { IsRequired = true }, new("info", "object", "name and version"), new("servers", "array", "this node"), new("components", "object", "shared schemas, and the ways to log in")))], [], "ADDRESS/openapi.json"),
         .. Read("/docs", Rights.None, Documents, "Show this API description as a web page", [], [new(200, "a page", new Content("text/html; charset=utf-8", "a page that works without JavaScript; with JavaScript, Scalar renders it"))], [], "ADDRESS/docs"),
         .. Read(ScalarScript.Path, Rights.None, Documents, "Load the script of that page", [], [new(200, "Scalar's script, from this server", new Content("text/javascript; charset=utf-8", "a script"))], [], $"--compressed ADDRESS{ScalarScript.Path}"),
-        .. Read(UiPage.Path, Rights.None, Documents, "View the cluster and its keys in a browser", [], [new(200, "a page; its data needs the usual permissions", new Content("text/html; charset=utf-8", "a page"))], [], $"ADDRESS{UiPage.Path}"),
+        .. Read(UiPage.Path, Rights.None, Documents, "View the cluster and its keys in a browser", [], [new(200, "a web page. Loading it needs no login, but the data that it shows does", new Content("text/html; charset=utf-8", "a page"))], [], $"ADDRESS{UiPage.Path}"),
         .. Read(UiPage.FilePath, Rights.None, Documents, "Load a file of that page", [UiFile], [new(200, "the file", new Content("text/javascript; charset=utf-8", "a script, a style sheet or a picture"))], [PathUnknown], $"--compressed ADDRESS{UiPage.Path}/main.js"),
         new("POST", "/join", Rights.Operate, ForNodes, "Join this node's shard")
         {
-            Words = "A node with --raft-join sends this by itself.",
+            Words = "A node with --raft-join sends this request automatically.",
             Body = new Content(Json, "the new member", new("addr", "string", "its raft address") { IsRequired = true }, new("id", "string", "its id"), new("api", "string", "its API address"),
                 new("cluster", "string", "its cluster, if it has one"), new("shard", "string", "its shard, if it has one"), OperatorForms.SlotsOf("the slots that it expects"))
             {
@@ -723,7 +726,7 @@ internal static class Operations
         new("conflict", "string", "acknowledged writes that it has and its shard lacks"), new("stopped", "string", "why its shard accepts no more writes"),
         new("stoppedFor", "string", "the shard that has superseded its own"), new("outlived", "array", "the shards that were recovered from its own while that one served"),
         new("plan", "string", "its --shards or --add-to, with a checksum of its list"),
-        new("manual", "boolean", "whether it waits with --bootstrap manual"), new("init", "boolean", "whether it has just received an init"),
+        new("manual", "boolean", "whether it waits with --bootstrap manual"), new("init", "boolean", "whether it has just received gache cluster init"),
         new("calls", "string", "its address for calls of other shards"), new("gossips", "boolean", "whether it gossips there"),
         new("otherShards", "array", "with --shards: the API addresses of some live nodes of each other shard"),
         new("cluster", "string", "the id of the node's cluster"),

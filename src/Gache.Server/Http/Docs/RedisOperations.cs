@@ -29,7 +29,8 @@ internal static class RedisOperations
 
     private static readonly ApiAnswer Replied = new(200, "the reply", new Content(Json, "the reply", Result))
     {
-        OtherBody = new Content(Headers.EventStreamType, "for SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and MONITOR: one event a reply"),
+        OtherBody = new Content(Headers.EventStreamType,
+            "for SUBSCRIBE, PSUBSCRIBE, SSUBSCRIBE and MONITOR: each reply is sent as one event"),
     };
 
     private static readonly Problem[] Problems =
@@ -53,7 +54,7 @@ internal static class RedisOperations
         },
         Of("POST", RedisPath.Spelled, "Run the Redis command given in the path") with
         {
-            Words = "The body is one more argument. The names and values of the query follow it.",
+            Words = "The command's arguments are the path segments, then the body, then the names and values of the query.",
             Body = new Content("*/*", "an argument of any bytes") { IsRequired = false, Examples = ["hello"] },
             Curl = "-d hello 'ADDRESS/redis/set/note?EX=60'",
         },

@@ -47,7 +47,7 @@ internal static class AlarmsPage
                 new("finding", "string", "the worst finding") { Choices = [.. Enum.GetValues<Finding>().Select(NameOf)] },
                 new("needsAction", "boolean", "true if somebody must act"),
                 new("slots", "integer", "the number of slots that are not served, or may not be"),
-                new("shard", "string", "the id of a shard that has some of these; else empty"),
+                new("shard", "string", "the id of a shard that has some of these; otherwise empty"),
                 new("silent", "array", "the API addresses of members that do not answer"),
             ],
         });

@@ -101,7 +101,7 @@ internal readonly record struct KeyQuery(
         else if ((parameters.Has(QueryParameters.Min) || parameters.Has(QueryParameters.Max)) && (!isAddition || counter.Min > counter.Max))
             parameters.Refuse(ProblemTable.ParameterMalformed, "min and max need add, and min must not be above max");
         else if (parameters.Has(QueryParameters.Touch) && (isAddition || parameters.Has(QueryParameters.Ttl)))
-            parameters.Refuse(ProblemTable.ParameterMalformed, "touch sets the TTL by itself: leave out ttl and add");
+            parameters.Refuse(ProblemTable.ParameterMalformed, "touch already gives the TTL, so leave out the parameters ttl and add");
         else if (parameters.Has(QueryParameters.Value) && !query.IsTouch)
             parameters.Refuse(ProblemTable.ParameterMalformed, "value=true needs touch, and answers with the key's value. To set a key, send its value as the body");
     }

@@ -20,7 +20,7 @@ internal sealed class ReadItems(ItemPages pages, ByteBudget answers, SlowClients
 {
     private static readonly Declined NoRoom = new(ProblemTable.Overloaded, "this node is sending too many pages at once");
     private static readonly Declined NoConditions =
-        new(ProblemTable.HeaderUnsupported, "a page has no revision: send If-Match and If-None-Match without format=json");
+        new(ProblemTable.HeaderUnsupported, "a page of items has no revision: send If-Match and If-None-Match without format=json");
 
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Permit permit, IShard shard, byte[] key, ItemQuery query)

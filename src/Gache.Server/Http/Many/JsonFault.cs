@@ -90,7 +90,7 @@ internal static class JsonFault
     {
         ('{', true) => Joined,
         ('{', false) => "a second object follows, but a transaction is one object; send separate commands to /batch",
-        (',', true) => "a comma follows the command: leave it out, the line's end is enough",
+        (',', true) => "a comma follows the command: remove it, because line ends separate the commands",
         ('/' or '#', _) => "JSON has no comments",
         (_, true) => $"'{here}' follows; a line must be exactly one command",
         _ => $"'{here}' follows where the body should end",

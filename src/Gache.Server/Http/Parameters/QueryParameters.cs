@@ -165,13 +165,14 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter Follow = new(
-        "follow", Place.Query, "boolean", "for an archive; without as-of-index, the leader reports the end of its log")
+        "follow", Place.Query, "boolean", "used by the archiver. Without as-of-index, the leader reports the end of its log")
     {
         Example = True,
     };
 
     public static readonly Parameter ArchivedUntil = new(
-        "until", Place.Query, "integer", "its newest restore point, in milliseconds since 1970; 0 or none if there is no archive any more")
+        "until", Place.Query, "integer",
+            "its newest restore point, in milliseconds since 1970; 0 or missing if there is no archive any more")
     {
         Minimum = 0, Maximum = 99_999_999_999_999, Example = "1800000000000",
     };

@@ -60,7 +60,7 @@ internal sealed class AppendOnlyKeys(List<AppendOnlyFile> files, bool hasManifes
             file.ReadCommands(command => Follow(file, command, store: null));
             if (file.CutAt is not { } offset) continue;
             string cut = $"{file.Name} is truncated within the command or transaction at byte {offset}";
-            if (file == files[^1]) report.Warn($"{cut}. That is left out, as Redis does after a crash");
+            if (file == files[^1]) report.Warn($"{cut}. That part is left out, as Redis does after a crash");
             else report.Doubt($"{cut}, and further files follow");
         }
 

@@ -55,10 +55,12 @@ internal static class OperatorForms
     public static readonly Field State = new("state", "string", "the phase of the move") { IsRequired = true, Choices = [.. Enum.GetValues<MoveState>().Select(MoveText.NameOf)] };
 
     public static readonly Field Moves = new("moves", "array", "the moves of single slots") { IsRequired = true, Item = Move };
-    public static readonly Field Importing = new("importing", "array", "with shard=: the slots that the shard receives") { Item = Move };
+    public static readonly Field Importing = new("importing", "array",
+        "only with ?shard=. The slots that are moving to that shard") { Item = Move };
     public static readonly Field Left = new("left", "integer", "the number of moves; at most 1,000 are listed") { IsRequired = true };
     public static readonly Field CommandsAcrossSlots = new(
-        "commandsAcrossSlots", "integer", "with shard=: the commands on several slots that its leader has executed since it started");
+        "commandsAcrossSlots", "integer",
+        "only with ?shard=. The number of multi-slot commands that the shard's leader has run since its start");
     public static readonly Field Unreachable = new("unreachable", "array", "the ids of the shards that did not answer") { Item = new Field("", "string", "a shard's id") };
 
     /// <summary><c>POST /cluster/move</c>.</summary>
