@@ -146,8 +146,10 @@ internal static class KeyCommand
 
     private static Option<string?> AuthorityOption()
     {
-        var ca = new Option<string?>("--ca") { HelpName = "FILE", Description = "Writes the CA certificate for clients (curl "
-            + "--cacert) to this file" };
+        var ca = new Option<string?>("--ca")
+        {
+            HelpName = "FILE", Description = "Writes the CA certificate for clients (curl --cacert) to this file",
+        };
         ca.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var path }] && UserFile.IsPlain(path) && ClusterKey.TryRead(path, out _, out _))

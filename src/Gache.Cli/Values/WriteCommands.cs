@@ -54,8 +54,10 @@ internal static class WriteCommands
     /// <summary>Creates <c>gache del</c>.</summary>
     public static Command CreateDelete(Terminal terminal)
     {
-        var keys = new Argument<string[]>("KEY") { Description = "The keys. A "
-            + "missing key is not an error", Arity = ArgumentArity.ZeroOrMore };
+        var keys = new Argument<string[]>("KEY")
+        {
+            Description = "The keys. A missing key is not an error", Arity = ArgumentArity.ZeroOrMore,
+        };
         var prefix = new Option<string?>("--prefix") { HelpName = "PREFIX", Description = "Deletes all keys that begin with PREFIX" };
         var dryRun = new Option<bool>("--dry-run") { Description = "With --prefix: only counts the keys", Arity = ArgumentArity.Zero };
         Option<ulong?> ifRevision = RevisionOption();

@@ -19,7 +19,8 @@ internal static class ClientCommand
             + $"\\| REPLY (ON \\| OFF \\| SKIP) \\| {SessionCommands.Client.Syntax} "
             + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF)",
         Summary = "names the connection, or lists or closes connections; LIST needs `--observe`, KILL and UNBLOCK need `--operate`",
-        Answer = Answer, AdminSubcommands = ["LIST", "KILL", "UNBLOCK", "NO-EVICT"],
+        Answer = Answer,
+        AdminSubcommands = ["LIST", "KILL", "UNBLOCK", "NO-EVICT"],
         WaitsIf = static args =>
             args.Is(1, "LIST"u8) || (args.Is(1, "KILL"u8) && args.Count > 2) || (args.Is(1, "UNBLOCK"u8) && args.Count is 3 or 4)
             || SessionCommands.Client.WaitsIf!(args),

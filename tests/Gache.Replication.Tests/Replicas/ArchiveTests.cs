@@ -24,6 +24,8 @@ public sealed class ArchiveTests : IDisposable
 
     public void Dispose() => room.Dispose();
 
+    private static CancellationToken Stop => TestContext.Current.CancellationToken;
+
     [Fact]
     public void Two_archivers_that_restart_give_each_moment_through_failovers_and_a_failing_bucket()
     {
@@ -85,7 +87,7 @@ public sealed class ArchiveTests : IDisposable
         Assert.Equal(hasHole, told.Exists(static line => line.Contains("a gap from", StringComparison.Ordinal)));
         CheckedArchive found = Archive.Check();
         Assert.Equal((0, hasHole ? 2 : 1), (found.Faults.Count, found.Spans.Count));
-        Assert.Equal(NamesOf(found.Spans), NamesOf(Search().FindSpansAsync(default).Now()));
+        Assert.Equal(NamesOf(found.Spans), NamesOf(Search().FindSpansAsync(Stop).Now()));
 
         UInt128? Of(Moment moment) => Replay(moment.Date);
     }
@@ -261,7 +263,7 @@ public sealed class ArchiveTests : IDisposable
         for (int round = 0; round < 10; round++) Write(archiver, writes: 1);
 
         Assert.True(Archive.Check() is { Faults: [], Spans: [_] });
-        Assert.Single(Search().FindSpansAsync(default).Now());
+        Assert.Single(Search().FindSpansAsync(Stop).Now());
         Assert.Contains(deleted, static name => name.EndsWith(".log", StringComparison.Ordinal));
         Assert.InRange(Named(".log").Length, 5, 11);
         Assert.Empty(passed);
@@ -280,8 +282,8 @@ public sealed class ArchiveTests : IDisposable
         if (hasNoMark) Array.ForEach(Named(".mark"), name => bucket.Objects.Remove(name));
 
         ArchivedShard end = hasNoMark
-            ? Assert.Single(ArchiveTail.FindUnmarkedAsync(Archive, default).Now())
-            : ArchiveTail.ExtendAsync(Archive, marked, default).Now();
+            ? Assert.Single(ArchiveTail.FindUnmarkedAsync(Archive, Stop).Now())
+            : ArchiveTail.ExtendAsync(Archive, marked, Stop).Now();
 
         using PastReplay? last = Archive.Replay(end, new(end.Point.Index, IsIndex: true)), dated = Archive.Replay(end, new(early.Date));
         Assert.Equal((intact.Checksum, early.Checksum), (last?.Store.Checksum, dated?.Store.Checksum));
@@ -298,14 +300,14 @@ public sealed class ArchiveTests : IDisposable
         int reads = 0;
         bucket.Fails = request => (reads += request == "get" ? 1 : 0) < 0;
 
-        Mark? found = Search().FindRestorableAsync(new HashSet<ObjectName>(), default).Now();
+        Mark? found = Search().FindRestorableAsync(new HashSet<ObjectName>(), Stop).Now();
 
         Assert.Equal(moments[^21].Checksum, found?.Shards[0].Point.Checksum);
         Assert.InRange(reads, 2, 10);
         HashSet<ObjectName> damaged = [ObjectName.Parse(pieces[^30].Split('/', 2)[1])!];
-        Assert.Equal(moments[^31].Checksum, Search().FindRestorableAsync(damaged, default).Now()?.Shards[0].Point.Checksum);
+        Assert.Equal(moments[^31].Checksum, Search().FindRestorableAsync(damaged, Stop).Now()?.Shards[0].Point.Checksum);
         bucket.Objects.Remove(Named(".snapshot").Single());
-        Assert.Empty(Search().FindSpansAsync(default).Now());
+        Assert.Empty(Search().FindSpansAsync(Stop).Now());
     }
 
     [Fact]

@@ -16,8 +16,10 @@ internal static class MaintenanceSubcommand
 
     public static Command Create(ClusterCommand common)
     {
-        var time = new Argument<string>("TIME") { Description = "How long, as in 30m, up to 7d; "
-            + "off resumes the repairs", CustomParser = ReadTime };
+        var time = new Argument<string>("TIME")
+        {
+            Description = "How long, as in 30m, up to 7d; off resumes the repairs", CustomParser = ReadTime,
+        };
         return common.Acting(
             "maintenance", "Pauses automatic repairs, so that a planned reboot does not replace a node",
             (parse, _, view) => Hold(view, parse.GetRequiredValue(time)), time);

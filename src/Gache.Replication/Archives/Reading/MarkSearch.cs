@@ -29,7 +29,7 @@ public sealed class MarkSearch(Archive archive, Mark newest)
             }
 
             if (Fits(mark)) return mark;
-            (mark, _) = await SplitAsync(null, mark, Fits, stop).ConfigureAwait(false);
+            mark = (await SplitAsync(null, mark, Fits, stop).ConfigureAwait(false)).Early;
         }
 
         return null;

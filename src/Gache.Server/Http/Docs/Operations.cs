@@ -523,8 +523,7 @@ internal static class Operations
         .. Read("/access", Rights.Admin, Access, "List the users with their permissions",
             [],
             [new(200, "the users, as this node knows them", new Content(Json, "the users",
-                new("revision", "integer", "the revision of the list: nodes with the same "
-                    + "revision have the same list") { IsRequired = true },
+                new("revision", "integer", "the revision of the list; equal revisions mean equal lists") { IsRequired = true },
                 new("warning", "string", "why this list may differ from the stored one"),
                 Unsigned,
                 new("users", "array", "the users, by name") { IsRequired = true, Item = new("", "object", "a user") { Fields = UserFields } }))],
@@ -711,8 +710,8 @@ internal static class Operations
 
     private static Content Folder => new(Json, "the report on a node's directory",
         new("id", "string", "the node's id") { IsRequired = true }, new("api", "string", "its API address") { IsRequired = true },
-        new("empty", "boolean", "true if it has never "
-            + "belonged to or seen a shard") { IsRequired = true }, new("shard", "string", "its shard"),
+        new("empty", "boolean", "true if it has never belonged to or seen a shard") { IsRequired = true },
+        new("shard", "string", "its shard"),
         new("first", "string", "the node that is first in its --raft-join"), new("objection", "string", "why no new shard may be created"), new("consent", "object", "the bootstrap that it agreed to"),
         new("process", "string", "a random number of its process; two processes with the same node id run from copies of one directory"), new("up", "integer", "the uptime of that process in milliseconds"), new("leader", "boolean", "whether it is in contact with a leader of its shard"),
         new("lastTerm", "integer", "the term of the last entry of its log"), new("lastIndex", "integer", "the index of the last entry of its log"),

@@ -42,8 +42,8 @@ internal static class OperatorForms
     public static readonly Field LevelBefore = new("before", "integer", "its feature level before the request") { IsRequired = true };
     public static readonly Field LevelAfter = new("after", "integer", "its feature level now; unchanged if it was already upgraded") { IsRequired = true };
 
-    public static readonly Field For = new("for", "string", "how long, as in 30m, from 1s to 7d; "
-        + "0 resumes the repairs") { IsRequired = true };
+    public static readonly Field For =
+        new("for", "string", "how long, as in 30m, from 1s to 7d; 0 resumes the repairs") { IsRequired = true };
     public static readonly Field HeldSeconds = new("seconds", "integer", "how long its repairs stay paused") { IsRequired = true };
     public static readonly Field Voters = new("voters", "integer", $"the number of voters: {ShardSize.Form}") { IsRequired = true };
     public static readonly Field With =
