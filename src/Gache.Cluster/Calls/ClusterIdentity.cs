@@ -29,7 +29,12 @@ public readonly record struct ClusterIdentity(NodeId Node, ClusterId Cluster, ul
     {
         if (!expected.IsNone && expected != Node) return $"this address belongs to node {Node}, not to node {expected}";
         if (dialler.Cluster.IsNone || Cluster == dialler.Cluster) return null;
-        if (SeeksCluster) return $"node {Node} has not joined its cluster yet, so it refuses cluster {dialler.Cluster}: it joins only the cluster of its own --cluster-members";
+        if (SeeksCluster)
+        {
+            return $"node {Node} refuses a connection from cluster {dialler.Cluster}: it has not joined its cluster yet, "
+                + "and joins only the cluster that its own --cluster-members lists";
+        }
+
         return Cluster.IsNone ? null : $"node {Node} belongs to cluster {Cluster}, but node {dialler.Node} belongs to cluster {dialler.Cluster}: two clusters never merge";
     }
 

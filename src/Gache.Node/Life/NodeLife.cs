@@ -577,7 +577,8 @@ internal sealed class NodeLife : IAsyncDisposable
     }
 
     private string ClaimOf(PeerIdentity dialler, NodeId replaced) =>
-        $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}, which has replaced its member here and continues. "
+        $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}, "
+        + "which is still running and has replaced the member that used this address. "
         + $"To rejoin it, move this node's data directory away, and start it with --raft-join {dialler.ApiAddress}. "
         + $"For another database here, run gache cluster remove {replaced} --at {dialler.ApiAddress}, and start this node again";
 

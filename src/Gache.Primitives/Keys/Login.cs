@@ -66,7 +66,7 @@ public sealed class Login
         if (!ClusterKey.TryParse(text, out ClusterKey? key, out fault))
         {
             fault = $"the cluster key cannot be read from {path}: {fault}. "
-                + "To log in with a client certificate, give --as a curl config file with the line cert = \"FILE\"";
+                + "To log in with a client certificate, put the line cert = \"FILE\" in a curl config file, and pass that file to --as";
             return false;
         }
 

@@ -106,7 +106,7 @@ public sealed class JoinListTests
 
     /// <summary>Kills a node at a certain line of its log and restarts it. At the end, all nodes must be in one shard.</summary>
     [Theory]
-    [InlineData(0, "listening for an existing shard before creating one", 0)]
+    [InlineData(0, "waiting in case an existing shard contacts this node, before creating a new shard", 0)]
     [InlineData(1, "agreed that node", 0)]
     [InlineData(1, "agreed that node", 1)]
     [InlineData(0, "created shard", 0)]

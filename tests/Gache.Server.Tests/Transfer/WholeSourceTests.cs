@@ -71,7 +71,7 @@ public sealed class WholeSourceTests
     [Theory]
     [InlineData("standalone", "master", ":2", 0, "2 keys copied")]
     [InlineData("standalone", "master", ":3", 1, "counts 3 keys")]
-    [InlineData("standalone", "master", Denied, 1, "does not count its keys")]
+    [InlineData("standalone", "master", Denied, 1, "does not report its number of keys")]
     [InlineData("standalone", "replica", ":2", 1, "does not say whether it is in sync")]
     [InlineData("cluster", "master", ":2", 1, "Allow the user CLUSTER SLOTS")]
     [InlineData("", "", ":2", 1, "does not say whether it is a part of a cluster")]

@@ -8,7 +8,7 @@ namespace Gache.Cli.Operate.Balance;
 /// <summary>Adds the handovers that spread the leaders to a plan for the slots.</summary>
 internal static class LeaderSpread
 {
-    private const string Needs = "successors that catch up within an election timeout; otherwise the shard keeps its leader";
+    private const string Needs = "each new leader must catch up within an election timeout, or its shard keeps the current leader";
 
     /// <summary>Returns the plan with the handovers, or the same plan if the leaders are spread.</summary>
     public static async Task<Plan> AddAsync(ClusterClient client, ClusterView view, Plan plan)

@@ -115,7 +115,8 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
             {
                 string? difference = KeyComparison.Compare(KeyDigest.Of(key), stored);
                 if (difference is null) Count(key, wasRepeated ? KeyOutcome.Copied : KeyOutcome.Skipped);
-                else if (WritesRenamed) report.Name(KeyOutcome.Failed, key, "it exists with other content: give another --conflict-prefix");
+                else if (WritesRenamed)
+                    report.Name(KeyOutcome.Failed, key, "it already exists with a different value: choose another --conflict-prefix");
                 else if (report.ConflictPrefix is { } prefix) renamed.Add(key with { Name = [.. prefix, .. key.Name] });
                 else report.Name(KeyOutcome.Skipped, key, $"skipped as existing, but {difference}");
             }

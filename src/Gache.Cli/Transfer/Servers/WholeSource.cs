@@ -110,7 +110,7 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
         ShardStatus? last = first is null ? null : new ShardStatus(session, place.Slot);
         if (size.Number is null && last is not { HasKeyspace: true })
         {
-            Doubt($"does not count its keys: {size.Error?.TrimEnd('.')}. Allow the user DBSIZE or INFO");
+            Doubt($"does not report its number of keys: {size.Error?.TrimEnd('.')}. Allow the user DBSIZE or INFO");
             return;
         }
 

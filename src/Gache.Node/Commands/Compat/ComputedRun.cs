@@ -26,7 +26,7 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
     private const int TriesAtOnce = 4;
 
     private const string CrossSlot = "CROSSSLOT Keys in request don't hash to the same slot: give them the same {tag}, "
-        + "or allow all keys of a shard with gache cluster upgrade";
+        + "or run gache cluster upgrade, after which the keys only need to be in the same shard";
 
     private static readonly RespError Busy =
         new(ErrorKind.Overloaded, "TRYAGAIN other clients keep changing these keys; nothing was done");

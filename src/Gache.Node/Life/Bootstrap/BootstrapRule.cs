@@ -96,7 +96,7 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
     private string OwnWords(ListedEntry entry) =>
         entry.Answers.FirstOrDefault(answer => answer.Report?.Node != self) is not { } stranger ? ""
         : stranger.Report is null || stranger.Report.Node.IsNone ? "this node's own address, but nobody answers there yet"
-        : $"this node's own address, but node {stranger.Report.Node} answers there";
+        : $"this node advertises this address, but another node ({stranger.Report.Node}) answers there";
 
     private string Describe(ListedAnswer answer, bool isFirst, Dictionary<NodeId, string>? met, string entry, bool isConsentAsked)
     {

@@ -138,7 +138,7 @@ internal sealed class ShardSeeker
             }
 
             // Wait for two things at once: calls from an existing shard that knows this address, and the cluster's permit.
-            waiting.Text = "listening for an existing shard before creating one";
+            waiting.Text = "waiting in case an existing shard contacts this node, before creating a new shard";
             Task<FoundingPermit> asked = PermitAsync(shard, stop);
             if (options.RaftAddress is not null) await AwakeDelay.WaitAsync(Listen, options.Time, stop).ConfigureAwait(false);
             if (met is not null) break;
@@ -286,7 +286,8 @@ internal sealed class ShardSeeker
             }
 
             waiting.Report(decision.Action == BootstrapAction.Create
-                ? "the data directories of all other nodes are empty; listening for an existing shard before creating one"
+                ? "the data directories of all other nodes are empty; "
+                    + "waiting in case an existing shard contacts this node, before creating a new shard"
                 : $"{words}this node keeps trying");
             // this may take long, so ask everybody once more
             if (decision.Action == BootstrapAction.Create && hasListened && permit is null)

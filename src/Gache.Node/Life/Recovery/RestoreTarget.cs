@@ -98,7 +98,7 @@ internal sealed class RestoreTarget : IDisposable
     public string? Write(ClusterId cluster, long offset, ReadOnlyMemory<byte> piece) => Change(() =>
     {
         if (WhyNotPending(cluster) is { } why) return why;
-        if (receiver is not { } open) return "this node expects no more of the snapshot: it may have restarted";
+        if (receiver is not { } open) return "no snapshot upload is in progress at this node: it may have restarted";
         try
         {
             if (!open.TryWrite(offset, piece.Span)) return $"the snapshot was announced with only {open.Length} bytes";

@@ -30,7 +30,7 @@ internal static class RestoreForms
         new("api", "string", "its API address") { IsRequired = true },
         new("listed", "array", "the addresses of its --raft-join") { IsRequired = true },
         new("first", "string", "the API address of the first node of its shard"),
-        new("createsShard", "boolean", "whether it is that first node"),
+        new("createsShard", "boolean", "whether this node is the first node of its shard, which creates the shard"),
         new("createsCluster", "boolean", "whether its shard is also the first one of the cluster"),
         new("slots", "string", "the slots with which its options create a shard; missing if there are none"),
         new("spare", "boolean", "whether it runs with --spare"),

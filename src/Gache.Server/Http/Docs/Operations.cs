@@ -638,14 +638,14 @@ internal static class Operations
             Problems = OfJoins,
         },
         new("HEAD", "/join", Rights.Operate, ForNodes, "Check that the page is there") { Answers = [new(200, "nothing was done")] },
-        .. Read("/join/folder", Rights.Operate, ForNodes, "Ask whether this node has ever belonged to or seen a shard", [], [new(200, "the report on its directory", Folder)], [NotServing], ""),
-        new("POST", "/join/folder", Rights.Operate, ForNodes, "Agree that only the given node creates a shard")
+        .. Read("/join/folder", Rights.Operate, ForNodes, "Ask whether this node has ever belonged to or seen a shard", [], [new(200, "the state of this node's data directory", Folder)], [NotServing], ""),
+        new("POST", "/join/folder", Rights.Operate, ForNodes, "Allow only the given node to bootstrap a shard")
         {
             Body = new Content(Json, "the founding", new("shard", "string", "the shard's id") { IsRequired = true }, new("id", "string", "the id of the node that creates the shard") { IsRequired = true }, new("api", "string", "its API address") { IsRequired = true })
             {
                 Examples = [$$"""{"shard":"{{QueryParameters.ExampleShard}}","id":"{{OperatorForms.ExampleNode}}","api":"127.0.0.1:8004"}"""],
             },
-            Answers = [new(200, "the report on its directory, with the bootstrap that it agreed to", Folder)],
+            Answers = [new(200, "the state of this node's data directory, and which node it allows to bootstrap", Folder)],
             Problems = [NotServing, BodyMalformed, BodyIncomplete, BodyTooSlow, ValueTooLarge, Overloaded],
         },
         .. RedisOperations.All,

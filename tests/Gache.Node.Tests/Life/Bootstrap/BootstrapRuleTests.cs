@@ -70,8 +70,9 @@ public sealed class BootstrapRuleTests
     [InlineData("self n2 n3-alone", "Wait", "started without --raft-join")]
     [InlineData("self n2 n3-for-n2", "Wait", "it waits for n2:8000 to create")]
     [InlineData("self n2 n3-for-itself", "Wait", "it waits for n3:8000 to create")]
-    [InlineData("other-me n2 n3", "Wait", "n1:8000: this node's own address, but node 00000000000000000000000000000009 answers there")]
-    [InlineData("self,other-me n2 n3", "Wait", "this node's own address, but node")]
+    [InlineData("other-me n2 n3", "Wait",
+        "n1:8000: this node advertises this address, but another node (00000000000000000000000000000009) answers there")]
+    [InlineData("self,other-me n2 n3", "Wait", "this node advertises this address, but another node")]
     [InlineData("silent n2 n3", "Wait", "n1:8000: this node's own address, but nobody answers there")]
     [InlineData("unclear n2 n3", "Wait", "n1:8000: this node's own address, but nobody answers there")]
     [InlineData("self n2 self", "Wait", "n3:8000: only this node itself answers there")] // an old answer of DNS

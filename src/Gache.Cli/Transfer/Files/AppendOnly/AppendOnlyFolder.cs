@@ -51,7 +51,7 @@ internal static partial class AppendOnlyFolder
             if (name.Length == 0 || name.Contains('\0', StringComparison.Ordinal) || name != Path.GetFileName(name)
                 || type is not ("b" or "i" or "h"))
             {
-                throw new IOException($"its line {number} does not name a file of the same directory and a type");
+                throw new IOException($"its line {number} is invalid: it needs a file name without a path, and the type b, i or h");
             }
 
             // A file of the history waits for its deletion.

@@ -33,7 +33,7 @@ internal static class OperatorForms
     public static readonly Field Begun = new("begun", "integer", "the number of slots that begin empty") { IsRequired = true };
     public static readonly Field Moving = new("moving", "integer", "the number of slots that are moving") { IsRequired = true };
     public static readonly Field Kept = new("kept", "integer", "the number of slots that stay");
-    public static readonly Field Dropped = new("dropped", "integer", "with dropCopiesAt: the number of slots whose copies are deleted");
+    public static readonly Field Dropped = new("dropped", "integer", "with dropCopiesAt: for how many slots leftover data is deleted");
     public static readonly Field Removed = new("removed", "string", "the id of the former member") { IsRequired = true };
     public static readonly Field Forgotten = new("forgotten", "string", "the id of the node") { IsRequired = true };
     public static readonly Field LedShard = new("shard", "string", "the id of the shard") { IsRequired = true };
