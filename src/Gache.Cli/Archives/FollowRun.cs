@@ -141,9 +141,10 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
                 if (all is [{ IsRoot: true } one])
                     throw new BackupFailedException(
                         ServerExitCode.Usage, $"{one.Address} is one cluster's subdirectory of an archive: name its parent directory");
-                Archiver archiver = await Archiver.OpenAsync(parts, stop).ConfigureAwait(false);
+                Archive[] others = [.. all.Where(other => other.Address != own.Address)];
+                Archiver archiver = await Archiver.OpenAsync(parts with { Others = others }, stop).ConfigureAwait(false);
                 Tell($"copying the cluster to {own.Address}, with a retention of {Retention.Name(archiver.Retention.Time)}");
-                foreach (Archive other in all.Where(other => other.Address != own.Address && archiver.Whole is null))
+                foreach (Archive other in archiver.Whole is null ? others : [])
                 {
                     Tell($"warning: {other.Address} belongs to another cluster, and stays as it is until you delete it. "
                         + "That is expected after a restore. But if the nodes have come up empty, restore it");

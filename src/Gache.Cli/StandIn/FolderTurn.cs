@@ -198,6 +198,8 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
                     + $"To start from it, move {folder.Home} and the append-only files away"
             : copy.HasUsers && !HasConfiguredUsers
                 ? $"{folder.Dump} lacks its users. To start without them, move {folder.Home} away, set requirepass, and create them again"
+            : copy.DumpRevision is null
+                ? $"This server did not write {folder.Dump}, so it may be far older. To start from it, move {folder.Home} away"
             : null;
         if (copy.Renew(leastRevision: obstacle is null ? copy.DumpRevision ?? 0 : 0, warn) is not { } tear)
         {
@@ -207,7 +209,8 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
 
         string torn = $"{folder.Home} is a torn copy ({tear})";
         if (obstacle is not null) throw RedisFolder.Refuse($"{torn}, as if its server took writes meanwhile. {obstacle}");
-        await LoadAsync(load, torn).ConfigureAwait(false);
+        const string Loss = ". Writes after the time of the dump are not loaded: keep that directory if you need them";
+        await LoadAsync(load, torn, Loss).ConfigureAwait(false);
         return false;
     }
 
@@ -236,7 +239,7 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         }
     }
 
-    private async Task LoadAsync(Func<string, string, Task> load, string? change)
+    private async Task LoadAsync(Func<string, string, Task> load, string? change, string loss = "")
     {
         // To restore a dump, people turn appendonly off. gache's own append-only files have nothing that is not set aside.
         bool skipsAppended = !folder.IsAppendOnly && appended.All(IsOwn);
@@ -247,7 +250,7 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         {
             string place = Path.Combine(NewAsideFolder(), RedisFolder.NodeName);
             Move(folder.NodeFolder, place);
-            warn($"{change}, so this node starts {(file is null ? "empty" : $"from {file}")}. Its earlier data is in {place}");
+            warn($"{change}, so this node starts {(file is null ? "empty" : $"from {file}")}. Its earlier data is in {place}{loss}");
         }
 
         // The note may accept the new files only when the old data is gone, and must do so before the new data is there.

@@ -163,10 +163,10 @@ internal sealed class NodeLife : IAsyncDisposable
         }
     }
 
-    /// <summary>Says what a node waits for while a restore has its folder.</summary>
-    public static string DescribeRestore(RestoreAttempt attempt) =>
-        $"a restore from {attempt.Source} is not finished. If its gache cluster init --from has ended, run the same command again. "
-        + "To give it up, stop all nodes and empty their data directories";
+    /// <summary>Says how to finish a restore. It advises to give up only if this node has no data that clients may have changed.</summary>
+    public static string DescribeRestore(RestoreAttempt attempt, bool isCommitted = false) =>
+        $"a restore from {attempt.Source} is not finished. Unless it is still running, repeat the same gache cluster init --from command"
+        + (isCommitted ? "" : ". To abandon it, stop all nodes and empty their data directories");
 
     /// <summary>Ends a bootstrap or a join for a restore. Returns why that is not possible, or null.</summary>
     public string? TryEnterRestoring(RestoreAttempt attempt)

@@ -190,12 +190,13 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     /// <inheritdoc/>
     public InitAnswer Init()
     {
+        if (life.Restore.Attempt is { } attempt)
+            return new InitAnswer(default, NodeLife.DescribeRestore(attempt, life.Restore.Pending is null)) { IsRefused = true };
         NodeStateMachine.Phase phase = life.Phase;
         ReplicaStatus status = phase.Member?.Replica.Status ?? StatusOutside(phase);
         if (life.Seeker.FirstVoters.AreLacking(status)) return new InitAnswer(default, FirstVoters.Reason);
         ClusterId cluster = life.Identity.Cluster.IsNone ? status.Cluster : life.Identity.Cluster;
         if (!cluster.IsNone) return new InitAnswer(cluster, "");
-        if (life.Restore.Pending is { } attempt) return new InitAnswer(default, NodeLife.DescribeRestore(attempt)) { IsRefused = true };
         life.Seeker.Gate.NoteInit();
         string? creator = options.Plan is null or { AddTo.Count: 0 } && options.BootstrapList is [var first, _, ..] ? first : null;
         return new InitAnswer(default, WhyOutside(phase).Text)

@@ -16,6 +16,7 @@ public sealed class CopiedFolderTests : IDisposable
 
     private readonly string root = Directory.CreateTempSubdirectory("gache-").FullName;
     private readonly List<string> loaded = [];
+    private readonly List<string> warnings = [];
     private RedisFolder folder;
 
     public CopiedFolderTests() => folder = new(Path.Combine(root, "live"), "dump.rdb", "appendonlydir", "appendonly.aof", false);
@@ -53,17 +54,20 @@ public sealed class CopiedFolderTests : IDisposable
         await StartAsync();
 
         Assert.Equal([folder.Dump], loaded);
-        Assert.Single(Directory.GetFiles(Path.Combine(folder.Home, "aside"), "identity", SearchOption.AllDirectories));
+        string old = Assert.Single(Directory.GetFiles(Path.Combine(folder.Home, "aside"), "identity", SearchOption.AllDirectories));
+        string warning = $"{Path.GetDirectoryName(old)}. Writes after the time of the dump are not loaded";
+        Assert.Contains(warnings, line => line.Contains(warning, StringComparison.Ordinal));
     }
 
     [Theory]
     [InlineData("appendonly yes")]
     [InlineData("lacks its users")]
     [InlineData("has changed")]
+    [InlineData("did not write")]
     public async Task A_torn_copy_stops_the_start_if_its_dump_is_no_substitute(string reason)
     {
         folder = folder with { IsAppendOnly = reason == "appendonly yes" };
-        await RunAndCopyAsync();
+        await RunAndCopyAsync(writer: reason == "did not write" ? new ShardId(9) : null);
         Tear();
         if (reason == "lacks its users") Node.Replace("access", [1]);
         if (reason == "has changed") WriteDump(new ShardId(9), revision: 0);
@@ -80,13 +84,13 @@ public sealed class CopiedFolderTests : IDisposable
         RdbWriter.WriteWhole(file, [CopiedNode.OriginOf(shard, revision), new RdbNote("other", [])], static () => Stream.Null);
     }
 
-    private async Task RunAndCopyAsync()
+    private async Task RunAndCopyAsync(ShardId? writer = null)
     {
         FolderTurn turn = await StartAsync();
         var alone = new Configuration([new Member(Original.Node, "", "")], [Original.Node]);
         ReplicaStart.Found(RealFileSystem.Instance, Node, Original, alone, null, new LogOptions(), new Random(1));
         Node.WriteIdentity(Original);
-        RdbNote origin = CopiedNode.OriginOf(Original.Shard, 0);
+        RdbNote origin = CopiedNode.OriginOf(writer ?? Original.Shard, 0);
         turn.Save(file => RdbWriter.WriteWhole(file, [origin], static () => Stream.Null), writesDump: true, isLast: false);
         await StartAsync();
         Assert.Equal(Original, Node.ReadIdentity());
@@ -105,7 +109,7 @@ public sealed class CopiedFolderTests : IDisposable
     private async Task<FolderTurn> StartAsync()
     {
         Directory.CreateDirectory(folder.Home);
-        var turn = new FolderTurn(folder, TimeProvider.System, static _ => { });
+        var turn = new FolderTurn(folder, TimeProvider.System, warnings.Add);
         await turn.OpenAsync((file, data) =>
         {
             loaded.Add(file);

@@ -194,7 +194,7 @@ public sealed class RestoreTargetTests
             MemberSeed.WriteSnapshot(file, who.Shard, ClusterRestore.MarkOf(who.Node, index: 1), store);
             byte[] bytes = new byte[file.Length];
             file.Read(0, bytes);
-            return new Upload(new RestoreAttempt(who, number, "nightly.gache"), bytes);
+            return new Upload(new RestoreAttempt(who, number, "nightly.gache") { Backup = "monday", CountsDowntime = true }, bytes);
         }
 
         public string? Begin(ListedWorld world) => world.Node(1).Restore.Begin(Attempt, index: 1, Bytes.Length);

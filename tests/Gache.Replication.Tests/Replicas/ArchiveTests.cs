@@ -231,6 +231,28 @@ public sealed class ArchiveTests : IDisposable
         Assert.Equal(last.Checksum, Replay(last.Date));
     }
 
+    [Fact]
+    public void A_new_archive_inherits_the_longest_retention_at_its_address_unless_the_option_names_one()
+    {
+        Start(keepSeconds: 86_400);
+        Archive first = Archive;
+        Assert.Empty(Round(OpenBeside(1, new(TimeSpan.FromDays(30)), first)));
+        Archive second = Archive;
+
+        Assert.Equal(new Retention(TimeSpan.FromDays(30)), OpenBeside(2, default, first, second).Retention);
+        Assert.Equal(TimeSpan.FromDays(30), OpenBeside(2, new(TimeSpan.FromSeconds(30), LacksUnit: true), second, first).Retention.Time);
+        Assert.Equal(new Retention(TimeSpan.FromDays(2)), OpenBeside(2, new(TimeSpan.FromDays(2)), first, second).Retention);
+        Assert.Empty(Round(OpenBeside(2, default, first)));
+        Assert.Equal(TimeSpan.FromDays(1), OpenBeside(2, default, first, second).Retention.Time); // it has its own by now
+
+        Archiver OpenBeside(ulong cluster, KeepOption option, params Archive[] others)
+        {
+            var own = Archive.Of(bucket, new ClusterId(1_000 + cluster), room.Time);
+            parts = parts with { Archive = own, Option = option, Others = others };
+            return Open();
+        }
+    }
+
     [Theory]
     [InlineData(30, null, 30, false)]
     [InlineData(30, 30, 30, false)]

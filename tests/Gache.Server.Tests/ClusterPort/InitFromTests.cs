@@ -59,14 +59,29 @@ public sealed class InitFromTests : IAsyncDisposable
         Assert.All(nodes.RootElement.EnumerateArray(), shard => Assert.Single(shard.GetProperty("members").EnumerateArray()));
     }
 
+    [Fact]
+    public async Task A_shard_that_gets_none_of_its_cluster_slots_is_named_before_the_upload()
+    {
+        WriteBackup(["0-99", "100-199", "200-16383"]);
+        foreach ((int node, string slots) in Enumerable.Index(["0-8191", "8192-9999", "10000-16383"]))
+            group.Start(node, ["--bootstrap", "manual", "--cluster-slot", slots]);
+
+        string said = await InitAsync(0, $"{group.Api(0)},{group.Api(1)},{group.Api(2)}");
+
+        string before = said[..said.IndexOf("uploading", StringComparison.Ordinal)];
+        Assert.Contains("refuse nodes that join with --cluster-slot 10000-16383", before, StringComparison.Ordinal);
+        Assert.Equal(2, said.Split("warning").Length);
+    }
+
     /// <summary>The requests of the tool to the second shard end at one point, and then both nodes restart.</summary>
     [Theory]
-    [InlineData("PUT /cluster/restore?", false)]
-    [InlineData("POST /cluster/restore/commit", true)]
-    [ThoroughData("POST /cluster/restore?", false)]
-    public async Task After_a_failure_no_shard_is_empty_and_the_same_command_finishes(string request, bool isDecided)
+    [InlineData("PUT /cluster/restore?", false, false)]
+    [InlineData("POST /cluster/restore/commit", true, false)]
+    [ThoroughData("POST /cluster/restore/commit", true, true)]
+    [ThoroughData("POST /cluster/restore?", false, false)]
+    public async Task After_a_failure_no_shard_is_empty_and_the_same_command_finishes(string request, bool isDecided, bool isFileLost)
     {
-        WriteBackup(FormerSlots);
+        WriteBackup(FormerSlots, (ReservedKeys.Access.ToArray(), AccessDocument.Empty.Write(null)));
         Start(0, TwoShards);
         Start(1, TwoShards);
         await RunAsync(73, "cluster", "init", "--from", $"{Backup}.missing", "--at", group.Api(0), "--timeout", "3m"); // both answer now
@@ -74,15 +89,29 @@ public sealed class InitFromTests : IAsyncDisposable
         {
             string said = await RunAsync(69, [.. Init(proxy.Address), "--timeout", "1s"]);
             Assert.Contains("run the same command again", said, StringComparison.Ordinal);
+            Assert.Contains("not signed with a cluster key", said, StringComparison.Ordinal); // a resumed run cannot print the notes
         }
 
         await group.StopAllAsync();
         ProcessTests.Run[] runs = [Start(0, TwoShards), Start(1, TwoShards)];
-        string plain = await RunAsync(isDecided ? 0 : 1, "cluster", "init", "--at", group.Api(isDecided ? 0 : 1));
-        Assert.Contains(isDecided ? "belongs to cluster" : "is not finished", plain, StringComparison.Ordinal);
-        if (isDecided) await RunAsync(1, "cluster", "init", "--from", $"{Backup}.other", "--at", group.Api(0));
+        string plain = await RunAsync(1, "cluster", "init", "--at", group.Api(isDecided ? 0 : 1));
+        Assert.Contains("repeat the same gache cluster init --from", plain, StringComparison.Ordinal);
+        if (isDecided)
+        {
+            await RunAsync(1, "cluster", "init", "--from", $"{Backup}.other", "--at", group.Api(0));
+            string flag = await RunAsync(1, [.. Init(group.Api(0)), "--count-downtime"]);
+            Assert.Contains("started without --count-downtime", flag, StringComparison.Ordinal);
+            File.Move(Backup, $"{Backup}.first");
+            WriteBackup(FormerSlots);
+            Assert.Contains("now has the backup of", await InitAsync(1), StringComparison.Ordinal);
+            if (isFileLost) File.Delete(Backup);
+            else File.Move($"{Backup}.first", Backup, overwrite: true);
+        }
 
-        Assert.Equal(isDecided, (await InitAsync(0, group.Api(0))).Contains("An earlier run", StringComparison.Ordinal));
+        string last = await InitAsync(0, group.Api(0));
+        Assert.Equal(isDecided, last.Contains("An earlier run", StringComparison.Ordinal));
+        Assert.Contains($"the backup of cluster {new ClusterId(1)} at ", last, StringComparison.Ordinal);
+        Assert.Contains("nothing to do", await RunAsync(0, "cluster", "init", "--at", group.Api(0)), StringComparison.Ordinal);
         await AssertRestoredAsync(runs);
     }
 
@@ -105,7 +134,8 @@ public sealed class InitFromTests : IAsyncDisposable
         string report = await GetAsync(run, RestoreEndpoint.Path);
         using JsonDocument fields = JsonDocument.Parse(report);
         Assert.Equal(
-            RestoreForms.OfReport.Select(static field => field.Name).Except(["cluster", "obstacle", "attempt", "source"]),
+            RestoreForms.OfReport.Select(static field => field.Name)
+                .Except(["clusterSlot", "cluster", "obstacle", "attempt", "source", "backup", "downtime"]),
             fields.RootElement.EnumerateObject().Select(static field => field.Name));
 
         WriteBackup(["0-16383"]);

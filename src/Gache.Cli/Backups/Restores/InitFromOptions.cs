@@ -48,12 +48,13 @@ internal sealed class InitFromOptions(TimeProvider clock)
                 File = source,
                 Source = Printable.Line(source + moment),
                 Users = users,
+                Print = line => terminal.Output.WriteLine(Printable.Line(line)),
                 CountsDowntime = parse.GetValue(downtime),
                 Open = () => past.OpenAsync(parse, source, progress.Say, text => progress.Tell(() => text), stop),
             };
             try
             {
-                foreach (string line in await run.RunAsync(stop).ConfigureAwait(false)) terminal.Output.WriteLine(Printable.Line(line));
+                await run.RunAsync(stop).ConfigureAwait(false);
                 return ToolExitCode.Done;
             }
             finally

@@ -1,9 +1,13 @@
 using System.Globalization;
+using Gache.Cli.Operate.Api;
 using Gache.Cli.Transfer.Files;
 using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Life;
 using Gache.Node.Life.Recovery;
+using Gache.Primitives;
+using Gache.Replication.Archives;
+using Gache.Replication.Past;
 using Gache.Server.Hosting;
 using Gache.Server.Http.Cluster;
 using Gache.Store.Backups;
@@ -19,6 +23,7 @@ namespace Gache.Cli.Backups.Restores;
 internal sealed class InitFromRun(RestoreClient client, BackupProgress progress, TimeProvider clock)
 {
     private const int MaxParallelUploads = 8;
+    private const string StartOver = "stop all nodes, move their data directories away, start them, and run the same command again";
 
     /// <summary>The address of the backup or the archive.</summary>
     public required string File { get; init; }
@@ -35,30 +40,46 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
     /// <summary>True if the time since the backup counts against each time to live.</summary>
     public required bool CountsDowntime { get; init; }
 
-    /// <summary>Restores, or finishes an interrupted run. Returns the lines for the operator.</summary>
+    /// <summary>Gets the lines for the operator.</summary>
+    public required Action<string> Print { get; init; }
+
+    /// <summary>Restores, or finishes an interrupted run.</summary>
     /// <exception cref="BackupFailedException">The nodes or the backup cannot be used, or a node has failed.</exception>
-    public async Task<IReadOnlyList<string>> RunAsync(CancellationToken stop)
+    public async Task RunAsync(CancellationToken stop)
     {
         WaitingNodes nodes = await SurveyAsync(stop).ConfigureAwait(false);
         IReadOnlyList<WaitingShard> shards = nodes.ListShards();
-        if (nodes.FindCommitted(Source) is { } interrupted) return await ResumeAsync(shards, interrupted, stop).ConfigureAwait(false);
+        if (nodes.FindCommitted(Source) is { } interrupted)
+        {
+            await ResumeAsync(shards, interrupted, await TryNameBackupAsync(stop).ConfigureAwait(false), stop).ConfigureAwait(false);
+            return;
+        }
 
-        (PreparedCluster prepared, List<string> notes) = await PrepareAsync(nodes, shards, stop).ConfigureAwait(false);
+        (PreparedCluster prepared, string backup, List<string> notes) = await PrepareAsync(nodes, shards, stop).ConfigureAwait(false);
         using PreparedCluster files = prepared;
 
-        // That may have taken hours.
+        // A run that only finishes this one does not know these notes.
+        string keys = BackupProgress.Number(prepared.Shards.Sum(static shard => shard.Snapshot.Keys));
+        Report([
+            $"restoring {keys} keys from the backup of {backup}.", RestoreRun.DescribeExpired(prepared.Restore), .. notes, .. Users.Notes,
+            .. prepared.Shards.Select(static shard => shard.Target.WarnOfJoiners(shard.Shard.Slots)),
+        ]);
+
+        // Preparing may have taken hours.
         nodes = await SurveyAsync(stop).ConfigureAwait(false);
-        if (nodes.FindCommitted(Source) is { } faster) return await ResumeAsync(shards, faster, stop).ConfigureAwait(false);
+        if (nodes.FindCommitted(Source) is { } faster)
+        {
+            await ResumeAsync(shards, faster, backup, stop).ConfigureAwait(false);
+            return;
+        }
+
         string cluster = prepared.Restore.Shards[0].Who.Cluster.ToString();
         await ChangeAsync(UploadAndCommitAsync, stop).ConfigureAwait(false);
-        string keys = BackupProgress.Number(prepared.Shards.Sum(static shard => shard.Snapshot.Keys));
-        string[] expired = RestoreRun.DescribeExpired(prepared.Restore) is { } line ? [line] : [];
-        string done = $"done: the new cluster {cluster} serves the {keys} keys of {Source}.";
-        return [done, .. DescribeCopying(shards), .. expired, .. notes, .. Users.Notes];
+        Report([$"done: the new cluster {cluster} serves the {keys} keys of {Source}.", DescribeCopying(shards)]);
 
         async Task UploadAndCommitAsync()
         {
-            await UploadAsync(prepared.Shards, nodes.NextAttempt, stop).ConfigureAwait(false);
+            await UploadAsync(prepared.Shards, nodes.NextAttempt, backup, stop).ConfigureAwait(false);
             await CommitAsync(shards, cluster, prepared.Shards.Max(static shard => shard.File.Length), stop).ConfigureAwait(false);
         }
     }
@@ -81,11 +102,21 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
         }
     }
 
-    private static string[] DescribeCopying(IReadOnlyList<WaitingShard> shards) => shards.Any(static shard => shard.Nodes.Count > 1)
-        ? ["The other nodes copy the data now. Until gache cluster show lists them as voters, each shard has only one copy."]
-        : [];
+    private static string? DescribeCopying(IReadOnlyList<WaitingShard> shards) => shards.Any(static shard => shard.Nodes.Count > 1)
+        ? "The other nodes copy the data now. Until gache cluster show lists them as voters, each shard has only one copy."
+        : null;
+
+    /// <summary>Returns the text by which the nodes and the operator tell one backup from another.</summary>
+    private static string NameBackup(ClusterId cluster, DateTimeOffset begun) =>
+        $"cluster {cluster} at {PastMoment.NameDate((ulong)begun.ToUnixTimeMilliseconds())}";
 
     private static BackupFailedException Refuse(string why) => new(ToolExitCode.Failed, $"nothing was restored: {why}");
+
+    private void Report(IEnumerable<string?> lines)
+    {
+        progress.Clear();
+        foreach (string line in lines.OfType<string>()) Print(line);
+    }
 
     private async Task<WaitingNodes> SurveyAsync(CancellationToken stop)
     {
@@ -105,23 +136,47 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
         }
     }
 
-    private async Task<IReadOnlyList<string>> ResumeAsync(IReadOnlyList<WaitingShard> shards, string cluster, CancellationToken stop)
+    /// <summary>Names the backup by its head. Returns null for an archive, or a file that is lost: the nodes have all data.</summary>
+    private async Task<string?> TryNameBackupAsync(CancellationToken stop)
+    {
+        try
+        {
+            using Stream file = await BackupCommand.OpenAsync(File, progress.Say, stop).ConfigureAwait(false);
+            BackupReader head = await BackupReader.OpenAsync(file, stop).WaitAsync(stop).ConfigureAwait(false);
+            return NameBackup(head.Cluster, head.Begun);
+        }
+        catch (Exception failure) when (failure is BackupFailedException or BackupDamagedException or ArchiveException or IOException)
+        {
+            return null;
+        }
+    }
+
+    /// <summary>Finishes the restore that the cluster's first node reports, unless this run asks for other data.</summary>
+    private async Task ResumeAsync(IReadOnlyList<WaitingShard> shards, RestoreJson first, string? backup, CancellationToken stop)
     {
         if (shards.FirstOrDefault(static shard => shard.Nodes.All(static node => node is { Cluster: null, Source: null })) is { } lost)
+            throw Refuse($"an earlier run is not finished, and {lost.Address} has lost the uploaded data. To start over, {StartOver}");
+        if (backup is not null && backup != first.Backup)
         {
-            throw new BackupFailedException(
-                ToolExitCode.Failed,
-                $"the restore cannot be finished, because {lost.Address} has lost its part. Stop all nodes, "
-                + "move their data directories away, start them, and run the same command again");
+            throw Refuse($"an unfinished restore uses the backup of {first.Backup}, but {Source} now has the backup of {backup}. "
+                + $"To finish that restore, put its backup back. To restore the other backup, {StartOver}");
         }
 
-        await ChangeAsync(() => CommitAsync(shards, cluster, bytes: 0, stop), stop).ConfigureAwait(false);
-        string done = $"done: the new cluster {cluster} serves the keys of {Source}. An earlier run of this command had uploaded them.";
-        return [done, .. DescribeCopying(shards)];
+        if (CountsDowntime != first.Downtime)
+        {
+            (string had, string remedy) = first.Downtime ? ("with", "add") : ("without", "remove");
+            throw Refuse($"an unfinished restore was started {had} --count-downtime. To finish it, {remedy} that option. "
+                + $"To change the option, {StartOver}");
+        }
+
+        Report([$"finishing the restore of the backup of {first.Backup}."]);
+        await ChangeAsync(() => CommitAsync(shards, first.Cluster!, bytes: 0, stop), stop).ConfigureAwait(false);
+        string done = $"done: the new cluster {first.Cluster} serves the keys of {Source}. An earlier run of this command uploaded them.";
+        Report([done, DescribeCopying(shards)]);
     }
 
     /// <summary>Makes the snapshots of all shards, and checks that they fit. No node is changed.</summary>
-    private async Task<(PreparedCluster Cluster, List<string> Notes)> PrepareAsync(
+    private async Task<(PreparedCluster Cluster, string Backup, List<string> Notes)> PrepareAsync(
         WaitingNodes nodes, IReadOnlyList<WaitingShard> shards, CancellationToken stop)
     {
         (Stream opened, ClusterSettings former) = await Open().ConfigureAwait(false);
@@ -129,7 +184,8 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
         try
         {
             using FileStream? copy = source.CanSeek ? null : NamelessFile.CreateStream();
-            IReadOnlyList<SlotSet> owners = await ReadOwnersAsync(source, copy, stop).ConfigureAwait(false);
+            BackupReader whole = await CheckAsync(source, copy, stop).ConfigureAwait(false);
+            (IReadOnlyList<SlotSet> owners, string backup) = (whole.SlotsByOwner, NameBackup(whole.Cluster, whole.Begun));
             string? misfit = null;
             foreach (SlotPlan plan in SlotPlan.List(owners, [.. shards.Select(static shard => shard.Slots)]))
             {
@@ -143,7 +199,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
                     misfit = await cluster.FillAsync(copy ?? source, shards, progress, stop).ConfigureAwait(false);
                     if (misfit is not null) continue;
                     (PreparedCluster result, cluster) = (cluster, null);
-                    return (result, [.. plan.Warning is { } warning ? [warning] : (string[])[], .. FormerOptions.Describe(former)]);
+                    return (result, backup, [.. plan.Warning is { } warning ? [warning] : (string[])[], .. FormerOptions.Describe(former)]);
                 }
                 finally
                 {
@@ -151,7 +207,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
                 }
             }
 
-            string more = owners.Count > shards.Count ? $", or name a node of each of the {owners.Count} former shards in --at" : "";
+            string more = owners.Count > shards.Count ? $", or start {owners.Count} shards and name a node of each in --at" : "";
             throw Refuse($"the data does not fit: {misfit}{more}");
         }
         catch (BackupDamagedException damage)
@@ -164,8 +220,8 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
         }
     }
 
-    /// <summary>Returns the slots of each former shard. A pipe or a download can be read only once, so it is copied first.</summary>
-    private async Task<IReadOnlyList<SlotSet>> ReadOwnersAsync(Stream source, FileStream? copy, CancellationToken stop)
+    /// <summary>Reads the backup to its end. A pipe or a download can be read only once, so it is copied first.</summary>
+    private async Task<BackupReader> CheckAsync(Stream source, FileStream? copy, CancellationToken stop)
     {
         if (copy is not null)
         {
@@ -179,7 +235,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
             progress.Tell(() => $"checking: {BackupProgress.Size(reader.Length)} read");
 
         reader.CheckThatAllIsThere();
-        return reader.SlotsByOwner;
+        return reader;
     }
 
     /// <summary>A running node does not begin to ask for logins. So it must not get keys that only users could read.</summary>
@@ -188,11 +244,11 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
         if (AccessDocument.SignersOf(users).Count > 0 && !client.HasClusterKey)
             throw Refuse($"{RestoredUsers.NameKey(users)} Start the nodes with --cluster-key, and log in with that file (--as)");
         if (AccessDocument.Closes(users) && nodes.All.FirstOrDefault(static node => node.Open) is { } open)
-            throw Refuse($"the backup has users, and {open.Api} would serve everybody. Start the nodes with --requirepass");
+            throw Refuse($"the backup has users, and {open.Api} would serve everybody without a login. Start the nodes with --requirepass");
         return Users.Carry(users);
     }
 
-    private async Task UploadAsync(IReadOnlyList<PreparedShard> shards, long attempt, CancellationToken stop)
+    private async Task UploadAsync(IReadOnlyList<PreparedShard> shards, long attempt, string backup, CancellationToken stop)
     {
         // The cluster's first node comes first. So an attempt that has lost any node to a later one can no longer commit.
         foreach (PreparedShard shard in shards)
@@ -201,7 +257,8 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
             string query = string.Create(
                 CultureInfo.InvariantCulture,
                 $"cluster={who.Cluster}&shard={who.Shard}&node={who.Node}&attempt={attempt}&index={shard.Snapshot.Index}"
-                + $"&bytes={shard.File.Length}&source={Uri.EscapeDataString(Source)}");
+                + $"&bytes={shard.File.Length}&source={Uri.EscapeDataString(Source)}&backup={Uri.EscapeDataString(backup)}"
+                + $"&downtime={(CountsDowntime ? "true" : "false")}");
             await client.SendAsync(shard.Target.Address, HttpMethod.Post, $"{RestoreEndpoint.Path}?{query}", stop).ConfigureAwait(false);
             progress.Say($"uploading {BackupProgress.Number(shard.Snapshot.Keys)} keys ({BackupProgress.Size(shard.File.Length)}, "
                 + $"{BackupProgress.Number(shard.Shard.Slots.Count)} slots) to {shard.Target.Address}");

@@ -90,7 +90,7 @@ internal sealed class RestoreClient(ClusterTarget target, TimeSpan timeout, Back
     private static RestoreJson ReadReport(Reply reply)
     {
         if (reply.Code == "path-unknown")
-            throw new BackupFailedException(ToolExitCode.Failed, $"{reply.From} runs an earlier version: start this version there");
+            throw new BackupFailedException(ToolExitCode.Failed, $"{reply.From} runs an older version of gache: upgrade it");
         ThrowIfFailed(reply);
         return reply.Read(Wire.Default.RestoreJson)
             ?? throw new BackupFailedException(ToolExitCode.Failed, $"{reply.From} does not answer like a gache node: check the address");
@@ -125,7 +125,7 @@ internal sealed class RestoreClient(ClusterTarget target, TimeSpan timeout, Back
         }
         catch (OperationCanceledException) when (!stop.IsCancellationRequested)
         {
-            return new Reply(address, 0, [], "the upload stands still");
+            return new Reply(address, 0, [], "the upload timed out without progress");
         }
     }
 

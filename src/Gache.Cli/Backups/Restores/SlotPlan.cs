@@ -17,29 +17,46 @@ internal sealed record SlotPlan(IReadOnlyList<SlotSet> Slots, string? Warning)
     /// <param name="planned">The slots that the options give each waiting shard; empty for one that was added later.</param>
     public static IEnumerable<SlotPlan> List(IReadOnlyList<SlotSet> former, IReadOnlyList<SlotSet> planned)
     {
-        SlotSet[] sources = [.. former.OrderBy(CenterOf)];
-        int[] order = [.. Enumerable.Range(0, planned.Count).OrderBy(shard => CenterOf(planned[shard]))];
-        SlotSet[] kept = [.. planned.Select(static _ => new SlotSet())];
-        int used = Math.Min(sources.Length, kept.Length);
-        for (int i = 0; i < sources.Length; i++) kept[order[i * used / sources.Length]].Add(sources[i]);
-        if (sources.Length == kept.Length) return [new SlotPlan(kept, Warning: null)];
+        SlotSet[] kept = Pair(former, planned);
+        if (former.Count == kept.Length) return [new SlotPlan(kept, Warning: null)];
 
-        string counts = $"warning: the backup is of {Shards(sources.Length)}, and the nodes make {Shards(kept.Length)}";
-        var together = new SlotPlan(kept, sources.Length > kept.Length
-            ? $"{counts}, so some shards got the slots of several former shards. "
-                + "Shards with --add-to that --at did not name begin without slots."
-            : $"{counts}. The further ones begin without slots: let all your jobs run once, and then run gache cluster rebalance.");
+        string counts = $"warning: the backup has {Shards(former.Count)}, and the new cluster has {Shards(kept.Length)}";
+        var together = new SlotPlan(kept, former.Count > kept.Length
+            ? $"{counts}, so some former shards are merged. A shard with --add-to gets slots only if --at names one of its nodes."
+            : $"{counts}. The extra shards begin without slots: let all your jobs run once, and then run gache cluster rebalance.");
         if (kept.Length == 1) return [together];
 
-        IReadOnlyList<SlotSet> ranges = ClusterRestore.SplitEvenly(kept.Length);
-        SlotSet[] even = [.. Enumerable.Range(0, kept.Length).Select(shard => ranges[Array.IndexOf(order, shard)])];
-        string split = $"{counts}, so the slots were divided evenly. A command or a script on keys of several slots may get CROSSSLOT, "
+        string split = $"{counts}, so the slots are divided evenly. A command or a script on keys of several slots may get CROSSSLOT, "
             + "as with some job queues. gache cluster move brings such slots together again.";
-        return [together, new SlotPlan(even, split)];
+        return [together, new SlotPlan(Pair(ClusterRestore.SplitEvenly(kept.Length), planned), split)];
     }
 
-    /// <summary>A few moved slots do not change this order. A shard without slots comes last.</summary>
-    private static double CenterOf(SlotSet slots) => slots.Count == 0 ? Slot.Count : slots.Slots.Average();
+    /// <summary>Gives each set of slots to one waiting shard.</summary>
+    /// <remarks>The largest overlaps come first: a shard refuses a joiner whose <c>--cluster-slot</c> has none of its slots.</remarks>
+    private static SlotSet[] Pair(IReadOnlyList<SlotSet> sets, IReadOnlyList<SlotSet> planned)
+    {
+        List<SlotSet> rest = [.. sets.OrderBy(static set => set.Slots.Average())];
+        SlotSet[] given = [.. planned.Select(static _ => new SlotSet())];
+        int[] shards = [.. Enumerable.Range(0, planned.Count)];
+        (SlotSet Set, int Shard)[] overlapping =
+        [
+            .. shards.SelectMany(shard => rest.Where(planned[shard].Overlaps).Select(set => (Set: set, Shard: shard)))
+                .OrderByDescending(pair => Overlap(pair.Set, pair.Shard)),
+        ];
+        foreach ((SlotSet set, int shard) in overlapping)
+        {
+            if (given[shard].Count == 0 && rest.Remove(set)) given[shard].Add(set);
+        }
+
+        // The others go to the emptiest shard. Among equals, one without planned slots takes any set without harm.
+        foreach (SlotSet set in rest)
+            given[shards.MinBy(shard => (given[shard].Count, -Overlap(set, shard), planned[shard].Count))].Add(set);
+        return given;
+
+        // A share, so that rounding in the planned ranges decides nothing.
+        double Overlap(SlotSet set, int shard) =>
+            (set.Count - set.Except(planned[shard]).Count) / (double)Math.Max(1, planned[shard].Count);
+    }
 
     private static string Shards(int count) => count == 1 ? "1 shard" : $"{BackupProgress.Number(count)} shards";
 }

@@ -26,9 +26,17 @@ internal sealed record WaitingShard(string Address, SlotSet Slots, IReadOnlyList
 
         return Array.Find(voters, node => node.FreeDiskBytes < diskBytes) is { } full
             ? $"the shard of {Address} needs {ByteSize.Describe(diskBytes)} on each disk, and {full.Api} has "
-                + $"{ByteSize.Describe(full.FreeDiskBytes)} beside its reserve. Give it a larger disk"
+                + $"{ByteSize.Describe(full.FreeDiskBytes)} free above its reserve. Give it a larger disk"
             : null;
     }
+
+    /// <summary>Returns a warning if the shard would refuse its other nodes when it has these slots; else null.</summary>
+    public string? WarnOfJoiners(SlotSet given) =>
+        given.Count > 0
+        && Nodes.FirstOrDefault(node => SlotSet.TryParse(node.ClusterSlot, out SlotSet own) && !own.Overlaps(given)) is { } odd
+            ? $"warning: the shard of {Address} gets the slots {given}, so it will refuse nodes that join with --cluster-slot "
+                + $"{odd.ClusterSlot}, and they will exit. Restart its other nodes with --cluster-slot {given}."
+            : null;
 }
 
 /// <summary>The reports of the nodes that a restore is to fill. It has no side effects.</summary>
@@ -55,9 +63,9 @@ internal sealed class WaitingNodes
     public IEnumerable<string> FindUnasked(IEnumerable<string> given) =>
         given.Concat(All.SelectMany(static node => node.Listed)).Distinct().Where(address => !ids.ContainsKey(address));
 
-    /// <summary>Returns the cluster that an interrupted restore of this source has committed; null if there is none.</summary>
-    public string? FindCommitted(string source) =>
-        All.FirstOrDefault(node => node is { CreatesCluster: true, Cluster: not null } && node.Source == source)?.Cluster;
+    /// <summary>Returns the report of the node at which an interrupted restore of this source was committed; else null.</summary>
+    public RestoreJson? FindCommitted(string source) =>
+        All.FirstOrDefault(node => node is { CreatesCluster: true, Cluster: not null } && node.Source == source);
 
     /// <summary>Returns why a restore must not begin; null if all nodes are empty and nobody claims them.</summary>
     public string? FindObstacle()
@@ -65,14 +73,14 @@ internal sealed class WaitingNodes
         if (All.OrderByDescending(static node => node.CreatesCluster).FirstOrDefault(static node => node.Cluster is not null) is { } member)
         {
             string advice = member is { CreatesCluster: true, Source: { } source }
-                ? $"It was restored from {source}: to finish that, run its command again"
+                ? $"Its restore from {source} is not finished: run the command again with that source"
                 : "To copy keys into that cluster, use gache import. To replace it, stop its nodes, move their data directories away, "
                     + "and start them with --bootstrap manual";
             return $"{member.Api} has data: it belongs to cluster {member.Cluster}. {advice}";
         }
 
         return All.Select(static node => node.Obstacle is { } obstacle ? $"{node.Api} cannot take a restore: {obstacle}"
-                : node.FeatureLevel < FeatureLevels.Latest ? $"{node.Api} runs an earlier version: start this version there"
+                : node.FeatureLevel < FeatureLevels.Latest ? $"{node.Api} runs an older version of gache: upgrade it"
                 : null)
             .FirstOrDefault(static text => text is not null);
     }
@@ -101,7 +109,7 @@ internal sealed class WaitingNodes
         SlotSet missing = shards.Aggregate(SlotSet.All, static (rest, shard) => rest.Except(shard.Slots));
         return missing.Count == 0
             ? shards
-            : throw Refuse($"none of these nodes has the slots {missing} in its options: name a node of each shard in --at, with commas");
+            : throw Refuse($"no node has the slots {missing} in its options: list one node of each shard in --at, separated by commas");
     }
 
     private static BackupFailedException Refuse(string why) => new(ToolExitCode.Failed, $"nothing was restored: {why}");

@@ -208,7 +208,8 @@ internal sealed record RestoreJson(
     [property: JsonRequired] string Id, [property: JsonRequired] string Api, [property: JsonRequired] string[] Listed,
     string? First = null, bool CreatesShard = false, bool CreatesCluster = false, string? Slots = null, bool Spare = false,
     bool Open = false, uint FeatureLevel = 0, long MaxStoreBytes = 0, long FreeDiskBytes = 0, string? Cluster = null,
-    string? Obstacle = null, long Attempt = 0, string? Source = null);
+    string? Obstacle = null, long Attempt = 0, string? Source = null, string? Backup = null, bool Downtime = false,
+    string? ClusterSlot = null);
 
 /// <summary>The body of <c>POST /cluster/voters</c>.</summary>
 internal sealed record VotersRequest(int Voters, string Shard);

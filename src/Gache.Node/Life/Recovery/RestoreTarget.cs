@@ -10,7 +10,14 @@ namespace Gache.Node.Life.Recovery;
 /// <param name="Who">The identity that the node gets.</param>
 /// <param name="Number">Orders the runs. A node gives one up only for a higher number.</param>
 /// <param name="Source">The backup or the archive, as the operator named it. It is one line, and not empty.</param>
-internal sealed record RestoreAttempt(FolderIdentity Who, long Number, string Source);
+internal sealed record RestoreAttempt(FolderIdentity Who, long Number, string Source)
+{
+    /// <summary>The cluster and the time of the backup, as one line that is not empty. The source may get another backup later.</summary>
+    public required string Backup { get; init; }
+
+    /// <summary>True if the time since the backup was counted against each time to live.</summary>
+    public bool CountsDowntime { get; init; }
+}
 
 /// <summary>Takes the snapshot of a restored shard at a waiting node. See DESIGN.md, "A restore into waiting nodes".</summary>
 /// <remarks>Any thread may use this. The steps wait for the disk. Each returns why it was refused, or null when it is done.</remarks>
@@ -85,8 +92,8 @@ internal sealed class RestoreTarget : IDisposable
 
         FolderIdentity who = attempt.Who;
         string number = attempt.Number.ToString(CultureInfo.InvariantCulture);
-        life.Folder.WriteLines(
-            Name, [DataFolder.Format, who.Node.ToString(), who.Shard.ToString(), who.Cluster.ToString(), number, attempt.Source]);
+        string[] ids = [who.Node.ToString(), who.Shard.ToString(), who.Cluster.ToString()];
+        life.Folder.WriteLines(Name, [DataFolder.Format, .. ids, number, attempt.Source, attempt.Backup, $"{attempt.CountsDowntime}"]);
         standing = new Standing(attempt, IsCommitted: false);
         life.Folder.EndJoining(); // it names another id, and would hide the identity
         life.Folder.CreateNodeFolders(who.Node);
@@ -153,15 +160,16 @@ internal sealed class RestoreTarget : IDisposable
         lock (gate) CloseReceiver();
     }
 
-    private string Overtaken => $"another restore has taken this node over, from {Pending!.Source}";
+    private string Overtaken => $"another restore has taken this node over. Its source is {Pending!.Source}";
 
     private static RestoreAttempt? Read(DataFolder folder) =>
-        folder.ReadLinesIfWhole(Name) is [_, var node, var shard, var cluster, var number, var source]
+        folder.ReadLinesIfWhole(Name) is [_, var node, var shard, var cluster, var number, var source, var backup, var downtime]
         && NodeId.TryParse(node, out NodeId nodeId)
         && ShardId.TryParse(shard, out ShardId shardId)
         && ClusterId.TryParse(cluster, out ClusterId clusterId)
         && long.TryParse(number, NumberStyles.None, CultureInfo.InvariantCulture, out long value)
-            ? new RestoreAttempt(new FolderIdentity(nodeId, shardId, clusterId), value, source)
+        && bool.TryParse(downtime, out bool counts)
+            ? new RestoreAttempt(new FolderIdentity(nodeId, shardId, clusterId), value, source) { Backup = backup, CountsDowntime = counts }
             : null;
 
     private string? WhyNotPending(ClusterId cluster) =>

@@ -48,7 +48,8 @@ public sealed class Archiver
     {
         ArgumentNullException.ThrowIfNull(parts);
         (Mark? newest, Mark? whole) = await parts.Archive.FindNewestAsync(parts.Tell, stop).ConfigureAwait(false);
-        var archiver = new Archiver(parts with { Retention = Retention.Choose(parts.Option, newest, whole) }, newest, whole);
+        TimeSpan? inherited = newest is null ? await InheritRetentionAsync(parts, stop).ConfigureAwait(false) : null;
+        var archiver = new Archiver(parts with { Retention = Retention.Choose(parts.Option, newest, whole, inherited) }, newest, whole);
         archiver.Restart(await archiver.upkeep.FindCutAsync(Mark.Merge(newest, whole), stop).ConfigureAwait(false));
         return archiver;
     }
@@ -71,6 +72,20 @@ public sealed class Archiver
             await ReportAsync(stop).ConfigureAwait(false);
         }).ConfigureAwait(false);
         return [.. troubles];
+    }
+
+    /// <summary>A restored cluster has a new id, and so a new archive. Returns null if no other one has a mark, or none matters.</summary>
+    private static async Task<TimeSpan?> InheritRetentionAsync(ArchiverParts parts, CancellationToken stop)
+    {
+        if (parts.Option is { Time: not null, LacksUnit: false }) return null;
+        List<TimeSpan?> times = [];
+        foreach (Archive other in parts.Others)
+        {
+            (Mark? newest, Mark? whole) = await other.FindNewestAsync(parts.Tell, stop).ConfigureAwait(false);
+            if (newest is not null) times.Add(Retention.Choose(default, newest, whole).Time);
+        }
+
+        return times.Max();
     }
 
     private async Task<ConcurrentDictionary<ShardId, ShardPoint>> PollAsync(IReadOnlyList<RunningShard> running, CancellationToken stop)

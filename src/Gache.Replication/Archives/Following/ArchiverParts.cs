@@ -18,6 +18,9 @@ public sealed record ArchiverParts(
     /// <summary>The address by which the cluster tracks the archive.</summary>
     public string Address { get; init; } = "";
 
+    /// <summary>The archives of other clusters at that address. A new archive inherits their longest retention.</summary>
+    public IReadOnlyList<Archive> Others { get; init; } = [];
+
     /// <summary>The retention in force. It is known when the newest mark was read.</summary>
     internal Retention Retention { get; init; } = Retention.Default;
 

@@ -30,12 +30,12 @@ public sealed record Retention(TimeSpan Time, string? Warning = null)
 
     /// <summary>Returns the retention for an option, and for the newest marks of the archive.</summary>
     /// <remarks>A doubtful option deletes nothing, not even by the stored retention: "30" may well mean a longer one.</remarks>
-    internal static Retention Choose(KeepOption option, Mark? newest, Mark? whole)
+    internal static Retention Choose(KeepOption option, Mark? newest, Mark? whole, TimeSpan? inherited = null)
     {
         TimeSpan? stored = newest?.Keep ?? Infer(newest, whole);
 
         // Version 0.4.0 took the default without the option, and an inferred time may be too short.
-        TimeSpan present = newest?.Keep ?? (stored > Default.Time ? stored.Value : Default.Time);
+        TimeSpan present = newest?.Keep ?? inherited ?? (stored > Default.Time ? stored.Value : Default.Time);
         if (option.Time is not { } wanted) return new(present);
         if (option.MayShorten) return new(wanted);
         if (option.LacksUnit && wanted < LeastWithoutUnit)

@@ -60,13 +60,20 @@ internal sealed class RestoreEndpoint(ApiSettings settings)
     private static (RestoreAttempt Attempt, ulong Index, long Bytes) Read(ref QueryReader query, IReadOnlyList<Parameter> known)
     {
         Dictionary<string, UInt128> numbers = [];
-        string source = "";
+        (string source, string backup, bool countsDowntime) = ("", "", false);
         while (query.Read())
         {
             if (query.Parameter == RestoreForms.Source)
             {
-                source = Encoding.UTF8.GetString(query.Bytes);
-                if (source.Length == 0 || source.Any(char.IsControl)) query.RefuseValue("source is one line of text");
+                source = ReadLine(ref query);
+            }
+            else if (query.Parameter == RestoreForms.Backup)
+            {
+                backup = ReadLine(ref query);
+            }
+            else if (query.Parameter == RestoreForms.Downtime)
+            {
+                countsDowntime = query.IsTrue;
             }
             else if (query.Parameter.Pattern is null)
             {
@@ -88,10 +95,17 @@ internal sealed class RestoreEndpoint(ApiSettings settings)
         }
 
         var who = new FolderIdentity(new(Of(RestoreForms.Node)), new(Of(RestoreForms.Shard)), new(Of(RestoreForms.Cluster)));
-        var attempt = new RestoreAttempt(who, (long)Of(RestoreForms.Attempt), source);
+        var attempt = new RestoreAttempt(who, (long)Of(RestoreForms.Attempt), source) { Backup = backup, CountsDowntime = countsDowntime };
         return (attempt, (ulong)Of(RestoreForms.Index), (long)Of(RestoreForms.Bytes));
 
         UInt128 Of(Parameter parameter) => numbers.GetValueOrDefault(parameter.Name);
+    }
+
+    private static string ReadLine(ref QueryReader query)
+    {
+        string line = Encoding.UTF8.GetString(query.Bytes);
+        if (line.Length == 0 || line.Any(char.IsControl)) query.RefuseValue($"{query.Parameter.Name} is one line of text");
+        return line;
     }
 
     private static async Task AnswerAsync(HttpContext context, Task<string?> step)
@@ -147,6 +161,7 @@ internal sealed class RestoreEndpoint(ApiSettings settings)
             json.WriteBoolean("createsShard", options.CreatesShard);
             json.WriteBoolean("createsCluster", options is { CreatesShard: true, JoinsCluster: false });
             if ((options.Plan?.Slots ?? options.Slots ?? SlotSet.All) is { Count: > 0 } slots) json.WriteString("slots", slots.ToString());
+            if (options.Slots is { Count: > 0 } named) json.WriteString("clusterSlot", named.ToString());
             json.WriteBoolean("spare", options.IsSpare);
             json.WriteBoolean("open", settings is { Passwords: null, Access: null or { IsOpenAtFirst: true } });
             json.WriteNumber("featureLevel", options.KnownLevel);
@@ -157,6 +172,8 @@ internal sealed class RestoreEndpoint(ApiSettings settings)
             if (target.Attempt is not { } attempt) return;
             json.WriteNumber("attempt", attempt.Number);
             json.WriteString("source", attempt.Source);
+            json.WriteString("backup", attempt.Backup);
+            json.WriteBoolean("downtime", attempt.CountsDowntime);
         });
         await Page.SendAsync(context, Headers.Json, report.WrittenMemory).ConfigureAwait(false);
     }

@@ -17,8 +17,18 @@ internal static class RestoreForms
         IsRequired = true, Example = "nightly.gache",
     };
 
+    public static readonly Parameter Backup = new("backup", Place.Query, "string", "the cluster and the time of that backup, as text")
+    {
+        IsRequired = true, Example = "monday",
+    };
+
+    public static readonly Parameter Downtime = new("downtime", Place.Query, "boolean", "whether the restore has --count-downtime")
+    {
+        IsRequired = true, Example = "true",
+    };
+
     /// <summary>The parameters that begin an attempt.</summary>
-    public static IReadOnlyList<Parameter> OfBegin { get; } = [Cluster, Shard, Node, Attempt, Index, Bytes, Source];
+    public static IReadOnlyList<Parameter> OfBegin { get; } = [Cluster, Shard, Node, Attempt, Index, Bytes, Source, Backup, Downtime];
 
     /// <summary>The parameters of each later step.</summary>
     public static IReadOnlyList<Parameter> OfStep { get; } = [Cluster];
@@ -33,6 +43,7 @@ internal static class RestoreForms
         new("createsShard", "boolean", "whether this node is the first node of its shard, which creates the shard"),
         new("createsCluster", "boolean", "whether its shard is also the first one of the cluster"),
         new("slots", "string", "the slots with which its options create a shard; missing if there are none"),
+        new("clusterSlot", "string", "the slots of its --cluster-slot; missing if there are none"),
         new("spare", "boolean", "whether it runs with --spare"),
         new("open", "boolean", "whether it serves clients without a login"),
         new("featureLevel", "integer", "the highest feature level that it knows"),
@@ -42,6 +53,8 @@ internal static class RestoreForms
         new("obstacle", "string", "why no restore may use it"),
         new("attempt", "integer", "the number of the restore that has begun here"),
         new("source", "string", "the source of that restore"),
+        new("backup", "string", "the cluster and the time of its backup"),
+        new("downtime", "boolean", "whether it has --count-downtime"),
     ];
 
     private static Parameter Id(string name, string meaning) =>
