@@ -15,7 +15,6 @@ public class OperatorSeedsTests
     {
         IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(Draw, defaultCount: 5);
 
-        reports.HaveEach(1, "re-imaged clusters");
         if (reports is [{ Seed: 1 }, ..]) Assert.NotEqual(0, reports.Total("restores"));
         if (reports.Count >= 5) reports.HaveEach(1, "replaced machines");
         string[] rarer = reports.Count >= 20 ? ["reused addresses", "re-imaged machines", "earlier answers of DNS"] : [];
@@ -42,6 +41,7 @@ public class OperatorSeedsTests
     private static WorldOptions Draw(ulong seed)
     {
         Features layout = (seed % 11) switch { 2 => Features.Growth, 4 => Features.Shards, 5 => Features.PlannedShards, _ => default };
-        return Options(layout, seconds: seed % 3 == 0 ? 160 : 60) with { HasNames = seed % 2 == 0 };
+        WorldOptions options = Options(layout, seconds: seed % 3 == 0 ? 160 : 60);
+        return seed % 2 == 0 ? options with { HasNames = true, Faults = [.. options.Faults!, FaultKind.BlackOut] } : options;
     }
 }

@@ -13,6 +13,9 @@ internal sealed class ListedCluster
 
     private readonly SortedDictionary<string, FolderReport> latest = new(StringComparer.Ordinal);
 
+    /// <summary>True if a listed node has answered as a member of a shard.</summary>
+    public bool HasMetMember => MembersAmong(latest.Values) is [_, ..];
+
     /// <summary>Returns why the node must join nobody; null if its list means one cluster.</summary>
     /// <param name="listed">The answers from the operator's list.</param>
     /// <param name="others">The answers from addresses that the node has learnt. Those of another cluster become silence.</param>
@@ -65,6 +68,10 @@ internal sealed class ListedCluster
         TimeSpan timeout = listed.All(static entry => entry.Answers.Count > 0) ? ListTimeout : NamesTimeout;
         return waited >= timeout ? null : $"{unlisted}, so this node first waits for the listed nodes";
     }
+
+    /// <summary>Returns true if some listed nodes are members, and all of these belong to another cluster than a given one.</summary>
+    public static bool IsStranger(FolderReport member, IEnumerable<ListedEntry> listed) =>
+        MembersAmong(PlannedCluster.ReportsOf(listed)) is [_, ..] meant && Array.TrueForAll(meant, one => Differ(member, one));
 
     /// <summary>Names the listed nodes that belong to another cluster than a member's own. Returns null if there are none.</summary>
     public static string? DescribeForeign(FolderReport own, IEnumerable<ListedEntry> listed)

@@ -255,8 +255,8 @@ internal sealed class ShardSeeker
                     continue;
                 }
 
-                bool isLearnt = was.IsNone && !asksVacancy && !heard.Any(entry => entry.Answers.Any(one => one.Address == address));
-                if (isLearnt && cluster.WhyNotFollow(member, heard, options.ApiAddress, waited) is { } whyNot)
+                bool isListed = asksVacancy ? cluster.HasMetMember : heard.Any(entry => entry.Answers.Any(one => one.Address == address));
+                if (was.IsNone && !isListed && await WhyNotFollowAsync(member, ofList, waited, stop).ConfigureAwait(false) is { } whyNot)
                 {
                     words += $"{whyNot}; ";
                     continue;
@@ -318,6 +318,20 @@ internal sealed class ShardSeeker
 
         // This node must not count as a member of its own shard, which may need it after all.
         return (vacancies.Find([.. all.Where(entry => !BootstrapRule.Same(entry.Address, options.ApiAddress))], waited), all);
+    }
+
+    /// <summary>Returns why this node must not join at a member that has only called it, or that an earlier list had; else null.</summary>
+    private async Task<string?> WhyNotFollowAsync(
+        FolderReport member, IReadOnlyList<ListedEntry> ofList, TimeSpan waited, CancellationToken stop)
+    {
+        if (cluster.WhyNotFollow(member, ofList, options.ApiAddress, waited) is { } why) return why;
+        if (options.Plan is not { IsUnlisted: false, OtherShards: [_, ..] otherShards }) return null;
+
+        // The list of a new shard has no member yet. Its other shards tell which cluster the operator means.
+        return ListedCluster.IsStranger(member, await listed.AskFreshAsync(otherShards, stop).ConfigureAwait(false))
+            ? $"{member.ApiAddress} of shard {member.Shard} calls this address, but it belongs to another cluster than {otherShards[0]}. "
+                + "Remove the former member at this address from that cluster with gache cluster remove, and restart this node"
+            : null;
     }
 
     /// <summary>Adds the answers of all nodes that the answers name. A whole shard may have addresses that the list lacks.</summary>

@@ -82,6 +82,9 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
     /// <summary>The answer of a member to a node that wants to join. Null means the default answer of <see cref="ListedWorld"/>.</summary>
     public Func<int, JoinAnswer?> JoinAnswers { get; set; } = _ => null;
 
+    /// <summary>Changes the reports that nodes get. A join adds no real member in this world.</summary>
+    public Func<FolderReport, FolderReport> ChangeReport { get; set; } = static report => report;
+
     /// <summary>
     /// Returns a node whose shard replaced another one, as the cluster remembers it. The default is a world without a cluster.
     /// </summary>
@@ -243,7 +246,7 @@ internal sealed class ListedWorld(int count, int seed) : IAsyncDisposable
             await TravelAsync(cancel);
             FolderReport? report = await AskAsync(() => world.At(from, apiAddress)?.Report());
             await TravelAsync(cancel);
-            return report;
+            return report is null ? null : world.ChangeReport(report);
         }
 
         public Task<FolderReport?> AskConsentAsync(string apiAddress, FoundingConsent wanted, CancellationToken cancel) =>

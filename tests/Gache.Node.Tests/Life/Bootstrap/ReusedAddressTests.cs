@@ -116,10 +116,38 @@ public sealed class ReusedAddressTests
         world.Until("it joins", () => world.ShardOf(4) == world.ShardOf(1));
     }
 
-    /// <summary>Starts n4 with a list of n2. The shard of n1 looks for a former member at its address.</summary>
-    private static void StartAndCall(ListedWorld world)
+    [Fact]
+    public async Task A_node_of_a_new_shard_does_not_join_another_cluster_that_calls_its_address()
     {
-        world.Start(4, Api(2));
+        await using ListedWorld world = WithTwoClusters();
+        world.Change = (_, options) => options with { Plan = ClusterPlan.OfNewShard([Api(4)], addTo: [Api(2)], Api(4)) };
+        StartAndCall(world, [Api(4)]);
+
+        world.Pass(2 * ListedCluster.ListTimeout);
+
+        Assert.True(world.ShardOf(4).IsNone);
+        Assert.Contains($"belongs to another cluster than {Api(2)}", world.Words(4), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_successor_with_shards_waits_for_its_list_while_another_shard_calls_its_address()
+    {
+        await using ListedWorld world = WithTwoClusters();
+        world.ChangeReport = static one => one.ApiAddress == Api(1) ? one with { Members = [.. one.Members, (new(8), Api(4))] } : one;
+        world.Cut.UnionWith([(4, 2), (4, 3)]);
+        world.Change = (_, options) => options with { Plan = ClusterPlan.OfNewCluster([Api(2), Api(3)], shards: 1, Api(4)) };
+        StartAndCall(world, []);
+
+        world.Pass(ListedCluster.ListTimeout / 2);
+
+        Assert.True(world.ShardOf(4).IsNone);
+        Assert.Contains("first waits for the listed nodes", world.Words(4), StringComparison.Ordinal);
+    }
+
+    /// <summary>Starts n4, by default with a list of n2. The shard of n1 looks for a former member at its address.</summary>
+    private static void StartAndCall(ListedWorld world, string[]? list = null)
+    {
+        world.Start(4, list ?? [Api(2)]);
         FolderReport caller = world.Node(1).Report();
         world.Node(4).Judge(new PeerIdentity(caller.Node, caller.Shard, caller.Cluster, 1, "n1:7000", Api(1)), new NodeId(8));
     }
