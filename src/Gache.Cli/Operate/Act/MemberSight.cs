@@ -20,8 +20,15 @@ internal static class MemberSight
         ShardJson[]?[] pages = await Task.WhenAll(others.Select(api => LookAsync(named, api, patience.Token))).ConfigureAwait(false);
         Dictionary<string, ShardJson[]> told = others.Zip(pages).Where(pair => pair.Second is not null).ToDictionary(pair => pair.First, pair => pair.Second!);
         told[source] = [.. view.Shards]; // it may be a member, and then knows more about itself than its leader does
-        return new ClusterView([.. view.Shards.Select(shard => Add(shard, told))]);
+        ShardJson[] shards = [.. view.Shards.Select(shard => Add(shard, told))];
+
+        // The leaders answer at different moments. A slot that has moved in between would have no owner, or two.
+        bool isConsistent = CountSlots(shards) == CountSlots(view.Shards);
+        return new ClusterView(isConsistent ? shards : [.. shards.Zip(view.Shards, static (one, old) => one with { Slots = old.Slots })]);
     }
+
+    private static int CountSlots(IEnumerable<ShardJson> shards) =>
+        shards.SelectMany(static shard => shard.Slots).Sum(static range => range[^1] - range[0] + 1);
 
     private static bool IsToBeAsked(MemberJson member) => !string.IsNullOrEmpty(member.Api) && !member.Missing && member.Reachable != false;
 

@@ -27,7 +27,7 @@ internal static class ShowSubcommand
     private static async Task<int> ShowAsync(ClusterClient client, ClusterView view, Terminal terminal, bool isCheck)
     {
         Task<Reply> asking = AskForAlarmsAsync(client, view);
-        if (!terminal.IsJson) view = await MemberSight.AddAsync(client, view).ConfigureAwait(false);
+        if (!terminal.IsJson || isCheck) view = await MemberSight.AddAsync(client, view).ConfigureAwait(false);
         int code = await (terminal.IsJson ? WriteJsonAsync(client, asking, terminal) : WriteTextAsync(client, view, asking, terminal))
             .ConfigureAwait(false);
         AlarmsJson? alarms = AlarmsOf(await asking.ConfigureAwait(false));
