@@ -140,7 +140,7 @@ public sealed class CommandTests : IDisposable
         (int code, string output, _) = await TypeAsync(server.Address, "--only", "pget", "--prefix", "x", "--keys", "10", "--seconds", "1", "--warm-up", "0", "-c", "2");
 
         Assert.Equal(1, code);
-        Assert.Contains("PGet: WRONG: GET of key 3: 200, 5 bytes", output, StringComparison.Ordinal);
+        Assert.Contains("PGet: WRONG: GET of key 3: 200, the value has 5 bytes", output, StringComparison.Ordinal);
     }
 
     [Fact]

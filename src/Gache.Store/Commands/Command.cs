@@ -27,6 +27,8 @@ public static class Command
     internal const int KeyOffset = HeadBytes + sizeof(ushort);
     internal const int KeyOffsetWithOptions = KeyOffset + sizeof(ushort);
 
+    private const byte SweepsFurther = 1; // the optional body of a time command
+
     /// <summary>Encodes a command that sets <paramref name="key"/> to <paramref name="value"/>. Its time is 0 until <see cref="StampTime"/> sets it.</summary>
     /// <exception cref="ArgumentOutOfRangeException">The key or the value is outside the limits of <see cref="StoreLimits"/>.</exception>
     public static byte[] EncodeSet(ReadOnlySpan<byte> key, ReadOnlySpan<byte> value) => Encode(CommandKind.Set, key, value);
@@ -47,6 +49,7 @@ public static class Command
         byte[] command = new byte[HeadBytes + (sweepsFurther ? 1 : 0)];
         command[0] = (byte)CommandKind.Time;
         command[1] = Format;
+        if (sweepsFurther) command[HeadBytes] = SweepsFurther;
         StampTime(command, storeTimeMilliseconds);
         return command;
     }
@@ -127,7 +130,7 @@ public static class Command
         if (kind == CommandKind.Time)
         {
             view = new CommandView(kind, time, default, command[HeadBytes..]);
-            return view.Value is [] or [0];
+            return view.Value is [] or [SweepsFurther];
         }
 
         if (kind.IsOfSlots() || kind.IsOfKeys() || kind is CommandKind.Links or CommandKind.Bundle or CommandKind.Calendar

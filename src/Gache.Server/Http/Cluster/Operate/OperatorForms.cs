@@ -55,8 +55,8 @@ internal static class OperatorForms
     public static readonly Field State = new("state", "string", "the phase of the move") { IsRequired = true, Choices = [.. Enum.GetValues<MoveState>().Select(MoveText.NameOf)] };
 
     public static readonly Field Moves = new("moves", "array", "the moves of single slots") { IsRequired = true, Item = Move };
-    public static readonly Field Importing = new("importing", "array",
-        "only with ?shard=. The slots that are moving to that shard") { Item = Move };
+    public static readonly Field Importing =
+        new("importing", "array", "only with ?shard=. The slots that are moving to that shard") { Item = Move };
     public static readonly Field Left = new("left", "integer", "the number of moves; at most 1,000 are listed") { IsRequired = true };
     public static readonly Field CommandsAcrossSlots = new(
         "commandsAcrossSlots", "integer",
