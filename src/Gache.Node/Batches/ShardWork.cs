@@ -54,7 +54,7 @@ internal static class ShardWork
     {
         var ends = new ShardResult[steps.Count]; // all are deferred at first
         long bytes = 0;
-        bool isFull = false;
+        bool isFull = false, isOtherTerm = false;
         long began = router.Time.GetTimestamp();
         var reads = new KeyReads { MaxPackedBytes = router.MaxPackedBytes };
         using BudgetShare? copying = share is null ? null : new BudgetShare(share.Budget); // while the replica reads
@@ -85,6 +85,7 @@ internal static class ShardWork
                 if (!steps[i].IsRead)
                 {
                     ends[i] = ShardResult.Of(await writes[i - from].ConfigureAwait(false));
+                    isOtherTerm |= ends[i].Answer.Refusal is { Code: RefusalCode.Superseded };
                     i++;
                     continue;
                 }
@@ -111,6 +112,7 @@ internal static class ShardWork
             }
 
             from = end;
+            isFull |= isOtherTerm; // the caller sends that write again, unless a later read of its key has passed it
             isFull |= router.Time.GetElapsedTime(began) >= ManyLimits.LongestGroup; // a caller that times out loses all results
         }
 
