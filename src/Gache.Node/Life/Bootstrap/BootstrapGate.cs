@@ -35,7 +35,7 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
     /// <summary>Tells the operator of a waiting node what to do.</summary>
     public static string InitAdvice(string apiAddress) =>
         $"with --bootstrap manual, only gache cluster init --at {apiAddress} creates a new, empty cluster "
-        + "(do not run it if a cluster exists: put one of its members into --raft-join, or restore a backup)";
+        + "(do not run it if a cluster exists: put one of its members into --raft-join; after a loss of data, add --from BACKUP)";
 
     /// <summary>Notes that an operator wants a new cluster.</summary>
     public void NoteInit() => init = new Message(options.Time.GetTimestamp(), "");
