@@ -67,7 +67,12 @@ internal sealed class SimulatedShard
     /// </summary>
     public void SeeOpened(Machine machine, FolderIdentity who, KeyValueStore store)
     {
-        if (IsFounded && who.Shard != Id) world.Fail(new("a second shard", $"{machine.Name} is in shard {who.Shard}, and not in {Id}"));
+        if (IsFounded && who.Shard != Id)
+        {
+            string list = string.Join(',', machine.Run?.JoinList ?? []);
+            world.Fail(new("a second shard", $"{machine.Name} with the list {list} is in shard {who.Shard}, and not in {Id}"));
+        }
+
         if (IsFounded) return;
         Id = who.Shard;
         if (Predecessor is { } lost) world.SeeRecovered(lost, this, Inheritance!, store);

@@ -64,8 +64,9 @@ internal sealed class ListedCluster
         }
 
         IEnumerable<string> others = member.Members.Select(static one => one.ApiAddress).Where(api => !BootstrapRule.Same(api, ownAddress));
-        if (others.Any(api => listed.Any(entry => BootstrapRule.Same(entry.Address, api)))) return null;
-        TimeSpan timeout = listed.All(static entry => entry.Answers.Count > 0) ? ListTimeout : NamesTimeout;
+        bool areNamesKnown = listed.All(static entry => entry.Answers.Count > 0); // an unknown name may hide a member of another shard
+        if (areNamesKnown && others.Any(api => listed.Any(entry => BootstrapRule.Same(entry.Address, api)))) return null;
+        TimeSpan timeout = areNamesKnown ? ListTimeout : NamesTimeout;
         return waited >= timeout ? null : $"{unlisted}, so this node first waits for the listed nodes";
     }
 

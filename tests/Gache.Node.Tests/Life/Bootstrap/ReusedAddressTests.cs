@@ -144,6 +144,22 @@ public sealed class ReusedAddressTests
         Assert.Contains("first waits for the listed nodes", world.Words(4), StringComparison.Ordinal);
     }
 
+    [Fact]
+    public async Task A_caller_with_another_listed_address_is_not_followed_while_a_listed_name_is_unknown()
+    {
+        await using ListedWorld world = WithTwoClusters();
+        await world.CrashAsync(3);
+        world.ChangeReport = static one => one.ApiAddress == Api(1) ? one with { Members = [.. one.Members, (new(7), Api(3))] } : one;
+        world.Names = static (_, name) => name == Api(2) ? [] : [name];
+        StartAndCall(world, [Api(2), Api(3)]);
+
+        world.Pass(2 * ListedCluster.ListTimeout);
+
+        Assert.True(world.ShardOf(4).IsNone);
+        world.Names = static (_, name) => [name];
+        world.Until("it joins", () => world.ShardOf(4) == world.ShardOf(2));
+    }
+
     /// <summary>Starts n4, by default with a list of n2. The shard of n1 looks for a former member at its address.</summary>
     private static void StartAndCall(ListedWorld world, string[]? list = null)
     {
