@@ -13,7 +13,7 @@ internal static partial class ClusterLog
     public static partial void Granted(this ILogger log, SlotSet slots, ShardId shard);
 
     [LoggerMessage(EventId = 629, Level = LogLevel.Information,
-        Message = "shard {Shard} joins the cluster; gache cluster rebalance gives it slots")]
+        Message = "shard {Shard} joins the cluster. To give it slots, run gache cluster rebalance")]
     public static partial void Admitted(this ILogger log, ShardId shard);
 
     [LoggerMessage(EventId = 603, Level = LogLevel.Information, Message = "{Words}")]
@@ -22,6 +22,8 @@ internal static partial class ClusterLog
     [LoggerMessage(EventId = 605, Level = LogLevel.Error, Message = "moving a slot failed because of a bug in gache. This node will retry")]
     public static partial void MoveFault(this ILogger log, Exception fault);
 
-    [LoggerMessage(EventId = 609, Level = LogLevel.Warning, Message = "slot {Slot} had moved from shard {Shard} to the lost shard, and the recovered data may lack its last keys. This shard serves the slot with the keys that it has")]
+    [LoggerMessage(EventId = 609, Level = LogLevel.Warning,
+        Message = "slot {Slot} may be incomplete: it had moved from shard {Shard} to the lost shard, "
+            + "and the last keys may be missing from the recovered data. This shard serves the slot with the recovered keys")]
     public static partial void TookOverImport(this ILogger log, int slot, ShardId shard);
 }

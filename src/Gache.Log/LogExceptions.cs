@@ -14,8 +14,8 @@ public sealed class LogDamagedException(string file, long offset, string what) :
     $"{file} is damaged at offset {offset}: {what}. {WayOut}")
 {
     private const string WayOut =
-        "Nothing was changed. If the other nodes of the shard work, move this data directory away and start the node with an empty one: it "
-        + "then rejoins. Otherwise restore the directory from a copy. Check the disk";
+        "Nothing was changed. Check the disk. If the other nodes of the shard are healthy, move this data directory away "
+        + "and start the node with an empty one. The node then rejoins. Otherwise restore the directory from a copy";
 
     /// <summary>The damaged file.</summary>
     public string File { get; } = file;
@@ -26,7 +26,7 @@ public sealed class LogDamagedException(string file, long offset, string what) :
 
 /// <summary>The file has a format, or commands, that this version does not know. It was not changed.</summary>
 public sealed class LogFormatException(string file, uint found, uint known, string kind = "format version") : Exception(
-    $"{file} has {kind} {found}, but this program knows only {known}: start the version that wrote the file, or a newer one")
+    $"{file} has {kind} {found}, but this version of gache supports only {known}. Start the version that wrote the file, or a newer one")
 {
     /// <summary>Creates the exception for a file that needs a later feature level.</summary>
     public static LogFormatException OfLevel(string file, uint found, uint known) => new(file, found, known, "feature level");

@@ -99,7 +99,12 @@ public sealed class CallClient : ICalls, IAsyncDisposable
             if (isStopped) refusal = new CallResult(CallOutcome.NotSent, default, "this node is stopping");
             else if (lanes.TryGetValue((address, way), out Lane? known)) return known;
             else if (lanes.Count >= CallLimits.MaxAddresses * LanesAnAddress && !ForgetIdle())
-                refusal = new CallResult(CallOutcome.NotSent, default, $"this node already has calls to {CallLimits.MaxAddresses} other addresses", IsOverBound: true);
+            {
+                refusal = new CallResult(CallOutcome.NotSent, default,
+                    $"this node is already calling {CallLimits.MaxAddresses} other addresses, which is the limit",
+                    IsOverBound: true);
+            }
+
             if (refusal.Detail is not null) return null;
             return lanes[(address, way)] = new Lane(address, way, options, dialler, stop.Token);
         }

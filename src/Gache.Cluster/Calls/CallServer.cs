@@ -84,7 +84,7 @@ public sealed class CallServer : IDisposable
         }
         catch (Exception e) when (e is AuthenticationException or IOException or OperationCanceledException or ObjectDisposedException)
         {
-            return (null, isTls ? handshake.Explain(e) : "it did not identify itself in time");
+            return (null, isTls ? handshake.Explain(e) : "the peer did not identify itself in time");
         }
     }
 

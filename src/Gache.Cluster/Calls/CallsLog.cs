@@ -15,17 +15,17 @@ internal static partial class CallsLog
     [LoggerMessage(EventId = 322, Level = LogLevel.Warning, Message = "cluster port: refused requests from {Peer}: {Reason}")]
     public static partial void RefusedRequest(this ILogger log, string peer, string reason);
 
-    [LoggerMessage(EventId = 323, Level = LogLevel.Error, Message = "cluster port: a {Kind} request from {Peer} failed on this node; its connection is closed")]
+    [LoggerMessage(EventId = 323, Level = LogLevel.Error,
+        Message = "cluster port: a {Kind} request from {Peer} failed on this node, so the connection was closed")]
     public static partial void HandlerFailed(this ILogger log, Exception failure, CallKind kind, string peer);
 
     [LoggerMessage(EventId = 330,
-        Message = "cannot connect to the cluster port at {Address}: {Reason}. Check that node and the network, unless the node "
-            + "was shut down for good")]
+        Message = "cannot connect to the cluster port at {Address}: {Reason}. If that node should be running, check it and the network")]
     public static partial void DialFailed(this ILogger log, LogLevel level, string address, string reason);
 
     [LoggerMessage(EventId = 331, Level = LogLevel.Information, Message = "lost the connection to node {Peer} at {Address} while {Calls} calls were pending: {Reason}")]
     public static partial void ConnectionLost(this ILogger log, NodeId peer, string address, int calls, string reason);
 
-    [LoggerMessage(EventId = 332, Level = LogLevel.Error, Message = "the code that handles the result of a {Kind} call failed")]
+    [LoggerMessage(EventId = 332, Level = LogLevel.Error, Message = "failed to handle the result of a {Kind} call")]
     public static partial void EndFailed(this ILogger log, Exception failure, CallKind kind);
 }

@@ -31,8 +31,8 @@ public readonly record struct ClusterIdentity(NodeId Node, ClusterId Cluster, ul
         if (dialler.Cluster.IsNone || Cluster == dialler.Cluster) return null;
         if (SeeksCluster)
         {
-            return $"node {Node} refuses a connection from cluster {dialler.Cluster}: it has not joined its cluster yet, "
-                + "and joins only the cluster that its own --cluster-members lists";
+            return $"node {Node} refuses a connection from cluster {dialler.Cluster}: the node has not joined its cluster yet. "
+                + "It will join only the cluster listed in its --cluster-members";
         }
 
         return Cluster.IsNone ? null : $"node {Node} belongs to cluster {Cluster}, but node {dialler.Node} belongs to cluster {dialler.Cluster}: two clusters never merge";

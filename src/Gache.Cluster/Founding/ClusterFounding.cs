@@ -54,7 +54,7 @@ public sealed class ClusterFounding(
     {
         string[] others = [.. members.Where(address => address != ownAddress)];
         bool mayFound = members.Count == 0 || members[0] == ownAddress;
-        if (mayFound) Tell("waiting for calls from an existing cluster before creating a new one");
+        if (mayFound) Tell("waiting in case an existing cluster contacts this node, before creating a new cluster");
         if (mayFound) await AwakeDelay.WaitAsync(ClusterTimes.ListenBeforeFounding, time, cancel).ConfigureAwait(false);
         var learnt = new List<string>();
         while (true)
@@ -69,7 +69,7 @@ public sealed class ClusterFounding(
             }
             else
             {
-                string goal = IsPlanned ? "calling the raft ports of the cluster" : "looking for the cluster at --cluster-members";
+                string goal = IsPlanned ? "connecting to the raft ports of the cluster" : "looking for the cluster at --cluster-members";
                 Tell(node()?.MembersText is { Length: > 0 } words ? $"{goal}: {words}" : goal);
             }
 
@@ -88,7 +88,9 @@ public sealed class ClusterFounding(
         bool areEmpty = node()?.Stranger is null && await AllAreEmptyAsync(others).ConfigureAwait(false);
         if (node()?.Stranger is { } met)
         {
-            Tell($"this address ({ownAddress}) belongs to cluster {met.Cluster}, because node {met.Node} of that cluster calls it. To rejoin that cluster, start this node with --cluster-members and the address of one of its nodes. To create another cluster, choose another --cluster-port");
+            Tell($"this address ({ownAddress}) belongs to cluster {met.Cluster}: node {met.Node} of that cluster connects to it. "
+                + "To rejoin that cluster, start this node with --cluster-members and the address of one of its nodes. "
+                + "To create another cluster, choose another --cluster-port");
             return false;
         }
 
@@ -141,7 +143,7 @@ public sealed class ClusterFounding(
     private string Refusal(string why) =>
         !IsPlanned ? $"--cluster-slot {slots}: {why}"
         : slots.Count == 0 ? $"--add-to: {why}"
-        : $"--shards: {why}. On all nodes of this shard, replace --shards with --add-to, and list only them in --raft-join";
+        : $"--shards: {why}. On all nodes of this shard, replace --shards with --add-to, and list only this shard's nodes in --raft-join";
 
     private async Task<bool> AllAreEmptyAsync(string[] others)
     {
@@ -150,7 +152,8 @@ public sealed class ClusterFounding(
         {
             CallResult result = await calls.CallAsync(address, default, CallKind.FolderState, default, ClusterTimes.Ask).ConfigureAwait(false);
             if (result.Outcome != CallOutcome.Answered || !FolderAnswer.TryParse(result.Body.Span, out FolderAnswer answer)) words += $"{address}: nobody answers; ";
-            else if (!answer.IsEmpty) words += $"{address}: its directory is not empty, or it is creating a cluster itself; ";
+            else if (!answer.IsEmpty)
+                words += $"{address}: that node's data directory is not empty, or that node is creating a cluster itself; ";
         }
 
         if (words.Length > 0) Tell($"waiting to create a cluster until all --cluster-members report empty data directories: {words}this node keeps asking");

@@ -21,7 +21,7 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
         {
             said = GrantRequest.Parse(body.Span) is { } request
                 ? await DecideAsync(request).ConfigureAwait(false)
-                : new GrantAnswer(GrantVerdict.Later, default, "", "this version cannot read the request");
+                : new GrantAnswer(GrantVerdict.Later, default, "", "this version of gache cannot read the request");
         }
         catch (OperationCanceledException)
         {
@@ -64,17 +64,20 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
         string where = string.Join(", ", known.Nodes.Where(n => n.Record.Shard == holder).Select(n => n.Record.ApiAddress));
         return $"this node asked for slots {request.Slots}, but shard {holder} "
             + $"({(where.Length > 0 ? where : "none of its nodes is known")}) was granted {slots?.ToString() ?? "some of them"} "
-            + "when it was created. It keeps them even if it has lost its directories, or its nodes have other options now. "
+            + "when it was created. "
+            + "That shard keeps its slots, even if its nodes have lost their data directories or were restarted with other options. "
             + "To add a shard, start its nodes with --add-to or --cluster-slot none, "
             + "then give it slots with gache cluster rebalance or move. "
-            + $"If shard {holder} is lost for good, first run gache cluster adopt {holder} --to SHARD, where SHARD takes over its slots";
+            + $"If shard {holder} is lost for good, first run gache cluster adopt {holder} --to SHARD, "
+            + "which gives the lost shard's slots to SHARD";
     }
 
     private static GrantAnswer Elsewhere(GossipView known)
     {
         NodeView? leader = known.Nodes.FirstOrDefault(n => n is { IsAlive: true, Record: { IsFoundingShard: true, Role: NodeRole.Leader } });
         return leader is not null
-            ? new GrantAnswer(GrantVerdict.Later, known.Cluster, leader.Record.ClusterAddress, "it named the first shard's leader, which is asked next")
-            : new GrantAnswer(GrantVerdict.Later, known.Cluster, "", "it does not know the first shard's leader yet");
+            ? new GrantAnswer(GrantVerdict.Later, known.Cluster, leader.Record.ClusterAddress,
+                "that node redirected the request to the first shard's leader")
+            : new GrantAnswer(GrantVerdict.Later, known.Cluster, "", "that node does not know the first shard's leader yet");
     }
 }

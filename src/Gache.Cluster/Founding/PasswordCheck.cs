@@ -37,7 +37,7 @@ internal sealed class PasswordCheck(ClusterNodeOptions options)
         string named = string.Join(", ", open.Take(MaxNamed)) + (open.Length > MaxNamed ? " and more" : "");
         return new Alarm(
             AlarmCode.PasswordMissing,
-            $"the cluster requires a password, but all keys are open without it at {named}. Restart these nodes with --requirepass");
+            $"the cluster requires a password, but these nodes serve all keys without one: {named}. Restart them with --requirepass");
 
         IEnumerable<NodeView> LiveWith(NodeTraits trait) => view.Nodes.Where(node => node.IsAlive && node.Record.Traits.HasFlag(trait));
     }
@@ -49,7 +49,7 @@ internal sealed class PasswordCheck(ClusterNodeOptions options)
         (isRefused, isAdmitted) = (demanding is not null, demanding is null && members.Length > 0);
         if (demanding is null) return;
         options.Refuse(
-            $"the cluster's node at {demanding.ApiAddress} requires a password, and this node would serve all keys without it. "
+            $"the cluster's node at {demanding.ApiAddress} requires a password, but this node would serve all keys without a password. "
             + "Start this node with the same --requirepass or --requirepass-file");
     }
 }

@@ -56,9 +56,13 @@ internal sealed class Strangers(string ownAddress)
     private string Describe(Caller who, NodeId lost, ClusterId own)
     {
         string from = who.Host is { Length: > 0 } host ? $" ({host})" : "";
-        string why = own.IsNone ? "no node that answers at its --cluster-members belongs to that cluster" : $"it belongs to cluster {own}";
-        return $"node {who.Node}{from} of cluster {who.Cluster} calls this address ({ownAddress}). This node refuses the calls, because {why}. "
-            + $"If that cluster had a node here that is gone for good, run this in that cluster: gache cluster forget {(lost.IsNone ? "NODE" : lost)}. If this node should join that cluster, start it with --cluster-members and the address of one of its nodes";
+        string why = own.IsNone
+            ? "none of the reachable nodes in its --cluster-members belongs to that cluster"
+            : $"it belongs to cluster {own}";
+        return $"node {who.Node}{from} of cluster {who.Cluster} connects to this address ({ownAddress}). "
+            + $"This node refuses the connections, because {why}. If a former node of that cluster used this address and is gone for good, "
+            + $"run this command in that cluster: gache cluster forget {(lost.IsNone ? "NODE" : lost)}. "
+            + "If this node should join that cluster, start it with --cluster-members and the address of one of its nodes";
     }
 
     private sealed class Calls(long tick)

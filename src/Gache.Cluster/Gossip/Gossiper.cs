@@ -257,7 +257,8 @@ public sealed class Gossiper
         if (mayLeave || table.Cluster.IsNone) Search(Now);
         if (header.Cluster == table.Cluster) return true;
         if (table.Cluster.IsNone) return false;
-        alarms.Raise(GossipAlarmKind.AnotherCluster, $"node {header.Sender} belongs to cluster {header.Cluster}, but this node belongs to {table.Cluster}, so it ignores that node", Now);
+        alarms.Raise(GossipAlarmKind.AnotherCluster,
+            $"ignoring node {header.Sender}: it belongs to cluster {header.Cluster}, but this node belongs to {table.Cluster}", Now);
         return false;
     }
 

@@ -18,7 +18,7 @@ namespace Gache.Cluster.Moves;
 /// <param name="bundleBytes">The most bytes of the commands in one entry or call. A larger command goes alone.</param>
 internal sealed class Convoy(Replica replica, int moves, int bundleBytes)
 {
-    private static readonly Refusal Outdated = new(RefusalCode.Outdated, "the slot's phase or epoch has changed");
+    private static readonly Refusal Outdated = new(RefusalCode.Outdated, "the slot's migration state or epoch has changed");
 
     private readonly Lock gate = new();
     private readonly List<Write> writes = [];

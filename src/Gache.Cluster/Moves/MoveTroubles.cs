@@ -42,7 +42,9 @@ internal sealed class MoveTroubles(int troubleTicks)
         {
             double seconds = trouble.Ticks * ClusterTimes.Tick.TotalSeconds;
             string unserved = trouble.Handed == 0 ? "" : string.Create(CultureInfo.InvariantCulture, $", and no shard serves {trouble.Handed} of them");
-            string one = string.Create(CultureInfo.InvariantCulture, $"{trouble.Slots} slots that move to shard {target} have made no progress for {seconds:0} s{unserved}: {trouble.Why}");
+            string one = string.Create(CultureInfo.InvariantCulture,
+                $"{trouble.Slots} slots that are moving to shard {target} have "
+                + $"made no progress for {seconds:0} s{unserved}: {trouble.Why}");
             alarms.Add(new Alarm(AlarmCode.MoveStalled, one) { Subject = target.ToString() });
         }
 

@@ -59,13 +59,16 @@ internal sealed class SlotSender(
         ShardId target = state.Transfer.Peer;
         bool isHanded = state.Phase == SlotPhase.Handed;
         ulong epoch = isHanded ? state.Epoch : state.Epoch + 1;
-        if (partners.LeaderOf(target) is not { } peer) return "no live leader of that shard is known";
+        if (partners.LeaderOf(target) is not { } peer) return "the target shard has no known live leader";
 
         // A slot that was handed over before this shard rose has no new records. But a recovered target may have an earlier level.
         bool isChecked = !isHanded || shards.LeaderOf(target) is null;
         uint level = await own.InspectAsync(static store => store.FeatureLevel).ConfigureAwait(false);
         if (isChecked && !FeatureLevels.AllowsMove(level, peer.FeatureLevel))
-            return $"this shard has feature level {level}, but that shard does not: upgrade its nodes, then run gache cluster upgrade";
+        {
+            return $"this shard has feature level {level}, but the target shard does not. "
+                + "Upgrade the target shard's nodes, then run gache cluster upgrade";
+        }
 
         var begin = new SlotCommand(CommandKind.BeginImport, slot, epoch, own.Status.Shard, stream, Checksum: isHanded ? SlotCommand.Handed : 0);
         MoveAnswer answer = await AskAsync(convoy, peer, CallKind.ImportBegin, target, begin.Encode(), options.LongCall).ConfigureAwait(false);
@@ -73,11 +76,12 @@ internal sealed class SlotSender(
         if (answer == MoveAnswer.Owned)
         {
             // The target can own only what was handed over. (A recovered target may have a later epoch. Then the slot has two owners, and an operator decides.)
-            if (!isHanded) return "that shard says that it already owns the slot";
+            if (!isHanded) return "the target shard says that it already owns the slot";
 
             // It may have owned the slot once and given it back to this shard, which was recovered from an older state. Then the copy here is the last one.
             (ShardId owner, ulong since) = shards.OwnerOf(slot);
-            if (MayBeOfBeforeRecovery(own, state) && (owner.IsNone || owner == own.Status.Shard || since < epoch)) return "that shard took the slot over, but no shard is known to own it now";
+            if (MayBeOfBeforeRecovery(own, state) && (owner.IsNone || owner == own.Status.Shard || since < epoch))
+                return "the target shard took the slot over, but the slot's current owner is unknown";
             return await ConfirmAsync(convoy, slot, target, epoch, begun).ConfigureAwait(false);
         }
 
@@ -98,7 +102,7 @@ internal sealed class SlotSender(
             {
                 // Hand the slot over when little is left. From then on writes are refused, and the rest is sent while nobody serves the slot.
                 (byte[] records, bool isNearlyDone, bool hasFailed) = await own.InspectAsync(_ => (export.Next(options.ChunkBytes), export.IsNearlyCaughtUp, export.HasFailed)).ConfigureAwait(false);
-                if (hasFailed) return "the slot changes faster than it can be sent";
+                if (hasFailed) return "the slot's keys change faster than they can be sent";
                 if (records.Length > 0 && await SendAsync(convoy, target, begin, chunk++, isHanded, records).ConfigureAwait(false) is not MoveAnswer.Done and var not) return Words(not);
                 if (isNearlyDone) break;
             }
@@ -134,7 +138,8 @@ internal sealed class SlotSender(
     private string? WhyHeld() => IsHeld ? "a backup is being taken; the move continues after it" : null;
 
     private static string CopyWords(Replica own) =>
-        $"another shard owns the slot, but may lack its last writes, because the shard that got them was lost. This shard keeps its copy, but does not serve it. To delete the copy, run gache cluster move 0-16383 --drop-copy {own.Status.Shard}";
+        "another shard owns the slot, but may lack the slot's last writes: they went to a shard that was lost. This shard keeps its "
+        + $"copy of the slot, but does not serve it. To delete the copy, run gache cluster move 0-16383 --drop-copy {own.Status.Shard}";
 
     /// <summary>
     /// Serves a slot here again that was handed over, after this shard was recovered. The target never owned the slot, and dropped the import of the lost
@@ -179,7 +184,8 @@ internal sealed class SlotSender(
         Interlocked.Increment(ref moved);
         return await CleanAsync(convoy, slot, epoch, WhyForgotten).ConfigureAwait(false);
 
-        string? WhyForgotten() => begun == Volatile.Read(ref era) ? null : "a shard is being recovered, so the new owner is asked again";
+        string? WhyForgotten() =>
+            begun == Volatile.Read(ref era) ? null : "a shard is being recovered, so the slot's new owner must confirm the move again";
     }
 
     /// <summary>Deletes the records of a slot that this shard no longer owns. Each entry deletes only some, so that other writes can go between them.</summary>
@@ -206,7 +212,7 @@ internal sealed class SlotSender(
         }
         else if (!partners.IsGivenUp(target))
         {
-            return "no live leader of that shard is known"; // it is told when it has a leader again
+            return "the target shard has no known live leader"; // it is told when it has a leader again
         }
 
         return await WriteAsync(convoy, new SlotCommand(CommandKind.EndKeep, slot, state.Epoch)).ConfigureAwait(false);
@@ -243,10 +249,11 @@ internal sealed class SlotSender(
 
     private static string Words(MoveAnswer answer) => answer switch
     {
-        MoveAnswer.Later => "that shard cannot accept the slot now: its leader is changing, its memory or disk is nearly full, or it still has the slot from older data. See its /readyz",
-        MoveAnswer.BeginAnew => "that shard asks to restart the slot's transfer",
-        MoveAnswer.None => "the leader of that shard does not answer",
-        MoveAnswer.HasCopy => "that shard still has an earlier copy of the slot. If that lasts, its /readyz says what to do",
-        _ => $"that shard answered {answer}",
+        MoveAnswer.Later => "the target shard cannot accept the slot now. Its leader is changing, "
+            + "its memory or disk is nearly full, or it still has an old copy of the slot. See /readyz on that shard",
+        MoveAnswer.BeginAnew => "the target shard asks to restart the slot's transfer",
+        MoveAnswer.None => "the leader of the target shard does not answer",
+        MoveAnswer.HasCopy => "the target shard still has an earlier copy of the slot. If this persists, see /readyz on that shard",
+        _ => $"the target shard answered {answer}",
     };
 }

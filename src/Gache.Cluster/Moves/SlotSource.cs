@@ -226,7 +226,11 @@ internal sealed class SlotSource
         partners.NoteLeaderless(work.Leaderless.Keys);
         troubles.Begin();
         foreach ((ShardId target, Waiting waiting) in work.Leaderless)
-            troubles.Add(target, waiting.Slots, waiting.Handed, partners.LeaderlessFor(target), "no live leader of that shard is known");
+        {
+            troubles.Add(target, waiting.Slots, waiting.Handed, partners.LeaderlessFor(target),
+                "the target shard has no known live leader");
+        }
+
         foreach (Setback setback in setbacks.Values) troubles.Add(setback.Target, 1, setback.IsHanded ? 1 : 0, clock.Now - setback.Since, setback.Why);
         troubles.End();
     }

@@ -65,7 +65,9 @@ internal sealed class SlotTarget(Func<Replica?> replica, Func<IReadOnlyList<Shar
 
     /// <summary>Returns a reason for a command of a lost source, whose last leader may call late; otherwise null.</summary>
     private string? WhyLate(SlotCommand command) =>
-        command.Kind is CommandKind.BeginImport or CommandKind.TakeOver && isLost(command.Peer) ? "the source is lost" : null;
+        command.Kind is CommandKind.BeginImport or CommandKind.TakeOver && isLost(command.Peer)
+            ? "the source shard was declared lost"
+            : null;
 
     private Task<MoveAnswer> CarryOutAsync(Convoy convoy, SlotCommand command, ReadOnlyMemory<byte> body) => command.Kind switch
     {

@@ -76,15 +76,14 @@ internal sealed class ContestedSlots
         [
             .. handed.Select(pair => Of(
                 pair.Key,
-                $"this shard was started from old data: it handed slots {pair.Value} over to shard {pair.Key} later, "
-                + "so clients are sent there. Only this shard has the writes that it acknowledged for these slots since. "
-                + "To fix this, recover the shard from its newest directory (gache cluster recover --help)")),
+                $"this shard was started from old data, written before it handed slots {pair.Value} over to shard {pair.Key}. "
+                + "Clients are sent to that shard. Any writes to these slots that this shard has acknowledged since its start exist "
+                + "only on this shard. To fix this, recover this shard from its newest data directory (gache cluster recover --help)")),
             .. others.Select(pair => Of(
                 pair.Key,
                 $"this shard serves slots {pair.Value}, but shard {pair.Key} owns them too, at a later epoch. "
-                + "Both take writes, and the nodes of other shards send clients there. "
-                + "Compare the data of both shards before you remove the members of one of them: "
-                + "the other shard may have been recovered from older data")),
+                + $"Both shards accept writes. The nodes of other shards send clients to shard {pair.Key}. Compare the data of "
+                + $"both shards before you remove the members of either: shard {pair.Key} may have been recovered from older data")),
         ];
 
         static Alarm Of(ShardId owner, string text) => new(AlarmCode.SlotsContested, text) { Subject = owner.ToString() };

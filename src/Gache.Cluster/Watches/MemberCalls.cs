@@ -7,7 +7,7 @@ namespace Gache.Cluster.Watches;
 /// <summary>Asks the members of shards. It gives a call up when another leader is known, because the old one may be paused.</summary>
 internal sealed class MemberCalls(WatchesOptions options, KnownShards shards)
 {
-    private static readonly CallResult Replaced = new(CallOutcome.Unknown, default, "another node now leads its shard");
+    private static readonly CallResult Replaced = new(CallOutcome.Unknown, default, "the shard has a new leader");
 
     private readonly Lock gate = new();
     private readonly LinkedList<Pending> pending = [];

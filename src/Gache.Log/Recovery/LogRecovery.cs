@@ -25,7 +25,10 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMark? whole = nu
         for (int i = 1; i < numbers.Count; i++)
         {
             if (numbers[i] != numbers[i - 1] + 1)
-                throw new LogDamagedException(folder.PathOf(numbers[i - 1] + 1), 0, $"the file is missing, but segment {numbers[i]}, which follows it, exists");
+            {
+                throw new LogDamagedException(folder.PathOf(numbers[i - 1] + 1), 0,
+                    $"the file is missing, although the later segment {numbers[i]} exists");
+            }
         }
 
         try
@@ -88,7 +91,11 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMark? whole = nu
         log.Index.Publish(log.Tail.LastIndex);
         JudgeTail();
         if (log.Segments.Count == 0 && log.Unused[0].Number > 1)
-            throw new LogDamagedException(log.Unused[0].File.Path, SegmentHead.Size, "the log's first segment does not begin with its state");
+        {
+            throw new LogDamagedException(log.Unused[0].File.Path, SegmentHead.Size,
+                "the log's first segment does not begin with a state record");
+        }
+
         if (replay.MayLackEntries) throw log.Passed!;
         if (log.Segments.Count > 0) GoOnFromSnapshot();
     }
@@ -173,14 +180,23 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMark? whole = nu
         if (!RecordBody.TryReadBatchHead(head, out LogPosition syncedUpTo, out ulong lastWrite)) return false;
         bool isFirst = log.Segments.Count == 0;
         if (!isFirst && syncedUpTo < log.End)
-            throw new LogDamagedException(log.Segments[^1].File.Path, syncedUpTo.Offset, "there are records after the place where this segment ends according to the next one");
+        {
+            throw new LogDamagedException(log.Segments[^1].File.Path, syncedUpTo.Offset,
+                "the next segment says that this segment ends here, but more records follow");
+        }
+
         if (!isFirst && syncedUpTo != log.End) return false;
         int headSize = head.Length;
         if (!reader.TryRead(offset + headSize, out ReadOnlySpan<byte> record) || RecordBody.TypeOf(record) != RecordType.SegmentStart) return false;
         if (!RecordBody.TryReadSegmentStart(record, out SegmentStart start)) return false;
         LogTail tail = log.Tail;
         if (isFirst) tail.Begin(start.LastIndex, start.LastTerm, start.HardState, start.Mark);
-        else if (!replay.GoesOnWith(start)) throw new LogDamagedException(segment.File.Path, offset, "the state at the beginning of this segment differs from the state at the end of the one before it");
+        else if (!replay.GoesOnWith(start))
+        {
+            throw new LogDamagedException(segment.File.Path, offset,
+                "this segment's initial state does not match the previous segment's final state");
+        }
+
         segment.BytesBefore = isFirst ? 0 : log.Segments[^1].BytesBefore + log.End.Offset;
         if (!isFirst && syncedUpTo > log.SyncedUpTo) log.SyncedUpTo = syncedUpTo;
         tail.LastWrite = Math.Max(tail.LastWrite, lastWrite);
@@ -213,7 +229,8 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMark? whole = nu
             (place, offset) = (log.Unused[0], SegmentHead.Size);
         return new LogDamagedException(
             place.File.Path, offset,
-            $"there is no complete record here, but a later write says that the log was fsynced up to segment {proven.Segment}, offset {proven.Offset}");
+            "there is no complete record at this offset, "
+            + $"but a later record says that the log was fsynced up to segment {proven.Segment}, offset {proven.Offset}");
     }
 
     private static bool BeginsWhole(Segment segment)

@@ -63,7 +63,8 @@ internal sealed class RecordReplay(RecoveredLog log, SnapshotMark? whole, LogOpt
                 break;
 
             case RecordType.BatchHead or RecordType.ClosingMark when RecordBody.TryReadBatchHead(record, out LogPosition claimed, out ulong lastWrite):
-                if (claimed > new LogPosition(segment.Number, offset)) throw Misplaced(segment, offset, "a batch header says that bytes after it were already synced");
+                if (claimed > new LogPosition(segment.Number, offset))
+                    throw Misplaced(segment, offset, "a batch header has an impossible fsync position, which lies after the header itself");
                 if (claimed > log.SyncedUpTo) log.SyncedUpTo = claimed;
                 tail.LastWrite = Math.Max(tail.LastWrite, lastWrite);
                 break;
@@ -72,7 +73,7 @@ internal sealed class RecordReplay(RecoveredLog log, SnapshotMark? whole, LogOpt
                 break; // the batch head before it could not be read
 
             default:
-                throw Misplaced(segment, offset, $"a record of type {(byte)RecordBody.TypeOf(record)} is not possible here");
+                throw Misplaced(segment, offset, $"a record of type {(byte)RecordBody.TypeOf(record)} is not valid at this offset");
         }
     }
 
@@ -101,7 +102,11 @@ internal sealed class RecordReplay(RecoveredLog log, SnapshotMark? whole, LogOpt
         if (index > tail.LastIndex + 1 || (index == tail.LastIndex + 1 && !isOneLog))
         {
             if (whole is null || whole.Index < index - 1)
-                throw Misplaced(segment, offset, $"the records before entry {index} cannot be read, and no complete snapshot has all earlier entries");
+            {
+                throw Misplaced(segment, offset,
+                    $"the records before entry {index} cannot be read, and no intact snapshot covers all earlier entries");
+            }
+
             if (lost != DamagedRecord.Lost.Records && index == expected + 1) log.MayLackHardState = lackedHardState; // the lost record was that entry and no hard state
             tail.GoOnFrom(index);
             log.Index.StageReplacement();

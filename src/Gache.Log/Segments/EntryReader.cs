@@ -39,7 +39,7 @@ internal sealed class EntryReader(EntryIndex index, SegmentChain chain)
         for (long offset = run.Position.Offset; next <= last && !isFull;)
         {
             if (!records.TryRead(offset, out ReadOnlySpan<byte> record))
-                throw new LogDamagedException(segment.File.Path, offset, $"entry {next} was written here, but it cannot be read");
+                throw new LogDamagedException(segment.File.Path, offset, $"entry {next} was written at this offset, but cannot be read");
             offset += record.Length;
             if (RecordBody.TypeOf(record) != RecordType.Entry) continue;
             Invariant.Holds(

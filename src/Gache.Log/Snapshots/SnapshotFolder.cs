@@ -64,7 +64,9 @@ public sealed class SnapshotFolder
         SnapshotReader reader = SnapshotReader.Open(Files, snapshot.Path);
         if (reader.Head.Shard == Shard && reader.Head.Mark.Index == snapshot.Index && reader.Head.Mark.Term == snapshot.Term) return reader;
         reader.Dispose();
-        throw new SnapshotFileDamagedException(snapshot.Path, 0, $"it has the state of shard {reader.Head.Shard} at entry {reader.Head.Mark.Index}, but its name or directory says otherwise");
+        throw new SnapshotFileDamagedException(snapshot.Path, 0,
+            $"the file has the state of shard {reader.Head.Shard} at entry {reader.Head.Mark.Index}, "
+            + "which does not match its name or directory");
     }
 
     /// <summary>Returns all snapshots, the newest first. Does not check their content.</summary>

@@ -127,7 +127,8 @@ public sealed class SnapshotReader : IDisposable
     {
         ulong count = BinaryPrimitives.ReadUInt64LittleEndian(trailer);
         ulong length = BinaryPrimitives.ReadUInt64LittleEndian(trailer[8..]);
-        if (count != chunks || length != (ulong)file.Length) throw Damaged($"the end of the file says {count} chunks in {length} bytes, but there are {chunks} in {file.Length}");
+        if (count != chunks || length != (ulong)file.Length)
+            throw Damaged($"the trailer says {count} chunks and {length} bytes, but the file has {chunks} chunks and {file.Length} bytes");
     }
 
     private SnapshotFileDamagedException Damaged(string what) => new(file.Path, offset, what);

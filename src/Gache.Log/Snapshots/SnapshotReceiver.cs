@@ -55,7 +55,12 @@ public sealed class SnapshotReceiver : IDisposable
         using (SnapshotReader reader = SnapshotReader.Open(folder.Files, temporaryPath))
         {
             if (reader.Head.Mark.Index != mark.Index || reader.Head.Mark.Term != mark.Term || reader.Head.Shard != folder.Shard)
-                throw new SnapshotFileDamagedException(temporaryPath, 0, $"it has the state of shard {reader.Head.Shard} at entry {reader.Head.Mark.Index}, but entry {mark.Index} was announced");
+            {
+                throw new SnapshotFileDamagedException(temporaryPath, 0,
+                    $"the file has the state of shard {reader.Head.Shard} at entry {reader.Head.Mark.Index}, "
+                    + $"but the sender announced entry {mark.Index}");
+            }
+
             reader.Verify();
         }
 

@@ -10,10 +10,11 @@ namespace Gache.Cluster.Calls.Inbound;
 /// <summary>One accepted connection. Learns who dialled, passes the requests to the handler, and sends the answers in the order in which they come.</summary>
 internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, string remote, Action abort, CallServerOptions options, ByteBudget budget, Complaints complaints)
 {
-    private const string ClosedByPeer = "it closed the connection";
+    private const string ClosedByPeer = "the peer closed the connection";
     private const string Stopping = "this node is stopping";
     private const string Overloaded = "this node is overloaded: unanswered requests have reached their memory limit";
-    private const string NeedsKey = "this cluster has a key, and the caller does not use it: start the caller with --cluster-key and the same file";
+    private const string NeedsKey =
+        "this cluster requires its cluster key: start the connecting node with --cluster-key and the same key file";
     private static readonly OutgoingFrame Goodbye = new(FrameType.Goodbye, default, 0, default);
 
     private readonly FrameAssembler assembler = new(budget);
@@ -94,8 +95,9 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
         requests.Expire(now);
         long begun = Volatile.Read(ref begunAt);
         TimeSpan allowed = CallTimes.FrameGrace + TimeSpan.FromSeconds((double)Volatile.Read(ref begunLength) / CallTimes.MinBytesPerSecond);
-        if (begun != 0 && options.Time.GetElapsedTime(begun, now) > allowed) CutOff("it sends a frame too slowly", isFault: true);
-        else if (options.Time.GetElapsedTime(Volatile.Read(ref lastRequest), now) > CallTimes.IdleAtReceiver && requests.Count == 0) CutOff("it is idle", isFault: false);
+        if (begun != 0 && options.Time.GetElapsedTime(begun, now) > allowed) CutOff("the peer sends a frame too slowly", isFault: true);
+        else if (options.Time.GetElapsedTime(Volatile.Read(ref lastRequest), now) > CallTimes.IdleAtReceiver && requests.Count == 0)
+            CutOff("the connection is idle", isFault: false);
     }
 
     /// <summary>Sends the handler's answer. Any thread may call this.</summary>
@@ -203,7 +205,9 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
             if (!isRequest)
             {
                 budget.Return(frame.HeldBytes);
-                return head.Type == FrameType.Request ? "it sent a request twice or out of order" : "it sent a frame that only the accepting side may send";
+                return head.Type == FrameType.Request
+                    ? "the peer sent a request twice or out of order"
+                    : "the peer sent a frame of a type that a caller must not send";
             }
 
             lastId = head.RequestId;

@@ -94,7 +94,7 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
             socket.Dispose();
-            return new CallDialled(null, e is SocketException ? e.Message : $"no connection within {CallTimes.Connect.TotalSeconds} s");
+            return new CallDialled(null, e is SocketException ? e.Message : $"could not connect within {CallTimes.Connect.TotalSeconds} s");
         }
 
         Stream stream = new NetworkStream(socket, ownsSocket: true);
@@ -157,7 +157,7 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
             (body, fault) = await EnvelopeReader.ReadAsync(transport.Input, CallPreamble.AcceptorMagic, deadline.Token).ConfigureAwait(false);
         }
 
-        if (body is null) return new CallDialled(null, $"{fault} (is that a node's --cluster-port?)");
+        if (body is null) return new CallDialled(null, $"{fault} (is this address the --cluster-port of a node?)");
         CallPreambleAnswer? answer = CallPreambleAnswer.TryDecode(body, out fault);
         if (answer is null) return new CallDialled(null, fault);
         string? refusal = answer.Refusal ?? own.MismatchAt(address, answer.Acceptor, expected);

@@ -80,7 +80,7 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
     {
         bool isDrained;
         lock (gate) isDrained = pending.Remove(id) && isRetired && pending.Count == 0;
-        if (isDrained) End("it is no longer needed");
+        if (isDrained) End("the connection is no longer needed");
     }
 
     /// <summary>Allows no more requests. The connection closes when those under way are answered.</summary>
@@ -93,7 +93,7 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
             isDrained = pending.Count == 0;
         }
 
-        if (isDrained) End("it is no longer needed");
+        if (isDrained) End("the connection is no longer needed");
     }
 
     /// <summary>Closes the connection. Calls under way end as unknown. Only the first reason counts.</summary>
@@ -110,7 +110,8 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
         }
 
         close();
-        foreach (PendingCall call in cut) call.TryEndSent(new CallResult(CallOutcome.Unknown, default, $"it was sent, but no answer came: {reason}"));
+        foreach (PendingCall call in cut)
+            call.TryEndSent(new CallResult(CallOutcome.Unknown, default, $"the request was sent, but no answer came: {reason}"));
         return cut.Length;
     }
 
@@ -167,7 +168,7 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
             {
                 case FrameType.Answer or FrameType.Refusal when IsOurs(frame.Head, out PendingCall? call, out bool isDrained):
                     call?.TryEndSent(ResultOf(frame));
-                    if (isDrained) End("it is no longer needed");
+                    if (isDrained) End("the connection is no longer needed");
                     break;
                 case FrameType.Goodbye:
                     Retire();
@@ -204,7 +205,8 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
         }
 
         return frame.IsDropped
-            ? new CallResult(CallOutcome.Unknown, default, "it was executed, but this node had no memory for the answer", IsOverBound: true)
+            ? new CallResult(
+                CallOutcome.Unknown, default, "the request was executed, but this node had no memory for the answer", IsOverBound: true)
             : new CallResult(CallOutcome.Answered, frame.Body, "");
     }
 }

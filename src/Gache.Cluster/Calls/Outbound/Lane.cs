@@ -24,7 +24,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
     private int dials;
     private bool isRung;
     private bool isClosed;
-    private volatile string why = "earlier calls are sent first";
+    private volatile string why = "earlier calls are still being sent";
 
     /// <summary>Why calls cannot be sent now. A call that times out reports it.</summary>
     public string WhyWaiting => why;
@@ -90,7 +90,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
             if (running.IsCompleted && !isClosed) running = Task.Run(RunAsync, CancellationToken.None); // the call may be on a retired connection, for which no runner waits
         }
 
-        if (isBehind) on.End("it accepted no data while many calls were cancelled");
+        if (isBehind) on.End("the peer stopped reading, and many calls were cancelled meanwhile");
     }
 
     /// <summary>Notes that a call ended. Called once for each call that was added.</summary>
@@ -176,11 +176,11 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
     {
         await pace.WaitAsync(stopped).ConfigureAwait(false);
         NodeId expected = FirstExpected();
-        why = "it is not connected yet";
+        why = "the peer is not connected yet";
         CallDialled dialled = await dialler.DialAsync(address, options.Identity(), expected, dials++, stopped).ConfigureAwait(false);
         if (dialled.Connection is { } connection)
         {
-            why = "the receiver does not read the calls that were sent before";
+            why = "the receiver is not reading the earlier calls";
             _ = ReceiveAsync(connection);
             return connection;
         }

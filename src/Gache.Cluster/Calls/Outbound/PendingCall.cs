@@ -55,7 +55,7 @@ internal sealed class PendingCall(Lane lane, NodeId expectedReceiver, CallKind k
     /// <summary>Ends the call at once when its caller gives it up.</summary>
     public void GiveUpWhen(CancellationToken givenUp)
     {
-        givingUp = givenUp.UnsafeRegister(static call => ((PendingCall)call!).End("this node stopped waiting"), this);
+        givingUp = givenUp.UnsafeRegister(static call => ((PendingCall)call!).End("this node stopped waiting for the answer"), this);
         if (IsEnded) givingUp.Unregister();
     }
 
@@ -83,7 +83,9 @@ internal sealed class PendingCall(Lane lane, NodeId expectedReceiver, CallKind k
         return true;
     }
 
-    private void TimeIsUp() => End(IsUnsent ? $"it was not sent within {Timeout.TotalSeconds:0.###} s: {lane.WhyWaiting}" : $"no answer within {Timeout.TotalSeconds:0.###} s");
+    private void TimeIsUp() => End(IsUnsent
+        ? $"the request was not sent within {Timeout.TotalSeconds:0.###} s: {lane.WhyWaiting}"
+        : $"no answer within {Timeout.TotalSeconds:0.###} s");
 
     private void End(string why)
     {

@@ -46,7 +46,7 @@ internal sealed record CallPreamble(ClusterIdentity Sender, NodeId ExpectedRecei
         ushort max = reader.ReadUInt16();
         var expected = new NodeId(reader.ReadUInt128());
         ClusterIdentity sender = ReadIdentity(ref reader);
-        fault = "its preamble cannot be read";
+        fault = "the peer's handshake cannot be read";
         if (VersionsFault(min, max) is { } versions)
         {
             fault = versions;
@@ -58,7 +58,7 @@ internal sealed record CallPreamble(ClusterIdentity Sender, NodeId ExpectedRecei
 
     internal static string? VersionsFault(ushort min, ushort max) => min <= MaxVersion && max >= MinVersion
         ? null
-        : $"it speaks versions {min} to {max} of the cluster protocol, and this node speaks {MinVersion} to {MaxVersion}";
+        : $"the other node speaks versions {min} to {max} of the cluster protocol, but this node speaks {MinVersion} to {MaxVersion}";
 
     internal static void WriteIdentity(ByteWriter writer, in ClusterIdentity identity)
     {

@@ -34,7 +34,7 @@ internal sealed record CallPreambleAnswer(ClusterIdentity Acceptor, string? Refu
         bool isAccepted = reader.ReadBoolean();
         ReadOnlySpan<byte> words = reader.ReadBlob();
         ClusterIdentity acceptor = CallPreamble.ReadIdentity(ref reader);
-        fault = "its answer to our preamble cannot be read";
+        fault = "the peer's answer to the handshake cannot be read";
         if (!reader.IsValid || words.Length > MaxRefusalBytes || (isAccepted && acceptor.Node.IsNone)) return null;
         if (CallPreamble.VersionsFault(min, max) is { } versions)
         {

@@ -19,11 +19,11 @@ internal static class EnvelopeReader
             if (!PreambleEnvelope.TryReadHeader(header, magic, out int length, out uint crc)) return (null, Stranger(header));
             byte[]? body = await TakeAsync(input, length, deadline).ConfigureAwait(false);
             if (body is null) return (null, PreambleEnvelope.ClosedEarly);
-            return Crc32C.Compute(body) == crc ? (body, "") : (null, "the checksum of its preamble does not match");
+            return Crc32C.Compute(body) == crc ? (body, "") : (null, "the peer's handshake has a wrong checksum");
         }
         catch (OperationCanceledException)
         {
-            return (null, "it did not identify itself in time");
+            return (null, "the peer did not identify itself in time");
         }
         catch (Exception broken) when (broken is IOException or SocketException or ObjectDisposedException)
         {
@@ -36,7 +36,9 @@ internal static class EnvelopeReader
         bool isRaft = PreambleEnvelope.TryReadHeader(header, PreambleEnvelope.DiallerMagic, out _, out _)
             || PreambleEnvelope.TryReadHeader(header, PreambleEnvelope.AcceptorMagic, out _, out _);
         if (HttpStranger.Is(header.AsSpan(0, sizeof(uint)))) return HttpStranger.Fault;
-        return isRaft ? "it speaks gache's peer protocol, which belongs to the raft port" : "it does not speak gache's cluster protocol";
+        return isRaft
+            ? "the peer speaks the protocol of gache's raft port, not that of the cluster port"
+            : "the peer does not speak gache's cluster protocol";
     }
 
     private static async ValueTask<byte[]?> TakeAsync(PipeReader input, int count, CancellationToken deadline)

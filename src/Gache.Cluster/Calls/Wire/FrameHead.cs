@@ -64,7 +64,8 @@ internal readonly record struct FrameHead(FrameType Type, CallKind Kind, ulong R
         uint bodyLength = reader.ReadUInt32();
         byte type = reader.ReadByte();
         head = new FrameHead((FrameType)type, (CallKind)reader.ReadByte(), reader.ReadUInt64(), reader.ReadUInt32(), (int)bodyLength, reader.ReadUInt32());
-        if (bodyLength > head.Kind.MaxBodyBytes()) return "a frame claims to be longer than 15 MiB, or 1 GiB for a long request";
+        if (bodyLength > head.Kind.MaxBodyBytes())
+            return "a frame's declared length is over the limit of 15 MiB (1 GiB for a long request)";
         if (type is < (byte)FrameType.Request or > (byte)FrameType.Cancel) return "a frame has an unknown type";
         return null;
     }

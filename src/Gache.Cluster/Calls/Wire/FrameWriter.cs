@@ -37,7 +37,7 @@ internal sealed class FrameWriter(PipeWriter output, TimeProvider time)
         {
             ValueTask<FlushResult> flush = output.FlushAsync();
             FlushResult result = flush.IsCompleted ? flush.GetAwaiter().GetResult() : await WithinTimeAsync(flush.AsTask()).ConfigureAwait(false);
-            if (result.IsCompleted || result.IsCanceled) Fault ??= "it closed the connection";
+            if (result.IsCompleted || result.IsCanceled) Fault ??= "the peer closed the connection";
         }
         catch (Exception e)
             when (e is IOException or SocketException or ObjectDisposedException or InvalidOperationException or OperationCanceledException)
@@ -56,7 +56,7 @@ internal sealed class FrameWriter(PipeWriter output, TimeProvider time)
         }
         catch (TimeoutException)
         {
-            Fault = $"it accepted no data for {CallTimes.Stalled.TotalSeconds} s";
+            Fault = $"the peer accepted no data for {CallTimes.Stalled.TotalSeconds} s";
             output.CancelPendingFlush();
             throw new OperationCanceledException(Fault);
         }

@@ -113,7 +113,7 @@ internal sealed class Exchanges(
         alarms.Raise(
             GossipAlarmKind.AnotherCluster,
             $"the node at {address} belongs to cluster {cluster}, but this node belongs to {table.Cluster}, and two clusters never merge. "
-            + "Correct the addresses of --add-to or --raft-join. If this shard was created without --add-to by mistake, "
+            + "Correct the addresses in --add-to or --raft-join. If this shard was created without --add-to by mistake, "
             + "stop its nodes, and move their data directories away. Keep those directories if clients have written to this shard",
             now);
     }

@@ -91,7 +91,9 @@ internal sealed class OwnNode
         ulong generation = Math.Max(NowMs, Math.Max(seen, record.Generation) + 1);
         if (raisedAt is not null && now - raisedAt < DuelWithin)
         {
-            alarms.Raise(GossipAlarmKind.AnotherInstance, $"another process writes the record of this node, {options.Node}: generation {seen} came after {record.Generation}", now);
+            alarms.Raise(GossipAlarmKind.AnotherInstance,
+                $"another process announces itself with the id of this node, {options.Node}. "
+                + $"Its gossip record has generation {seen}, and this node's has {record.Generation}", now);
         }
 
         raisedAt = now;
@@ -103,7 +105,8 @@ internal sealed class OwnNode
         }
         catch (Exception e)
         {
-            alarms.Raise(GossipAlarmKind.GenerationNotSaved, $"generation {generation} of this node was not saved: {e.Message}", now);
+            alarms.Raise(GossipAlarmKind.GenerationNotSaved,
+                $"could not save the generation number ({generation}) of this node's gossip record: {e.Message}", now);
             return false;
         }
 #pragma warning restore CA1031

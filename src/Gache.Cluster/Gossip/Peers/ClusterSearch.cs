@@ -73,12 +73,18 @@ internal sealed class ClusterSearch
         if (!own.IsNone)
         {
             return wrong.Length == 0 ? "" : $"--cluster-members names another cluster: {string.Join(", ", wrong)}, but this node belongs to cluster {own}. "
-                + (isInShard ? "Start it without that address" : "It stays in that cluster until it is started again");
+                + (isInShard ? "Restart this node without that address" : "This node stays in its current cluster until it is restarted");
         }
 
         if (wrong.Length > 1)
-            return $"--cluster-members names several clusters, so this node joins none of them: {string.Join(", ", wrong)}; start it with addresses of one cluster";
+        {
+            return $"--cluster-members names several clusters, so this node joins none of them: {string.Join(", ", wrong)}. "
+                + "Restart this node with the addresses of only one cluster";
+        }
+
         return string.Join("; ", members.Where(member => told.ContainsKey(member) || silent.ContainsKey(member)).Select(member =>
-            silent.TryGetValue(member, out string? why) ? $"{member}: {why}" : told[member].IsNone ? $"{member} is in no cluster yet" : $"{member} has answered"));
+            silent.TryGetValue(member, out string? why) ? $"{member}: {why}"
+            : told[member].IsNone ? $"{member} has not joined a cluster yet"
+            : $"{member} has answered"));
     }
 }
