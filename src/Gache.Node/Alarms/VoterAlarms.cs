@@ -35,8 +35,9 @@ internal sealed class VoterAlarms(TimeProvider time)
         yield return new Alarm(
             AlarmCode.VotersLacking,
             $"shard {status.Shard} has only {share}, so its writes have fewer copies than they should. "
-            + (hasCandidate ? "A member without a vote is still catching up, or lacks disk or memory. " : "")
-            + $"Start nodes with empty data directories and --raft-join {status.LeaderApi}, or read /readyz of those that should join");
+            + (hasCandidate ? "A non-voting member is still catching up, or lacks disk or memory. " : "")
+            + $"Start nodes with empty data directories and --raft-join {status.LeaderApi}. "
+            + "If such nodes are already running, check their /readyz");
     }
 
     private TimeSpan Measure(int surplus)

@@ -30,7 +30,7 @@ internal static class ZoneAlarm
         string share = string.Create(CultureInfo.InvariantCulture, $"{largest.Length} of its {voters.Length} voters");
         return new Alarm(
             AlarmCode.ZoneRisk,
-            $"the loss of {kind} {first.Zone} would stop a shard: it has {share} ({addresses}). "
+            $"the loss of {kind} {first.Zone} would stop a shard: {share} are in that {kind} ({addresses}). "
             + "Spread the voters over three zones or machines: start a node in another zone, and run gache cluster replace");
     }
 }

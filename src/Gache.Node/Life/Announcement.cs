@@ -122,8 +122,8 @@ internal sealed class Announcement(
         {
             throw new ForeignFolderException(
                 $"the data directory {options.Folder} belongs to shard {who.Shard}, but {string.Join(", and ", foreign)}. "
-                + "Correct --raft-join, or start the other members of this node's shard. "
-                + "To join the other shard instead, move this data directory away and keep it: it may have the only copy of its data");
+                + "Correct --raft-join, or start the other members of this node's shard. To join the other shard instead, "
+                + "move this data directory away. Do not delete the directory: it may be the only copy of its shard's data");
         }
 
         LogForeignNodes(foreign);
@@ -142,7 +142,7 @@ internal sealed class Announcement(
 
         bool isCatchingUp = isReceived && status.Members.All(m => m.Node != who.Node); // its log does not list it yet
         Say(isKnown || isCatchingUp || IsAlone(status) ? null // as the only member, it commits its own address
-            : said.Count == 0 ? "this node knows no address of another member: give one with --raft-join" : string.Join("; ", said));
+            : said.Count == 0 ? "this node has no address of any other member: add one to --raft-join" : string.Join("; ", said));
         otherCluster = IsAlone(status) ? new LoneMemberCheck(options, who, Succeeded).FindAlarm(heard, isServing: true) : null;
         return isKnown && isLost;
     }
@@ -199,12 +199,13 @@ internal sealed class Announcement(
     {
         if (answer.Silence is { } silence) return silence;
         FolderReport report = answer.Report!;
-        if (report.IsEmpty) return "its data directory is empty";
-        if (Succeeded.Any(old => old.Shard == report.Shard)) return $"it belongs to shard {report.Shard}, which this shard has replaced";
+        if (report.IsEmpty) return "that node's data directory is empty";
+        if (Succeeded.Any(old => old.Shard == report.Shard))
+            return $"that node belongs to shard {report.Shard}, which this shard has replaced";
         if (!report.Shard.IsNone && report.Shard != who.Shard)
         {
             foreign.Add($"{answer.Address} belongs to shard {report.Shard}");
-            return $"it belongs to shard {report.Shard}";
+            return $"that node belongs to shard {report.Shard}";
         }
 
         JoinAnswer? said = await options.JoinClient.AskAsync(answer.Address, request, cancel).ConfigureAwait(false);
@@ -218,7 +219,7 @@ internal sealed class Announcement(
     {
         if (answer is not { Refusal: null, Verdict: JoinRefusal.None }) return answer?.Detail ?? "nobody answers";
         (isHinted, isReceived) = (false, true);
-        return "it received the address";
+        return "that node received the new address";
     }
 
     private void LogForeignNodes(List<string> foreign)
@@ -234,7 +235,7 @@ internal sealed class Announcement(
             ? null
             : $"the shard does not know yet that this member is at {request.RaftAddress} (API {request.ApiAddress}): {why}. "
                 + "This node keeps retrying. "
-                + "If most members have moved, start each with --raft-join and the new addresses (-p) of the others";
+                + "If most members have moved, restart each member with the new API addresses (-p) of the other members in --raft-join";
         alarm = now is null ? null : new Alarm(AlarmCode.AddressNotAnnounced, now);
     }
 }

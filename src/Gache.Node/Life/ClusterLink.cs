@@ -109,8 +109,8 @@ internal sealed partial class ClusterLink : ICallHandler
         (string file, string option) = folder.Read(PeersFile) is not null ? (PeersFile, "--cluster-port") : (RaftPeersFile, "--raft-addr");
         if (file == RaftPeersFile && (hasRaftPort || folder.Read(file) is null)) return;
         throw new NodeMisconfiguredException(
-            $"{folder.Location} belongs to a node of a cluster: start it with its earlier {option}. "
-            + $"If the node should no longer belong to a cluster, delete the file {file} there");
+            $"{folder.Location} belongs to a node of a cluster. Start the node with the same {option} as before. "
+            + $"If the node should no longer belong to a cluster, delete the file {file} in that directory");
     }
 
     /// <summary>Connects the link with its node. The caller then passes all calls to this link.</summary>
@@ -158,8 +158,9 @@ internal sealed partial class ClusterLink : ICallHandler
     ];
 
     private string ClaimOf(Caller who) =>
-        $"this address ({options.Address}) belongs to cluster {who.Cluster}, because its node {who.Node} calls it. "
-        + "To rejoin its shard, start this node with --raft-join and the address of a member; for a new shard of it, with --add-to";
+        $"this address ({options.Address}) belongs to cluster {who.Cluster}: node {who.Node} of that cluster connects to it. "
+        + "To rejoin a shard of that cluster, start this node with --raft-join and the address of a member. "
+        + "To add a new shard to that cluster, use --add-to";
 
     /// <summary>Gossip begins with a write to the disk, and the caller's thread serves sockets.</summary>
     private void BeginAndAnswer(Caller from, byte[] body, Action<ReadOnlyMemory<byte>> answer) => NodeOptions.Threads.Run(() =>
@@ -267,7 +268,7 @@ internal sealed partial class ClusterLink : ICallHandler
     }
 
     [LoggerMessage(EventId = 520, Level = LogLevel.Warning, Message =
-        "could not save the list of known nodes ({Why}); after a restart this node finds the cluster only through --cluster-members")]
+        "could not save the list of known nodes ({Why}). After a restart, this node can find the cluster only through --cluster-members")]
     private static partial void LogPeersNotSaved(ILogger log, string why);
 
     private sealed record Attached(ShardNode Node, ICallHandler Requests, Action<ClusterNode> Began, long WatchBytes);

@@ -396,5 +396,5 @@ public sealed class DataFolder
         files.SyncFolder(folder);
     }
 
-    internal LogDamagedException Damaged(string name) => new(Path.Combine(folder, name), 0, "gache did not write this content");
+    internal LogDamagedException Damaged(string name) => new(Path.Combine(folder, name), 0, "the content is not in gache's format");
 }

@@ -12,8 +12,8 @@ public sealed class ForeignFolderException(string message) : Exception(message)
     /// <param name="hasServed">True if this process may have acknowledged writes.</param>
     internal static ForeignFolderException OfCopy(string folder, FolderIdentity who, string original, bool hasServed = false) => new(
         $"node {who.Node} already runs at {original}, and {folder} is a copy of its data directory. "
-        + (hasServed ? "Only that copy has the writes that this process has acknowledged since it started. " : "")
-        + $"Move {folder} away and start this node with --raft-join {original} to join as another member. "
+        + (hasServed ? "The writes that this process has acknowledged since its start exist only in that copy. " : "")
+        + $"To join as a new member, move {folder} away and start this node with --raft-join {original}. "
         + "To inspect the data of a copy while its shard runs, see gache cluster recover --help");
 
     /// <summary>Returns the exception for a folder of a member that was replaced, which somebody started at another address.</summary>
@@ -22,6 +22,6 @@ public sealed class ForeignFolderException(string message) : Exception(message)
     /// <param name="shard">The API addresses of the present members.</param>
     internal static ForeignFolderException OfReplaced(string folder, MemberStatus member, IEnumerable<string> shard) => new(
         $"{folder} has old data of node {member.Node}, which ran at {member.ApiAddress} and was replaced in its shard. "
-        + $"To join as another member, move {folder} away and start this node with --raft-join {string.Join(',', shard)}. "
+        + $"To join as a new member, move {folder} away and start this node with --raft-join {string.Join(',', shard)}. "
         + "To inspect the data, see gache cluster recover --help");
 }

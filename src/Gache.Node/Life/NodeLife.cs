@@ -165,8 +165,9 @@ internal sealed class NodeLife : IAsyncDisposable
 
     /// <summary>Says how to finish a restore. It advises to give up only if this node has no data that clients may have changed.</summary>
     public static string DescribeRestore(RestoreAttempt attempt, bool isCommitted = false) =>
-        $"a restore from {attempt.Source} is not finished. Unless it is still running, repeat the same gache cluster init --from command"
-        + (isCommitted ? "" : ". To abandon it, stop all nodes and empty their data directories");
+        $"a restore from {attempt.Source} is not finished. "
+        + "If the restore was interrupted, repeat the same gache cluster init --from command"
+        + (isCommitted ? "" : ". To abandon the restore, stop all nodes and empty their data directories");
 
     /// <summary>Ends a bootstrap or a join for a restore. Returns why that is not possible, or null.</summary>
     public string? TryEnterRestoring(RestoreAttempt attempt)
@@ -255,7 +256,7 @@ internal sealed class NodeLife : IAsyncDisposable
     private void RouteOnly()
     {
         states.Enter(NodeState.RoutingOnly);
-        Waiting.Text = "it only forwards requests (it has no --cluster-slot and no --raft-join)";
+        Waiting.Text = "this node only forwards requests (it has no --cluster-slot and no --raft-join)";
     }
 
     private void EnterRestoring(RestoreAttempt attempt)
@@ -410,7 +411,7 @@ internal sealed class NodeLife : IAsyncDisposable
     private async Task AwaitOwnListAsync(RunningMember member)
     {
         if (options.JoinAddresses.Count == 0 || !LoneMemberCheck.IsAlone(member.Who, member.Replica.Status)) return;
-        Waiting.Text = "asking the nodes of --raft-join whether they belong to another cluster";
+        Waiting.Text = "asking the nodes in --raft-join whether they belong to another cluster";
         var check = new LoneMemberCheck(options, member.Who, Succeeded);
         await check.AwaitAsync(alarm => otherCluster = alarm, stopping.Token).ConfigureAwait(false);
         otherCluster = null;
@@ -523,9 +524,9 @@ internal sealed class NodeLife : IAsyncDisposable
         string what = successor.IsAdopter
             ? $"shard {Identity.Shard} was retired or declared lost, and shard {shard} at {api} has taken over some of its slots"
             : $"shard {Identity.Shard} was recovered without this node and continues as shard {shard} at {api}";
-        string advice = $"{what}. To join it, move {Folder.Location} away and start this node with --raft-join {api}. "
-            + "Unless gache cluster retire emptied the shard, that directory may have data that no other node has. "
-            + $"To see it, stop this node and run gache cluster recover --raft-dir {Folder.Location} --apart NEW";
+        string advice = $"{what}. To join shard {shard}, move {Folder.Location} away and start this node with --raft-join {api}. "
+            + "That directory may have data that no other node has, unless gache cluster retire emptied the old shard. "
+            + $"To inspect the data, stop this node and run gache cluster recover --raft-dir {Folder.Location} --apart NEW";
         states.EnterRetired(successor, advice);
     }
 
@@ -579,22 +580,21 @@ internal sealed class NodeLife : IAsyncDisposable
     private string ClaimOf(PeerIdentity dialler, NodeId replaced) =>
         $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}, "
         + "which is still running and has replaced the member that used this address. "
-        + $"To rejoin it, move this node's data directory away, and start it with --raft-join {dialler.ApiAddress}. "
-        + $"For another database here, run gache cluster remove {replaced} --at {dialler.ApiAddress}, and start this node again";
+        + $"To rejoin that shard, move this node's data directory away, and start it with --raft-join {dialler.ApiAddress}. To use "
+        + $"this address for another database, run gache cluster remove {replaced} --at {dialler.ApiAddress}, and start this node again";
 
     private string ClaimOf(PeerIdentity dialler) =>
-        $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}: "
-        + $"its member {dialler.Node} at {dialler.RaftAddress} calls it, and looks for another member here. "
-        + "If that shard is no longer needed, stop its nodes. This node then serves. "
-        + $"To rejoin its shard instead, move this node's data directory away, and start it with --raft-join {dialler.ApiAddress}";
+        $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}. "
+        + $"Member {dialler.Node} at {dialler.RaftAddress} connects to this address, and expects another member of that shard. "
+        + "If that shard is no longer needed, stop its nodes. This node then starts serving. "
+        + $"To rejoin that shard instead, move this node's data directory away, and start it with --raft-join {dialler.ApiAddress}";
 
     private LogDamagedException Orphaned(NodeId node) => new(
         Folder.IdentityPath,
         0,
-        $"the file is missing, but the directory has the data of node {node}, so no new shard is created there. "
-        + "Restore the file from a copy of the directory, "
-        + $"or make a database from that data with gache cluster recover --raft-dir {options.Folder} --apart NEW. "
-        + "If gache restore was interrupted, empty the directory and run it again");
+        $"the file is missing. The directory has the data of node {node}, so gache does not create a new shard in it. "
+        + "Restore the file from a copy of the directory, or turn the data into a separate database with gache cluster recover "
+        + $"--raft-dir {options.Folder} --apart NEW. If gache restore was interrupted, empty the directory and run that command again");
 
     private List<string> WithListed(IEnumerable<string> known) => [.. options.JoinAddresses.Union(known)];
 

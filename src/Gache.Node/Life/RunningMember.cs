@@ -121,9 +121,9 @@ internal sealed class RunningMember : IDisposable
         start.Log.Dispose();
         start.Store.Dispose();
         throw new NodeMisconfiguredException(
-            $"the data directory {options.Folder} belongs to a shard with {others.Length + 1} members. Without --raft-addr, the others "
-            + $"({string.Join(", ", others.Select(other => other.RaftAddress))}) cannot reach this node. "
-            + "Start it with its old --raft-addr");
+            $"the data directory {options.Folder} belongs to a shard with {others.Length + 1} members. Without --raft-addr, "
+            + $"the other members ({string.Join(", ", others.Select(other => other.RaftAddress))}) cannot reach this node. "
+            + "Start this node with its old --raft-addr");
     }
 
     private static void TryNote(Action write)

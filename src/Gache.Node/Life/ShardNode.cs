@@ -285,7 +285,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     public async Task<Inspected<T>> InspectOwnAsync<T>(Permit permit, Func<KeyValueStore, ulong, T> look)
     {
         if (Replica is not { } replica) return new Inspected<T>(default, Outside());
-        if (!replica.Status.MayServe) return new Inspected<T>(default, NotServing("this node may not serve; its /readyz says why"));
+        if (!replica.Status.MayServe)
+            return new Inspected<T>(default, NotServing("this node cannot serve requests now; its /readyz says why"));
         try
         {
             T seen = await replica.InspectAsync(store => look(store, replica.StoreTimeMilliseconds)).ConfigureAwait(false);
@@ -364,7 +365,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         if (Replica is { } replica) return replica.Judge(dialler, expectedReceiver);
         if (life.Phase.Alarm is { } alarm) return alarm.Text;
         return own.Shard.IsNone && expectedReceiver != own.Node
-            ? $"node {own.Node} at {own.RaftAddress} belongs to no shard yet; node {expectedReceiver} is not here"
+            ? $"node {own.Node} at {own.RaftAddress} belongs to no shard yet; node {expectedReceiver} is not at that address"
             : $"node {own.Node} at {own.RaftAddress} is still starting";
     }
 

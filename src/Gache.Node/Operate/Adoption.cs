@@ -37,13 +37,12 @@ internal sealed class Adoption(
     {
         if (lost.Contains(to)) return new Declined(ProblemTable.BodyMalformed, "a lost shard cannot take over its own slots");
         if (!cluster.Knows(to))
-            return new Declined(ProblemTable.ShardUnknown, $"this node knows no shard {to}; GET /cluster lists the shards");
+            return new Declined(ProblemTable.ShardUnknown, $"unknown shard {to}. GET /cluster lists the shards");
         return cluster.View.Nodes.FirstOrDefault(node => node.IsAlive && lost.Contains(node.Record.Shard)) is { } alive
             ? new Declined(
                 ProblemTable.NodeAlive,
-                $"node {alive.Record.Node} at {alive.Record.ApiAddress} belongs to shard {alive.Record.Shard} and is alive, "
-                + "or was alive a few seconds ago (in that case, retry). Only a shard whose nodes are all gone for good "
-                + "can be declared lost. "
+                $"node {alive.Record.Node} at {alive.Record.ApiAddress} belongs to shard {alive.Record.Shard} and is alive, or was "
+                + "alive a few seconds ago (in that case, retry). A shard can be declared lost only if all its nodes are gone for good. "
                 + "If one data directory is left, recover the shard from it (gache cluster recover)")
             : null;
     }
@@ -61,14 +60,17 @@ internal sealed class Adoption(
             begun += taken;
             restored += back;
             if (missed > 0 && round == MaxRounds)
-                declined ??= new Declined(ProblemTable.SlotMoving, $"another request is giving {missed} of the slots to another shard");
+                declined ??= new Declined(ProblemTable.SlotMoving, $"another request is assigning {missed} of the slots to another shard");
         }
 
         if (declined is not null && begun + restored > 0)
+        {
             declined = new Declined(
                 ProblemTable.PartlyDone,
-                $"{begun + restored} slots have a new owner, but the rest failed: {declined.Detail}. Retry to "
-                + "continue with the rest");
+                $"{begun + restored} slots have a new owner, but the others could not be reassigned: {declined.Detail}. "
+                + "Retry to reassign the remaining slots");
+        }
+
         return (restored, begun, declined);
     }
 
@@ -191,8 +193,9 @@ internal sealed class Adoption(
             string name = founders.Count == 0 ? "" : $" ({string.Join(", ", founders)})";
             return (null, new Declined(
                 ProblemTable.NoLeader,
-                $"the shard that created the cluster{name} does not answer, and only it knows which other shards were granted slots. "
-                + "Start its nodes first. If it is lost for good too, name both shards, separated by a comma"));
+                $"the shard that created the cluster{name} does not answer. "
+                + "Only that shard knows which other shards were granted slots, so start its nodes first. "
+                + "If that shard is also lost for good, declare both shards lost: list both, separated by a comma"));
         }
 
         foreach (ShardId shard in granted ?? [])
@@ -200,8 +203,9 @@ internal sealed class Adoption(
             if (IsAccountedFor(shard, map, claims)) continue;
             return (null, new Declined(
                 ProblemTable.NoLeader,
-                $"shard {shard} was granted slots, and it does not answer. Start its nodes first, "
-                + "or those of the shard that was recovered from it. If it is lost for good too, name both shards, separated by a comma"));
+                $"shard {shard} was granted slots, but does not answer. Start its nodes first. "
+                + "If the shard was recovered, start the nodes of the recovered shard. "
+                + "If that shard is also lost for good, declare both shards lost: list both, separated by a comma"));
         }
 
         var rest = new SlotSet();
@@ -223,7 +227,7 @@ internal sealed class Adoption(
         return isUnsure
             ? (null, new Declined(
                 ProblemTable.NoLeader,
-                "this node does not know which slots the lost shard had, because it has just started or joined later. "
+                "this node does not know which slots the lost shard had, because this node has just started, or joined after the loss. "
                 + "Retry in half a minute, or ask another node"))
             : (rest, null);
     }
@@ -234,8 +238,8 @@ internal sealed class Adoption(
         {
             return new PartResult(0, null, new Declined(
                 ProblemTable.NodeAlive,
-                $"shard {recovered} was recovered and continues as shard {own.Status.Shard}, which has its slots or is receiving them. "
-                + "Nothing was changed"));
+                $"shard {recovered} was recovered and continues as shard {own.Status.Shard}, "
+                + "which already has the slots or is receiving them. Nothing was changed"));
         }
 
         (ShardClaims? claims, Declined? declined) = await ShardAdoption.ClaimsAsync(permit, own, Cluster.Map, lost).ConfigureAwait(false);

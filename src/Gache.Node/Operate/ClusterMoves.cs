@@ -25,11 +25,12 @@ internal sealed class ClusterMoves(Router router)
     public Declined? WhyNotTo(IShard own, ShardId to)
     {
         if (own.Status.Shard != to && router.Cluster?.Knows(to) is not true)
-            return new Declined(ProblemTable.ShardUnknown, $"this node knows no shard {to}; GET /cluster lists the shards");
+            return new Declined(ProblemTable.ShardUnknown, $"unknown shard {to}. GET /cluster lists the shards");
         if (router.Cluster?.RivalOf(to) is not { IsNone: false } rival) return null;
         return new Declined(
             ProblemTable.ShardUnknown,
-            $"shard {to} was replaced by shard {rival}, so it may not get slots. If shard {rival} is gone for good, forget its nodes");
+            $"shard {to} was replaced by shard {rival}, so it cannot receive slots. "
+            + $"If shard {rival} is gone for good, run gache cluster forget for each of its nodes");
     }
 
     /// <summary>Moves slots of any shards, or keeps them. This node must have a cluster port.</summary>
@@ -133,12 +134,12 @@ internal sealed class ClusterMoves(Router router)
         {
             return (0, new Declined(
                 ProblemTable.MemberTooOld,
-                $"shard {shard} has feature level {own.Status.FeatureLevel}, but shard {taker} does not, so it could not read these slots. "
-                + "Upgrade its nodes, then run gache cluster upgrade"));
+                $"shard {shard} has feature level {own.Status.FeatureLevel}, but shard {taker} does not, "
+                + $"so it would be unable to read these slots. Upgrade the nodes of shard {taker}, then run gache cluster upgrade"));
         }
 
         if (to is { } other && OptionComparison.WhyNoSlotsTo(other, router.Cluster?.View.Nodes ?? [], own.Status.Node) is { } why)
-            return (0, new Declined(ProblemTable.OptionsDiffer, $"shard {other} may not get slots: {why}"));
+            return (0, new Declined(ProblemTable.OptionsDiffer, $"shard {other} cannot receive slots: {why}"));
 
         return to is { } target
             ? await ShardMoves.BeginAsync(permit, own, slots, target).ConfigureAwait(false)
@@ -160,8 +161,8 @@ internal sealed class ClusterMoves(Router router)
     private static Declined Partly(int count, ShardId? to, List<Declined> declined) => new(
         ProblemTable.PartlyDone,
         string.Create(CultureInfo.InvariantCulture, $"{count} slots are {(to is null ? "kept" : "moving")}. ")
-        + $"For the others this failed, or the result is unknown: {string.Join("; ", declined.Select(one => one.Detail).Distinct())}. "
-        + "It is safe to retry");
+        + "For the other slots, the request failed or its result is unknown: "
+        + $"{string.Join("; ", declined.Select(one => one.Detail).Distinct())}. It is safe to retry");
 }
 
 /// <summary>The moves of all shards.</summary>

@@ -93,7 +93,7 @@ internal static class ShardAdoption
         {
             return (0, new Declined(
                 ProblemTable.SlotMoving,
-                "another request is already giving these slots to another shard. Nothing was taken over here"));
+                "another request is already assigning these slots to another shard. This shard took over no slots"));
         }
 
         int begun = 0;
@@ -179,9 +179,13 @@ internal static class ShardAdoption
             }
 
             if (Environment.TickCount64 - began > LongestCleaning.TotalMilliseconds)
+            {
                 return new Declined(
                     ProblemTable.SlotMoving,
-                    $"{drops.Count} slots that were only partly received from a lost shard are being emptied: try again", LongestCleaning);
+                    $"{drops.Count} slots are still being emptied, "
+                    + "because only part of their data had arrived from a lost shard. Try again", LongestCleaning);
+            }
+
             await Task.Delay(CleaningPoll).ConfigureAwait(false);
         }
     }

@@ -129,7 +129,7 @@ internal static class ShardMoves
                     ProblemTable.SlotsBusy,
                     $"slot {slot} is moving to shard {now.Transfer.Peer}. To move it elsewhere, "
                     + $"first stop that move with gache cluster move {slot} --abort (DELETE /cluster/move)")
-                : new Declined(ProblemTable.SlotMoving, $"slot {slot} is changing its owner, or has just changed it: try again", Soon);
+                : new Declined(ProblemTable.SlotMoving, $"slot {slot} is moving to another shard, or has just moved. Try again", Soon);
         }
 
         return null;
@@ -178,7 +178,7 @@ internal static class ShardMoves
     };
 
     private static Declined Of(Refusal refusal) => refusal.Code == RefusalCode.Outdated
-        ? new Declined(ProblemTable.SlotMoving, "the slots changed their owner in the meantime: try again", Soon)
+        ? new Declined(ProblemTable.SlotMoving, "the owner of the slots changed during the request. Try again", Soon)
         : Declined.Of(refusal);
 }
 

@@ -31,7 +31,7 @@ internal sealed class SaveSchedule(
     string dumpPath, Func<SaveRequest, CancellationToken, Task<ulong>> save, TimeProvider clock, Action<string> warn)
 {
     /// <summary>Says how save points are written.</summary>
-    public const string PointsForm = "give pairs of seconds and changes, or an empty value for none";
+    public const string PointsForm = "give pairs of seconds and changes, or an empty value for no save points";
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(5);
 
@@ -121,7 +121,7 @@ internal sealed class SaveSchedule(
         catch (Exception failure) when (IsFailure(failure))
         {
             if (cancel.IsCancellationRequested) return Stopping;
-            string why = $"the save has failed, so {dumpPath} may be old: {failure.Message.ReplaceLineEndings(" ")}";
+            string why = $"the save has failed, so {dumpPath} may be out of date: {failure.Message.ReplaceLineEndings(" ")}";
             warn(why);
             return why;
         }

@@ -34,8 +34,8 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
 
     /// <summary>Tells the operator of a waiting node what to do.</summary>
     public static string InitAdvice(string apiAddress) =>
-        $"with --bootstrap manual, only gache cluster init --at {apiAddress} creates a new, empty cluster "
-        + "(do not run it if a cluster exists: put one of its members into --raft-join; after a loss of data, add --from BACKUP)";
+        $"with --bootstrap manual, only gache cluster init --at {apiAddress} creates a new, empty cluster. If a cluster already exists, do "
+        + "not run that command: add one of the cluster's members to --raft-join. To restore lost data, run the command with --from BACKUP";
 
     /// <summary>Notes that an operator wants a new cluster.</summary>
     public void NoteInit() => init = new Message(options.Time.GetTimestamp(), "");
@@ -55,9 +55,9 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
     public void NoteProbe(PeerIdentity dialler, NodeId former)
     {
         if (options.ClusterCreator is null || !FounderGuard.IsMeantFor(dialler, options.BootstrapList)) return;
-        string text = $"this address ({options.RaftAddress}) belonged to a member of shard {dialler.Shard}, which continues without it. "
-            + $"To rejoin that shard, add {dialler.ApiAddress} to --raft-join. "
-            + $"For another database here, run gache cluster remove {former} --at {dialler.ApiAddress}";
+        string text = $"this address ({options.RaftAddress}) belonged to a member of shard {dialler.Shard}, "
+            + $"and that shard is still running. To rejoin that shard, add {dialler.ApiAddress} to --raft-join. "
+            + $"To use this address for another database, run gache cluster remove {former} --at {dialler.ApiAddress}";
         probe = new Message(options.Time.GetTimestamp(), text);
     }
 

@@ -59,10 +59,10 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
             .Where(line => line.said.Length > 0)
             .Select(line => $"{line.entry.Address}: {line.said}; "));
         string head = isFirst ? "this node creates a shard when every other address in --raft-join has reported an empty data directory; "
-            : standsFirst ? $"joining a shard, and not creating one: {veto}; "
+            : standsFirst ? $"waiting to join a shard. This node does not create one: {veto}; "
             : (listed.Count > 1
-                ? $"waiting for {listed[0].Address}, the first address in --raft-join, to create a shard, "
-                    + "or for a member to accept this node; "
+                ? $"waiting for {listed[0].Address} (the first address in --raft-join) to create a shard, "
+                    + "or for a member of an existing shard to accept this node; "
                 : "joining a shard; ")
                 + (veto is null ? "" : $"{veto}; ");
         BootstrapAction step = at.Length > 0 ? BootstrapAction.Ask : isFirst && words.Length == 0 ? BootstrapAction.Create
@@ -79,7 +79,7 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
         if (entry.Answers.Count == 0) return "the host name cannot be resolved, or has more than "
             + $"{ListedNodes.MaxAddressesOfAName} addresses";
         if (IsOwn(entry.Address)) return isFirst ? OwnWords(entry) : "";
-        if (entry.Answers.All(answer => answer.Report?.Node == self)) return "only this node itself answers there";
+        if (entry.Answers.All(answer => answer.Report?.Node == self)) return "that address leads only to this node itself";
 
         // True if the name belongs to one node, even if that has several addresses (dual stack).
         bool isAlone = entry.Answers.Select(answer => answer.Report?.Node).Where(node => node != self).Distinct().Count() == 1;
@@ -95,7 +95,7 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
     /// </summary>
     private string OwnWords(ListedEntry entry) =>
         entry.Answers.FirstOrDefault(answer => answer.Report?.Node != self) is not { } stranger ? ""
-        : stranger.Report is null || stranger.Report.Node.IsNone ? "this node's own address, but nobody answers there yet"
+        : stranger.Report is null || stranger.Report.Node.IsNone ? "this is the node's own address, but nobody answers there yet"
         : $"this node advertises this address, but another node ({stranger.Report.Node}) answers there";
 
     private string Describe(ListedAnswer answer, bool isFirst, Dictionary<NodeId, string>? met, string entry, bool isConsentAsked)
@@ -106,37 +106,42 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
         if (report == FolderReport.NeedsPassword) return report.Objection!;
         if (!report.IsEmpty)
         {
-            return !report.Shard.IsNone ? $"it belongs to shard {report.Shard}"
+            return !report.Shard.IsNone ? $"that node belongs to shard {report.Shard}"
                 : report.Objection is { } why
-                    ? $"it does not report an empty data directory: {why}"
-                    : "it does not report an empty data directory";
+                    ? $"that node does not report an empty data directory: {why}"
+                    : "that node does not report an empty data directory";
         }
 
         if (ClusterPlan.Disagreement(plan, report.Plan) is { } disagreement) return disagreement;
-        if (!isFirst) return $"its data directory is empty{Misnamed(report, entry)}";
+        if (!isFirst) return $"that node's data directory is empty{Misnamed(report, entry)}";
         // An outdated DNS answer may lead two names to one node. The other node was then never asked.
         if (met is not null && !met.TryAdd(report.Node, entry) && met[report.Node] != entry)
-            return $"the same node answers here and at {met[report.Node]}";
-        if (report.First is null) return "its data directory is empty, but it was started without --raft-join: give "
-            + "all nodes the same list";
+            return $"the same node answers at this address and at {met[report.Node]}";
+        if (report.First is null)
+            return "that node's data directory is empty, but it was started without --raft-join. Give all nodes the same list";
         if (!IsOwn(report.First))
-            return $"its data directory is empty, but it waits for {report.First} to create a shard: give all nodes the same --raft-join";
-        if (report.Objection is { } objection) return $"its data directory is empty, but {objection}";
+        {
+            return $"that node's data directory is empty, but it waits for {report.First} to create a shard. "
+                + "Give all nodes the same --raft-join";
+        }
+
+        if (report.Objection is { } objection) return $"that node's data directory is empty, but {objection}";
         if (report.Consent is { } given && given.Shard != shard) return TakenWords(given);
-        return isConsentAsked && report.Consent is null ? "its data directory is empty, but it has not agreed yet" : "";
+        return isConsentAsked && report.Consent is null
+            ? "that node's data directory is empty, but it has not agreed to the bootstrap yet"
+            : "";
     }
 
     private static string TakenWords(FoundingConsent given) =>
-        $"its data directory is empty, but it agreed earlier that node {given.Founder} at {given.ApiAddress} creates shard {given.Shard}, "
-        + "which may have writes. "
-        + "Start that node again with its data directory. "
-        + "If it is gone for good, stop the nodes that agreed, empty their data directories and start them again "
-        + "(a node is bound by that agreement until it joins a shard)";
+        $"that node's data directory is empty, but it agreed earlier that node {given.Founder} at {given.ApiAddress} creates "
+        + $"shard {given.Shard}. That shard may already have data. Start node {given.Founder} again with its data directory. "
+        + "If it is gone for good, stop the nodes that agreed, empty their data directories and start them again. "
+        + "A node is bound by such an agreement until it joins a shard";
 
     /// <summary>Returns a hint if the node is first in its own list, but advertises another address. Then no node founds a shard.</summary>
     private static string Misnamed(FolderReport report, string entry) =>
         report.First is { } first && Same(first, entry) && report.ApiAddress.Length > 0 && !Same(report.ApiAddress, entry)
-            ? $", but it does not create a shard, because its own address is {report.ApiAddress} (--advertise), not {entry}" : "";
+            ? $", but it does not create a shard, because it advertises the address {report.ApiAddress} (--advertise), not {entry}" : "";
 
     private bool IsOwn(string? address) => address is not null && Same(address, ownAddress);
 

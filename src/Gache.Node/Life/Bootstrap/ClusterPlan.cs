@@ -70,7 +70,7 @@ internal sealed class ClusterPlan
     {
         const string None = "neither --shards nor --add-to";
         return own == other ? null
-            : $"it was started with {other ?? None}, and this node with {own ?? None}: "
-                + "give all these nodes the same --raft-join, in the same order, and the same --shards or --add-to";
+            : $"that node was started with {other ?? None}, but this node with {own ?? None}. "
+                + "Give all these nodes the same --raft-join, in the same order, and the same --shards or --add-to";
     }
 }

@@ -15,7 +15,7 @@ internal sealed class FirstVoters(int listed, int votersOption, TimeProvider tim
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
     /// <summary>What <c>/readyz</c> and an init say meanwhile.</summary>
-    public const string Reason = "the shard is new, and waits until the listed nodes vote";
+    public const string Reason = "the shard is new, and waits for the nodes in --raft-join to become voters";
 
     private readonly int wanted = Math.Min(listed, votersOption == 1 ? 1 : 3);
     private long beganAt;

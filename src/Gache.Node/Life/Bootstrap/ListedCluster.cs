@@ -34,8 +34,8 @@ internal sealed class ListedCluster
         foreach (FolderReport one in members)
         {
             if (Array.Find(members, other => Differ(one, other)) is not { } foreign) continue;
-            return $"its list of addresses has nodes of two clusters: {Describe(one)}, but {Describe(foreign)}. It joins neither. "
-                + "Start it again with only addresses of the right cluster in --raft-join or --add-to";
+            return $"this node was given addresses of two clusters: {Describe(one)}, but {Describe(foreign)}. "
+                + "This node joins neither cluster. Remove the wrong addresses from --raft-join or --add-to, and restart this node";
         }
 
         others = [.. others.Select(entry => entry with { Answers = [.. entry.Answers.Select(WithoutForeign)] })];
@@ -60,7 +60,7 @@ internal sealed class ListedCluster
         if (MembersAmong(latest.Values) is [var first, ..] met)
         {
             bool isMeant = met.Any(one => one.Shard == member.Shard || member.Succeeds.Any(old => old.Shard == one.Shard));
-            return isMeant ? null : $"{unlisted}, which leads to shard {first.Shard}";
+            return isMeant ? null : $"{unlisted}, and the listed nodes belong to shard {first.Shard}";
         }
 
         IEnumerable<string> others = member.Members.Select(static one => one.ApiAddress).Where(api => !BootstrapRule.Same(api, ownAddress));

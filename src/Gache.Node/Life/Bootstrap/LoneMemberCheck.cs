@@ -27,11 +27,10 @@ internal sealed class LoneMemberCheck(ShardNodeOptions options, FolderIdentity w
     public Alarm? FindAlarm(IReadOnlyList<ListedEntry> heard, bool isServing) => ListedCluster.DescribeForeign(own, heard) is { } foreign
         ? new Alarm(
             AlarmCode.OtherCluster,
-            $"this node is the only member of shard {who.Shard}, but in its --raft-join {foreign}. "
-            + (isServing ? "" : "This node does not serve until that is resolved. ")
-            + "Find out which database has the right data, and keep its node. "
-            + "Stop the other nodes, move their data directories away, and start them again: they then join it. "
-            + "If the databases are meant to be separate, correct --raft-join")
+            $"this node is the only member of shard {who.Shard}, but its --raft-join lists another cluster: {foreign}. "
+            + (isServing ? "" : "This node serves no requests until that is resolved. ")
+            + "Find out which database has the right data, and keep its node. Stop the other nodes, move their data directories away, "
+            + "and start them again. They then join the node that you kept. If the databases are meant to be separate, correct --raft-join")
         : null;
 
     /// <summary>Waits until the list has no other cluster. Silence does not hold the member up.</summary>

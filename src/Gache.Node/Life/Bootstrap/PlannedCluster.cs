@@ -12,7 +12,7 @@ internal static class PlannedCluster
             !report.IsEmpty ? NotEmpty(report)
             : report.IsManual && !ReportsOf(heard).Any(static one => one.HasInit) ? BootstrapGate.InitAdvice(plan.List[0])
             : ClusterPlan.Disagreement(plan.Text, report.Plan) ?? (BootstrapRule.Same(report.ApiAddress, entry) ? null
-                : $"the node there calls itself {report.ApiAddress} (--advertise), and the list must have exactly that address"));
+                : $"that node advertises {report.ApiAddress} (--advertise). The list must contain exactly that address"));
 
     /// <summary>Finds the cluster that a further shard belongs to.</summary>
     /// <param name="plan">The plan.</param>
@@ -24,14 +24,15 @@ internal static class PlannedCluster
         return (members, Describe(heard, (_, report) => WhyNot(report)));
 
         string? WhyNot(FolderReport report) =>
-            report.Node.IsNone ? report.Objection ?? "it is starting, or is not a gache node"
+            report.Node.IsNone ? report.Objection ?? "that node is starting, or is not a gache node"
             : plan.AddTo.Count == 0 && ClusterPlan.Disagreement(plan.Text, report.Plan) is { } why
                 ? why + (report.Shard.IsNone ? "" : ". To add a shard to its cluster, use --add-to in place of --shards")
-            : report.Shard.IsNone ? "it belongs to no shard yet"
-            : report.CallAddress is null ? "it has no --raft-addr, or runs an earlier version: start this version there, with --raft-addr"
+            : report.Shard.IsNone ? "that node belongs to no shard yet"
+            : report.CallAddress is null ? "that node has no --raft-addr, or runs an older version of gache. "
+                + "Restart it with this node's version and with --raft-addr"
             : plan.AddTo.Count == 0 || report.IsGossiping || report.FeatureLevel >= FeatureLevels.Fifth ? null
-            : report.FeatureLevel == 0 ? "it is starting"
-            : "its shard can still be downgraded to a version that would not know the new shard: run gache cluster upgrade";
+            : report.FeatureLevel == 0 ? "that node is starting"
+            : "that node's shard can still be downgraded to a version that would not recognize the new shard: run gache cluster upgrade";
     }
 
     /// <summary>Names the nodes that do not take this node's password. The text is empty if there are none.</summary>
@@ -50,9 +51,9 @@ internal static class PlannedCluster
         heard.SelectMany(static entry => entry.Answers).Where(static answer => answer.Silence is null).Select(static one => one.Report!);
 
     private static string NotEmpty(FolderReport report) => report == FolderReport.NeedsPassword ? report.Objection!
-        : !report.Shard.IsNone ? $"it belongs to shard {report.Shard}, and --shards needs empty data directories. "
+        : !report.Shard.IsNone ? $"that node belongs to shard {report.Shard}, but --shards needs empty data directories. "
             + "To add a shard to its cluster, use --add-to"
-        : $"it does not report an empty data directory{(report.Objection is { } why ? $": {why}" : "")}";
+        : $"that node does not report an empty data directory{(report.Objection is { } why ? $": {why}" : "")}";
 
     /// <summary>Returns what is wrong at each entry. A name with several addresses needs an answer from one of them.</summary>
     private static string Describe(IReadOnlyList<ListedEntry> heard, Func<string, FolderReport, string?> whyNot) => string.Concat(

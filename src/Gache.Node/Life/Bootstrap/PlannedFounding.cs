@@ -37,8 +37,9 @@ internal sealed class PlannedFounding(
         while (PlannedCluster.ObjectionsToCreating(plan, await listed.AskFreshAsync(plan.List, cancel).ConfigureAwait(false)) is
             { Length: > 0 } objections)
         {
-            await RestAsync($"this node creates the cluster when all nodes of --raft-join are new and agree; {objections}", cancel)
-                .ConfigureAwait(false);
+            await RestAsync(
+                $"this node creates the cluster when all nodes in --raft-join are empty and agree to the bootstrap; {objections}",
+                cancel).ConfigureAwait(false);
         }
 
         waiting.Text = "";

@@ -29,7 +29,7 @@ internal sealed class ShardSeeker
     private volatile string? leftData; // says that the folder has data without an identity; null if it has none
     private volatile string? restoring; // says that a restore has taken the folder; null if none has
     private volatile FoundingConsent? consent;
-    private volatile string? objection = "it has just started";
+    private volatile string? objection = "the node has just started";
 
     // A member of some shard that dialled this address to find another member, while this node was in no shard.
     private volatile PeerIdentity? met;
@@ -59,16 +59,18 @@ internal sealed class ShardSeeker
     /// <summary>Why no restore may take this node's folder; null if one may. Each reason also keeps an init from a new cluster.</summary>
     public string? RestoreVeto =>
         SignOfOtherShard ?? Gate.Objection ?? options.FoundingVeto()
-            ?? (options.MetCluster() is { IsNone: false } other ? $"it has met cluster {other}. If that is gone, restart this node" : null)
+            ?? (options.MetCluster() is { IsNone: false } other
+                ? $"the node has been in contact with cluster {other}. If that cluster no longer exists, restart the node"
+                : null)
             ?? (consent is { } given
-                ? $"it agreed that node {given.Founder} at {given.ApiAddress} creates shard {given.Shard}. "
-                    + "If that shard is gone, stop this node and empty its data directory"
+                ? $"the node has already agreed that node {given.Founder} at {given.ApiAddress} creates shard {given.Shard}. "
+                    + "If that shard no longer exists, stop the node that agreed, and empty its data directory"
                 : null);
 
     private string? SignOfOtherShard =>
-        hasHeardOfShard ? "it has created or joined a shard"
+        hasHeardOfShard ? "the node has already created or joined a shard"
         : met is { } member
-            ? $"member {member.Node} of shard {member.Shard} looks for another member at this address ({options.RaftAddress})"
+            ? $"member {member.Node} of shard {member.Shard} expects another member at this address ({options.RaftAddress})"
         : leftData;
 
     private bool IsFirstOfList => options.JoinAddresses is [string first, ..] && BootstrapRule.Same(first, options.ApiAddress);
@@ -158,8 +160,8 @@ internal sealed class ShardSeeker
         if (!hasHeardOfShard && folder.HasLog(joining.Node)) joining = joining with { Node = NodeId.New(options.Random) };
         if (!hasHeardOfShard && folder.FindOrphan(options.Log) is { } orphan)
         {
-            leftData = $"{options.Folder} has data of node {orphan} without an identity file "
-                + "(put the file back, make a database of the data with gache cluster recover --apart NEW, or move the directory away)";
+            leftData = $"{options.Folder} has data of node {orphan} without an identity file. Put the file back, "
+                + "or move the directory away, or turn the data into a separate database with gache cluster recover --apart NEW";
         }
 
         folder.WriteJoining(joining);
@@ -204,8 +206,8 @@ internal sealed class ShardSeeker
             IReadOnlyList<ListedEntry> ofList = unlisted is null ? heard : [.. others.Where(one => unlisted.List.Contains(one.Address))];
             if (was.IsNone && await RefusesAsync(cluster.Check(ofList, ref others), stop).ConfigureAwait(false)) continue;
             BootstrapDecision decision = rule.Decide(heard, others, Veto());
-            objection = !hasListened ? "it first waits for calls from an existing shard that knows its address"
-                : decision.At is [string full, ..] ? $"the data directory of the node at {full} may have data" : null;
+            objection = !hasListened ? "the node is still waiting in case an existing shard contacts it"
+                : decision.At is [string full, ..] ? $"the node at {full} may already have data" : null;
 
             // This permit will be old when all agree again; the cluster grants the same shard its slots only once.
             if (decision.Action != BootstrapAction.Create) permit = null;
@@ -250,8 +252,8 @@ internal sealed class ShardSeeker
                 if (member == FolderReport.NeedsPassword) continue; // the decision's text says so, and its shard is unknown
                 if (!was.IsNone && member.Shard != was && (member.Stopped is not null || member.Succeeds.All(old => old.Shard != was)))
                 {
-                    words += $"the node there is not a member of shard {was}, to which this node belonged. "
-                        + "To join it anyway, move the data directory away, and start again; ";
+                    words += $"that node is not a member of shard {was}, to which this node belonged. "
+                        + "To join the other shard anyway, move this node's data directory away and restart; ";
                     continue;
                 }
 
@@ -275,7 +277,7 @@ internal sealed class ShardSeeker
                         return (Join(self.Node, answer, member.ByClockOfAsker(asked, options.Time.GetUtcNow()), stop), false);
 
                     // The report is older than that node's shard, so it lacks the shards that this one has replaced.
-                    words += $"{address} has accepted this node, but has not described its shard yet; ";
+                    words += $"{address} has accepted this node, but has not sent the details of its shard yet; ";
                     break;
                 }
 
@@ -329,8 +331,9 @@ internal sealed class ShardSeeker
 
         // The list of a new shard has no member yet. Its other shards tell which cluster the operator means.
         return ListedCluster.IsStranger(member, await listed.AskFreshAsync(otherShards, stop).ConfigureAwait(false))
-            ? $"{member.ApiAddress} of shard {member.Shard} calls this address, but it belongs to another cluster than {otherShards[0]}. "
-                + "Remove the former member at this address from that cluster with gache cluster remove, and restart this node"
+            ? $"{member.ApiAddress} of shard {member.Shard} connects to this address, "
+                + $"but it is not in the same cluster as {otherShards[0]}. A former member of that shard used this address. "
+                + "Remove that member with gache cluster remove, and restart this node"
             : null;
     }
 
@@ -345,11 +348,11 @@ internal sealed class ShardSeeker
     private string Describe(Vacancy? vacancy, IReadOnlyList<ListedEntry> heard) =>
         vacancy is not null ? $"the shard of {vacancy.Members[0]} lacks a member; "
         : PlannedCluster.WrongPasswords(heard) + (options.Plan is { IsUnlisted: true }
-            ? $"this node's address ({options.ApiAddress}) is not in --raft-join, so it waits until a shard lacks a member. "
-                + "If the cluster is new, the list must have exactly this address (--advertise). "
+            ? $"this node's address ({options.ApiAddress}) is not in --raft-join, so this node waits until a shard lacks a member. "
+                + "If the cluster is new, --raft-join must contain exactly this address (--advertise). "
             : "--raft-join has nodes of several shards, so this node waits until a shard lacks a member. ")
-            + "A member that stops after this node has started counts as missing only after --replace-after. "
-            + "To join a specific shard now, leave out --shards and give --raft-join the addresses of that shard's members; ";
+            + "If a member stops while this node is waiting, it is considered missing only after --replace-after. "
+            + "To join a specific shard now, leave out --shards and list that shard's members in --raft-join; ";
 
     /// <summary>
     /// Returns false if this node heard of another shard at the last moment. Otherwise it agrees to no other founding from here on.
@@ -432,7 +435,7 @@ internal sealed class ShardSeeker
     /// <summary>Returns why this node must not found a shard, whatever the others say about their folders; null if it may.</summary>
     private string? Veto() =>
         SignOfShard ?? options.FoundingVeto()
-            ?? (options.IsSpare && IsFirstOfList ? "it is a --spare; put a voter first in --raft-join" : null)
+            ?? (options.IsSpare && IsFirstOfList ? "this node runs with --spare; put a voter first in --raft-join" : null)
             ?? (consent is { } given
                 ? $"this node agreed that node {given.Founder} at {given.ApiAddress} creates shard {given.Shard}"
                 : Gate.Veto);

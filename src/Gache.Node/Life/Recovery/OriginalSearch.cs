@@ -53,9 +53,8 @@ internal sealed class OriginalSearch(ShardNodeOptions options, FolderIdentity wh
             // A restored folder has never run anywhere, and the others start only when this node is ready.
             if (first is "") break;
             tell(
-                $"the data directory belongs to a node that was the only member of its shard, at {first}. "
-                + $"This node's --raft-join is {listed}, which does not answer yet. "
-                + "If that node has moved here, start it without --raft-join");
+                $"the data directory belongs to a node that ran at {first} as the only member of its shard. This node waits for an "
+                + $"answer from {listed} (--raft-join). If you moved the node from {first} to this address, start it without --raft-join");
             await Task.Delay(AskEvery, options.Time, cancel).ConfigureAwait(false);
             reports = await ask(status.Members.Select(member => member.ApiAddress)).ConfigureAwait(false);
         }
@@ -71,7 +70,7 @@ internal sealed class OriginalSearch(ShardNodeOptions options, FolderIdentity wh
             if (Runs(await ask([present]).ConfigureAwait(false), present))
                 throw ForeignFolderException.OfCopy(options.Folder, who, present);
             tell(
-                $"the other members know this node at {present}, so this may be an old data directory of it. "
+                $"the other members expect this node at {present}, so this data directory may be an old copy. "
                 + "This node waits a few seconds to see whether that address answers");
             await Task.Delay(AskEvery, options.Time, cancel).ConfigureAwait(false);
         }

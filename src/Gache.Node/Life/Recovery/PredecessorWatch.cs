@@ -136,8 +136,8 @@ internal sealed class PredecessorWatch(
         if (old is not null && LeaderTimes.HasServedBeside(times[old.Shard], old.At, times[who.Shard]))
         {
             return new GivenWay(
-                $"this shard ({who.Shard}) was recovered from old data of shard {old.Shard}, which was still serving and is at {address}. "
-                + $"{GivesWay(address)}", old.Shard);
+                $"this shard ({who.Shard}) was recovered from old data of shard {old.Shard}, but that shard was still serving. "
+                + $"It runs at {address}. {GivesWay(address)}", old.Shard);
         }
 
         if (GoesOnInstead(report, times, knowsOwnTimes) is { } common)
@@ -165,8 +165,7 @@ internal sealed class PredecessorWatch(
     }
 
     private static string GivesWay(string address) =>
-        "This shard is permanently read-only. "
-        + "Copy the data that only this shard has to the other shard by hand. "
+        "This shard is permanently read-only. If this shard has data that the other shard lacks, copy that data over by hand. "
         + $"Then stop the nodes of this shard, move their data directories away, and start them with --raft-join {address}";
 
     /// <summary>

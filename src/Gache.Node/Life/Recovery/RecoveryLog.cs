@@ -9,7 +9,7 @@ internal static partial class RecoveryLog
     [LoggerMessage(
         EventId = 140, Level = LogLevel.Warning,
         Message = "shard {Old} was recovered from this data directory. "
-            + "It continues with {Keys} keys as shard {New}, and this is its node {Node}")]
+            + "It continues with {Keys} keys as shard {New}. This node's id is {Node}")]
     public static partial void Recovered(this ILogger log, ShardId old, ShardId @new, NodeId node, long keys);
 
     [LoggerMessage(
@@ -19,7 +19,8 @@ internal static partial class RecoveryLog
 
     [LoggerMessage(
         EventId = 144, Level = LogLevel.Warning,
-        Message = "the old shard received slots {Slots} after this data directory was written. Their data is lost, and they start empty")]
+        Message = "the old shard received slots {Slots} after this data directory was written. "
+            + "The data of these slots is lost, so they start empty")]
     public static partial void GainedEmptySlots(this ILogger log, SlotSet slots);
 
     [LoggerMessage(

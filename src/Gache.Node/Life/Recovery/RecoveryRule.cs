@@ -83,14 +83,14 @@ public sealed class RecoveryRule(string location, FolderIdentity old, Configurat
             {
                 return $"shard {old.Shard} was recovered before and continues as shard {successor.Shard} at {successor.ApiAddress}. "
                     + $"This data directory may have writes that shard {successor.Shard} lacks. "
-                    + $"To inspect them, use --apart (gache cluster recover --help explains it). {Instead(successor.ApiAddress)}";
+                    + $"To inspect them, use --apart (see gache cluster recover --help). {Instead(successor.ApiAddress)}";
             }
         }
 
         NodeId[] members = Members(others);
         return IsMajority(members)
             ? Alive(
-                string.Create(CultureInfo.InvariantCulture, $"{members.Length} of its members answer, and they are a majority"),
+                string.Create(CultureInfo.InvariantCulture, $"a majority of its members ({members.Length}) answers"),
                 others.First(one => one.Report.Shard == old.Shard && !one.Report.IsSilent).Address)
             : null;
     }
@@ -112,10 +112,9 @@ public sealed class RecoveryRule(string location, FolderIdentity old, Configurat
     /// </summary>
     internal string? WhyNot(Claimant claimant) => Outlived.Contains(claimant.Shard) ? null
         : $"shard {claimant.Shard} at {claimant.ApiAddress} has replaced shard {old.Shard}, and may have later writes than this directory. "
-        + "If that node is down, start it, or recover its directory. "
-        + $"If its data is gone for good, run gache cluster forget {claimant.Node}, and do the same for the shard's other nodes: "
-        + "then this node continues. To inspect the data of this directory, use --apart (gache cluster recover --help explains it). "
-        + "Nothing was changed yet";
+            + "If the node at that address is down, start it, or recover from its data directory. If its data is gone for good, "
+            + $"run gache cluster forget {claimant.Node}, and do the same for the other nodes of its shard. This node then continues. "
+            + "To inspect the data of this directory, use --apart (see gache cluster recover --help). Nothing was changed yet";
 
     /// <summary>Decides the next step.</summary>
     internal RecoveryDecision Decide(IReadOnlyCollection<(string Address, FolderReport Report)> reports, RecoveryClaim own)
@@ -153,10 +152,11 @@ public sealed class RecoveryRule(string location, FolderIdentity old, Configurat
     private static bool HasMajority(ImmutableArray<NodeId> voters, NodeId[] members) => voters.Count(members.Contains) > voters.Length / 2;
 
     private string Alive(string how, string address) => hasMore
-        ? $"shard {old.Shard} is alive: {how}. But this data directory has acknowledged writes that the other members lack, so keep it. "
-            + "To inspect them, add --apart NEW. To continue with them instead, stop the other members first. Nothing was changed"
+        ? $"shard {old.Shard} is alive: {how}. But keep this data directory: it contains acknowledged writes that the other members lack. "
+            + "To inspect these writes, add --apart NEW. "
+            + "To recover the shard with these writes, stop the other members first. Nothing was changed"
         : $"shard {old.Shard} is alive and needs no recovery: {how}. Its members have every acknowledged write. {Instead(address)}";
 
     private string Instead(string address) =>
-        $"Nothing was changed. To join it, move {location} away and start this node with --raft-join {address}";
+        $"Nothing was changed. To join that shard, move {location} away and start this node with --raft-join {address}";
 }

@@ -111,8 +111,9 @@ internal sealed class RecoveryRun(
             if (goesOn && hasChecked && Claim!.IsDecided) return;
             if (!goesOn || !hasChecked) Claim = Claim! with { IsDecided = false };
             report(decision.Action == RecoveryAction.Wait ? decision.Text
-                : locked is not null ? $"the node at {locked} needs its password (--requirepass) to say whether shard {old.Shard} is alive"
-                : mayBeStarting ? $"the node at {unclear} does not say yet whether shard {old.Shard} is alive"
+                : locked is not null ? $"cannot ask the node at {locked} whether shard {old.Shard} is alive: "
+                    + "that node requires its password (--requirepass)"
+                : mayBeStarting ? $"the node at {unclear} has not reported yet whether shard {old.Shard} is alive"
                 : replaced ?? $"asking the members of shard {old.Shard} whether it is alive, before recovering it "
                     + "from this data directory");
             if (!goesOn)

@@ -80,7 +80,7 @@ internal sealed class RestoreTarget : IDisposable
     /// <param name="bytes">The length of the snapshot.</param>
     public string? Begin(RestoreAttempt attempt, ulong index, long bytes) => Change(() =>
     {
-        if (!options.CreatesShard) return "this node is not the first one of a shard";
+        if (!options.CreatesShard) return "this node is not the first node of a shard, so it cannot receive the restore";
         if (Pending != attempt && Pending?.Number >= attempt.Number) return Overtaken;
         if (life.TryEnterRestoring(attempt) is { } obstacle) return obstacle;
         CloseReceiver();
@@ -108,7 +108,7 @@ internal sealed class RestoreTarget : IDisposable
         if (receiver is not { } open) return "no snapshot upload is in progress at this node: it may have restarted";
         try
         {
-            if (!open.TryWrite(offset, piece.Span)) return $"the snapshot was announced with only {open.Length} bytes";
+            if (!open.TryWrite(offset, piece.Span)) return $"the upload is longer than the announced snapshot size of {open.Length} bytes";
             if (open.Received < open.Length) return null;
             open.Finish();
             CloseReceiver();
@@ -125,7 +125,7 @@ internal sealed class RestoreTarget : IDisposable
 
     /// <summary>Returns null if the node has the whole snapshot. The tool must know that of all shards before it commits one.</summary>
     public string? WhyIncomplete(ClusterId cluster) => Change(() =>
-        WhyNotPending(cluster) ?? (SnapshotsOf(Pending!.Who).List() is [_] ? null : "this node has only a part of the snapshot"));
+        WhyNotPending(cluster) ?? (SnapshotsOf(Pending!.Who).List() is [_] ? null : "this node has received only part of the snapshot"));
 
     /// <summary>Writes log and identity, and lets the node load its shard. A repeat changes nothing.</summary>
     public string? Commit(ClusterId cluster) => Change(() =>
@@ -148,7 +148,7 @@ internal sealed class RestoreTarget : IDisposable
     /// <summary>Forgets a committed attempt. The tool calls this when all shards serve, so that no later run continues it.</summary>
     public string? End(ClusterId cluster) => Change(() =>
     {
-        if (life.Identity.Cluster != cluster) return "this node does not run as a member of that cluster";
+        if (life.Identity.Cluster != cluster) return "this node is not a running member of the restored cluster";
         life.Folder.Remove(Name);
         standing = null;
         return null;
@@ -160,7 +160,7 @@ internal sealed class RestoreTarget : IDisposable
         lock (gate) CloseReceiver();
     }
 
-    private string Overtaken => $"another restore has taken this node over. Its source is {Pending!.Source}";
+    private string Overtaken => $"another restore, from {Pending!.Source}, has taken this node over";
 
     private static RestoreAttempt? Read(DataFolder folder) =>
         folder.ReadLinesIfWhole(Name) is [_, var node, var shard, var cluster, var number, var source, var backup, var downtime]
@@ -173,7 +173,8 @@ internal sealed class RestoreTarget : IDisposable
             : null;
 
     private string? WhyNotPending(ClusterId cluster) =>
-        Pending is not { } pending ? Obstacle ?? "no restore has begun at this node, or it has lost its data directory since"
+        Pending is not { } pending
+            ? Obstacle ?? "no restore has begun at this node, or the node has lost its data directory during the restore"
         : pending.Who.Cluster != cluster ? Overtaken
         : null;
 

@@ -196,8 +196,8 @@ internal sealed class SuccessorWatch(
 
             if (duplicated is null) WriteNote(options.Time.GetUtcNow()); // so that it is still known after all members restarted
             string now = $"shard {found.Shard} at {found.ApiAddress} was recovered from old data of this shard ({who.Shard}), "
-                + $"which was still serving. This shard continues, and shard {found.Shard} takes no more writes. "
-                + $"Compare the data of both. Then stop the nodes of shard {found.Shard} and move their data directories away";
+                + $"although this shard was still serving. This shard continues, and shard {found.Shard} accepts no more writes. "
+                + $"Compare the data of both shards. Then stop the nodes of shard {found.Shard} and move their data directories away";
             duplicated = new Alarm(AlarmCode.ShardDuplicated, now);
         }
 
