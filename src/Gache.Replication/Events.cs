@@ -8,7 +8,8 @@ namespace Gache.Replication;
 /// <summary>The log lines of a replica and its node. The number of an event never changes.</summary>
 internal static partial class Events
 {
-    [LoggerMessage(EventId = 103, Level = LogLevel.Information, Message = "elected leader: term {Term}, {Votes} of {Voters} votes, log at {LastIndex}")]
+    [LoggerMessage(EventId = 103, Level = LogLevel.Information,
+        Message = "elected leader: term {Term}, {Votes} of {Voters} votes, last log index {LastIndex}")]
     public static partial void ElectedLeader(this ILogger log, ulong term, int votes, int voters, ulong lastIndex);
 
     [LoggerMessage(EventId = 104, Level = LogLevel.Information, Message = "lost leadership of term {OldTerm}; the term is now {Term}")]
@@ -30,8 +31,8 @@ internal static partial class Events
     public static partial void ChangesVoters(this ILogger log, string reason);
 
     [LoggerMessage(EventId = 186, Level = LogLevel.Warning,
-        Message = "--voters {Option} has no effect, because the shard has stored the size {Size}. "
-            + "Correct the option, or change the size with gache cluster voters")]
+        Message = "--voters {Option} has no effect, because the shard is already configured for {Size} voters. "
+            + "Correct the option, or change the number with gache cluster voters")]
     public static partial void StoredSizeWins(this ILogger log, int option, int size);
 
     [LoggerMessage(EventId = 187, Level = LogLevel.Information, Message = "transferring leadership to {Heir} at "
@@ -65,19 +66,23 @@ internal static partial class Events
     [LoggerMessage(EventId = 123, Level = LogLevel.Information, Message = "installed the leader's snapshot at index {Index}: {Keys} keys")]
     public static partial void SnapshotInstalled(this ILogger log, ulong index, long keys);
 
-    [LoggerMessage(EventId = 125, Level = LogLevel.Warning, Message = "this node is lagging, and its disk has too little space for the leader's snapshot at index {Index}: it needs {Bytes} bytes, and {Free} are free")]
+    [LoggerMessage(EventId = 125, Level = LogLevel.Warning,
+        Message = "this node is lagging, and its disk has too little space for the leader's snapshot at index {Index}. "
+            + "The snapshot needs {Bytes} bytes, but only {Free} are free")]
     public static partial void NoRoomForSnapshot(this ILogger log, ulong index, long bytes, long free);
 
     [LoggerMessage(EventId = 130, Level = LogLevel.Information, Message = "created shard {Shard} of cluster {Cluster} as node {Node}")]
     public static partial void Founded(this ILogger log, ShardId shard, ClusterId cluster, NodeId node);
 
-    [LoggerMessage(EventId = 131, Level = LogLevel.Information, Message = "joined shard {Shard} of cluster {Cluster} as node {Node}; it votes when {When}")]
+    [LoggerMessage(EventId = 131, Level = LogLevel.Information,
+        Message = "joined shard {Shard} of cluster {Cluster} as node {Node}; this node becomes a voter when {When}")]
     public static partial void Joined(this ILogger log, ShardId shard, ClusterId cluster, NodeId node, string when);
 
     [LoggerMessage(EventId = 132, Message = "{How}")]
     public static partial void StillJoining(this ILogger log, LogLevel level, string how);
 
-    [LoggerMessage(EventId = 134, Level = LogLevel.Warning, Message = "{Why}. This node keeps its old data in {Folder} and joins again without it")]
+    [LoggerMessage(EventId = 134, Level = LogLevel.Warning,
+        Message = "{Why}. This node keeps its old data in {Folder} and rejoins with an empty state")]
     public static partial void BeginsAnew(this ILogger log, string why, string folder);
 
     [LoggerMessage(EventId = 135, Level = LogLevel.Warning, Message = "{File}: removed {Bytes} bytes at offset {Offset}. They were never fsynced, so they were never acknowledged")]
@@ -86,17 +91,19 @@ internal static partial class Events
     [LoggerMessage(EventId = 136, Level = LogLevel.Information, Message = "agreed that node {Founder} at {Address} creates shard {Shard}. This node will not agree to any other bootstrap")]
     public static partial void Agreed(this ILogger log, NodeId founder, string address, ShardId shard);
 
-    [LoggerMessage(EventId = 138, Level = LogLevel.Warning, Message = "--raft-join lists nodes of other shards, which this member of shard {Shard} ignores: {Strangers}")]
+    [LoggerMessage(EventId = 138, Level = LogLevel.Warning,
+        Message = "--raft-join lists nodes of other shards. This node belongs to shard {Shard}, and ignores them: {Strangers}")]
     public static partial void StrangersListed(this ILogger log, ShardId shard, string strangers);
 
-    [LoggerMessage(EventId = 139, Level = LogLevel.Warning, Message = "the file with the history for watches failed, so this node keeps that history in memory: {Why}")]
+    [LoggerMessage(EventId = 139, Level = LogLevel.Warning,
+        Message = "cannot use the watch history file, so this node keeps the watch history in memory: {Why}")]
     public static partial void HistoryFileFailed(this ILogger log, string why);
 
     [LoggerMessage(EventId = 124, Level = LogLevel.Warning, Message = "sending the snapshot at index {Index} to {Follower}, although no majority confirmed its checksum. Without this snapshot the shard cannot commit")]
     public static partial void SendsUnconfirmed(this ILogger log, ulong index, NodeId follower);
 
     [LoggerMessage(EventId = 191, Level = LogLevel.Information,
-        Message = "the store has reached 80 % of --max-memory, so the least recently used keys of {Keys} are evicted (--evict)")]
+        Message = "the store has reached 80 % of --max-memory, so the least recently used keys that match --evict {Keys} are evicted")]
     public static partial void Evicts(this ILogger log, CacheKeys keys);
 
     [LoggerMessage(EventId = 192, Level = LogLevel.Warning,
@@ -110,7 +117,8 @@ internal static partial class Events
     [LoggerMessage(EventId = 194, Level = LogLevel.Warning, Message = "this node cannot maintain its history files (--keep-log): {Why}")]
     public static partial void PastFailed(this ILogger log, string why);
 
-    [LoggerMessage(EventId = 189, Level = LogLevel.Warning, Message = "this node stops with its vote, because no waiting node ({Waiting}) "
-        + "has replaced it as a voter. Keep its data directory until gache cluster show lists it as a spare, or start it again")]
+    [LoggerMessage(EventId = 189, Level = LogLevel.Warning,
+        Message = "this node is stopping while it is still a voter: no non-voting member ({Waiting}) has replaced it. "
+            + "Start this node again, or keep its data directory until gache cluster show lists it as a spare")]
     public static partial void LeavesWithVote(this ILogger logger, string waiting);
 }

@@ -1226,7 +1226,8 @@ public sealed class Replica : ITransportEvents
             LogFailedException or FileFailedException => new NodeEnd(NodeEndReason.DiskFailed,
                 $"{failure.Message} gache never retries a failed write or sync, so this node acknowledges no more writes. Check the disk, then start the node again."),
             LogDamagedException damage when state.HasOtherVoters => new NodeEnd(NodeEndReason.DiskFailed,
-                $"{damage.File} cannot be read at offset {damage.Offset}. Start the node again: the other members have the data and send it"),
+                $"{damage.File} cannot be read at offset {damage.Offset}. "
+                + "Start the node again: it then copies the data from the other members"),
             LogDamagedException => new NodeEnd(NodeEndReason.Damaged, failure.Message),
             _ => new NodeEnd(NodeEndReason.Broken, $"{failure.GetType().Name}: {failure.Message}"),
         });

@@ -36,7 +36,7 @@ internal sealed class StatusSource(
 
     private static readonly Alarm ImportUnfinished = new(
         AlarmCode.ImportUnfinished,
-        "an import is unfinished: keys may be missing, and expiry dates are suspended. Run gache import --finish, or --abort");
+        "an import is unfinished: keys may be missing, and key expiry is suspended. Run gache import --finish, or gache import --abort");
 
     private static readonly Alarm DiskFull = new(AlarmCode.DiskFull, Refusals.DiskFull.Detail);
 
@@ -264,17 +264,17 @@ internal sealed class StatusSource(
         Configuration present = core.Configuration;
         bool heals = figures.Level >= FeatureLevels.Fifth && state.Options.ReplaceAfter > TimeSpan.Zero;
         string when = present.HeldUntil != 0 ? "after the maintenance" : "after --replace-after";
-        string drop = heals ? $"The shard drops it {when}. To do that now, " : "If it is gone for good, ";
-        if (!present.IsVoter(missing.Id)) return $". It has no vote, so the majority does not depend on it. {drop}";
+        string drop = heals ? $"The shard drops this member {when}. To remove it now, " : "If it is gone for good, ";
+        if (!present.IsVoter(missing.Id)) return $". It is not a voter, so the majority does not depend on it. {drop}";
 
-        const string Counts = ", but still counts for the majority. ";
+        const string Counts = ", but is still a voter, so it counts toward the quorum. ";
         if (heals && present.Voters.Count(IsAlive) >= Math.Max(present.Size, 3)) return $"{Counts}Enough other voters answer. {drop}";
         Member? next = present.Members.FirstOrDefault(one => present.IsLearner(one.Id) && IsAlive(one.Id)
             && !(WaitsLong(one) && members.Peers.PriorityOf(one.Id) == 0)); // such a spare never votes
         string successor = !heals ? ""
-            : next is null ? $"start a successor with --raft-join {state.LeaderApi}, or "
-            : $"wait for the node at {next.ApiAddress}, which replaces it {(WaitsLong(next) ? when : "at once")} "
-                + "if it has caught up and has enough disk and memory, or ";
+            : next is null ? $"start a replacement node with --raft-join {state.LeaderApi}, or "
+            : $"wait for the node at {next.ApiAddress} to replace it {(WaitsLong(next) ? when : "at once")} "
+                + "(that node must have caught up, and needs enough disk and memory), or ";
         return $"{Counts}Start it again. If it is gone for good, {successor}";
 
         bool WaitsLong(Member learner) =>
@@ -285,7 +285,7 @@ internal sealed class StatusSource(
     {
         if (!shard.IsMemoryFull && usedBytes < shard.LimitBytes / 100 * 85) return null;
         string limit = ByteSize.Describe(shard.LimitBytes);
-        string ofCache = state.Evictor?.Keys is { } cache ? $"No key of --evict {cache} can be evicted. " : "";
+        string ofCache = state.Evictor?.Keys is { } cache ? $"No key that matches --evict {cache} can be evicted. " : "";
         return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,

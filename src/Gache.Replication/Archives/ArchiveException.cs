@@ -34,5 +34,5 @@ public sealed class ArchiveException(ArchiveFault fault, string message) : Excep
 
     /// <summary>Returns the failure for something that only a later version knows.</summary>
     internal static ArchiveException TooNew(string subject) =>
-        new(ArchiveFault.Refused, $"{subject} was written by a newer version of gache: upgrade this program");
+        new(ArchiveFault.Refused, $"{subject} was written by a newer version of gache: upgrade this gache binary");
 }

@@ -49,11 +49,11 @@ public readonly record struct ArchiveReport(ulong Date, string Shards)
     {
         string named = Address.Length > 0 ? $" {Address}" : "";
         string? text = IsBefore(now - OldAfter)
-            ? $"the archive{named} has no write after {PastMoment.NameDate(Date)}. Check that gache backup --follow runs, "
-                + $"and read its output. To turn this archive off, run gache backup --unfollow{named}"
+            ? $"the archive{named} is out of date: it has no write after {PastMoment.NameDate(Date)}. Check that gache "
+                + $"backup --follow runs, and read its output. To turn this archive off, run gache backup --unfollow{named}"
             : SnapshotsFail
             ? $"the archive{named} receives the log, but has had no snapshot since {PastMoment.NameDate(SnapshotDate)}. "
-                + "The log keeps growing, so a restore takes longer and longer. The output of gache backup --follow has the reason"
+                + "The log keeps growing, so a restore takes longer and longer. For the reason, see the output of gache backup --follow"
             : null;
         return text is null ? null : new Alarm(AlarmCode.ArchiveOld, text) { Subject = Address };
     }

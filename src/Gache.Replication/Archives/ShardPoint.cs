@@ -57,7 +57,7 @@ public sealed record ShardPoint(
             throw new ArchiveException(ArchiveFault.Refused, "an archive needs feature level 5: see gache cluster upgrade --help");
         return keepsPast ? point : throw new ArchiveException(
             ArchiveFault.Refused,
-            $"{leader} runs with --keep-log 0, and would delete entries before they are copied. Remove that option");
+            $"{leader} runs with --keep-log 0, so it would delete log entries before they are archived. Remove that option");
     }
 
     /// <summary>Returns true if the states at these points have all slots.</summary>

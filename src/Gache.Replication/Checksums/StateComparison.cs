@@ -61,11 +61,11 @@ internal sealed class StateComparison(StepState state, MemberKeeper members)
         state.Logger.StatesDiffer(member, index);
         if (IsConfirmed(index))
         {
-            members.Lost.Declare(member, state.NowTick, $"its state at index {index} differs from a majority's");
+            members.Lost.Declare(member, state.NowTick, $"the member's state at index {index} differs from the state of the majority");
         }
         else if (HasQuorum(voter => voter != state.Identity.Node && ledger.ReportOf(voter) == (index, theirs)))
         {
-            state.End(new NodeEnd(NodeEndReason.Rejoin, $"the state of this node at index {index} differs from a majority's")
+            state.End(new NodeEnd(NodeEndReason.Rejoin, $"the state of this node at index {index} differs from the state of the majority")
             {
                 ApiAddresses = [.. core.Configuration.Members.Where(m => m.Id != state.Identity.Node).Select(m => m.ApiAddress)],
             });

@@ -23,9 +23,9 @@ public static class LeaderConditions
     public static string Describe(this LeaderCondition condition) => condition switch
     {
         LeaderCondition.Serves => "serves",
-        LeaderCondition.WaitsForDisk => "has executed no write for 2 s, because its disk does not finish an fsync. Check that disk",
-        LeaderCondition.WaitsForMajority => "has executed no write for 2 s, because its entries do not reach the disks of a majority. "
-            + "Check its network, also with large packets (MTU), and the disks of the other members",
+        LeaderCondition.WaitsForDisk => "has executed no write for 2 s, because an fsync on its disk is hanging. Check that disk",
+        LeaderCondition.WaitsForMajority => "has executed no write for 2 s, because it cannot replicate its log to a majority. "
+            + "Check the disks of the other members. Check the leader's network, including large packets (MTU)",
         _ => "refuses writes. Its /readyz says why",
     };
 }

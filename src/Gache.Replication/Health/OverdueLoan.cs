@@ -28,7 +28,7 @@ internal sealed class OverdueLoan(StepState state, StoreLoan loan)
     }
 
     private string Describe() =>
-        $"one command has held the store for {loan.Ticks * ReplicaOptions.Tick.TotalSeconds:F0} s, and cannot be stopped. "
+        $"one command has blocked the store for {loan.Ticks * ReplicaOptions.Tick.TotalSeconds:F0} s, and cannot be stopped. "
         + "Restart this node, and report this bug";
 
     private void Resign()

@@ -31,7 +31,7 @@ internal sealed class SlowLeader(StepState state, KnownPeers peers, Stall stall,
     private HandOver? last;
 
     /// <summary>The warning for operators after this node has handed over, for ten minutes. Null otherwise.</summary>
-    public string? Alarm => last is null ? null : $"this node handed leadership over in the last ten minutes: {last.Why}";
+    public string? Alarm => last is null ? null : $"this node gave up leadership within the last ten minutes: {last.Why}";
 
     /// <summary>True for those ten minutes. A successor of lower priority must not hand the lead back meanwhile.</summary>
     public bool WasSlow => last is not null;
@@ -144,14 +144,16 @@ internal sealed class SlowLeader(StepState state, KnownPeers peers, Stall stall,
         TimeSpan ofFollowers = sync - (state.Since(unreplicatedTick) * ReplicaOptions.Tick);
         bool isAloneBehind = core.ReplicatedIndex == core.LastIndex && core.DurableIndex < core.LastIndex;
         if (sync >= HangingSync && isAloneBehind && IsMuchFaster(ofFollowers, than: sync) && transfer.TryNow())
-            return Begin(sync, $"an fsync on its disk has run for {InMilliseconds(sync)}. Check the disk");
+            return Begin(sync, $"an fsync on this node's disk has run for {InMilliseconds(sync)}. Check the disk");
 
         if (wins.Count == 0 || FindHeir() is not { IsNone: false } heir) return null;
         wins.Clear();
         if (!stall.IsStalled) transfer.Begin(heir);
         else if (!core.Resign(heir)) return null;
-        string cause = tester.DiskTime >= test.Time / 2 ? "Check its disk" : "Check its network, also with large packets (MTU)";
-        return Begin(test.Time, $"its commits took {InMilliseconds(test.Time)} or more, and node {heir} is much faster. {cause}");
+        string cause = tester.DiskTime >= test.Time / 2
+            ? "Check this node's disk"
+            : "Check this node's network, including large packets (MTU)";
+        return Begin(test.Time, $"this node's commits took {InMilliseconds(test.Time)} or more, and node {heir} is much faster. {cause}");
     }
 
     /// <summary>Returns the voter with the best priority and log of those that have won enough tests and keep up, or none.</summary>

@@ -13,7 +13,7 @@ public sealed record JoinRequest(string RaftAddress, NodeId Node, string? ApiAdd
 {
     /// <summary>The reason why a spare cannot join a shard below feature level 5.</summary>
     public const string NoSpares =
-        "a shard takes a --spare only from feature level 5 on. Upgrade all nodes, then run gache cluster upgrade";
+        "a node with --spare can join only a shard with feature level 5 or higher. Upgrade all nodes, then run gache cluster upgrade";
 
     /// <summary>The slots that the joiner expects the shard to have; null for any. This is checked only for a node with an empty folder.</summary>
     public SlotSet? Slots { get; init; }

@@ -16,21 +16,26 @@ internal sealed class Joins(
     private const long DeadlineTicks = 500;
 
     private static readonly Refusal TooManyMembers = new(
-        RefusalCode.Overloaded, $"the shard has {Configuration.MaxMembers} members, which is the limit. Remove one first", RetryAfter: TimeSpan.FromSeconds(5));
+        RefusalCode.Overloaded,
+        $"the shard has {Configuration.MaxMembers} members, which is the limit. Remove a member first",
+        RetryAfter: TimeSpan.FromSeconds(5));
 
     private static readonly Refusal JoinNotBegun = new(RefusalCode.NoQuorum, "the join did not start in time. Try again", RetryAfter: TimeSpan.FromSeconds(1));
 
     private static readonly Refusal JoinNotKnown = new(
-        RefusalCode.Timeout, "the join is in the log, but it may not be committed. /cluster shows whether the node is a member. It is safe to try again");
+        RefusalCode.Timeout,
+        "the join is in the log, but it is unknown whether it was committed. "
+        + "GET /cluster shows whether the node is a member. It is safe to try again");
 
     private static readonly Refusal JoinLost = new(
-        RefusalCode.LeadershipLost, "leadership changed while the join was being committed. /cluster shows whether the node is a member. It is safe to try again");
+        RefusalCode.LeadershipLost,
+        "leadership changed while the join was being committed. GET /cluster shows whether the node is a member. It is safe to try again");
 
     private static readonly Refusal NoSpares = new(RefusalCode.MemberTooOld, JoinRequest.NoSpares, RetryAfter: TimeSpan.FromSeconds(5));
 
     private static readonly Refusal NoVacancy = new(
         RefusalCode.NotServing,
-        "the missing member still responds to the leader, or another node has replaced it",
+        "the shard needs no replacement: the missing member still responds to the leader, or another node has replaced it",
         RetryAfter: TimeSpan.FromSeconds(1));
 
     private readonly List<JoinWork> joins = [];
@@ -41,7 +46,8 @@ internal sealed class Joins(
         var join = new JoinWork(request, answer, tick + DeadlineTicks);
         if (joins.Count >= MaxJoins)
         {
-            join.Answer(new JoinAnswer(new Refusal(RefusalCode.Overloaded, "too many joins are waiting"), JoinRefusal.None, "too many joins are waiting"));
+            join.Answer(new JoinAnswer(new Refusal(RefusalCode.Overloaded, "too many join requests are waiting"), JoinRefusal.None,
+                "too many join requests are waiting"));
             return;
         }
 
@@ -171,7 +177,7 @@ internal sealed class Joins(
             // The node also gets this message over the raft port. Then it sets its data aside by itself and asks again, so this refusal is
             // not final.
             peers.TellRemoved(joiner); // it may not find that port by itself
-            string words = $"node {joiner.Node} was removed from this shard. It can join again when its data directory is set aside";
+            string words = $"node {joiner.Node} was removed from this shard. It can join again after its old data has been moved away";
             join.Answer(new JoinAnswer(new Refusal(RefusalCode.NotServing, words, RetryAfter: TimeSpan.FromSeconds(1)), JoinRefusal.None, words));
         }
         else if (holder is not null && peers.IsAlive(holder.Id))
@@ -197,7 +203,8 @@ internal sealed class Joins(
     }
 
     private static string CopyWords(PeerIdentity copy, string original) =>
-        $"node {copy.Node} runs at {original}, so the node at {copy.RaftAddress} runs from a copy of its data directory. Stop the copy. With an empty data directory and --raft-join, it joins as another member";
+        $"node {copy.Node} runs at {original}, so the node at {copy.RaftAddress} runs from a copy of its data directory. "
+        + "Stop the copy. To add it as a new member, start it with an empty data directory and --raft-join";
 
     private static bool IsFull(Configuration present) => present.Members.Length >= Configuration.MaxMembers;
 
@@ -209,7 +216,8 @@ internal sealed class Joins(
         NodeId node = joiner.Node;
         bool waits = joiner.IsSpare || core.Configuration.IsSizeStated || core.Configuration.Find(node) is { IsSpare: true };
         string when = waits ? "the shard needs it" : "it has caught up";
-        string words = string.Create(CultureInfo.InvariantCulture, $"node {node} is a member. It becomes a voter by itself when {when}");
+        string words = string.Create(CultureInfo.InvariantCulture,
+            $"node {node} is a member. It becomes a voter automatically when {when}");
         return new JoinAnswer(null, JoinRefusal.None, words, identity.Cluster, identity.Shard, node) { Slots = slots() };
     }
 }

@@ -130,11 +130,13 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
 
     /// <summary>Returns the text for a member that is still expected at its old address.</summary>
     public static string NotMovedYet(PeerIdentity moved, string address) =>
-        $"node {moved.Node} was at {address}, and may still start there. For 30 seconds after a start, a member accepts it at no other address. If the node at {moved.RaftAddress} runs from a copy of its data directory, stop it";
+        $"node {moved.Node} was at {address}, and may still start there. During its first 30 seconds, a restarted member accepts "
+        + $"that node only at the old address. If the node at {moved.RaftAddress} runs from a copy of its data directory, stop it";
 
     /// <summary>Returns the text for a node whose program does not know all commands in this shard's log.</summary>
     public static string TooOld(PeerIdentity node) =>
-        $"node {node.Node} at {node.RaftAddress} runs an earlier version, which does not know all commands in this shard's log. Start a newer version there";
+        $"node {node.Node} at {node.RaftAddress} runs an earlier version of gache, "
+        + "which does not support all commands in this shard's log. Upgrade that node";
 
     /// <summary>Tells the transport which nodes to dial, and where.</summary>
     public void Connect()

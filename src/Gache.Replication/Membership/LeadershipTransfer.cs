@@ -44,7 +44,8 @@ internal sealed class LeadershipTransfer(StepState state, MemberKeeper members, 
         lastOffer = (core.Term, state.NowTick);
         wish = new Wish(heir.Id, state.NowTick + WishTicks, answer: null);
         bool isByPriority = members.Peers.PriorityOf(heir.Id) > state.Identity.Priority;
-        state.Logger.HandsLeadOver(heir.Id, heir.ApiAddress, isByPriority ? "its --priority is higher" : "this node must give up its vote");
+        state.Logger.HandsLeadOver(
+            heir.Id, heir.ApiAddress, isByPriority ? "its --priority is higher" : "this node must stop being a voter");
     }
 
     /// <summary>Starts a transfer that an operator wants.</summary>
@@ -57,8 +58,9 @@ internal sealed class LeadershipTransfer(StepState state, MemberKeeper members, 
             to == state.Identity.Node ? MemberAnswer.Done($"node {to} is already the leader")
             : IsUnderWay ? MemberAnswer.ChangeUnderWay
             : !isVoter && core.Configuration.Find(to) is null ? MemberAnswer.No(MemberRefusal.UnknownNode, $"node {to} is not a member of shard {state.Identity.Shard}")
-            : !isVoter ? MemberAnswer.No(MemberRefusal.NoVoter, $"node {to} cannot lead, because it has no vote")
-            : core.Configuration.Voters.Length == 1 ? MemberAnswer.No(MemberRefusal.LastVoter, $"shard {state.Identity.Shard} has no other voter that could lead")
+            : !isVoter ? MemberAnswer.No(MemberRefusal.NoVoter, $"node {to} cannot become the leader, because it is not a voter")
+            : core.Configuration.Voters.Length == 1 ? MemberAnswer.No(MemberRefusal.LastVoter,
+                $"shard {state.Identity.Shard} has no other voter that could become the leader")
             : !(to.IsNone ? HasHeir : core.FindFollower(to) is { SilentTicks: < SpaceWatch.RecentTicks }) ? MemberAnswer.Not(Refusals.NoHeir)
             : null;
         if (refused is null) wish = new Wish(to, state.NowTick + WishTicks, answer);

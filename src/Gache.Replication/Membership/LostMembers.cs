@@ -56,7 +56,9 @@ internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdent
             case Hearing.Heard: return true;
             case Hearing.NotHeard: return false;
             default:
-                Declare(message.From, tick, $"it has entries up to {message.LogIndex}, but had acknowledged entries up to {core.FindFollower(message.From)?.Match}");
+                Declare(message.From, tick,
+                    $"the member's log ends at index {message.LogIndex}, "
+                    + $"but it had acknowledged entries up to {core.FindFollower(message.From)?.Match}");
                 return false;
         }
     }
@@ -74,7 +76,7 @@ internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdent
     public void HearMute(NodeId member, long tick)
     {
         if (core.Configuration.Find(member) is null) TellRemoved(member, tick);
-        else Declare(member, tick, "it reported this itself");
+        else Declare(member, tick, "the member reported the loss itself");
     }
 
     /// <summary>Tells a node that it is no longer a member, because it still speaks as one. The leader that removed it may have died before it could
@@ -100,7 +102,8 @@ internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdent
     {
         foreach (FollowerStatus follower in core.Followers)
         {
-            if (follower.HasDenied) Declare(follower.Node, tick, $"it says that it lacks entries up to {follower.Match}, which it had acknowledged");
+            if (follower.HasDenied)
+                Declare(follower.Node, tick, $"the member lacks entries up to {follower.Match}, although it had acknowledged them");
         }
 
         TellThoseRemoved(tick);

@@ -22,8 +22,8 @@ internal sealed class Maintenance(StepState state)
     /// <summary>The warning for operators; null while repairs are not held.</summary>
     public Alarm? Alarm => Left == TimeSpan.Zero ? null : new Alarm(
         AlarmCode.Maintenance,
-        $"maintenance: dead members are not replaced for {Math.Ceiling(Left.TotalMinutes)} min more. "
-        + "To end it now, run gache cluster maintenance off");
+        $"maintenance: dead members are not replaced for the next {Math.Ceiling(Left.TotalMinutes)} min. "
+        + "To end the maintenance now, run gache cluster maintenance off");
 
     private ulong Date => state.Clock.MachineDate;
 

@@ -97,7 +97,8 @@ internal sealed class MemberKeeper
         Changes.Continue(isLeader: false);
         Lost.Clear();
         Removal.End(whyNot: new Refusal(
-            RefusalCode.LeadershipLost, "leadership changed while the member was being removed. /cluster shows whether it is still a member. If it is, try again"));
+            RefusalCode.LeadershipLost,
+            "leadership changed while the member was being removed. If GET /cluster still lists the member, try again"));
     }
 
     /// <summary>Does the work that is due by now.</summary>

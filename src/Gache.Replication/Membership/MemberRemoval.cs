@@ -11,14 +11,20 @@ internal sealed class MemberRemoval(StepState state, KnownPeers peers, LostMembe
     private const long DeadlineTicks = 500;
 
     private static readonly Refusal NoQuorumLeft = new(
-        RefusalCode.NoQuorum, "the shard would stop, because no majority of the remaining voters answers. Start them first, or remove those that are gone", RetryAfter: TimeSpan.FromSeconds(5));
+        RefusalCode.NoQuorum,
+        "this removal would stop the shard: too few of the remaining voters answer to form a majority. "
+        + "First start the voters that are down, or remove the voters that are gone for good",
+        RetryAfter: TimeSpan.FromSeconds(5));
 
     private static readonly Refusal NotKnownRemoved = new(
-        RefusalCode.Timeout, "the removal is in the log, but it may not be committed. /cluster shows whether the node is still a member");
+        RefusalCode.Timeout,
+        "the removal is in the log, but it is unknown whether it was committed. "
+        + "GET /cluster shows whether the node is still a member");
 
     private static readonly Refusal SuccessorNotReady = new(
         RefusalCode.NotServing,
-        "the successor cannot vote now. It must have caught up, have disk and memory for the data, and not be a --spare with --priority 0",
+        "the replacement node cannot become a voter now. It must have caught up, and it needs enough disk and memory for the data. "
+        + "A --spare with --priority 0 never becomes a voter",
         RetryAfter: TimeSpan.FromSeconds(1));
 
     private readonly RaftCore core = state.Core;
@@ -37,7 +43,10 @@ internal sealed class MemberRemoval(StepState state, KnownPeers peers, LostMembe
         else if (member is null && !present.Dropped.Contains(node))
             answer.SetResult(MemberAnswer.No(MemberRefusal.UnknownNode, $"node {node} is not a member of shard {identity.Shard}"));
         else if (!successor.IsNone && (successor == node || present.Find(successor) is null))
-            answer.SetResult(MemberAnswer.No(MemberRefusal.NoVoter, $"node {successor} is not another member of shard {identity.Shard}"));
+        {
+            answer.SetResult(MemberAnswer.No(MemberRefusal.NoVoter,
+                $"node {successor} cannot be the replacement: the replacement must be another member of shard {identity.Shard}"));
+        }
         else if (VotersWithout(node, successor) is not { } voters) answer.SetResult(MemberAnswer.Not(SuccessorNotReady));
         else if (voters.Length == 0)
         {

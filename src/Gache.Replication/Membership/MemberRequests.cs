@@ -96,7 +96,8 @@ internal sealed class MemberRequests(StepState state, MemberKeeper members, Lead
         request is { Slots: { Count: > 0 } wanted, Shard.IsNone: true } && !state.IsLoading && state.Store.ServedSlots() is { Count: > 0 } served && !served.Overlaps(wanted);
 
     private string OtherSlots(JoinRequest request) =>
-        $"shard {state.Identity.Shard} has slots {state.Store.ServedSlots()}, but the joining node was started with --cluster-slot {request.Slots}. Give --raft-join the address of a node of the right shard";
+        $"shard {state.Identity.Shard} has slots {state.Store.ServedSlots()}, but the joining node was started "
+        + $"with --cluster-slot {request.Slots}. Set --raft-join to the address of a node in the right shard";
 
     private sealed record Wish(Action<TaskCompletionSource<MemberAnswer>> Begin, TaskCompletionSource<MemberAnswer> Answer);
 }

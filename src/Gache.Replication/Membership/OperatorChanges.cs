@@ -10,13 +10,14 @@ internal sealed class OperatorChanges(StepState state, Maintenance maintenance)
     private const long DeadlineTicks = 500;
 
     private static readonly Refusal NotKnown = new(
-        RefusalCode.Timeout, "the change is in the log, but it may not be committed. It is safe to try again");
+        RefusalCode.Timeout, "the change is in the log, but it is unknown whether it was committed. It is safe to try again");
 
     private static readonly Refusal NoRepairs = new(
-        RefusalCode.MemberTooOld, "this shard makes no repairs before gache cluster upgrade, so there are none to pause");
+        RefusalCode.MemberTooOld,
+        "there is nothing to pause: this shard does not replace dead members automatically until you run gache cluster upgrade");
 
     private static readonly Refusal NoStatedSize = new(
-        RefusalCode.MemberTooOld, "a shard stores a number of voters from feature level 6 on. Run gache cluster upgrade first");
+        RefusalCode.MemberTooOld, "setting the number of voters needs feature level 6. Run gache cluster upgrade first");
 
     private readonly RaftCore core = state.Core;
     private (ulong Index, string Result, TaskCompletionSource<MemberAnswer> Answer, long DeadlineTick)? change;

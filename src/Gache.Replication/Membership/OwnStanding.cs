@@ -58,9 +58,8 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
         (IsMute, muteTerm) = (true, Math.Max(term, muteTerm));
         StopServing(
             AlarmCode.DataLost,
-            $"{Loss}. "
-            + "This node does not vote or serve until the other members have replaced it. Then it joins again without data. "
-            + "If too few other members are left for that, see gache cluster recover --help");
+            $"{Loss}. This node does not vote or serve requests until the other members have replaced it. "
+            + "Then it rejoins with an empty state. If too few members are left to replace it, see gache cluster recover --help");
     }
 
     /// <summary>Takes this node out of its shard, because the leader's log differs from what is committed here. The node keeps its data, and an
@@ -70,9 +69,12 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
     {
         if (Conflict is not null) return false;
         string at = core.Configuration.Find(leader) is { ApiAddress.Length: > 0 } member ? $" at {member.ApiAddress}" : "";
-        Conflict = $"node {identity.Node} at {identity.ApiAddress} has acknowledged writes, from log entry {index} on, that its leader, node {leader}{at}, lacks. Most members were started from older copies of their data directories. "
-            + $"Node {identity.Node} keeps its data, but takes no part in the shard. To inspect its data, stop it and run gache cluster recover --raft-dir DIR --apart NEW on its machine. "
-            + "To continue with its data, stop the other members and recover the shard from its data directory. To continue without its data, move its data directory away and start it with --raft-join";
+        Conflict = $"node {identity.Node} at {identity.ApiAddress} has acknowledged writes that its leader lacks. "
+            + $"The leader is node {leader}{at}, and the missing writes begin at log entry {index}. Most members were started "
+            + $"from older copies of their data directories. Node {identity.Node} keeps its data, but takes no part in the shard. "
+            + "To inspect its data, stop it and run gache cluster recover --raft-dir DIR --apart NEW on its machine. "
+            + "To continue with its data, stop the other members and recover the shard from its data directory. "
+            + "To continue without its data, move its data directory away and start it with --raft-join";
         StopServing(AlarmCode.LogConflict, Conflict);
         return true;
     }
@@ -87,8 +89,8 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
     public static Alarm Unconfirmed(NodeId from, string? apiAddress, ShardId shard) => new(
         AlarmCode.UnconfirmedReplacement,
         $"node {from}{(apiAddress is null ? "" : $" at {apiAddress}")} says that this node was replaced in shard {shard}. "
-        + $"But as far as this node knows, node {from} is not a member. "
-        + $"If node {from} is right, move this data directory away and start this node with --raft-join to join again");
+        + $"This node cannot confirm that, because node {from} is not in its list of members. "
+        + "If this node really was replaced, move its data directory away and start it with --raft-join to join again");
 
     /// <summary>Tells all members why this node is silent. The leader may have changed, and the new one must replace this node as well.</summary>
     public void TellMembers(long tick)

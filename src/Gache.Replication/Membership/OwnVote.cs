@@ -19,12 +19,12 @@ internal sealed class OwnVote(StepState state, MemberWatch watch, KnownPeers pee
     /// <summary>The reason why the next machine must not stop yet; null if this node has its place.</summary>
     public string? Unplaced =>
         (hasPlace || IsPlaced) && !MissesVote ? null
-        : space.IsOwnLow ? "this node has no vote, and its disk has too little free space for the data. Give it a larger disk"
-        : !space.HasOwnMemoryForData ? "this node has no vote, and too little memory for the data. Give it a larger --max-memory"
-        : AwaitsClaim ? "this node waits to get its vote back. Stop no other node of its shard yet"
-        : state.Identity.IsSpare ? "this spare waits until all voters answer, or until it has replaced an unresponsive one "
-            + "after --replace-after"
-        : "this node waits until it becomes a voter, or until all voters answer. Stop no other node of its shard yet";
+        : space.IsOwnLow ? "this node cannot become a voter: its disk has too little free space for the data. Give the node a larger disk"
+        : !space.HasOwnMemoryForData ? "this node cannot become a voter: it has too little memory for the data. Raise its --max-memory"
+        : AwaitsClaim ? "this node is waiting to become a voter again. Do not stop another node of its shard yet"
+        : state.Identity.IsSpare ? "this spare is not ready until all voters answer, "
+            + "or until it has replaced an unresponsive voter (after --replace-after)"
+        : "this node is not ready until it becomes a voter, or until all voters answer. Do not stop another node of its shard yet";
 
     private bool AwaitsClaim => state.NowTick - claimTick < ClaimTicks;
 

@@ -9,5 +9,6 @@ internal static class RemovedMember
 {
     /// <summary>Returns a message that says what happened and what to do.</summary>
     public static string Words(NodeId node, ShardId shard) =>
-        $"an operator removed this node {node} from shard {shard}. The node keeps its data directory, but no longer uses it. To join again, start with an empty data directory and --raft-join with the address of a member";
+        $"an operator removed this node ({node}) from shard {shard}. The node keeps its data directory, but no longer uses it. "
+        + "To join again, start the node with an empty data directory, and with a member's address in --raft-join";
 }

@@ -94,7 +94,7 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
         if (Present.IsSizeStated || VotersOption == 0) return null;
         int size = Math.Max(Present.Size, VotersOption);
         Configuration next = Level >= FeatureLevels.Sixth ? Present.WithStatedSize(size) : Present.WithSize(size);
-        return next.Equals(Present) ? null : new(next, $"the shard keeps {size} voters, and further nodes wait without a vote");
+        return next.Equals(Present) ? null : new(next, $"the shard keeps {size} voters, and any further nodes are spares");
     }
 
     /// <summary>Swaps a voter for the learner at its raft address. That machine has a new disk, so the voter cannot return.</summary>
@@ -119,12 +119,12 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
         Member leaving = voter with { Claim = ClaimOf(voter) };
         if (others >= WantedVoters || (MayDrop(voter) && Planted.Is(PlantedFault.RemovedWithoutSuccessor)))
         {
-            string result = MayDrop(voter) ? "is dropped" : "loses its vote";
+            string result = MayDrop(voter) ? "is dropped" : "stops being a voter";
             return new(Without(leaving), $"voter {Describe(voter)} and {result}, because {others} other voters are up to date", isRepair);
         }
 
         if (Choose(Candidates.Where(one => MaySucceed(one, voter)), voter) is not { } successor) return null;
-        string kind = Of(successor).HasSpareOption ? "spare" : "successor";
+        string kind = Of(successor).HasSpareOption ? "spare" : "node";
         return new(Without(leaving, successor), $"voter {Describe(voter)}, so {kind} {Name(successor)} replaces it", isRepair);
     }
 
@@ -140,11 +140,12 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
     private VoterChange? SettleClaim()
     {
         if (Claimant is not { } claimant) return null;
-        if (!IsSizeStated && !Of(claimant).HasSpareOption) return Promote(claimant)! with { Reason = $"node {Name(claimant)} votes again" };
+        if (!IsSizeStated && !Of(claimant).HasSpareOption)
+            return Promote(claimant)! with { Reason = $"node {Name(claimant)} becomes a voter again" };
         if (FindWorseVoter(claimant) is not { } worse) return MarkAsSpare(claimant with { Claim = VoteClaim.None });
         if (worse.Id == Leader) return null;
-        return new(Without(worse, claimant), $"node {Name(claimant)} replaces {Name(worse)} as a voter, because its zone, memory or "
-            + "priority fits better");
+        return new(Without(worse, claimant), $"node {Name(claimant)} replaces {Name(worse)} as a voter, "
+            + "because its zone, memory or priority makes it the better choice");
     }
 
     /// <summary>Returns true if a former voter will take this one's vote. With the lead, it would only have to hand that back.</summary>
@@ -185,7 +186,7 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
         if (Present.Voters.Length >= WantedVoters) return null;
         if (Choose(Candidates.Where(one => !Of(one).HasSpareOption), old: null) is { } learner) return Promote(learner);
         if (IsHeld || !IsVacancyOld || Choose(Candidates, old: null) is not { } spare) return null;
-        string reason = $"the shard has too few voters ({Present.Voters.Length}), so spare {Name(spare)} gets a vote";
+        string reason = $"the shard has too few voters ({Present.Voters.Length}), so spare {Name(spare)} becomes a voter";
         return new(Promote(spare)!.Next, reason, IsRepair: true);
     }
 
@@ -206,7 +207,7 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
     }
 
     private VoterChange MarkAsSpare(Member joiner) =>
-        new(Present.WithLearnerOrAddresses(joiner with { IsSpare = true }), $"node {Name(joiner)} waits without a vote");
+        new(Present.WithLearnerOrAddresses(joiner with { IsSpare = true }), $"node {Name(joiner)} becomes a spare (a non-voting member)");
 
     /// <summary>Lets the voters follow a stated size, and any other size the voters.</summary>
     private VoterChange? FitVotersAndSize()
@@ -216,7 +217,8 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
         Member? surplus = Voters
             .Where(voter => voter.Id != Leader && CountCaughtUp(Present.Voters.Remove(voter.Id)) >= WantedVoters)
             .MaxBy(voter => (Voters.Count(other => Placement.ZoneOf(other) == Placement.ZoneOf(voter)), -Of(voter).Priority));
-        return surplus is null ? null : new(Without(surplus), $"the size is {Present.Size}, so {Name(surplus)} waits without a vote");
+        return surplus is null ? null : new(Without(surplus),
+            $"the shard is configured for {Present.Size} voters, so {Name(surplus)} becomes a spare");
     }
 
     private VoterChange? DropLearner()
@@ -240,7 +242,8 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
             where voter.Id != Leader && Placement.OutlivesAnyZone([.. Voters.Where(other => other != voter), spare])
             select new VoterChange(
                 Without(voter, spare),
-                $"the loss of zone {Placement.ZoneOf(voter)} would stop the shard, so voter {Name(voter)} swaps with spare {Name(spare)}",
+                $"the loss of zone {Placement.ZoneOf(voter)} would stop the shard, "
+                + $"so voter {Name(voter)} swaps roles with spare {Name(spare)}",
                 IsRepair: true)).FirstOrDefault();
     }
 

@@ -61,7 +61,8 @@ internal sealed class PastCut(ShardId shard, PastStart start, PastMoment moment)
         if (!cameTwice) return cut ?? (moment.Value, TimeOfMoment(calendar, time));
         string places = lastEarly == 0
             ? $"{PastMoment.NamePlace(shard, lastIncluded)} for the last"
-            : $"{PastMoment.NamePlace(shard, lastIncluded)} for the first, or {PastMoment.NamePlace(shard, lastEarly)} for the last";
+            : $"{PastMoment.NamePlace(shard, lastIncluded)} for the first occurrence of that time, "
+                + $"or {PastMoment.NamePlace(shard, lastEarly)} for the last";
         throw Ambiguous(places);
     }
 

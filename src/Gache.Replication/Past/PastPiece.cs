@@ -79,7 +79,8 @@ internal static class PastPiece
     {
         var kind = (PastPieceKind)piece[HeadBytes];
         if (kind is >= PastPieceKind.Start and <= PastPieceKind.End) return kind;
-        if (kind != PastPieceKind.Refusal) throw new PastRefusedException(PastFault.Unavailable, "it runs a newer version than this one");
+        if (kind != PastPieceKind.Refusal)
+            throw new PastRefusedException(PastFault.Unavailable, "the node runs a newer version of gache than this program");
         var body = new ByteReader(piece[BodyOffset..]);
         (PastFault fault, ulong earliest) = ((PastFault)body.ReadByte(), body.ReadUInt64());
         throw new PastRefusedException(fault, Encoding.UTF8.GetString(body.ReadBytes(body.Remaining)), earliest);
@@ -92,10 +93,10 @@ internal static class PastPiece
         byte[] piece = new byte[HeadBytes];
         await stream.ReadExactlyAsync(piece, cancel).ConfigureAwait(false);
         uint length = BinaryPrimitives.ReadUInt32LittleEndian(piece);
-        if (length is 0 or > MaxBytes) throw new IOException("a piece has an impossible length");
+        if (length is 0 or > MaxBytes) throw new IOException("a chunk of the history has an impossible length");
         Array.Resize(ref piece, HeadBytes + (int)length);
         await stream.ReadExactlyAsync(piece.AsMemory(HeadBytes), cancel).ConfigureAwait(false);
         bool isWhole = Crc32C.Compute(piece.AsSpan(HeadBytes)) == BinaryPrimitives.ReadUInt32LittleEndian(piece.AsSpan(sizeof(uint)));
-        return isWhole ? piece : throw new IOException("a piece does not match its checksum");
+        return isWhole ? piece : throw new IOException("a chunk of the history does not match its checksum");
     }
 }

@@ -109,7 +109,11 @@ public sealed class PastReader(WriteAheadLog log, SnapshotFolder snapshots, Past
         if (after >= last) yield break;
         KeptLog kept = log.ListKept();
         if (kept.Segments[0].FirstIndex > after + 1)
-            throw new PastRefusedException(PastFault.OutOfReach, $"it has no log after {PastMoment.NamePlace(snapshots.Shard, after)}");
+        {
+            throw new PastRefusedException(PastFault.OutOfReach,
+                $"the node has no log after {PastMoment.NamePlace(snapshots.Shard, after)}");
+        }
+
         foreach (IReadOnlyList<Entry> old in kept.Read(after, last)) yield return old;
     }
 
@@ -133,9 +137,13 @@ public sealed class PastReader(WriteAheadLog log, SnapshotFolder snapshots, Past
     private PastStart ChooseStart(KeptLog kept)
     {
         if (moment.IsIndex && moment.Value > lastIndex)
-            throw new PastRefusedException(PastFault.OutOfReach, $"its log ends at {PastMoment.NamePlace(snapshots.Shard, lastIndex)}");
+        {
+            throw new PastRefusedException(PastFault.OutOfReach,
+                $"the node's log ends at {PastMoment.NamePlace(snapshots.Shard, lastIndex)}");
+        }
+
         List<PastStart> starts = PastStart.FindAll(kept, snapshots, lastIndex);
-        if (starts is not [var oldest, ..]) throw new PastRefusedException(PastFault.Unavailable, "it has no snapshot that can be read");
+        if (starts is not [var oldest, ..]) throw new PastRefusedException(PastFault.Unavailable, "the node has no readable snapshot");
         (ulong index, ulong date) = oldest.Calendar.IsSet ? (oldest.Index, oldest.Date) : FindFirstDate(kept, starts);
         if (!moment.Includes(index, date))
             throw PastRefusedException.TooEarly(date, wasDated: oldest.Calendar.IsSet && moment.Includes(0, oldest.Calendar.FirstDate));

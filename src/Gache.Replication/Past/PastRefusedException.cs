@@ -30,7 +30,7 @@ public sealed class PastRefusedException(PastFault fault, string message, ulong 
 
     /// <summary>Returns the refusal of a shard below feature level 5.</summary>
     public static PastRefusedException BelowLevel() =>
-        new(PastFault.Undated, "it keeps history only from feature level 5 on: see gache cluster upgrade --help");
+        new(PastFault.Undated, "a shard keeps history only at feature level 5 or higher: see gache cluster upgrade --help");
 
     /// <summary>Returns the refusal of a moment before the oldest state.</summary>
     /// <param name="date">The date of that state.</param>

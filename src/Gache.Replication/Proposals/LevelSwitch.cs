@@ -18,13 +18,14 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
 
     private static readonly Refusal NotRaised = new(
         RefusalCode.MemberTooOld,
-        "this shard accepts only requests that the earlier version knows, so that you can still downgrade. To turn on the new features, which rules out a downgrade, run gache cluster upgrade",
+        "this request needs a higher feature level. The shard stays at its current level so that you can still downgrade. "
+        + "To turn on the new features, run gache cluster upgrade. After that, you cannot downgrade",
         RetryAfter: RetryAfter);
 
     private static readonly Refusal NotBegun = new(RefusalCode.NoQuorum, "the leader could not begin the upgrade in time. Try again", RetryAfter: TimeSpan.FromSeconds(1));
 
     private static readonly Refusal NotKnown = new(
-        RefusalCode.Timeout, "the upgrade of the shard is in the log, but it may not be committed. It is safe to try again");
+        RefusalCode.Timeout, "the upgrade of the shard is in the log, but it is unknown whether it was committed. It is safe to try again");
 
     private static readonly Refusal Lost = new(
         RefusalCode.LeadershipLost, "leadership changed while the upgrade of the shard was being committed. It is safe to try again");
@@ -102,8 +103,8 @@ internal sealed class LevelSwitch(StepState state, MemberKeeper members)
         string[] without = [.. members.Peers.WithoutLevel(level)];
         return without.Length == 0 ? null : new Refusal(
             RefusalCode.MemberTooOld,
-            $"some members of this shard may run a version that is too old for this: {string.Join("; ", without)}. "
-            + "Upgrade or start them first, then run gache cluster upgrade. If one is gone for good, run gache cluster remove",
+            $"some members of this shard may run a version that is too old for this request: {string.Join("; ", without)}. "
+            + "Upgrade or start them first, then run gache cluster upgrade. If a member is gone for good, run gache cluster remove",
             RetryAfter: RetryAfter);
     }
 

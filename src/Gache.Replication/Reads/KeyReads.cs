@@ -17,7 +17,7 @@ public sealed class KeyReads
     private const int MostKeptBytes = 16 * 1024;
     private const int MostKeptKeys = 64;
 
-    private static readonly Refusal TooManyCopies = new(RefusalCode.Overloaded, "too many values are read at once");
+    private static readonly Refusal TooManyCopies = new(RefusalCode.Overloaded, "too many values are being read at the same time");
 
     private ReadOnlyMemory<byte>[] keys = [];
     private int[] slots = [];
@@ -31,7 +31,7 @@ public sealed class KeyReads
     public KeyReads() => Operation = new KeyReadsOperation(this);
 
     /// <summary>The answer for a key that was not read, because the keys before it took long to pack (P10). Ask for it again.</summary>
-    public static Refusal PackedEnough { get; } = new(RefusalCode.Overloaded, "too many collections are read at once");
+    public static Refusal PackedEnough { get; } = new(RefusalCode.Overloaded, "too many collections are being read at the same time");
 
     /// <summary>See <see cref="ReadTerms.MaxPackedBytes"/>.</summary>
     public int MaxPackedBytes { get; init; }

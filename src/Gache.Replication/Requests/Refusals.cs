@@ -17,7 +17,9 @@ internal static class Refusals
         RefusalCode.NoQuorum, "a majority of the shard's nodes did not confirm in time that this node is the leader. Try again", RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal NoHeir = new(
-        RefusalCode.NoQuorum, "this node still leads: the new leader could not be reached, or did not catch up in time. Try again", RetryAfter: TimeSpan.FromSeconds(1));
+        RefusalCode.NoQuorum,
+        "leadership was not transferred: the chosen node could not be reached, or did not catch up in time. Try again",
+        RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal DeadlineInQueue = new(
         RefusalCode.DeadlineInQueue, "the request timed out before the write reached the log. Try again", RetryAfter: TimeSpan.FromSeconds(1));
@@ -27,11 +29,11 @@ internal static class Refusals
         RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal TimedOut = new(
-        RefusalCode.Timeout, $"the write reached the log, but it may not be committed. {Refusal.AdviceIfUnknown}");
+        RefusalCode.Timeout, $"the write reached the log, but it is unknown whether it was committed. {Refusal.AdviceIfUnknown}");
 
     public static readonly Refusal LeadershipLost = new(
         RefusalCode.LeadershipLost,
-        $"leadership changed after the write reached the log, so it may not be committed. {Refusal.AdviceIfUnknown}");
+        $"leadership changed after the write reached the log, so it is unknown whether the write was committed. {Refusal.AdviceIfUnknown}");
 
     public static readonly Refusal OtherTerm = new(RefusalCode.Superseded, "leadership changed, and the request had no effect. Try again");
 
@@ -44,18 +46,26 @@ internal static class Refusals
         RefusalCode.NotServing, "this node has just started or joined, and has not caught up with a leader yet. Ask another node, or wait", RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal DiskFull = new(
-        RefusalCode.DiskFull, "the disk of a voter is nearly full, so the shard refuses writes. Reads and deletes still work. Free disk space there");
+        RefusalCode.DiskFull,
+        "the disk of a voter is nearly full, so the shard refuses writes. "
+        + "Reads and deletes still work. Free some disk space on that voter");
 
     public static readonly Refusal IdempotencyFull = new(
-        RefusalCode.IdempotencyFull, "this shard has reached its limit of idempotency records. Each is kept for ten minutes. Try later, or write without Idempotency-Key", RetryAfter: TimeSpan.FromSeconds(10));
+        RefusalCode.IdempotencyFull,
+        "this shard has reached its limit of idempotency records. "
+        + "Each record is kept for ten minutes. Try later, or write without Idempotency-Key",
+        RetryAfter: TimeSpan.FromSeconds(10));
 
     public static readonly Refusal NotServed = new(
         RefusalCode.NotServed, "this shard does not serve the key's slot. Ask the shard that owns it", RetryAfter: TimeSpan.FromSeconds(1));
 
-    public static readonly Refusal Outdated = new(RefusalCode.Outdated, "the slot's phase or epoch has changed, so the command does not apply");
+    public static readonly Refusal Outdated = new(RefusalCode.Outdated,
+        "the command was not applied, because the slot's migration state or epoch has changed");
 
     public static readonly Refusal TooManyWait = new(
-        RefusalCode.Overloaded, "too many requests are waiting for keys at this node. Try later, or without wait", RetryAfter: TimeSpan.FromSeconds(1));
+        RefusalCode.Overloaded,
+        "too many requests are waiting for keys at this node. Try again later, or send the request without wait",
+        RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal ClientGone = new(RefusalCode.DeadlineInQueue, "the client has disconnected");
 
@@ -65,7 +75,9 @@ internal static class Refusals
 
     /// <summary>Says that this replica did not reach a revision in time.</summary>
     public static Refusal RevisionNotReached(ulong wanted, ulong reached) => new(
-        RefusalCode.RevisionNotReached, $"this replica is at revision {reached} and did not reach {wanted} in time. Try again, or ask another node", RetryAfter: TimeSpan.FromSeconds(1));
+        RefusalCode.RevisionNotReached,
+        $"this replica is at revision {reached} and did not reach revision {wanted} in time. Try again, or ask another node",
+        RetryAfter: TimeSpan.FromSeconds(1));
 
     /// <summary>Returns the refusal that names the leader, or says that there is none.</summary>
     public static Refusal NotLeading(StepState state) => state.LeaderApi is { } api && state.Core.IsLeaderHeard && !state.IsLeader

@@ -42,7 +42,7 @@ internal sealed class KeptFiles(
         ? new Alarm(
             AlarmCode.FileRepaired,
             $"{damage.What}. Nothing was lost: a new snapshot has all data. Check the disk. "
-            + "gache deletes the damaged file by itself. This message ends at the first restart after the deletion")
+            + "gache deletes the damaged file automatically. After that, a restart of the node clears this alarm")
         {
             Subject = damage.File,
         }
@@ -84,7 +84,7 @@ internal sealed class KeptFiles(
             if (snapshots.Exists) return; // the disk or the system has another problem, and the next write finds it
         }
 
-        Note(snapshots.Location, $"the snapshots in {snapshots.Location} were deleted while the node runs", latest + 1);
+        Note(snapshots.Location, $"the snapshots in {snapshots.Location} were deleted while the node was running", latest + 1);
     }
 
     /// <summary>Records that a snapshot is complete, and that a start would load it.</summary>

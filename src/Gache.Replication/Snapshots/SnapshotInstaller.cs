@@ -78,7 +78,7 @@ internal sealed class SnapshotInstaller
     private void Received(SnapshotFile file)
     {
         if (state.IsLoading || file.Index <= core.CommitIndex) return;
-        taker.Abandon("the leader sent a newer one");
+        taker.Abandon("the leader sent a newer snapshot");
         state.IsLoading = true;
         state.Background.Run(() => Load(file));
     }

@@ -106,7 +106,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
             if (unfinished.IsAbandoned)
             {
                 wasOvertaken = true;
-                GiveUp("too many keys changed before it was complete");
+                GiveUp("too many keys changed before the snapshot was complete");
                 return 0;
             }
 

@@ -10,8 +10,9 @@ internal sealed class AnswerSpace(StepState state)
     private const int WarnPercent = 70;
     private const int CalmPercent = 60; // lower, so that a count near the threshold does not make the alarm flap
 
-    private const string Remedy = "Let busy clients use Gache.Client 0.2 or numbered Idempotency-Keys, after gache cluster upgrade, "
-        + "or let them write without an Idempotency-Key. If the store is nearly full, raise --max-memory";
+    private const string Remedy = "To need fewer records, run gache cluster upgrade, "
+        + "then switch busy clients to Gache.Client 0.2 or to numbered Idempotency-Keys. "
+        + "Or let these clients write without an Idempotency-Key. If the store is nearly full, raise --max-memory";
 
     private readonly KeyValueStore store = state.Store;
     private readonly long most = state.Options.MaxIdempotencyRecords;
@@ -65,5 +66,5 @@ internal sealed class AnswerSpace(StepState state)
     private string Describe(AlarmCode code) =>
         $"the shard keeps {Count} idempotency records for writes with an Idempotency-Key, and its limit is {Limit}. "
         + (code == AlarmCode.IdempotencyFull ? "Such writes are refused" : "At the limit, such writes are refused")
-        + $" until older records expire; locks still work. {Remedy}";
+        + $" until older records expire. Locks still work. {Remedy}";
 }

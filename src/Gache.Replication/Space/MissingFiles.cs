@@ -20,11 +20,13 @@ internal sealed class MissingFiles(
     {
         if (!state.IsLoading) files.LookForSnapshot(state.Core.SnapshotIndex);
         if (find() is not { } missing) return;
-        string what = $"{missing} was deleted while the node runs";
+        string what = $"{missing} was deleted while the node was running";
         looks++;
         if (state.HasOtherVoters && !state.IsLeader && state.Core.IsLeaderHeard)
         {
-            state.End(new NodeEnd(NodeEndReason.DiskFailed, $"{what}, so this node acknowledges no more writes. Start it again with --raft-join: the other members then send it the data"));
+            state.End(new NodeEnd(NodeEndReason.DiskFailed,
+                $"{what}, so this node acknowledges no more writes. "
+                + "Restart the node with --raft-join: it then copies the data from the other members"));
             return;
         }
 

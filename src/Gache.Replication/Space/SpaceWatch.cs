@@ -20,7 +20,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     private const long LookBytes = 8 << 20; // a small part of the reserve, however fast the disk is
     private const int QuietTicks = 500;
     private const long QuietBytes = 1 << 20; // a quiet replica writes less in those ticks
-    private const string NoRoomBesideTheLog = "the disk has no space for it beside the log";
+    private const string NoRoomBesideTheLog = "the disk has no space for both the snapshot and the log";
 
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
@@ -115,7 +115,13 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     {
         bool usesReserve = (CommandKind)command[0] == CommandKind.Touch && UsedReserve < 1; // the holder of a lock must be able to renew it
         if (IsFull && !usesReserve && !Command.IsOfHandedSlot(command))
-            return new Refusal(RefusalCode.MemoryFull, $"the store uses {store.Bytes} bytes and the history of its changes at least {LeastHistoryBytes}. Their limit is {MemoryBoundBytes} bytes, so writes are refused. Reads and deletes still work. Delete keys, or raise --max-memory");
+        {
+            return new Refusal(RefusalCode.MemoryFull,
+                $"writes are refused, because the memory limit of {MemoryBoundBytes} bytes is reached. "
+                + $"The store uses {store.Bytes} bytes, and its change history needs at least {LeastHistoryBytes} bytes. "
+                + "Reads and deletes still work. Delete keys, or raise --max-memory");
+        }
+
         return IsLow ? Refusals.DiskFull : null;
     }
 

@@ -108,7 +108,7 @@ internal sealed class PeerWire(Socket socket) : IDisposable
     public byte[]? ReceiveEnvelope(uint magic, Deadline deadline, out string fault)
     {
         Span<byte> header = stackalloc byte[PreambleEnvelope.HeaderLength];
-        fault = "it did not identify itself in time";
+        fault = "the peer did not identify itself in time";
         if (!TryReceiveAll(header, deadline))
         {
             // A socket's timeout may end a little early.
@@ -118,14 +118,16 @@ internal sealed class PeerWire(Socket socket) : IDisposable
 
         if (!PreambleEnvelope.TryReadHeader(header, magic, out int length, out uint crc))
         {
-            fault = TlsGreeting.Is(header) ? "it speaks TLS, and this node was started without --cluster-key" : "it does not speak gache's peer protocol";
+            fault = TlsGreeting.Is(header)
+                ? "the peer uses TLS, but this node was started without --cluster-key"
+                : "the other end does not speak gache's peer protocol";
             return null;
         }
 
         byte[] body = new byte[length];
         if (!TryReceiveAll(body, deadline)) return null;
         if (Crc32C.Compute(body) == crc) return body;
-        fault = "the checksum of its preamble does not match";
+        fault = "the peer's handshake has a wrong checksum";
         return null;
     }
 

@@ -23,14 +23,14 @@ internal static partial class TransportLog
     public static partial void RefusedStranger(this ILogger log, LogLevel level, string address, string reason);
 
     [LoggerMessage(EventId = 304,
-        Message = "cannot connect to peer {Peer} at {Address}: {Reason}. Check that node and the network, unless the node "
-            + "was shut down for good")]
+        Message = "cannot connect to peer {Peer} at {Address}: {Reason}. If that node should be running, check it and the network")]
     public static partial void DialFailed(this ILogger log, LogLevel level, NodeId peer, string address, string reason);
 
     [LoggerMessage(EventId = 305, Level = LogLevel.Warning, Message = "closed a {Kind} connection from {Peer}: {Reason}")]
     public static partial void ClosedForBadFrame(this ILogger log, ConnectionKind kind, string peer, string reason);
 
-    [LoggerMessage(EventId = 306, Level = LogLevel.Warning, Message = "the raft port has {Count} connections, which is the limit, and refuses new ones")]
+    [LoggerMessage(EventId = 306, Level = LogLevel.Warning,
+        Message = "the raft port has reached its limit of {Count} connections, and refuses new connections")]
     public static partial void TooManyConnections(this ILogger log, int count);
 
     [LoggerMessage(EventId = 307, Level = LogLevel.Warning, Message = "the raft port could not accept a connection: {Reason}")]

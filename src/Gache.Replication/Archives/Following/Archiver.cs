@@ -97,7 +97,8 @@ public sealed class Archiver
                 .ConfigureAwait(false);
             if (points.Count < running.Count || ShardPoint.CoverAll(points)) return points;
             if (poll < MaxPolls) continue;
-            troubles.Enqueue(new(ArchiveFault.Unavailable, "some slots have no owner; /readyz?scope=cluster of a node names them"));
+            troubles.Enqueue(new(ArchiveFault.Unavailable,
+                "some slots have no owner. To list them, open /readyz?scope=cluster on any node"));
             return points;
         }
     }
@@ -187,8 +188,8 @@ public sealed class Archiver
     {
         foreach (ShardId shard in cut)
         {
-            parts.Tell($"warning: objects of shard {PastMoment.NameShard(shard)} are gone, so it begins with a new snapshot. "
-                + "Does the bucket have a lifecycle rule? gache backup --verify lists the remaining restore points");
+            parts.Tell($"warning: objects of shard {PastMoment.NameShard(shard)} are gone from the archive, so the shard's backup restarts "
+                + "with a new snapshot. Does the bucket have a lifecycle rule? gache backup --verify lists the remaining restore points");
             shards.GetValueOrDefault(shard)?.Restart();
         }
     }

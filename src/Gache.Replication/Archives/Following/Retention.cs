@@ -42,7 +42,7 @@ public sealed record Retention(TimeSpan Time, string? Warning = null)
         {
             return new(present, string.Create(
                 CultureInfo.InvariantCulture,
-                $"--keep {wanted.TotalSeconds} has no unit, and would mean seconds. No old object is deleted. "
+                $"--keep {wanted.TotalSeconds} has no unit, so it would mean seconds. No old object is deleted. "
                 + $"Write the unit, as in {wanted.TotalSeconds}d, or add --shorten if you mean seconds"));
         }
 

@@ -86,8 +86,8 @@ internal sealed class ShardArchiver(ArchiverParts parts, ArchivedShard? archived
         hasDiverged = true;
         return new ArchiveException(
             ArchiveFault.Refused,
-            "its log differs from the archive's, for example after a start from old copies of its directories. "
-            + "The archive has writes that the shard lacks. Restore it, or give --follow a new address");
+            "the shard's log differs from the archive's: the archive has writes that the shard lacks. This can happen when "
+            + "nodes start from old copies of their data directories. Restore from the archive, or give --follow a new address");
     }
 
     private static bool AreSettings(ReadOnlyMemory<byte> entries)
@@ -138,7 +138,8 @@ internal sealed class ShardArchiver(ArchiverParts parts, ArchivedShard? archived
         List<ReadOnlyMemory<byte>> bodies = [];
         var wanted = new PastMoment(point.Index, IsIndex: true) { After = awaitsKnown ? read.Index - 1 : read.Index };
         await parts.Cluster.ReadAsync(shard, member, wanted, TakeAsync, stop).ConfigureAwait(false);
-        if (read.Index != point.Index) throw new PastRefusedException(PastFault.Unavailable, $"{member} has sent other entries");
+        if (read.Index != point.Index)
+            throw new PastRefusedException(PastFault.Unavailable, $"{member} did not send the requested log entries");
 
         // Each report about the archive is an entry. To copy it would cause the next mark, and that the next report.
         ShardPoint last = Archived!.Point;

@@ -34,7 +34,8 @@ internal sealed class SnapshotCopy(ArchiverParts parts, RunningShard shard, Shar
         {
             var wanted = new PastMoment(point.Index, IsIndex: true) { After = after };
             await parts.Cluster.ReadAsync(shard.Id, member, wanted, TakeAsync, stop).ConfigureAwait(false);
-            if (end.Index != point.Index) throw new PastRefusedException(PastFault.Unavailable, $"{member} has sent other entries");
+            if (end.Index != point.Index)
+                throw new PastRefusedException(PastFault.Unavailable, $"{member} did not send the requested log entries");
             await writer.FinishAsync(stop).ConfigureAwait(false);
         }
 

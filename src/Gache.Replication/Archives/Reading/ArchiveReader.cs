@@ -80,7 +80,7 @@ public sealed class ArchiveReader(Archive archive, ArchivedShard shard, PastMome
         {
             bool cameTwice = !moment.Includes(0, from) && to + PastCut.PromisedMilliseconds <= moment.Value;
             if (cameTwice && (index > start.Index || from - to <= StoreCalendar.MostRepeatedMilliseconds))
-                throw PastCut.Ambiguous($"{PastMoment.NamePlace(shard.Id, index)} is where it went back");
+                throw PastCut.Ambiguous($"{PastMoment.NamePlace(shard.Id, index)} is where the clock was set back");
         }
 
         return new PastCut(shard.Id, new PastStart(null, start.StoreTime, start.Calendar, 0) { Index = start.Index }, moment);
@@ -114,10 +114,11 @@ public sealed class ArchiveReader(Archive archive, ArchivedShard shard, PastMome
 
     private PastRefusedException NotReached() => new(
         PastFault.OutOfReach,
-        $"the archive has it only up to {PastMoment.NameDate(shard.Point.Date)} ({PastMoment.NamePlace(shard.Id, shard.Point.Index)})");
+        $"the archive has this shard's log only up to {PastMoment.NameDate(shard.Point.Date)} "
+        + $"({PastMoment.NamePlace(shard.Id, shard.Point.Index)})");
 
     private PastRefusedException Gap(LogEnd end) => new(
         PastFault.OutOfReach,
-        $"the archive lacks its log after {PastMoment.NamePlace(shard.Id, end.Index)}, of {PastMoment.NameDate(end.Date)}. "
+        $"the archive has a gap in the log after {PastMoment.NamePlace(shard.Id, end.Index)} ({PastMoment.NameDate(end.Date)}). "
         + "gache backup --list lists the restore points");
 }

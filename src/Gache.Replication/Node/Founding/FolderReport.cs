@@ -25,7 +25,7 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
 
     /// <summary>The node asks for a password that the caller does not have. It is alive, and may belong to any shard.</summary>
     public static FolderReport NeedsPassword { get; } =
-        Unclear with { Objection = "it needs another password: give this node the same --requirepass" };
+        Unclear with { Objection = "that node requires a different password: give this node the same --requirepass" };
 
     /// <summary>The node's cluster; none without a shard, or from an earlier version.</summary>
     public ClusterId Cluster { get; init; }

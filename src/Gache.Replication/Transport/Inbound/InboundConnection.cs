@@ -121,9 +121,10 @@ internal sealed class InboundConnection(Socket socket, TransportEnvironment envi
         byte[]? body = wire.ReceiveEnvelope(PreambleEnvelope.DiallerMagic, deadline, out string fault);
         if (body is not null && !isSecure && !environment.AllowsClearText)
         {
-            const string NeedsKey = "this cluster has a key: start the node with --cluster-key and the same file";
+            const string NeedsKey = "this cluster requires its cluster key: "
+                + "start the connecting node with --cluster-key and the same key file";
             wire.TrySendAll(new PreambleAnswer(null, NeedsKey).Encode());
-            SayStranger("it has no cluster key. Start it with --cluster-key and the same file");
+            SayStranger("the peer has no cluster key. Start it with --cluster-key and the same key file");
             return null;
         }
 
@@ -174,7 +175,7 @@ internal sealed class InboundConnection(Socket socket, TransportEnvironment envi
         }
 
         using CancellationTokenRegistration dropping = environment.Keys is { } keys && wire.Pair is { } pair
-            ? keys.WhenDropped(pair).Register(() => connection.Close("this node does not trust its key any more"))
+            ? keys.WhenDropped(pair).Register(() => connection.Close("this node no longer trusts the peer's cluster key"))
             : default;
         try
         {
@@ -204,9 +205,9 @@ internal sealed class InboundConnection(Socket socket, TransportEnvironment envi
                 return "this node closed the connection";
             }
 
-            if (error == SocketError.TimedOut) return $"it sent nothing for {TransportTimes.Silence.TotalSeconds} s";
+            if (error == SocketError.TimedOut) return $"the peer sent nothing for {TransportTimes.Silence.TotalSeconds} s";
             if (error != SocketError.Success) return $"the connection broke: {error}";
-            if (count == 0) return "it closed the connection";
+            if (count == 0) return "the peer closed the connection";
 
             process.LastHeard = environment.Time.GetTimestamp();
             buffer.Filled(count);

@@ -31,8 +31,8 @@ internal sealed class PeerListener : IDisposable
         if (!options.AllowNonLoopback && !IPAddress.IsLoopback(ip))
         {
             throw new TransportListenException(ListenFailure.NotLoopback,
-                $"other machines can reach the raft address {address}, and the raft port trusts everyone who connects. "
-                + "Use a loopback address, or start with --cluster-key, or with --insecure-cluster if nobody else uses your network");
+                $"other machines can reach the raft address {address}, and the raft port trusts everyone who connects. Use a loopback "
+                + "address, or start with --cluster-key. If nobody else uses your network, you can start with --insecure-cluster instead");
         }
 
         socket = new Socket(ip.AddressFamily, SocketType.Stream, ProtocolType.Tcp);

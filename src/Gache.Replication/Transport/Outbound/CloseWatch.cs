@@ -30,8 +30,8 @@ internal static class CloseWatch
     private static void Ended(SocketAsyncEventArgs receive, Action<string> closed)
     {
         string reason = receive.SocketError != SocketError.Success ? $"the connection broke: {receive.SocketError}"
-            : receive.BytesTransferred > 0 ? "it sent data that was not expected"
-            : "it closed the connection";
+            : receive.BytesTransferred > 0 ? "the peer sent unexpected data"
+            : "the peer closed the connection";
         receive.Dispose();
         closed(reason);
     }

@@ -29,7 +29,7 @@ internal sealed class Connector : IDisposable
             return fault is null ? connector.Take(socket) : null;
         }
 
-        fault = $"no connection within {TransportTimes.Connect.TotalMilliseconds} ms";
+        fault = $"could not connect within {TransportTimes.Connect.TotalMilliseconds} ms";
         return null;
     }
 

@@ -59,9 +59,10 @@ internal sealed class Dialler(TransportEnvironment environment)
         Dialled probed = DialOne(endPoint, new Preamble(ConnectionKind.Probe, preamble.Sender, default), answerWithin, cancel);
         probed.Wire?.Socket.Dispose();
         probed.Wire?.Dispose();
-        if (probed.Met is not { } met) return probed.Fault ?? "it did not identify itself";
+        if (probed.Met is not { } met) return probed.Fault ?? "the peer did not identify itself";
         bool isMeant = met.Node == preamble.ExpectedReceiver || met.RaftAddress.Equals(address, StringComparison.OrdinalIgnoreCase);
-        return isMeant ? null : $"DNS returns no address, and {met.RaftAddress} now uses the last known one ({endPoint.Address})";
+        return isMeant ? null : "DNS returns no address for the peer, "
+            + $"and its last known IP address ({endPoint.Address}) now belongs to {met.RaftAddress}";
     }
 
     private Dialled DialOne(IPEndPoint endPoint, Preamble preamble, TimeSpan answerWithin, CancellationToken cancel)
@@ -105,7 +106,7 @@ internal sealed class Dialler(TransportEnvironment environment)
     private string? Exchange(PeerWire wire, Preamble preamble, TimeSpan answerWithin, out PeerIdentity? met)
     {
         met = null;
-        if (!wire.TrySendAll(preamble.Encode())) return "it closed the connection at once";
+        if (!wire.TrySendAll(preamble.Encode())) return "the peer closed the connection at once";
         byte[]? body = wire.ReceiveEnvelope(PreambleEnvelope.AcceptorMagic, Deadline.In(environment.Time, answerWithin), out string fault);
         PreambleAnswer? answer = body is null ? null : PreambleAnswer.TryDecode(body, out fault);
         if (answer is null) return fault;

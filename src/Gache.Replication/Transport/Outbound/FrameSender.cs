@@ -190,7 +190,7 @@ internal sealed class FrameSender(PeerConnection connection, SendBounds bounds, 
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            connection.Close($"waiting to send failed: {e.Message}");
+            connection.Close($"the socket failed while waiting to send: {e.Message}");
         }
     }
 }

@@ -125,7 +125,7 @@ internal sealed class PeerLink(
     {
         string? refusal = processes.RefuseRival(connection.Peer);
         if (replaced is not null) processes.Release(replaced); // the peer closes it as soon as it has the confirmation
-        if (refusal is null && !connection.Wire.TrySendAll([PreambleEnvelope.Confirmation])) refusal = "it closed the connection";
+        if (refusal is null && !connection.Wire.TrySendAll([PreambleEnvelope.Confirmation])) refusal = "the peer closed the connection";
         if (refusal is not null)
         {
             connection.Close(refusal);
@@ -140,7 +140,7 @@ internal sealed class PeerLink(
         using CancellationTokenRegistration stopping = cancel.Register(() => CloseQuietly(connection));
         using CancellationTokenRegistration waking = cancel.Register(frames.End);
         using CancellationTokenRegistration dropping = environment.Keys is { } keys && connection.Wire.Pair is { } pair
-            ? keys.WhenDropped(pair).Register(() => connection.Close("this node does not trust its key any more"))
+            ? keys.WhenDropped(pair).Register(() => connection.Close("this node no longer trusts the peer's cluster key"))
             : default;
         if (processes.TryAdd(connection, out refusal) is null)
         {
@@ -179,7 +179,7 @@ internal sealed class PeerLink(
     // Remove it from the processes first. Otherwise the close would look like a loss, and the replica would be told.
     private void CloseQuietly(PeerConnection connection)
     {
-        const string Reason = "it is no longer a peer";
+        const string Reason = "that node is no longer a peer";
         processes.CloseQuietly(c => ReferenceEquals(c, connection), Reason);
         connection.Close(Reason);
     }

@@ -68,7 +68,7 @@ internal sealed class PeerLinks(TransportEnvironment environment, PeerProcesses 
         }
 
         // Close all connections of a peer at once, before its links stop. The peer closes the others as soon as it sees one closed, and that would be reported.
-        processes.CloseQuietly(c => removed.Contains(c.Peer.Node), "it is no longer a peer");
+        processes.CloseQuietly(c => removed.Contains(c.Peer.Node), "that node is no longer a peer");
         foreach (LinkPair pair in stopping) Stop(pair);
     }
 

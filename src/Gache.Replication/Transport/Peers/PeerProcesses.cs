@@ -50,7 +50,7 @@ internal sealed class PeerProcesses(TransportEnvironment environment, PeerEvents
             }
         }
 
-        foreach (PeerConnection old in superseded) old.Close("a newer connection replaced it");
+        foreach (PeerConnection old in superseded) old.Close("a newer connection replaced this connection");
         if (isConnected) environment.Log.Connected(connection.Peer.Node, connection.Peer.RaftAddress);
         events.Tell();
         return process;
@@ -138,7 +138,7 @@ internal sealed class PeerProcesses(TransportEnvironment environment, PeerEvents
             if (silent < (isAtSameAddress ? TransportTimes.Replaceable : TransportTimes.Silence))
             {
                 return string.Create(CultureInfo.InvariantCulture,
-                    $"another process with the id {peer.Node} is running. Two nodes must not run from copies of one data directory");
+                    $"another process with the id {peer.Node} is running. Two nodes must not run from copies of the same data directory");
             }
         }
 

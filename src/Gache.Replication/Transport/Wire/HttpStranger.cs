@@ -6,7 +6,7 @@ namespace Gache.Replication.Transport.Wire;
 internal static class HttpStranger
 {
     /// <summary>The text for the log.</summary>
-    public const string Fault = "it speaks HTTP. Clients must use the API port (-p)";
+    public const string Fault = "the other end speaks HTTP. Clients must use the API port (-p)";
 
     private static readonly string[] Methods = ["GET ", "HEAD", "POST", "PUT ", "DELE", "OPTI", "PATC"];
 

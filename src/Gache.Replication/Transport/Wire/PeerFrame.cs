@@ -135,7 +135,7 @@ internal static class PeerFrame
         uint crc = header.ReadUInt32();
         if (bodyLength > MaxLength - HeaderLength)
         {
-            fault = $"a frame claims {bodyLength} bytes, at most {MaxLength - HeaderLength} are allowed";
+            fault = $"a frame declares a length of {bodyLength} bytes, but the limit is {MaxLength - HeaderLength}";
             return PeerFrameRead.Bad;
         }
 

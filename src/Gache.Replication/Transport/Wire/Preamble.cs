@@ -56,7 +56,8 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         if (min > MaxVersion || max < MinVersion)
         {
             // Only the versions have a fixed place. Another version may have changed everything after them.
-            fault = $"it speaks versions {min} to {max} of the peer protocol, and this node speaks {MinVersion} to {MaxVersion}";
+            fault = $"the other node speaks versions {min} to {max} of the peer protocol, "
+                + $"but this node speaks {MinVersion} to {MaxVersion}";
             return null;
         }
 
@@ -64,7 +65,7 @@ internal sealed record Preamble(ConnectionKind Kind, PeerIdentity Sender, NodeId
         bool isDialBack = reader.ReadBoolean();
         var expected = new NodeId(reader.ReadUInt128());
         PeerIdentity? sender = ReadIdentity(ref reader, max);
-        fault = "its preamble cannot be read";
+        fault = "the peer's handshake cannot be read";
         return sender is null || !reader.IsValid || kind is < (byte)ConnectionKind.Control or > (byte)ConnectionKind.Probe
             ? null
             : new Preamble((ConnectionKind)kind, sender, expected, isDialBack);

@@ -29,12 +29,13 @@ internal sealed record PreambleAnswer(PeerIdentity? Acceptor, string? Refusal)
         ushort max = reader.ReadUInt16();
         bool isAccepted = reader.ReadBoolean();
         ReadOnlySpan<byte> words = reader.ReadBlob();
-        fault = "its answer to our preamble cannot be read";
+        fault = "the peer's answer to the handshake cannot be read";
         if (!reader.IsValid || words.Length > MaxRefusalBytes) return null;
         string? refusal = isAccepted ? null : Encoding.UTF8.GetString(words);
         if (min > Preamble.MaxVersion || max < Preamble.MinVersion)
         {
-            fault = $"it speaks versions {min} to {max} of the peer protocol, and this node speaks {Preamble.MinVersion} to {Preamble.MaxVersion}";
+            fault = $"the other node speaks versions {min} to {max} of the peer protocol, "
+                + $"but this node speaks {Preamble.MinVersion} to {Preamble.MaxVersion}";
             return null;
         }
 

@@ -24,7 +24,7 @@ internal static class PreambleEnvelope
     public const byte Confirmation = 0x06;
 
     /// <summary>The reason if the other end has gone, as a probe of the port does, or a node that stops while it dials.</summary>
-    public const string ClosedEarly = "it closed the connection before it identified itself";
+    public const string ClosedEarly = "the peer closed the connection before it identified itself";
 
     /// <summary>Returns a body in its envelope.</summary>
     public static byte[] Seal(uint magic, Action<ByteWriter> writeBody)
