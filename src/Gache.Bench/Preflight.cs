@@ -67,7 +67,8 @@ internal sealed class Preflight(BenchOptions options, string at) : IDisposable
             using HttpResponseMessage answer = await http
                 .GetAsync(new Uri($"http://{at}{path}"), HttpCompletionOption.ResponseHeadersRead, limit.Token).ConfigureAwait(false);
             if (answer.StatusCode == HttpStatusCode.NotFound) return null;
-            if (!answer.IsSuccessStatusCode) return $"{path} cannot be read (HTTP {(int)answer.StatusCode}), so it may hold other data";
+            if (!answer.IsSuccessStatusCode)
+                return $"{path} cannot be read (HTTP {(int)answer.StatusCode}), so it might contain data that is not from gache bench";
             byte[] start = new byte[KeySpace.StartBytes];
             Stream body = await answer.Content.ReadAsStreamAsync(limit.Token).ConfigureAwait(false);
             int count = await body.ReadAtLeastAsync(start, start.Length, throwOnEndOfStream: false, limit.Token).ConfigureAwait(false);
@@ -75,7 +76,7 @@ internal sealed class Preflight(BenchOptions options, string at) : IDisposable
         }
         catch (Exception failure) when (failure is HttpRequestException or IOException or OperationCanceledException)
         {
-            return $"{path} cannot be read ({failure.Message}), so it may hold other data";
+            return $"{path} cannot be read ({failure.Message}), so it might contain data that is not from gache bench";
         }
     }
 }

@@ -53,7 +53,8 @@ internal static class BenchCommand
         }
 
         if (await run.FindListeningAsync().ConfigureAwait(false) is not { } at)
-            return terminal.Refuse(BenchExitCode.Unreachable, $"no node answers at {string.Join(", ", options.Addresses)}: start one with gache, or check the address");
+            return terminal.Refuse(BenchExitCode.Unreachable,
+                $"no node answers at {string.Join(", ", options.Addresses)}: start a node with gache, or check the address");
         if (await PrepareAsync(options, run, at, terminal).ConfigureAwait(false) is { } code) return code;
 
         using var signals = new StopSignals();
@@ -92,7 +93,8 @@ internal static class BenchCommand
             return terminal.Refuse(BenchExitCode.Unreachable, $"{at}: {ConnectFaults.Describe(failure)}");
         }
 
-        if (run.IsForwarded) terminal.Errors.WriteLine("Some nodes are not reachable at their own addresses, so requests are forwarded.");
+        if (run.IsForwarded)
+            terminal.Errors.WriteLine("Some nodes are not reachable at their own addresses, so other nodes forward their requests.");
         bool writes = options.IsFilling || options.Parts.Any(part => part.ReadRatio < 1);
         if (!terminal.CanAsk || options.IsAgreed || !writes) return null;
         string? danger = await new ProgressLine(terminal).WhileAsync("check", null, _ => preflight.FindOthersKeyAsync(run.Keys))
@@ -100,7 +102,7 @@ internal static class BenchCommand
         if (danger is null) return null;
         terminal.Output.WriteLine(Printable.Line(danger));
         terminal.Output.WriteLine($"The benchmark OVERWRITES {options.KeyCount} keys, starting at /key/{options.Prefix}0.");
-        terminal.Output.Write("--prefix chooses other keys. Continue? [y/N] ");
+        terminal.Output.Write("To use other keys, pass --prefix. Continue? [y/N] ");
         if (terminal.Input.ReadLine()?.Trim().ToLowerInvariant() is "y" or "yes") return null;
         return terminal.Refuse(BenchExitCode.Declined, "nothing was written");
     }

@@ -17,33 +17,51 @@ internal sealed class BenchLine
 
     private readonly Argument<string> addresses = new("HOST:PORT,...")
     {
-        Description = "API addresses of nodes, separated by commas. Callers are spread over them, and remember which node owns a key",
+        Description =
+            "API addresses of nodes, separated by commas. The callers (concurrent clients) are spread over these nodes, "
+            + "and remember which node owns each key",
         Arity = ArgumentArity.ZeroOrOne,
     };
 
-    private readonly Option<string[]?> at = Address.ListOption("--at", $"the addresses, as other commands take them [{Addresses.Variable}]");
+    private readonly Option<string[]?> at = Address.ListOption("--at",
+        $"another way to give the addresses, as in other gache commands [{Addresses.Variable}]");
     private readonly Option<string?> login = LoginOption.Create();
-    private readonly Option<string?> only = Text("--only", "PARTS", "the parts to run, separated by commas: Set, Get (one caller), PSet, PGet, Mix (many callers) [the first four; with --read-ratio only Mix]");
-    private readonly Option<int?> callers = NumberOption.Create("--connections", "N", $"number of callers in PSet, PGet and Mix; each has one connection [{BenchOptions.DefaultCallers}]", 1, BenchOptions.MaxCallers);
-    private readonly Option<int?> seconds = NumberOption.Create("--seconds", "N", $"seconds for which each part is measured [{BenchOptions.DefaultSeconds}]", 1, MaxSeconds);
-    private readonly Option<int?> warmUp = NumberOption.Create("--warm-up", "N", $"seconds of warm-up before that; answers are verified, but not measured [{BenchOptions.DefaultWarmUp}]", 0, MaxSeconds);
+    private readonly Option<string?> only = Text("--only", "PARTS",
+        "the parts of the benchmark to run, separated by commas. Set and Get use one caller; "
+        + "PSet, PGet and Mix use many [Set,Get,PSet,PGet; with --read-ratio, only Mix]");
+    private readonly Option<int?> callers = NumberOption.Create("--connections", "N",
+        $"number of callers (concurrent clients) in PSet, PGet and Mix; each caller has one connection [{BenchOptions.DefaultCallers}]",
+        1, BenchOptions.MaxCallers);
+    private readonly Option<int?> seconds = NumberOption.Create("--seconds", "N",
+        $"duration of each part, in seconds [{BenchOptions.DefaultSeconds}]", 1, MaxSeconds);
+    private readonly Option<int?> warmUp = NumberOption.Create("--warm-up", "N",
+        $"seconds of warm-up before each part; warm-up responses are verified, but not measured [{BenchOptions.DefaultWarmUp}]",
+        0, MaxSeconds);
     private readonly Option<int?> keys = NumberOption.Create("--keys", "N", $"number of keys; they are /key/0 to /key/N-1 [{BenchOptions.DefaultKeys}]", 1, BenchOptions.MaxKeys);
-    private readonly Option<string?> prefix = Text("--prefix", "TEXT", "text before the number in each key, so that other keys are not overwritten [no text]");
+    private readonly Option<string?> prefix = Text("--prefix", "TEXT",
+        "prefix of the benchmark's keys; use it to avoid overwriting other keys [none]");
     private readonly Option<string?> valueSize = Text("--value-size", "SIZE", "size of each value in bytes, as in 100 or 64KiB [the value is the URL of the key]");
     private readonly Option<string?> distribution = Text("--distribution", "NAME", "order of the keys: sequential, uniform or zipfian [sequential]");
     private readonly Option<double?> skew = Number("--skew", "X", $"exponent of the zipfian distribution [{ZipfianKeys.DefaultSkew.ToString(CultureInfo.InvariantCulture)}]", 0.01, 10);
     private readonly Option<double?> ratio = Number("--read-ratio", "X", "share of GETs in Mix, from 0 to 1", 0, 1);
-    private readonly Option<double?> rate = Number("--rate", "N", "fixed rate (open loop) for PSet, PGet and Mix: N requests are due each second, even if earlier ones have no answer yet. Latency counts from the time at which a request is due [no fixed rate: each caller sends the next request when it has its answer]", 0.1, 10_000_000);
-    private readonly Option<bool> backOff = new("--back-off") { Description = "a refused caller waits as long as Retry-After says [it waits 10 ms]" };
+    private readonly Option<double?> rate = Number("--rate", "N",
+        "fixed rate (open loop) for PSet, PGet and Mix: schedules N requests per second, without waiting for earlier responses. "
+        + "Latency is measured from the scheduled time "
+        + "[no fixed rate: each caller waits for its response before it sends the next request]",
+        0.1, 10_000_000);
+    private readonly Option<bool> backOff = new("--back-off")
+        { Description = "after a refused request, waits as long as Retry-After says [waits 10 ms]" };
     private readonly Option<double?> timeout = Number("--timeout", "SECONDS", "how long to wait for an answer [10]", 0.01, 3_600);
-    private readonly Option<string?> level = Text("--level", "LEVEL", "level of reads: linearizable or stale [linearizable]");
+    private readonly Option<string?> level = Text("--level", "LEVEL", "read consistency: linearizable or stale [linearizable]");
     private readonly Option<string?> verify = Text("--verify", "WHAT", "what to check in each answer: status, length or content [content]");
-    private readonly Option<bool> noFill = new("--no-fill") { Description = "does not set the keys before a part reads them; keys that do not exist count as missing" };
+    private readonly Option<bool> noFill = new("--no-fill")
+        { Description = "skips writing the keys before a part that reads them; keys that do not exist are reported as missing" };
     private readonly Option<int?> seed = NumberOption.Create("--seed", "N", "seed of the random numbers [1]", 0, int.MaxValue);
     private readonly Option<int?> threads = NumberOption.Create(LoadThreads.OptionName, "N", "number of threads that send requests [one per processor]", 1, LoadThreads.Max);
-    private readonly Option<bool> yes = new("--yes", "-y") { Description = "does not ask on a terminal before it overwrites other data" };
-    private readonly Option<string?> json = Text("--json", "FILE", "writes all figures to this file");
-    private readonly Option<string?> plot = Text("--plot", "FOLDER", "draws plots into this directory, as SVG and PNG: latency over percentile, and throughput over time");
+    private readonly Option<bool> yes = new("--yes", "-y") { Description = "overwrites existing data without asking for confirmation" };
+    private readonly Option<string?> json = Text("--json", "FILE", "writes all results to this file, as JSON");
+    private readonly Option<string?> plot = Text("--plot", "FOLDER",
+        "writes plots to this directory, as SVG and PNG: latency by percentile, and throughput over time");
 
     public BenchLine()
     {
@@ -64,7 +82,7 @@ internal sealed class BenchLine
         options = null;
         wrong = Address.ReadList(parse.GetValue(addresses) is { } typed ? [typed] : parse.GetValue(at), "", out IReadOnlyList<string> named);
         string list = string.Join(',', named);
-        if (list.Length == 0) wrong ??= $"name the nodes, as in gache bench 127.0.0.1:8000, or set {Addresses.Variable}";
+        if (list.Length == 0) wrong ??= $"give the addresses of the nodes, as in gache bench 127.0.0.1:8000, or set {Addresses.Variable}";
         if (Addresses.ReadList(list, out IReadOnlyList<HostPort> hosts) is { } unread) wrong ??= $"'{list}' is not valid: {unread}";
 
         string? asTyped = parse.GetValue(addresses)
@@ -91,7 +109,9 @@ internal sealed class BenchLine
         }
 
         int many = parse.GetValue(callers) ?? BenchOptions.DefaultCallers;
-        if (many * (bytes ?? 0) > BenchOptions.MaxRequestBytes) wrong ??= "this number of connections with values of this size needs more than 2 GiB of memory here: lower --connections or --value-size";
+        if (many * (bytes ?? 0) > BenchOptions.MaxRequestBytes)
+            wrong ??= "with this many connections and values of this size, the benchmark needs more than 2 GiB of memory: "
+                + "lower --connections or --value-size";
         if (wrong is not null || parts is null || order is null || look is null)
         {
             wrong ??= "the command line is not valid; see --help";
@@ -138,11 +158,11 @@ internal sealed class BenchLine
                 else wrong ??= "Mix needs --read-ratio, the share of reads";
             }
 
-            if (part is null) wrong ??= $"--only '{name}' is not a part: give Set, Get, PSet, PGet or Mix";
+            if (part is null) wrong ??= $"--only '{name}' is not a part of the benchmark: give Set, Get, PSet, PGet or Mix";
             else parts.Add(part);
         }
 
-        if (parts.Count == 0) wrong ??= "--only names no part: give Set, Get, PSet, PGet or Mix";
+        if (parts.Count == 0) wrong ??= "--only is empty: give Set, Get, PSet, PGet or Mix";
         return parts;
     }
 

@@ -19,7 +19,9 @@ internal struct ValueCheck(KeySpace keys)
     public readonly bool HasLength => seen == wanted;
 
     /// <summary>A description of how the value differs.</summary>
-    public readonly string Difference => seen == wanted ? $"the value has the expected {wanted} bytes, but other content" : $"the value has {seen} bytes, but {wanted} were set";
+    public readonly string Difference => seen == wanted
+        ? $"the value has the expected {wanted} bytes, but different content"
+        : $"the value has {seen} bytes, but {wanted} bytes were written";
 
     /// <summary>Prepares for the value of this key.</summary>
     public void Begin(int key)

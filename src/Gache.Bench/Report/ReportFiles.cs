@@ -49,7 +49,7 @@ internal sealed class ReportFiles(BenchOptions options, OutputFile? json) : IDis
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            return $"the figures cannot be written: {failure.Message}";
+            return $"the results cannot be written: {failure.Message}";
         }
     }
 

@@ -59,8 +59,10 @@ internal static class TableReport
         void Say(string words) => terminal.Output.WriteLine(Printable.Line($"{result.Part.Name}: {words}"));
         if (result.WantedRate is { } rate)
         {
-            Say($"fixed rate: {Count((long)rate)} requests were due each second; latency counts from the time at which a request was due");
-            if (result.NotSent > 0) Say($"{Count(result.NotSent)} requests were due but never sent, because all {Count(options.Callers)} callers were busy until the end");
+            Say($"fixed rate: {Count((long)rate)} requests were scheduled per second; latency is measured from the scheduled time");
+            if (result.NotSent > 0)
+                Say($"{Count(result.NotSent)} scheduled requests were never sent, "
+                    + $"because all {Count(options.Callers)} callers were busy until the end");
         }
 
         if (!hasRoom && result.Refused + result.Unanswered + result.Wrong > 0)
@@ -68,11 +70,12 @@ internal static class TableReport
         if (result.Refusals.TotalCount > 0)
         {
             var refusals = Latencies.Of(result.Refusals);
-            Say($"refusals came after p50 {Milliseconds(refusals.Median)} ms, p99 {Milliseconds(refusals.P99)} ms, max {Milliseconds(refusals.Most)} ms");
+            Say($"latency of refused requests: p50 {Milliseconds(refusals.Median)} ms, p99 {Milliseconds(refusals.P99)} ms, "
+                + $"max {Milliseconds(refusals.Most)} ms");
         }
 
         if (result.Redirected > 0) Say($"{Count(result.Redirected)} requests were redirected to the owner of the key");
-        if (result.Missing > 0) Say($"{Count(result.Missing)} reads found no key; this run had not set those keys");
+        if (result.Missing > 0) Say($"{Count(result.Missing)} reads were for missing keys, which this run had not written");
         foreach (string words in result.Failures) Say(words);
         foreach (string words in result.WrongReasons) Say($"WRONG: {words}");
     }

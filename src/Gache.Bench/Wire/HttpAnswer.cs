@@ -74,7 +74,7 @@ internal abstract class HttpAnswer
             piece = piece[used..];
         }
 
-        if (!piece.IsEmpty) Break($"{piece.Length} bytes after the end of the answer");
+        if (!piece.IsEmpty) Break($"{piece.Length} unexpected bytes after the end of the response");
         return true;
     }
 

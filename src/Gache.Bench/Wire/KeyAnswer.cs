@@ -44,7 +44,7 @@ internal sealed class KeyAnswer(KeySpace keys, Verification verification) : Http
             string status = string.Create(CultureInfo.InvariantCulture, $"{asked}{Status}");
             if (Status == 200 && ask.IsRead) return $"{status}, {value.Difference}";
             if (Status is 200 or 201) return string.Create(CultureInfo.InvariantCulture, $"{status} with a body of {bodyBytes} bytes");
-            if (Status == 404) return $"{status}, and it had been set: {words}";
+            if (Status == 404) return $"{status}, although the key had been written: {words}";
             return words.Length > 0 ? $"{status} {words}" : status;
         }
     }

@@ -106,12 +106,11 @@ internal static class CommandLine
     {
         if (parse.UnmatchedTokens is not [var unknown, ..]) return parse.Errors[0].Message.TrimEnd('.');
         if (!unknown.StartsWith("--", StringComparison.Ordinal) && args.Any(IsSecretOption))
-            return "an argument belongs to no option. It is not shown, because it may be a part of the password. "
-                + "Put the password in quotes";
+            return "unexpected argument. It is not shown, because it might be part of the password. Put the password in quotes";
         return unknown.StartsWith('-')
             ? $"{unknown.Split('=', ' ', ':')[0]} is not an option of gache{Meant(unknown, row => row.Flag)}"
-            : $"unexpected argument '{unknown}': a list needs commas between its items, "
-                + "and a switch is turned off as in --redis-flush=false";
+            : $"unexpected argument '{unknown}': separate the items of a list with commas. "
+                + "To turn a switch off, write it as in --redis-flush=false";
     }
 
     private static bool IsSecretOption(string arg) =>
@@ -150,7 +149,8 @@ internal static class CommandLine
             if (OptionTable.Rows.Any(row => row.Variable == name))
             {
                 if (environment[name] is not string value || !value.StartsWith("tcp://", StringComparison.Ordinal)) continue;
-                return $"{name} comes from a Kubernetes service named gache and is not an option: set enableServiceLinks: false in the pod";
+                return $"{name} comes from a Kubernetes service named gache, and is not an option. "
+                    + "Set enableServiceLinks: false in the pod spec";
             }
 
             // Other programs use these names. Ignoring them would leave a node open, or put its data into the wrong place.

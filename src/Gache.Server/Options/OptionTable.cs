@@ -44,109 +44,127 @@ internal static class OptionTable
     private static OptionRow[] NodeRows() =>
     [
         new("port", "PORT", "8000", "the API port, for Redis and HTTP clients", OptionValues.Port, "-p"),
-        new("listen", "ADDRESSES", "127.0.0.1 and ::1", "addresses the API listens on, separated by commas; 0.0.0.0 and :: mean all",
+        new("listen", "ADDRESSES", "127.0.0.1 and ::1",
+            "addresses on which the API listens, separated by commas; 0.0.0.0 and :: mean all interfaces",
             OptionValues.Listen),
-        new("advertise", "HOST[:PORT]", "the host of --raft-addr, else of --listen, else 127.0.0.1",
-            "address at which clients and other nodes reach this node; redirects use it", OptionValues.Advertise),
-        new("raft-dir", "DIR", "./gache-data/PORT", "the data directory; it belongs to one node. Also --data-dir", OptionValues.RaftDir)
+        new("advertise", "HOST[:PORT]", "the host of --raft-addr or of --listen, in that order; otherwise 127.0.0.1",
+            "address at which clients and other nodes reach this node; also used in redirects", OptionValues.Advertise),
+        new("raft-dir", "DIR", "./gache-data/PORT", "the data directory; each node needs its own. Alias: --data-dir", OptionValues.RaftDir)
             { IsVerbatim = true, Synonym = "--data-dir" },
-        new("temporary", null, "off", "for tests: keeps the data in a temporary directory, which is deleted at exit; allows "
-            + "FLUSHALL and SHUTDOWN",
+        new("temporary", null, "off",
+            "for tests: stores the data in a temporary directory that is deleted at exit, and allows FLUSHALL and SHUTDOWN",
             OptionValues.Temporary),
-        new("unix-socket", "FILE", "none", "a Unix socket that serves the same API as the port; with --port 0 the node opens no TCP port",
+        new("unix-socket", "FILE", "none",
+            "path of a Unix socket that serves the same API as the API port. With --port 0, the node opens no TCP port",
             OptionValues.UnixSocket) { IsVerbatim = true },
-        new("unix-socket-mode", "OCTAL", "600", "file mode of that socket; 660 lets the group connect, too", OptionValues.UnixSocketMode),
+        new("unix-socket-mode", "OCTAL", "600",
+            "file mode of the Unix socket; use 660 to let the file's group connect, too", OptionValues.UnixSocketMode),
         // The nodes of a playground must not outlive it. However it ends, its end closes their stdin.
-        new("stop-with-stdin", null, "off", "stops, as on SIGTERM, when stdin ends", OptionValues.StopWithStdin) { IsForPrograms = true },
+        new("stop-with-stdin", null, "off",
+            "shuts down when stdin is closed, as on SIGTERM", OptionValues.StopWithStdin) { IsForPrograms = true },
     ];
 
     private static OptionRow[] ClusterRows() =>
     [
-        new("raft-addr", "HOST:PORT", "none: a shard of one node", "address at which other members of the shard reach this node", OptionValues.RaftAddress),
-        new("raft-join", "HOST:PORT,...", "none: create a shard, or continue with the one in the data directory",
-            "API addresses of nodes of the shard to join; one DNS name may stand for several. This node retries until one accepts it. "
-            + "If all nodes have the same list and empty data directories, the node that advertises the first address creates the shard."
-            + " Also --join",
+        new("raft-addr", "HOST:PORT", "none: the node runs as a single-node shard",
+            "address at which other members of the shard reach this node", OptionValues.RaftAddress),
+        new("raft-join", "HOST:PORT,...", "none: create a new shard, or use the shard in the data directory",
+            "API addresses of the nodes of the shard to join; one DNS name can resolve to several nodes. This node retries until it has "
+            + "joined. To create a new shard, start all nodes with the same list and empty data directories: "
+            + "the node that advertises the first address creates the shard. Alias: --join",
             OptionValues.RaftJoin) { MayRepeat = true, Synonym = "--join" },
         new("bootstrap", "MODE", "auto",
-            "auto or manual. With manual, an empty node joins a cluster or waits; only gache cluster init creates a new one",
+            "how a new cluster is created: auto or manual. With manual, a node without data joins an existing cluster, "
+            + "or waits until you run gache cluster init",
             OptionValues.Bootstrap),
-        new("voters", "NUMBER", "every node that joins votes",
-            "the number of voters of a shard, usually 3; further nodes wait without a vote. A number that the shard has "
-                + "already stored overrides it",
+        new("voters", "NUMBER", "every node that joins is a voter",
+            "number of voters per shard, usually 3; additional nodes become spares (non-voting members). "
+                + "If the shard has already stored a number of voters, the stored number applies",
             OptionValues.Voters),
         new("priority", "NUMBER", "1",
-            "0 to 255: the leader hands over to a voter with a higher priority. Give 0 to the nodes of a distant site. "
-                + "A --spare with priority 0 never votes",
+            "leadership priority, from 0 to 255: the leader transfers leadership to a voter with a higher priority. "
+                + "Use 0 for the nodes of a distant site. A node with --spare and priority 0 never becomes a voter",
             OptionValues.Priority),
-        new("spare", null, "off", "joins without a vote: the node keeps a copy and serves clients, and replaces a dead voter",
+        new("spare", null, "off",
+            "joins as a spare: a non-voting member that replicates the data, serves clients, and can replace a dead voter",
             OptionValues.Spare),
-        new("zone", "NAME", "the node's host", "the rack or data centre of this node; a dead voter is replaced from its "
-            + "own zone if possible",
+        new("zone", "NAME", "the node's host",
+            "the rack or data centre of this node. If possible, a dead voter is replaced by a node in the same zone",
             OptionValues.Zone),
         new("replace-after", "TIME", "2m",
-            "a member that does not respond for this long is dropped, if another node can replace it; 0 for never, or at least 1s",
+            "how long a member can be unresponsive before it is removed from its shard. "
+            + "The removal happens only if a replacement node is available. Use at least 1s, or 0 for never",
             OptionValues.ReplaceAfter),
         new("keep-log", "TIME", "24h",
-            "how much history to keep for point-in-time recovery (--as-of); deleted data stays on the disk that long. 0 keeps none",
+            "how much history to keep for point-in-time recovery (--as-of); 0 keeps no history. Deleted data stays on disk for this long",
             OptionValues.KeepLog),
         new("keep-log-size", "SIZE", "a tenth of the disk, at most 4GiB", "disk space limit for the history of --keep-log",
             OptionValues.KeepLogSize),
         new("shards", "NUMBER", "1",
-            "creates a new cluster of this many shards from the nodes of --raft-join: each shard gets the same number of addresses, "
-            + "in the order of the list. Ignored unless the data directory is empty",
+            "creates a new cluster with this many shards. The nodes in --raft-join are divided equally among the shards, in list order. "
+            + "Ignored if the data directory already has data",
             OptionValues.Shards),
         new("add-to", "HOST:PORT,...", "none",
-            "API address of any node of a running cluster; the nodes of --raft-join become one more shard of it, without slots",
+            "API address of any node of a running cluster. The nodes in --raft-join are added to that cluster as a new shard, "
+            + "which has no slots yet",
             OptionValues.AddTo) { MayRepeat = true },
-        new("cluster-port", "PORT", "9000 with the options below, else the raft port is used", "port at which the nodes of all shards reach each other; members of one shard find each other's port by themselves", OptionValues.ClusterPort),
-        new("cluster-slot", "SLOTS", "0-16383 for a first node",
-            "slots of a new shard, as in 0-5000, or none; with --raft-join the slots that the joined shard should have. Ignored unless the data directory is empty",
+        new("cluster-port", "PORT", "9000 with --cluster-slot or --cluster-members; otherwise the raft port",
+            "port for traffic between the nodes of all shards. Members of the same shard discover each other's port automatically",
+            OptionValues.ClusterPort),
+        new("cluster-slot", "SLOTS", "0-16383 for the first node of a cluster",
+            "the slots of a new shard: a range such as 0-5000, or none. "
+            + "With --raft-join, the slots that the joined shard is expected to have. Ignored if the data directory already has data",
             OptionValues.ClusterSlot),
-        new("cluster-members", "HOST:PORT,...", "none: create a cluster, or continue with the one in the data directory",
-            "cluster addresses of other nodes; without --cluster-slot and --raft-join this node only routes", OptionValues.ClusterMembers),
+        new("cluster-members", "HOST:PORT,...", "none: create a new cluster, or use the cluster in the data directory",
+            "cluster port addresses of other nodes. If you give neither --cluster-slot nor --raft-join, this node only routes requests",
+            OptionValues.ClusterMembers),
         new("routing", "MODE", "auto",
-            "how a request gets to the owner of its key: redirect (answer 307), proxy (forward it), "
-                + "or auto (proxy with a password or key, or beyond loopback with a cluster port, --shards or --add-to; otherwise redirect)"
-                + "; only redirect answers MOVED, which Redis clients in cluster mode need",
+            "how a request reaches the node that owns its key: redirect (answer with 307), proxy (forward the request), or auto. "
+                + "auto forwards if the node has a password or a cluster key. It also forwards if the node listens beyond loopback and has "
+                + "a cluster port, --shards or --add-to. Otherwise auto redirects. "
+                + "Redis clients in cluster mode need MOVED, which only --routing redirect sends",
             OptionValues.Routing),
     ];
 
     private static OptionRow[] RedisRows() =>
     [
         new("profile", "NAME", "none",
-            "redis stands for --redis-mode standalone, --redis-reads lease, --redis-flush, --count-downtime, and --close-clients-after "
-            + "ten election timeouts. Your own options override it, as in --redis-flush=false",
+            "a preset of options. The profile redis sets --redis-mode standalone, --redis-reads lease, --redis-flush and --count-downtime, "
+            + "and sets --close-clients-after to ten election timeouts. Your own options override the profile, as in --redis-flush=false",
             OptionValues.Profile),
         new("redis-mode", "MODE", "auto",
-            "how Redis clients see this node: standalone (as one server with all keys, so one address is enough), cluster (as a part "
-            + "of a Redis Cluster), or auto (cluster with --raft-addr or a cluster port, otherwise standalone)",
+            "how Redis clients see this node: standalone (one server with all keys, so one address is enough), cluster (a node of a Redis "
+            + "Cluster), or auto. auto means cluster if the node has --raft-addr or a cluster port, and standalone otherwise",
             OptionValues.RedisMode),
-        new("redis-flush", null, "off", "lets FLUSHDB and FLUSHALL empty database 0, which also holds the keys of HTTP clients",
+        new("redis-flush", null, "off",
+            "allows FLUSHDB and FLUSHALL to empty database 0. That database also contains the keys of HTTP clients",
             OptionValues.RedisFlush),
         new("redis-reads", "MODE", "quorum",
-            "how the leader confirms the reads of Redis clients: quorum (asks a majority each time), or lease (trusts a majority's "
-            + "answer for 10 ms: faster, but it relies on the leader's clock)",
+            "how the leader confirms reads by Redis clients: quorum (asks a majority for each read) or lease (reuses a majority's "
+            + "confirmation for 10 ms). lease is faster, but relies on the leader's clock",
             OptionValues.RedisReads),
-        new("count-downtime", null, "off", "TTLs also run while the shard has no leader or all its nodes are stopped, as in Redis",
+        new("count-downtime", null, "off",
+            "keeps TTLs counting down while the shard has no leader or all its nodes are stopped, as in Redis",
             OptionValues.CountDowntime),
         new("sentinel-port", "PORT", "none",
-            "port at which this node answers as a Redis Sentinel, usually 26379; it turns on --redis-mode standalone",
+            "port on which this node acts as a Redis Sentinel, usually 26379; implies --redis-mode standalone",
             OptionValues.SentinelPort),
         new("sentinel-name", "NAME", DefaultSentinelName,
-            "name under which clients ask a Sentinel for the master",
+            "the master name that Sentinel clients ask for",
             OptionValues.SentinelName),
         new("sentinel-advertise", "HOST[:PORT]", "the host of --advertise",
-            "address at which clients reach the Sentinel port, if it is published under a different address",
+            "address at which clients reach the Sentinel port; needed if that port is published under a different address",
             OptionValues.SentinelAdvertise),
         new("sentinel-open", null, "off",
-            "clients may ask the Sentinel port for the master without a login; keys still need one",
+            "lets clients query the Sentinel port without a login; access to keys still needs a login",
             OptionValues.SentinelOpen),
-        new("close-clients-after", "TIME", "ten election timeouts with --profile redis or --sentinel-port, else never",
-            "a node that cannot serve for this long closes its Redis connections, and fails PING; 0 for never, or 500ms to 5m",
+        new("close-clients-after", "TIME", "ten election timeouts with --profile redis or --sentinel-port; otherwise never",
+            "how long this node can be unavailable before it closes its Redis connections and answers PING with an error. "
+            + "Use 500ms to 5m, or 0 for never",
             OptionValues.CloseClientsAfter),
         new("replica-reads", "LEVEL", "linearizable",
-            "reads at a follower after READONLY: linearizable (stale only after a second without a leader), or stale (for a distant copy)",
+            "consistency of reads on a follower after READONLY: linearizable, or stale (for a distant replica). "
+            + "With linearizable, the follower falls back to stale reads after a second without a leader",
             OptionValues.ReplicaReads),
         .. SettingTable.Options(ofLimits: false),
     ];
@@ -154,53 +172,73 @@ internal static class OptionTable
     private static OptionRow[] SecurityRows() =>
     [
         new("requirepass", "PASSWORD", "none",
-            "the password that clients, tools and joining nodes need at the API port, as in Redis; it allows everything",
+            "password for the API port, as in Redis. Clients, tools and joining nodes need it, and it grants all permissions",
             OptionValues.Password) { IsVerbatim = true, IsSecret = true },
         new("requirepass-file", "FILE", "none",
-            "reads that password from a file, and again when it changes; a second line may hold another valid password, or nopass",
+            "reads the password from a file, and reloads the file when it changes. "
+            + "An optional second line can contain another valid password, or nopass",
             OptionValues.PasswordFile) { IsVerbatim = true },
-        new("cluster-key", "FILE", "none: clear text, for everybody who reaches a port",
-            "the cluster key, from gache key new: all ports use TLS, and only nodes with the same key can join", OptionValues.ClusterKey) { IsVerbatim = true },
-        new("api-certificate", "FILE", "issued by the cluster key",
-            "the certificate with its chain (PEM) for the API and Sentinel ports; it turns on TLS there, also without a cluster key",
+        new("cluster-key", "FILE", "none: no encryption, and everybody who reaches a port has access",
+            "file with the cluster key, created by gache key new. All ports then use TLS, and only nodes with the same key can join",
+            OptionValues.ClusterKey) { IsVerbatim = true },
+        new("api-certificate", "FILE", "a certificate signed by the cluster key",
+            "TLS certificate and its chain (PEM) for the API and Sentinel ports. Turns on TLS for those ports, even without a cluster key",
             OptionValues.ApiCertificate) { IsVerbatim = true },
-        new("api-certificate-key", "FILE", "in the certificate's file", "the private key (PEM) of that certificate",
+        new("api-certificate-key", "FILE", "read from the certificate file", "the private key (PEM) for --api-certificate",
             OptionValues.ApiCertificateKey) { IsVerbatim = true, IsSecret = true },
-        new("api-ca", "FILE", "none", "the CAs (PEM) that sign the certificates of clients, and of other nodes without a cluster key",
+        new("api-ca", "FILE", "none",
+            "the CA certificates (PEM) used to verify clients. Without a cluster key, they are also used to verify other nodes",
             OptionValues.ApiCa) { IsVerbatim = true },
-        new("client-certificates", "MODE", "off", "mutual TLS (mTLS), with client certificates signed by --api-ca: "
-            + "required, optional or off",
+        new("client-certificates", "MODE", "off",
+            "mutual TLS (mTLS): required, optional or off. Client certificates must be signed by a CA in --api-ca",
             OptionValues.ClientCertificateMode),
-        new("client-certificate-user", null, "off", "logs a client in as the user that the common name (CN) of its certificate names",
+        new("client-certificate-user", null, "off",
+            "uses the common name (CN) of a client certificate as the user name, and logs the client in as that user",
             OptionValues.ClientCertificateUser),
-        new("insecure-api", null, "off", "lets the API accept clear text beyond loopback, for example behind a proxy that terminates TLS", OptionValues.InsecureApi),
+        new("insecure-api", null, "off",
+            "lets the API accept clear text on non-loopback addresses, for example behind a proxy that terminates TLS",
+            OptionValues.InsecureApi),
         new("insecure-cluster", null, "off",
-            "lets the raft and cluster ports listen beyond loopback without a key, in clear text, and trust everybody who reaches them. With --cluster-key they accept both TLS and clear text, to migrate a running cluster",
+            "lets the raft and cluster ports listen on non-loopback addresses without a cluster key. They then use clear text, "
+            + "and trust everybody who can connect. With --cluster-key, the ports accept both TLS and clear text, "
+            + "so that you can migrate a running cluster to TLS",
             OptionValues.InsecureCluster),
-        new("allowed-hosts", "NAMES", "none", "more names by which clients reach this node, separated by commas: browsers may use them, and the node's certificates include them; localhost and the advertised host always work",
+        new("allowed-hosts", "NAMES", "none", "additional host names of this node, separated by commas. Browsers can use these names, "
+            + "and the node's certificates include them. localhost and the advertised host are always allowed",
             OptionValues.AllowedHosts),
-        new("allow-origin", "ORIGINS", "none", "origins whose pages may send requests, as in http://example.org:8080, separated by commas; * for all",
+        new("allow-origin", "ORIGINS", "none", "origins that are allowed to send cross-origin (CORS) requests, "
+            + "such as http://example.org:8080. Separate them with commas, or use * for all",
             OptionValues.AllowOrigin),
     ];
 
     private static OptionRow[] LimitRows() =>
     [
-        new("max-value", "SIZE", "14MiB if memory allows", "largest value, at most 14MiB", OptionValues.MaxValue),
+        new("max-value", "SIZE", "14MiB if memory allows", "maximum size of a value, up to 14MiB", OptionValues.MaxValue),
         .. SettingTable.Options(ofLimits: true),
-        new("request-timeout", "TIME", "5s", "a request that takes longer is answered 503 or 504; 100ms to 5m, a plain number is seconds", OptionValues.RequestTimeout),
+        new("request-timeout", "TIME", "5s",
+            "time limit for a request; a slower request gets 503 or 504. Use 100ms to 5m; a plain number means seconds",
+            OptionValues.RequestTimeout),
         new("election-timeout", "TIME", "200ms",
-            "followers start an election after 1 to 2 times this long without a leader; a slow network raises it to two round "
-                + "trips; 200ms to 1500ms",
+            "election timeout, from 200ms to 1500ms. A follower starts an election after 1 to 2 timeouts without a leader. "
+                + "On a slow network, the timeout rises to two round trips",
             OptionValues.ElectionTimeout),
     ];
 
     private static OptionRow[] LogRows() =>
     [
         new("log-level", "LEVEL", "info", "lowest level that is logged: trace, debug, info, warn, error", OptionValues.LogLevel),
-        new("log-format", "FORMAT", "auto", "plain, json, or auto: plain on a terminal, else json", OptionValues.LogFormat),
-        new("access-log", null, "off", "logs every request: method, path, status and time; never a query or a value", OptionValues.AccessLog),
-        new("slow-request", "TIME", "500ms", "logs requests that take longer, with the stage they waited for; give 10ms to 5m, or 0 to turn it off", OptionValues.SlowRequest),
-        new("log-keys", "MODE", "hash", "how log lines about requests show a key: hash, prefix (its first 32 characters), or none", OptionValues.LogKeys),
-        new("otlp-endpoint", "URL", "none", "collector, as in http://127.0.0.1:4318, that gets the spans of traced requests by OTLP over HTTP; a request is traced if its traceparent header is marked as sampled", OptionValues.OtlpEndpoint),
+        new("log-format", "FORMAT", "auto",
+            "log format: plain, json, or auto (plain on a terminal, json otherwise)", OptionValues.LogFormat),
+        new("access-log", null, "off",
+            "logs the method, path, status and duration of every request; query strings and values are never logged",
+            OptionValues.AccessLog),
+        new("slow-request", "TIME", "500ms",
+            "logs each request that takes longer than this, with its slowest stage. Use 10ms to 5m, or 0 to turn this log off",
+            OptionValues.SlowRequest),
+        new("log-keys", "MODE", "hash",
+            "how keys appear in request logs: hash, prefix (the first 32 characters), or none", OptionValues.LogKeys),
+        new("otlp-endpoint", "URL", "none", "URL of the collector that receives traces by OTLP over HTTP, such as http://127.0.0.1:4318. "
+            + "A request is traced if its traceparent header has the sampled flag",
+            OptionValues.OtlpEndpoint),
     ];
 }

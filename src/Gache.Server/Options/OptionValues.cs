@@ -21,7 +21,7 @@ internal static class OptionValues
     public static string? Port(OptionsDraft draft, string value)
     {
         if (!TryPort(value, out int port) && value != "0")
-            return value.Contains(':') ? $"{PortForm}; addresses are for --listen" : PortForm;
+            return value.Contains(':') ? $"{PortForm}; to set an address, use --listen" : PortForm;
         draft.Port = port;
         return null;
     }
@@ -42,7 +42,9 @@ internal static class OptionValues
 
             // IPAddress also accepts "1" and "0x7f.1". An address that a person means has dots or colons.
             if (!IPAddress.TryParse(text.Trim('[', ']'), out IPAddress? address) || !text.AsSpan().ContainsAny('.', ':'))
-                return Addresses.Read(text, out _) is null ? $"{Form}, without a port: that is for --port" : text is "*" or "+" ? $"{Form}; 0.0.0.0 and :: mean all" : Form;
+                return Addresses.Read(text, out _) is null ? $"{Form}, without a port; set the port with --port"
+                    : text is "*" or "+" ? $"{Form}; 0.0.0.0 and :: mean all interfaces"
+                    : Form;
             if (!addresses.Contains(address)) addresses.Add(address);
         }
 
@@ -56,10 +58,10 @@ internal static class OptionValues
 
     public static string? UnixSocket(OptionsDraft draft, string value)
     {
-        if ((value.Length == 0 ? "the file's name is empty" : NotMeant(value)) is { } mistake) return mistake;
+        if ((value.Length == 0 ? "the file name is empty" : NotMeant(value)) is { } mistake) return mistake;
         draft.UnixSocket = Path.GetFullPath(value);
         int most = OperatingSystem.IsMacOS() ? 103 : 107;
-        return Encoding.UTF8.GetByteCount(draft.UnixSocket) > most ? $"the whole path of a socket has at most {most} bytes" : null;
+        return Encoding.UTF8.GetByteCount(draft.UnixSocket) > most ? $"the absolute path of a socket can have at most {most} bytes" : null;
     }
 
     public static string? UnixSocketMode(OptionsDraft draft, string value)
@@ -72,7 +74,7 @@ internal static class OptionValues
 
     public static string? Advertise(OptionsDraft draft, string value)
     {
-        const string Form = "give a host that others can reach, as HOST, or as HOST:PORT if the port is not the API port";
+        const string Form = "a host that clients and other nodes can reach. Write HOST, or HOST:PORT if the port differs from the API port";
         if (Addresses.ReadHostOrAddress(value, out string host, out int? port) is { } wrong) return $"{wrong}; give {Form}";
         draft.AdvertiseHost = host;
         draft.AdvertisePort = port;
@@ -88,7 +90,7 @@ internal static class OptionValues
 
     public static string? RaftDir(OptionsDraft draft, string value)
     {
-        if (value.Length == 0) return "the directory's name is empty";
+        if (value.Length == 0) return "the directory name is empty";
         if (NotMeant(value) is { } mistake && !Directory.Exists(value)) return $"{mistake}. If the directory really has this name, create it first"; // an earlier version may have made it
         draft.RaftDir = value;
         return null;
@@ -98,18 +100,20 @@ internal static class OptionValues
     /// be found again.</summary>
     private static string? NotMeant(string folder)
     {
-        if (folder.AsSpan().ContainsAnyInRange('\0', '\x1F')) return "it contains a control character, such as a line end of a Windows file";
+        if (folder.AsSpan().ContainsAnyInRange('\0', '\x1F')) return "it contains a control character, such as a Windows line ending";
         if (folder.Trim() != folder) return "it begins or ends with a space";
         if (folder[0] == '=') return "it begins with an equals sign";
-        if (folder[0] is '"' or '\'' && folder[^1] == folder[0]) return "it contains the quotes; leave them out";
-        return folder is "~" || folder.StartsWith("~/", StringComparison.Ordinal) || folder.StartsWith('$') ? "it begins with a ~ or $ that no shell has expanded; write the full path" : null;
+        if (folder[0] is '"' or '\'' && folder[^1] == folder[0]) return "it is enclosed in literal quotes; remove them";
+        return folder is "~" || folder.StartsWith("~/", StringComparison.Ordinal) || folder.StartsWith('$')
+            ? "it begins with a ~ or $ that the shell did not expand; write the full path"
+            : null;
     }
 
     public static string? RaftJoin(OptionsDraft draft, string value)
     {
         if (Others(value, out IReadOnlyList<HostPort> nodes) is { } wrong) return $"{wrong}. Give the API addresses of nodes of the shard";
         draft.RaftJoin = nodes;
-        return nodes.Count > OptionTable.MostNodes ? $"a cluster has at most {OptionTable.MostNodes} nodes" : null;
+        return nodes.Count > OptionTable.MostNodes ? $"a cluster can have at most {OptionTable.MostNodes} nodes" : null;
     }
 
     public static string? Shards(OptionsDraft draft, string value)
@@ -124,7 +128,9 @@ internal static class OptionValues
     {
         if (Others(value, out IReadOnlyList<HostPort> nodes) is { } wrong) return $"{wrong}. Give the API address of a node of the cluster";
         draft.AddTo = nodes;
-        return nodes.Count > OptionTable.MostJoinAddresses ? $"at most {OptionTable.MostJoinAddresses} addresses; one is enough" : null;
+        return nodes.Count > OptionTable.MostJoinAddresses
+            ? $"give at most {OptionTable.MostJoinAddresses} addresses; one is enough"
+            : null;
     }
 
     public static string? ClusterPort(OptionsDraft draft, string value)
@@ -208,7 +214,7 @@ internal static class OptionValues
 
     public static string? SentinelAdvertise(OptionsDraft draft, string value)
     {
-        const string Form = "give a host that clients can reach, with a port if it is not --sentinel-port: HOST or HOST:PORT";
+        const string Form = "give a host that clients can reach. Write HOST, or HOST:PORT if the port differs from --sentinel-port";
         if (Addresses.ReadHostOrAddress(value, out string host, out int? port) is { } wrong) return $"{wrong}; {Form}";
         draft.SentinelAdvertise = (host, port);
         return Addresses.IsWildcard(host) ? Form : null;
@@ -226,14 +232,15 @@ internal static class OptionValues
     {
         string ranges = value.Replace('\u2013', '-').Replace(" -", "-", StringComparison.Ordinal).Replace("- ", "-", StringComparison.Ordinal); // 0 – 5000, as documents write it
         if (!SlotSet.TryParse(string.Join(',', TypedText.Split(ranges)).ToLowerInvariant(), out SlotSet slots))
-            return "use slots from 0 to 16383, as in 0-5000 or 0-99,200; none for a shard that gets its slots later";
+            return "use slots from 0 to 16383, as in 0-5000 or 0-99,200. Use none for a shard that gets its slots later";
         draft.ClusterSlots = slots;
         return null;
     }
 
     public static string? ClusterMembers(OptionsDraft draft, string value)
     {
-        if (Others(value, out IReadOnlyList<HostPort> members) is { } wrong) return $"{wrong}. Give the cluster addresses of other nodes";
+        if (Others(value, out IReadOnlyList<HostPort> members) is { } wrong)
+            return $"{wrong}. Give the cluster port addresses of other nodes";
         draft.ClusterMembers = members;
         return null;
     }
@@ -280,31 +287,31 @@ internal static class OptionValues
     public static string? PasswordFile(OptionsDraft draft, string value)
     {
         draft.PasswordFile = value;
-        return value.Length == 0 ? "the file's name is empty" : NotMeant(value);
+        return value.Length == 0 ? "the file name is empty" : NotMeant(value);
     }
 
     public static string? ClusterKey(OptionsDraft draft, string value)
     {
         draft.ClusterKeyFile = value;
-        return value.Length == 0 ? "the file's name is empty" : NotMeant(value);
+        return value.Length == 0 ? "the file name is empty" : NotMeant(value);
     }
 
     public static string? ApiCertificate(OptionsDraft draft, string value)
     {
         draft.ApiCertificateFile = value;
-        return value.Length == 0 ? "the file's name is empty" : NotMeant(value);
+        return value.Length == 0 ? "the file name is empty" : NotMeant(value);
     }
 
     public static string? ApiCertificateKey(OptionsDraft draft, string value)
     {
         draft.Tls = draft.Tls with { KeyFile = value };
-        return value.Length == 0 ? "the file's name is empty" : NotMeant(value);
+        return value.Length == 0 ? "the file name is empty" : NotMeant(value);
     }
 
     public static string? ApiCa(OptionsDraft draft, string value)
     {
         draft.Tls = draft.Tls with { AuthorityFile = value };
-        return value.Length == 0 ? "the file's name is empty" : NotMeant(value);
+        return value.Length == 0 ? "the file name is empty" : NotMeant(value);
     }
 
     public static string? ClientCertificateMode(OptionsDraft draft, string value) => Choice<ClientCertificates>(
@@ -356,7 +363,7 @@ internal static class OptionValues
     {
         if (!Duration.TryParse(value, out TimeSpan time)
             || time < OptionTable.DefaultElectionTimeout || time > OptionTable.LongestElectionTimeout)
-            return "use a time from 200ms to 1500ms, as in 1s; a plain number is seconds";
+            return "use a time from 200ms to 1500ms, as in 1s; a plain number means seconds";
         draft.ElectionTimeout = time;
         return null;
     }
@@ -464,5 +471,7 @@ internal static class OptionValues
     /// <summary>Reads the addresses of other nodes. Returns null, or an error text.</summary>
     private static string? Others(string value, out IReadOnlyList<HostPort> addresses) =>
         Addresses.ReadList(value, out addresses) is { } wrong ? wrong
-        : addresses.Any(address => Addresses.IsWildcard(address.Host)) ? "0.0.0.0 and :: mean all addresses of a machine: give one that others can reach" : null;
+        : addresses.Any(address => Addresses.IsWildcard(address.Host))
+            ? "0.0.0.0 and :: mean all addresses of a machine: give a specific address that other nodes can reach"
+        : null;
 }

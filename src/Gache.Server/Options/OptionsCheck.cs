@@ -21,40 +21,41 @@ internal static class OptionsCheck
         if ((CompleteTemporary(draft) ?? CheckUnixSocket(draft)) is { } conflict) return conflict;
         if (draft.Tls.FindFault(draft.ApiCertificateFile is not null, draft.ClusterKeyFile is not null) is { } missing) return missing;
         if (draft.Passwords is not null && draft.PasswordFile is not null)
-            return "both --requirepass and --requirepass-file are given, as options or variables: keep one; "
-                + "the file can hold two passwords";
+            return "both --requirepass and --requirepass-file are set, as options or environment variables: remove one of them. "
+                + "If you need two passwords, put both in the file";
         if (draft.RaftJoin.Count > 0 && draft.RaftAddress is null)
-            return "--raft-join needs --raft-addr: the members must be able to reach this node";
-        if (draft.IsSpare && draft.RaftJoin.Count == 0) return "--spare needs --raft-join: a spare joins a shard, and never creates one";
+            return "--raft-join needs --raft-addr: the other members must be able to reach this node";
+        if (draft.IsSpare && draft.RaftJoin.Count == 0) return "--spare needs --raft-join: a spare joins a shard, and cannot create one";
         if (draft.RaftAddress is { } raft && !LetsOthersIn(draft) && !HostNames.IsLoopback(raft.Host))
         {
-            return $"--raft-addr {raft} is not loopback: anybody who reaches it could read and write everything; "
-                + "start with --cluster-key FILE (gache key new creates one), or with --insecure-cluster if only "
-                + "members reach that network";
+            return $"--raft-addr {raft} is not a loopback address, so anybody who reaches it could read and write all data. "
+                + "Start with --cluster-key FILE (gache key new creates the file). "
+                + "If only members can reach that network, you can use --insecure-cluster instead";
         }
 
         if (draft.RaftAddress is { } bothUse && bothUse.Port == draft.Port && IsListenedOnByApi(bothUse.Host, draft.Listen))
         {
-            return $"--raft-addr {bothUse} is also the port of this node's API (-p {draft.Port}); each needs its own port, "
-                + "as in --raft-addr 127.0.0.1:7001 -p 8001";
+            return $"--raft-addr {bothUse} uses the same port as this node's API (-p {draft.Port}). "
+                + "Use two different ports, as in --raft-addr 127.0.0.1:7001 -p 8001";
         }
 
         if (AdvertisedHost(draft) is not { } host)
-            return "others cannot connect to 0.0.0.0 or ::; give an address at which they reach this node, with --advertise HOST";
+            return "clients and other nodes cannot connect to 0.0.0.0 or ::. "
+                + "Use --advertise HOST to give an address at which they can reach this node";
 
         var api = new HostPort(host, draft.AdvertisePort ?? draft.Port);
         if (CompletePlan(draft, api, out ClusterPlan? plan) is { } wrongPlan) return wrongPlan;
         if (plan is null && draft.RaftJoin is [var only] && only == api)
-            return $"--raft-join {only} is this node itself; name another member, or leave it out to create a shard";
+            return $"--raft-join {only} is this node itself; give the address of another member, or omit --raft-join to create a new shard";
 
         bool hasCluster = draft.ClusterPort is not null || draft.ClusterSlots is not null || draft.ClusterMembers.Count > 0;
         if (draft.Routing == RoutingMode.Proxy && !hasCluster && draft.RaftAddress is null)
-            return "--routing proxy needs --cluster-port or --raft-addr: requests are forwarded over them";
+            return "--routing proxy needs --cluster-port or --raft-addr: requests are forwarded over one of those ports";
         HostPort? clusterListen = hasCluster
             ? new HostPort(ClusterHost(draft, host), draft.ClusterPort ?? OptionTable.DefaultClusterPort)
             : null;
         if (clusterListen is { } port && (port.Port == draft.Port || port.Port == draft.RaftAddress?.Port))
-            return $"--cluster-port {port.Port} is already another port of this node; choose a different one";
+            return $"--cluster-port {port.Port} conflicts with another port of this node; choose a different port";
 
         if (CompleteSentinel(draft, host, clusterListen, out SentinelOptions? sentinel) is { } wrongSentinel) return wrongSentinel;
 
@@ -94,8 +95,8 @@ internal static class OptionsCheck
         if (draft.RaftDir is not null)
             return "--temporary uses its own directory, and deletes it at exit: remove either --temporary or --raft-dir (GACHE_RAFT_DIR)";
         if (OptionTable.OfClusters.FirstOrDefault(draft.Given.Contains) is { } option)
-            return $"--temporary cannot be combined with {option}: a member of a cluster must keep its data. To try one, "
-                + "use gache playground";
+            return $"--temporary cannot be combined with {option}: a member of a cluster must keep its data. "
+                + "To try out a cluster, use gache playground";
 
         if (!draft.Given.Contains("--redis-flush")) draft.AllowsRedisFlush = true;
         if (!draft.Given.Contains("--keep-log")) draft.KeepLog = TimeSpan.Zero;
@@ -110,7 +111,7 @@ internal static class OptionsCheck
         if (draft.UnixSocket is null) return "--port '0' is not valid: a port is a number from 1 to 65535, or 0 "
             + "together with --unix-socket";
         if (OptionTable.OfClusters.Append("--sentinel-port").FirstOrDefault(draft.Given.Contains) is { } option)
-            return $"--port 0 cannot be combined with {option}: others must be able to reach this node";
+            return $"--port 0 cannot be combined with {option}: that option needs a TCP port at which this node can be reached";
 
         draft.Listen = [];
         return null;
@@ -121,20 +122,21 @@ internal static class OptionsCheck
         plan = null;
         int count = draft.RaftJoin.Count;
         if (count / (draft.Shards ?? 1) > OptionTable.MostJoinAddresses)
-            return $"--raft-join is not valid: at most {OptionTable.MostJoinAddresses} addresses for a shard; one name may give several";
+            return $"--raft-join is not valid: give at most {OptionTable.MostJoinAddresses} addresses per shard. "
+                + "One DNS name can resolve to several addresses";
         if (draft.Shards is null && draft.AddTo.Count == 0) return null;
         string option = draft.Shards is null ? "--add-to" : "--shards";
         if (draft.Shards is not null && draft.AddTo.Count > 0)
-            return "--shards creates a new cluster, and --add-to adds one shard to a running one: give only one of them";
+            return "--shards creates a new cluster, and --add-to adds a shard to a running cluster: use only one of these options";
         if (draft.ClusterSlots is not null || draft.ClusterMembers.Count > 0)
-            return $"{option} finds the cluster and the slots by itself: leave out --cluster-slot and --cluster-members";
+            return $"{option} finds the cluster and the slots automatically: remove --cluster-slot and --cluster-members";
         if (draft.RaftAddress is null) return $"{option} needs --raft-addr: the other nodes must be able to reach this node";
 
         string[] list = [.. draft.RaftJoin.Select(address => address.ToString())];
         if (draft.Shards is not { } shards)
         {
             if (draft.AddTo.Intersect([api, .. draft.RaftJoin]).ToArray() is [var both, ..])
-                return $"--add-to {both} is a node of the new shard itself: name a node of the running cluster";
+                return $"--add-to {both} is a node of the new shard itself: give the address of a node in the running cluster";
             bool isAlone = draft.RaftJoin is [var only] && only == api;
             plan = ClusterPlan.OfNewShard(isAlone ? [] : list, [.. draft.AddTo.Select(address => address.ToString())], api.ToString());
             return null;
@@ -142,7 +144,8 @@ internal static class OptionsCheck
 
         if (count == 0) return "--shards needs --raft-join with the API addresses of all nodes";
         if (count % shards != 0)
-            return $"--shards {shards} does not divide the {count} different addresses of --raft-join: each shard needs the same number";
+            return $"--shards {shards} cannot split the {count} distinct addresses in --raft-join evenly: "
+                + "each shard needs the same number of nodes";
         plan = ClusterPlan.OfNewCluster(list, shards, api.ToString());
         return null;
     }
@@ -159,10 +162,9 @@ internal static class OptionsCheck
         }
 
         if (port == draft.Port || port == draft.RaftAddress?.Port || port == cluster?.Port)
-            return $"--sentinel-port {port} is already another port of this node; choose a different one";
+            return $"--sentinel-port {port} conflicts with another port of this node; choose a different port";
         if (draft.RedisMode == RedisMode.Cluster)
-            return "--sentinel-port cannot be combined with --redis-mode cluster: the clients of a Sentinel expect one "
-                + "server with all keys";
+            return "--sentinel-port cannot be combined with --redis-mode cluster: Sentinel clients expect one server with all keys";
 
         draft.RedisMode = RedisMode.Standalone;
         draft.Given.Add(ClusterOption.Mode.Name);

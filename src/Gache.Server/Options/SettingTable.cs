@@ -16,31 +16,31 @@ internal static class SettingTable
     public static IReadOnlyList<SettingRow> Rows { get; } =
     [
         new(SettingId.MaxStoreBytes, ["maxmemory"], values => values.MaxStoreBytes, ParseMemory,
-            new("max-memory", "SIZE", "a quarter of the machine's memory; in a container with a limit, as much as fits",
-                "limit of the store's memory; at the limit, writes get 507 or OOM", OptionValues.MaxMemory))
+            new("max-memory", "SIZE", "a quarter of the machine's memory; in a container with a memory limit, as much as fits",
+                "memory limit for stored data. At the limit, writes fail with 507 (HTTP) or OOM (Redis)", OptionValues.MaxMemory))
         { FileNames = [], NeedsObserve = true, IsLimit = true },
         new(SettingId.Evict, ["evict"], ClusterOption.Evict.Write, ParseCache,
             new("evict", "LIST", "none",
-                "keys that may be evicted (LRU) when memory is short: prefixes and databases, as in cache:,db2; with volatile-lru "
-                    + "only those that expire",
+                "key prefixes and databases that can be evicted (LRU) when memory is short, as in cache:,db2. "
+                    + "With volatile-lru, only keys that have a TTL are evicted",
                 OptionValues.Evict)
             { MayRepeat = true })
         { FileNames = [], NeedsObserve = true, IsLimit = true },
         Number(SettingId.IdleSeconds, ["timeout"], values => values.IdleSeconds,
             new("idle-timeout", "TIME", "never",
-                "closes Redis connections that are idle for this long, except subscribers and blocked clients; 0 for never",
+                "closes Redis connections that are idle for this long; 0 for never. Subscribers and blocked clients stay connected",
                 GiveIdleTimeout)) with { FileNames = [] },
         new(SettingId.SubscriberBuffer, ["client-output-buffer-limit"],
             values => $"normal 0 0 0 slave 0 0 0 pubsub {values.SubscriberBuffer}", ParseBuffers,
             new("subscriber-buffer", "SIZE", "32MiB",
-                "disconnects a subscriber whose unread messages exceed this size; with 0, only the node's memory limits them. "
-                + "With 64MiB,8MiB,60s it also disconnects after 60s above 8MiB",
+                "disconnects a subscriber whose unread messages exceed this size; with 0, the only limit is the node's memory. "
+                + "To add a soft limit, write 64MiB,8MiB,60s: a subscriber is then also disconnected after 60s above 8MiB",
                 GiveBuffer))
         { FileNames = [] },
         new(SettingId.Events, ["notify-keyspace-events"], values => KeyspaceEvents.LettersOf(values.Events), ParseEvents,
             new("redis-notify", "LETTERS", "none",
-                "keyspace notifications, as in Redis: K or E for the kind of channel, "
-                + "and A or some of g$lshzxetn for the events; CONFIG SET overrides it",
+                "keyspace notifications, as in Redis. K or E selects the kind of channel; "
+                + "A, or letters from g$lshzxetn, select the events. CONFIG SET overrides this option",
                 GiveEvents)),
         Number(SettingId.SlowLogMicroseconds, ["slowlog-log-slower-than"], values => values.SlowLogMicroseconds)
             with { FileNames = ["slowlog-log-slower-than", "commandlog-execution-slower-than"] },
@@ -50,7 +50,8 @@ internal static class SettingTable
         Number(SettingId.MaxCommandTime, ["busy-reply-threshold", "lua-time-limit"],
             values => (long)values.MaxCommandTime.TotalMilliseconds,
             new("max-command-time", "TIME", "5s",
-                "a Redis command or script that runs longer is undone and refused; its shard waits meanwhile; 100ms to 5m",
+                "time limit for a Redis command or script, from 100ms to 5m. "
+                + "A command that exceeds the limit is rolled back, and returns an error. The shard is blocked while a command runs",
                 GiveCommandTime)) with { IsLimit = true },
     ];
 
@@ -75,7 +76,8 @@ internal static class SettingTable
     private static ParsedSetting ParseMemory(string text) =>
         !RedisSize.TryParse(text, out long bytes) ? new(Error: "argument must be a memory value, such as 1536mb")
         : bytes is <= 0 or >= OptionTable.SmallestMaxMemoryBytes ? new(bytes)
-        : new(Error: $"argument must be at least {OptionTable.SmallestMaxMemoryBytes >> 20}mb, or 0 for as much as the nodes can hold");
+        : new(Error: $"argument must be at least {OptionTable.SmallestMaxMemoryBytes >> 20}mb, "
+            + "or 0 for the maximum that the nodes can hold");
 
     private static ParsedSetting ParseCache(string text) =>
         new(Text: CacheKeys.ParseTyped(text is "" ? "none" : text, out string? error)?.ToString() ?? "none", Error: error);
@@ -85,7 +87,7 @@ internal static class SettingTable
 
     private static string? GiveEvents(OptionsDraft draft, string text) => text.Equals("none", StringComparison.OrdinalIgnoreCase) ? null
         : KeyspaceEvents.Parse(text) is { } events && events.AreOn() ? draft.Use(draft.Defaults with { Events = events })
-        : "use K or E together with A or some of g$lshzxetn, for example KEA; the case of the letters matters";
+        : "use K or E, plus A or letters from g$lshzxetn, for example KEA; the letters are case-sensitive";
 
     private static string? GiveIdleTimeout(OptionsDraft draft, string text) => WholeSeconds(text) is { } seconds
         ? draft.Use(draft.Defaults with { IdleSeconds = seconds })
@@ -111,7 +113,8 @@ internal static class SettingTable
             // No replica ever connects. Its class passes beside that of subscribers, because people copy the whole line from Redis.
             if (group[0] == "pubsub") found = new(hard, soft, seconds);
             else if ((hard > 0 || soft > 0) && (group[0] == "normal" || !parts.Contains("pubsub")))
-                return new(Error: "only the class pubsub has a limit here. The commands of other clients wait until they read replies");
+                return new(Error: "only the class pubsub supports a limit. "
+                    + "For other clients, gache pauses their commands until they have read their replies");
         }
 
         return new(Text: found?.ToString());
