@@ -26,19 +26,21 @@ internal sealed class NodeMetrics
     {
         (this.meter, shard, this.cluster, alarms) = (meter, () => node.Shard, cluster, node.Alarms);
         KeyValuePair<string, object?>[] build = [new("version", version), new("runtime", RuntimeInformation.FrameworkDescription), new("architecture", RuntimeInformation.ProcessArchitecture.ToString())];
-        meter.CreateObservableGauge("gache.build_info", () => new Measurement<long>(1, build), null, "1, with version, runtime and architecture as labels");
+        meter.CreateObservableGauge("gache.build_info", () => new Measurement<long>(1, build), null,
+            "always 1; the labels give the version, runtime and architecture");
         meter.CreateObservableGauge<long>(
             "gache.server.failures_tolerated", () => node.FailuresTolerated is { } count ? [new Measurement<long>(count)] : [], null,
-            "machines that may still fail before the weakest shard stops");
+            "number of further machine failures that every shard can tolerate");
         meter.CreateObservableGauge(
             "gache.backup.last_timestamp", () => node.Live.Values.LastBackupSeconds, "s",
-            "when the last complete backup of the cluster finished; 0 if there was none");
+            "time at which the last complete backup of the cluster finished; 0 if there is no backup");
         meter.CreateObservableGauge(
             "gache.archive.last_timestamp", () => OldestSecond(node.Live.Archives.Select(static archive => archive.Date)), "s",
-            "the newest restore point of the archive that lags most; 0 if the cluster has no archive");
+            "time of the archive's newest restore point; with several archives, the earliest of these times. "
+            + "0 if the cluster has no archive");
         meter.CreateObservableGauge(
             "gache.archive.snapshot_timestamp", () => OldestSecond(node.Live.Archives.Select(static archive => archive.SnapshotDate)), "s",
-            "the time of the oldest snapshot that the newest restore point of an archive needs; 0 if none is known");
+            "time of the oldest snapshot that is needed to restore an archive to its newest restore point; 0 if unknown");
         AddServer();
         AddRaft();
         AddDisk();
@@ -56,11 +58,15 @@ internal sealed class NodeMetrics
         if (shard() is not { } ready) yield break;
         if (ready.LogCounters is { } log) yield return new("gache_disk_wal_fsync_duration_seconds", "duration of an fsync of the log", log.Syncs);
         if (ready.Stages is not { } stages) yield break;
-        yield return new("gache_server_queue_duration_seconds", "time from the arrival of a batch's oldest write until it was proposed", stages.Queue);
-        yield return new("gache_server_replicate_duration_seconds", "time from the proposal of a batch until it was known to be on the disks of a majority", stages.Replicate);
+        yield return new("gache_server_queue_duration_seconds",
+            "time that the oldest write of a batch waited in the queue before it was proposed to Raft", stages.Queue);
+        yield return new("gache_server_replicate_duration_seconds",
+            "time from proposing a batch of writes until a majority had confirmed it on disk", stages.Replicate);
         yield return new("gache_server_apply_duration_seconds", "time to apply committed entries, up to 4096 at once", stages.Apply);
-        yield return new("gache_server_answer_duration_seconds", "time from the end of applying until the clients of a batch were answered", stages.Answer);
-        yield return new("gache_server_write_duration_seconds", "time from the arrival of a batch's oldest write until its clients were answered", stages.Write);
+        yield return new("gache_server_answer_duration_seconds",
+            "time from the end of the apply stage until the clients of a batch were answered", stages.Answer);
+        yield return new("gache_server_write_duration_seconds",
+            "total write latency: from the arrival of the oldest write of a batch until its clients were answered", stages.Write);
     }
 
     private static long OldestSecond(IEnumerable<ulong> dates) =>
@@ -76,61 +82,68 @@ internal sealed class NodeMetrics
 
     private void AddServer()
     {
-        Gauge("gache.server.has_leader", "1 if a leader was in contact within "
-            + "one election timeout", status => status.IsLeaderHeard ? 1 : 0);
-        Gauge("gache.server.leader_serves", "0 without a leader, and while the leader executes no writes; /readyz says why",
+        Gauge("gache.server.has_leader",
+            "1 if this node had contact with a leader within the last election timeout", status => status.IsLeaderHeard ? 1 : 0);
+        Gauge("gache.server.leader_serves", "1 if the shard has a leader that executes writes. If the value is 0, /readyz gives the reason",
             status => status is { IsLeaderHeard: true, LeaderCondition: LeaderCondition.Serves } ? 1 : 0);
         Gauge("gache.server.is_leader", "1 if this node leads its shard", status => status.Role == ReplicaRole.Leader ? 1 : 0);
-        Gauge("gache.server.is_learner", "1 if this node follows its shard without a vote", status => status.Role == ReplicaRole.Learner ? 1 : 0);
+        Gauge("gache.server.is_learner",
+            "1 if this node is a learner (a non-voting member)", status => status.Role == ReplicaRole.Learner ? 1 : 0);
         Gauge("gache.server.is_spare", "1 if this node is a spare", status => status.Own is { IsSpare: true } ? 1 : 0);
-        Gauge("gache.server.may_serve", "0 while this node may not answer key requests", status => status.MayServe ? 1 : 0);
-        Gauge("gache.server.alarms", "alarms of this node that need action, as in /readyz",
+        Gauge("gache.server.may_serve",
+            "1 if this node is allowed to serve requests for keys, otherwise 0", status => status.MayServe ? 1 : 0);
+        Gauge("gache.server.alarms", "number of this node's alarms that need action; /readyz lists them",
             _ => alarms.Read().Count(static alarm => AlarmCodes.NeedsAction(alarm.Code.Name())));
         meter.CreateObservableGauge("gache.server.alarm", MeasureAlarms, null, "1 while an alarm with this code is raised");
         Counter("gache.server.leader_changes_seen", "leader changes that this node has seen", counters => counters.LeaderChanges);
-        Counter("gache.server.elections_won", "times this node was elected", counters => counters.ElectionsWon);
-        Counter("gache.server.commands_across_slots", "commands on keys of several slots that this node executed as the leader",
+        Counter("gache.server.elections_won", "elections that this node has won", counters => counters.ElectionsWon);
+        Counter("gache.server.commands_across_slots", "cross-slot commands that this node executed as the leader",
             counters => counters.CommandsAcrossSlots);
         Counter("gache.store.evicted_keys", "keys that this node evicted as the leader", counters => counters.EvictedKeys);
-        Counter("gache.server.slow_leader_handovers", "times this node handed leadership over because it was slow",
+        Counter("gache.server.slow_leader_handovers", "times that this node transferred leadership because it was too slow",
             counters => counters.SlowLeaderHandovers);
-        Counter("gache.server.proposals", "commands proposed here as leader", counters => counters.Proposals);
+        Counter("gache.server.proposals", "commands that this node proposed as the leader", counters => counters.Proposals);
         Counter("gache.server.entries_applied", "entries applied", counters => counters.Applied);
         Counter("gache.server.reads", "reads served, linearizable and stale", counters => counters.Reads);
-        Counter("gache.server.read_rounds", "round trips to the other members that confirmed reads", counters => counters.ReadRounds);
-        Counter("gache.server.leased_reads", "reads that the leader lease confirmed, "
-            + "without a round trip", counters => counters.LeasedReads);
-        Gauge("gache.server.requests_pending", "requests that wait in the replica", status => status.QueuedRequests);
+        Counter("gache.server.read_rounds",
+            "round trips to other members that were made to confirm reads", counters => counters.ReadRounds);
+        Counter("gache.server.leased_reads", "reads served under the leader lease, without a round trip", counters => counters.LeasedReads);
+        Gauge("gache.server.requests_pending", "requests that are queued in this node's Raft replica", status => status.QueuedRequests);
         Gauge("gache.server.requests_waiting", "requests that wait for a condition or a revision; at most 4,096", status => status.WaitingRequests);
-        Counter("gache.server.requests_refused", "requests that the replica refused, of all kinds", counters => counters.Refusals);
+        Counter("gache.server.requests_refused",
+            "requests that this node's Raft replica refused, for any reason", counters => counters.Refusals);
     }
 
     private void AddRaft()
     {
-        Gauge("gache.raft.term", "term of this replica", status => (long)status.Term);
-        Gauge("gache.raft.members", "members in the current configuration", status => status.Members.Count);
-        Gauge("gache.raft.size", "voters that the shard maintains automatically; 0 below feature level 5", status => status.Size);
+        Gauge("gache.raft.term", "current Raft term of this node", status => (long)status.Term);
+        Gauge("gache.raft.members", "members in the shard's current Raft configuration", status => status.Members.Count);
+        Gauge("gache.raft.size",
+            "number of voters that automatic repairs maintain in the shard; 0 if the feature level is below 5", status => status.Size);
         Gauge("gache.raft.members_missing", "members that have not responded for a minute; only the leader reports this", status => status.Members.Count(member => member.IsMissing));
-        Gauge("gache.raft.commit_index", "last index known to be committed", status => (long)status.CommitIndex);
-        Gauge("gache.raft.applied_index", "last index applied", status => (long)status.AppliedIndex);
-        Gauge("gache.raft.first_index", "first index in the log", status => (long)status.FirstIndex);
-        Gauge("gache.raft.last_index", "last index in the log", status => (long)status.LastIndex);
-        Gauge("gache.raft.durable_index", "last index in stable storage here", status => (long)status.DurableIndex);
+        Gauge("gache.raft.commit_index",
+            "index of the last log entry that this node knows to be committed", status => (long)status.CommitIndex);
+        Gauge("gache.raft.applied_index", "index of the last applied log entry", status => (long)status.AppliedIndex);
+        Gauge("gache.raft.first_index", "index of the first entry in the log", status => (long)status.FirstIndex);
+        Gauge("gache.raft.last_index", "index of the last entry in the log", status => (long)status.LastIndex);
+        Gauge("gache.raft.durable_index",
+            "index of the last log entry that this node has written to disk with fsync", status => (long)status.DurableIndex);
         Gauge("gache.raft.snapshot_index", "index of the last snapshot", status => (long)status.SnapshotIndex);
-        meter.CreateObservableGauge("gache.raft.member_lag", Lags, null, "replication lag of a member in entries; only the leader "
-            + "reports other members");
-        Counter("gache.raft.messages_received", "messages from other members", counters => counters.MessagesReceived);
-        Counter("gache.raft.messages_sent", "messages to other members", counters => counters.MessagesSent);
+        meter.CreateObservableGauge("gache.raft.member_lag", Lags, null,
+            "replication lag of a member, in log entries; only the leader reports the lag of other members");
+        Counter("gache.raft.messages_received", "Raft messages received from other members", counters => counters.MessagesReceived);
+        Counter("gache.raft.messages_sent", "Raft messages sent to other members", counters => counters.MessagesSent);
     }
 
     private void AddDisk()
     {
-        Counter("gache.disk.wal_batches", "batches handed to the log", counters => counters.LogWrites);
+        Counter("gache.disk.wal_batches", "batches of entries submitted to the write-ahead log", counters => counters.LogWrites);
         meter.CreateObservableCounter("gache.disk.wal_entries", () => MeasureLog(log => log.Entries), null, "entries written to the log");
         meter.CreateObservableCounter("gache.disk.wal_write", () => MeasureLog(log => log.Bytes), "By", "bytes of records written to the log");
         meter.CreateObservableGauge("gache.disk.wal_unsynced_age", () => MeasureLog(log => log.OldestUnsyncedAge.TotalSeconds), "s", "how long the oldest pending write has waited for fsync");
-        Gauge("gache.disk.damaged_files", "files of the data directory that were found damaged since the start", status => status.DamagedFiles);
-        Gauge("gache.past.kept_bytes", "size of the files that only --keep-log needs", status => status.PastBytes);
+        Gauge("gache.disk.damaged_files",
+            "damaged files found in the data directory since the node started", status => status.DamagedFiles);
+        Gauge("gache.past.kept_bytes", "disk space used only for the history of --keep-log", status => status.PastBytes);
         Gauge(
             "gache.past.earliest_timestamp_seconds", "this node's oldest restore point for --as-of; 0 if there is none",
             status => (long)status.EarliestDate / 1_000);
@@ -142,12 +155,13 @@ internal sealed class NodeMetrics
     private void AddNetwork()
     {
         meter.CreateObservableGauge("gache.network.active_peers", () => MeasurePeers(peers => peers.ConnectedPeers), null, "members with an open raft connection");
-        meter.CreateObservableGauge("gache.network.old_key_connections", () => MeasurePeers(peers => peers.OldKeyConnections), null, "raft connections to members that still use an older cluster key");
+        meter.CreateObservableGauge("gache.network.old_key_connections", () => MeasurePeers(peers => peers.OldKeyConnections), null,
+            "open raft connections that still use an older cluster key");
         Peers("gache.network.peer_sent", "By", "bytes sent over the raft port", peers => peers.BytesSent);
         Peers("gache.network.peer_received", "By", "bytes received over the raft port", peers => peers.BytesReceived);
         Peers("gache.network.peer_sent_failures", null, "messages dropped because a member was not connected or its queue was full", peers => peers.MessagesDropped);
         Peers("gache.network.peer_dials", null, "attempts to connect to a member", peers => peers.Dials);
-        Peers("gache.network.peer_refusals", null, "connections that this node or the other end refused", peers => peers.Refusals);
+        Peers("gache.network.peer_refusals", null, "raft connections that this node or its peer refused", peers => peers.Refusals);
         Peers("gache.network.peer_bad_frames", null, "connections closed because of malformed data", peers => peers.BadFrames);
     }
 
@@ -155,32 +169,39 @@ internal sealed class NodeMetrics
     {
         Gauge("gache.store.keys", "keys", status => status.KeyCount);
         meter.CreateObservableGauge("gache.store.database_keys", KeysByDatabase, null, "keys by database");
-        Gauge("gache.store.size", "memory of the store", status => status.StoreBytes, "By");
-        Gauge("gache.store.limit", "current limit of the store's memory", status => status.MaxStoreBytes, "By");
+        Gauge("gache.store.size", "memory used by the stored data", status => status.StoreBytes, "By");
+        Gauge("gache.store.limit", "current memory limit for the stored data", status => status.MaxStoreBytes, "By");
         Gauge("gache.store.idempotency_answers", "idempotency records, kept for writes "
             + "with an Idempotency-Key", status => status.KeptAnswers);
-        Gauge("gache.store.idempotency_limit", "current limit of idempotency records", status => status.MaxKeptAnswers);
+        Gauge("gache.store.idempotency_limit", "current limit on the number of idempotency records", status => status.MaxKeptAnswers);
         Gauge("gache.store.revision", "the store's revision", status => (long)status.Revision);
     }
 
     private void AddCluster()
     {
-        meter.CreateObservableGauge("gache.gossip.nodes", Nodes, null, "nodes of the cluster that are known here");
-        Cluster("gache.gossip.exchanges", null, "exchanges begun", figures => figures.Gossip.Exchanges);
-        Cluster("gache.gossip.pushes", null, "pushes sent", figures => figures.Gossip.Pushes);
-        Cluster("gache.gossip.failures", null, "calls that were not answered", figures => figures.Gossip.Failures);
-        Cluster("gache.gossip.ignored", null, "messages that were malformed or came from another cluster or version", figures => figures.Gossip.Ignored);
+        meter.CreateObservableGauge("gache.gossip.nodes", Nodes, null, "cluster nodes that this node knows through gossip");
+        Cluster("gache.gossip.exchanges", null, "gossip exchanges started", figures => figures.Gossip.Exchanges);
+        Cluster("gache.gossip.pushes", null, "gossip pushes sent", figures => figures.Gossip.Pushes);
+        Cluster("gache.gossip.failures", null, "gossip calls that got no answer", figures => figures.Gossip.Failures);
+        Cluster("gache.gossip.ignored", null,
+            "gossip messages ignored because they were malformed, or came from another cluster or version",
+            figures => figures.Gossip.Ignored);
         Cluster("gache.gossip.sent", "By", "bytes of gossip sent", figures => figures.Gossip.BytesSent);
         Cluster("gache.gossip.received", "By", "bytes of gossip received", figures => figures.Gossip.BytesReceived);
         Cluster("gache.cluster.sent", "By", "bytes sent over the cluster port", figures => figures.Calls.BytesOut);
         Cluster("gache.cluster.received", "By", "bytes received over the cluster port", figures => figures.Calls.BytesIn);
         Cluster("gache.cluster.refused_requests", null, "requests over the cluster port that were refused because a limit was reached", figures => figures.Calls.RefusedRequests);
-        Cluster("gache.cluster.refused_connections", null, "connections of the cluster port that this node or the other end refused", figures => figures.Calls.RefusedConnections);
-        Cluster("gache.cluster.forwards_sent", null, "requests of clients forwarded to other nodes", figures => figures.Calls.Sent(CallKind.Forward));
-        Cluster("gache.cluster.forwards_answered", null, "requests forwarded to other nodes that were answered", figures => figures.Calls.Answered(CallKind.Forward));
-        Cluster("gache.cluster.forwards_served", null, "requests of other nodes' clients answered here", figures => figures.Calls.Served(CallKind.Forward));
-        ClusterGauge("gache.cluster.warnings", "alarms about slots that need action, as in /readyz", figures => figures.Warnings);
-        ClusterGauge("gache.slots.unassigned", "slots that no shard is known to own", figures => figures.SlotsUnassigned);
+        Cluster("gache.cluster.refused_connections", null,
+            "cluster port connections that this node or its peer refused", figures => figures.Calls.RefusedConnections);
+        Cluster("gache.cluster.forwards_sent", null,
+            "client requests that this node forwarded to other nodes", figures => figures.Calls.Sent(CallKind.Forward));
+        Cluster("gache.cluster.forwards_answered", null,
+            "client requests that this node forwarded and got an answer for", figures => figures.Calls.Answered(CallKind.Forward));
+        Cluster("gache.cluster.forwards_served", null,
+            "client requests that other nodes forwarded to this node, and that this node answered",
+            figures => figures.Calls.Served(CallKind.Forward));
+        ClusterGauge("gache.cluster.warnings", "number of slot alarms that need action; /readyz lists them", figures => figures.Warnings);
+        ClusterGauge("gache.slots.unassigned", "slots without a known owner", figures => figures.SlotsUnassigned);
         ClusterGauge("gache.slots.unreachable", "slots whose shard has no known live leader", figures => figures.SlotsUnreachable);
         ClusterGauge("gache.slots.under_way", "slots that this node is moving to other shards", figures => figures.SlotsUnderWay);
         Cluster("gache.slots.moved", null, "slots that this node moved to other shards", figures => figures.SlotsMoved);
@@ -188,8 +209,8 @@ internal sealed class NodeMetrics
 
     private void AddHttp(HttpCounters http)
     {
-        meter.CreateObservableCounter("gache.http.answers", http.Read, null, "answers by method and status");
-        meter.CreateObservableGauge("gache.http.connections", () => http.Connections, null, "open connections of the API port");
+        meter.CreateObservableCounter("gache.http.answers", http.Read, null, "HTTP responses by method and status");
+        meter.CreateObservableGauge("gache.http.connections", () => http.Connections, null, "open connections on the API port");
         meter.CreateObservableCounter("gache.http.slow_requests", () => http.SlowRequests, null, "requests that took longer than --slow-request");
     }
 
@@ -253,7 +274,7 @@ internal static class ProcessMetrics
         meter.CreateObservableGauge("gache.process.resident_memory", () => Environment.WorkingSet, "By", "resident memory");
         meter.CreateObservableGauge("gache.process.start_time", StartTime, "s", "start time of the process, in seconds since 1970");
         meter.CreateObservableGauge("gache.process.open_fds", OpenFiles, null, "open files and sockets");
-        meter.CreateObservableGauge("gache.process.threads", () => ThreadPool.ThreadCount, null, "threads of the pool");
+        meter.CreateObservableGauge("gache.process.threads", () => ThreadPool.ThreadCount, null, "threads in the thread pool");
         meter.CreateObservableGauge("gache.process.gc_heap", () => GC.GetTotalMemory(false), "By", "memory on the garbage-collected heap");
         meter.CreateObservableCounter("gache.process.gc_collections", () => (long)GC.CollectionCount(0), null, "garbage collections, of all generations");
         meter.CreateObservableCounter("gache.process.gc_pause", () => GC.GetTotalPauseDuration().TotalSeconds, "s", "total time of GC pauses");

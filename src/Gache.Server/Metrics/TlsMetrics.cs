@@ -14,8 +14,12 @@ internal static class TlsMetrics
     {
         HandshakeCounters counters = security.Handshakes;
         meter.CreateObservableCounter("gache.tls.handshakes", () => Handshakes(counters), null, "TLS handshakes of incoming connections, by port and result");
-        meter.CreateObservableCounter("gache.clear_text", () => Ports.Select(port => new Measurement<long>(counters.ClearAt(port.Port), Label("port", port.Name))), null, "connections in clear text, by port, served or refused");
-        meter.CreateObservableGauge("gache.certificate.expiry_timestamp", () => Expiry(security.Certificates), "s", "when the certificate of --api-certificate expires, in seconds since 1970");
+        meter.CreateObservableCounter(
+            "gache.clear_text",
+            () => Ports.Select(port => new Measurement<long>(counters.ClearAt(port.Port), Label("port", port.Name))), null,
+            "clear-text (non-TLS) connections by port, including refused ones");
+        meter.CreateObservableGauge("gache.certificate.expiry_timestamp", () => Expiry(security.Certificates), "s",
+            "expiry time of the --api-certificate, in seconds since 1970");
     }
 
     private static IEnumerable<Measurement<long>> Handshakes(HandshakeCounters counters)

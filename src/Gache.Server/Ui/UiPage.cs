@@ -49,7 +49,7 @@ internal static class UiPage
     {
         if (Page.RefuseUnlessRead(context) is { } refused) return refused;
         if (!Files.Value.GetAlternateLookup<ReadOnlySpan<char>>().TryGetValue(name, out byte[]? compressed))
-            return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, $"the page is at {Path}, and has no file with this name");
+            return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, $"the web UI has no file with this name; open {Path}");
 
         IHeaderDictionary headers = context.Response.Headers;
         headers.ContentSecurityPolicy = Policy;
