@@ -17,7 +17,8 @@ public
 sealed class ConnectFaults(HttpMessageHandler inner) : DelegatingHandler(inner)
 {
     /// <summary>The message for a connection that was accepted but gave no HTTP answer. If that stays so, it is another port of the node.</summary>
-    public const string NoHttpAnswer = "it accepted the connection but gave no HTTP answer: the node has just stopped, or this is not its API port (-p)";
+    public const string NoHttpAnswer =
+        "it accepted the connection but gave no HTTP answer. Either the node has just stopped, or this port is not its API port (-p)";
 
     /// <summary>The beginning of the message for a certificate that this end did not accept.</summary>
     public const string RefusedCertificate = "its certificate was refused";

@@ -35,7 +35,7 @@ internal sealed class AccessDocument
     public const int MaxNameLength = 256;
 
     /// <summary>Describes valid names, for messages.</summary>
-    public const string NameForm = "a user's name has 1 to 256 characters, without spaces or control characters";
+    public const string NameForm = "a user name must have 1 to 256 characters, without spaces or control characters";
 
     /// <summary>The user that stands for all clients without a login.</summary>
     public const string Anyone = "anyone";

@@ -38,15 +38,18 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private const int MostTries = 8;
 
     private const string NotSignedYet =
-        "the users were created without the cluster key: when all nodes have the key, check and sign them with gache access sign";
+        "the users were created without the cluster key, so they are not signed. "
+        + "When all nodes have the cluster key, review and sign the users with gache access sign";
 
     private const string NotSavedYet =
-        "the change is in effect, but a restart may use the earlier users, because their copy in the data directory cannot be saved yet";
+        "the change is in effect, but it could not be saved in the data directory yet. "
+        + "After a restart, this node might use the previous users";
 
-    private const string NeedsSeventhLevel = "glob patterns, and rules for first arguments or for Sentinel, "
-        + "need this version on all nodes. Upgrade them, then run 'gache cluster upgrade'";
+    private const string NeedsSeventhLevel = "ACL rules with glob patterns, first arguments or Sentinel commands need this version of "
+        + "gache on all nodes. Upgrade the nodes, then run 'gache cluster upgrade'";
 
-    private const string NeedsKey = "the users are signed with the cluster key, which this node lacks: start it with --cluster-key";
+    private const string NeedsKey =
+        "the users are signed with the cluster key, but this node does not have that key: start the node with --cluster-key";
 
     private static readonly TimeSpan LongestStep = TimeSpan.FromSeconds(1); // more than one read, or the pause after it
     private static readonly TimeSpan Tick = TimeSpan.FromMilliseconds(10);
@@ -191,12 +194,13 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         if (saved is null) return (false, null);
         if (AccessDocument.ReadUnsigned(saved) is { } users)
         {
-            const string NeedsPassword = "this directory has users, and several nodes with users need a password: add --requirepass";
+            const string NeedsPassword = "this data directory contains users, and a cluster with users needs a password: add --requirepass";
             return isJoinable ? (false, AccessDocument.Closes(saved) ? NeedsPassword : null) : (users.Users.Count > 0, null);
         }
 
         if (AccessDocument.SignersOf(saved).Count > 0) return (false, AccessDocument.Closes(saved) ? NeedsKey : null);
-        return (false, $"the file '{SavedAccess.Name}' in the data directory is damaged: remove it, and start once with --requirepass");
+        return (false,
+            $"the file '{SavedAccess.Name}' in the data directory is damaged: remove the file, and start the node once with --requirepass");
     }
 
     private static AccessDocument OpenAtFirst { get; } =
@@ -229,7 +233,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         if (HasOpenDefault && IsJoinable)
         {
             return (0, new Declined(
-                ProblemTable.PathUnknown, "several nodes can have users only if each is started with --requirepass or --cluster-key"));
+                ProblemTable.PathUnknown,
+                "a cluster of several nodes supports users only if every node is started with --requirepass or --cluster-key"));
         }
 
         using var end = new CancellationTokenSource(PatienceOfChange, time);
@@ -253,8 +258,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             {
                 return (0, new Declined(
                     ProblemTable.MemberTooOld with { IsRetryable = false },
-                    "ACL rules, and users without the cluster key, need this version on all nodes. Upgrade them, then run "
-                        + "'gache cluster upgrade'"));
+                    "to use ACL rules, or users without a cluster key, all nodes need this version of gache. "
+                        + "Upgrade the nodes, then run 'gache cluster upgrade'"));
             }
 
             bool raisesLevel = next.NeedsSeventhLevel && !present.NeedsSeventhLevel;
@@ -269,8 +274,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             if (bytes.Length > AccessDocument.MaxBytes)
             {
                 return (0, new Declined(
-                    ProblemTable.ValueTooLarge, "all users and their permissions together may have at most "
-                        + $"{AccessDocument.MaxBytes} bytes"));
+                    ProblemTable.ValueTooLarge,
+                    $"the total size of all users and their permissions can be at most {AccessDocument.MaxBytes} bytes"));
             }
 
             if (!TryWake(present)) return (0, new Declined(ProblemTable.DiskFull, "the users cannot be saved in the data directory"));
@@ -279,7 +284,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             {
                 return (0, new Declined(
                     ProblemTable.Timeout,
-                    "the shard that stores the permissions did not answer in time: gache access list shows whether it was done"));
+                    "the shard that stores the permissions did not answer in time. "
+                    + "Run gache access list to see whether the change was applied"));
             }
 
             if (answer.Status == (int)HttpStatusCode.PreconditionFailed) continue; // another client changed the document meanwhile
@@ -293,7 +299,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             return HasOpenDefault && unsaved is not null ? (0, new Declined(ProblemTable.Timeout, NotSavedYet)) : (stored, null);
         }
 
-        return (0, new Declined(ProblemTable.Overloaded, "other clients kept changing the permissions at the same time: try again"));
+        return (0, new Declined(ProblemTable.Overloaded,
+            "the change conflicted repeatedly with other clients' changes to the permissions: try again"));
     }
 
     /// <summary>
@@ -467,7 +474,7 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         {
             if (foreignSince == 0) foreignSince = time.GetTimestamp();
             foreignWarning = !HasKey ? (isClosed ? NeedsKey : null)
-                : isUnsigned ? "this node ignores the stored users, because they are unsigned: see gache access sign"
+                : isUnsigned ? "this node ignores the stored users, because they are unsigned. Review and sign them with gache access sign"
                 : WarningOfForeign(signers);
             if (document is null) Use(null); // a document with a wrong signature gives no rights
         }
@@ -554,8 +561,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             ? (new(first, at, IsUnsigned: !HasKey), null)
             : (null, new Declined(
                 ProblemTable.AccessUnknown,
-                "the stored permissions were signed with another key. A node that has a copy signs them again once it has the new key. "
-                + "If that does not happen within a minute, grant the permissions again"));
+                "the stored permissions were signed with another key. Any node that has a copy of them signs them again when it "
+                + "gets the new cluster key. If that does not happen within a minute, grant the permissions again"));
     }
 
     private Task<ForwardedAnswer?> PutAsync(byte[] bytes, ulong known, CancellationToken cancel) => ask(
@@ -580,8 +587,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private void Know(ulong at) => Volatile.Write(ref revision, at);
 
     private static string WarningOfForeign(IReadOnlyList<string> signers) =>
-        $"the stored users do not count, because they were signed with another key{string.Concat(signers.Select(one => $" {one}"))}. "
-        + "If they come from a backup, restore it with --cluster-key and --retired-key. Otherwise add the users again";
+        $"this node ignores the stored users, because they were signed with another key{string.Concat(signers.Select(one => $" {one}"))}. "
+        + "If the users come from a backup, restore the backup with --cluster-key and --retired-key. Otherwise add the users again";
 
     private static bool HasDefault(AccessDocument users) => users.Users.ContainsKey(Passwords.DefaultUser);
 
@@ -594,12 +601,13 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
 
     [LoggerMessage(EventId = 411, Level = LogLevel.Warning,
         Message =
-            "the shard that stores the permissions has none, or does not answer: this node uses the copy in its data "
-                + "directory, which may be old")]
+            "the shard that stores the permissions does not answer, or has no permissions stored. "
+                + "This node uses the copy in its data directory, which may be out of date")]
     private static partial void LogSaved(ILogger log);
 
-    [LoggerMessage(EventId = 417, Level = LogLevel.Warning, Message = "the cluster key was rotated with --force, as after a theft: "
-        + "all tokens are revoked, and 'anyone' has no permissions. Check gache access list, and create new tokens")]
+    [LoggerMessage(EventId = 417, Level = LogLevel.Warning,
+        Message = "the cluster key was rotated with --force, which treats the old key as stolen. "
+            + "All tokens are revoked, and the user 'anyone' has no permissions. Check gache access list, and create new tokens")]
     private static partial void LogLoginsEnded(ILogger log);
 
     [LoggerMessage(EventId = 412, Level = LogLevel.Error,

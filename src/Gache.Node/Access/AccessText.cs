@@ -88,9 +88,9 @@ internal static class AccessText
             if (field.Name is "read" or "write")
             {
                 if (ReadPrefixes(field.Value) is not { } prefixes)
-                    return (null, $"'{field.Name}' must be a list of at most {AccessDocument.MaxPrefixes} prefixes of keys, "
-                        + $"each a string or {{\"base64\":\"…\"}} of at most {StoreLimits.MaxKeyBytes} bytes; "
-                        + "\"\" stands for all keys");
+                    return (null, $"'{field.Name}' must be a list of at most {AccessDocument.MaxPrefixes} key prefixes. "
+                        + $"Each prefix is a string or {{\"base64\":\"…\"}}, of at most {StoreLimits.MaxKeyBytes} bytes. "
+                        + "The empty prefix \"\" matches all keys");
                 user = field.Name == "read" ? user with { Read = prefixes } : user with { Write = prefixes };
             }
             else if (Array.Find(Roles, one => one.Name == field.Name) is { Name: not null } role

@@ -7,11 +7,11 @@ internal static class DefaultUser
 {
     /// <summary>Says why <c>nopass</c> is refused at a node with the cluster's key.</summary>
     public const string NoPassWithKey =
-        "with a cluster key, 'default' cannot have nopass: to admit clients without a login, use gache access add anyone";
+        "with a cluster key, the user 'default' cannot have nopass. To allow clients without a login, use gache access add anyone";
 
     /// <summary>Says why other rules are refused at a node with <c>--requirepass</c>.</summary>
-    public const string HasRequiredPassword = "the user 'default' has the password of requirepass, which keeps all rights. "
-        + "No rule can restrict it or change its password: give applications users of their own";
+    public const string HasRequiredPassword = "the user 'default' gets its password from requirepass, and always has all permissions. "
+        + "ACL rules cannot restrict this user or change its password. Create separate users for your applications";
 
     /// <summary>Says that the user stays, in the words of Redis.</summary>
     public const string NotRemovable = "The 'default' user cannot be removed";

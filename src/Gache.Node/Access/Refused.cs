@@ -11,7 +11,7 @@ internal static class Refused
     public static readonly Declined Ended = new(
         ProblemTable.LoginUnknown,
         "the user name, token or password is not valid: it was mistyped, revoked or replaced, or it has expired. "
-        + "An administrator creates a new token with gache access token NAME. A cluster that lost all its data needs gache restore");
+        + "An administrator can create a new token with gache access token NAME. If the cluster has lost all its data, run gache restore");
 
     /// <summary>Says that a login is not valid, in the words of Redis.</summary>
     public static readonly Declined WrongPair = new(ProblemTable.LoginUnknown, "invalid username-password pair or user is disabled.");
@@ -23,20 +23,20 @@ internal static class Refused
 
     /// <summary>Asks for a login, at a node that has a password and no users.</summary>
     public static readonly Declined NoPassword = new(
-        ProblemTable.LoginRequired, "this request needs the password of the node's --requirepass, as with curl -u default");
+        ProblemTable.LoginRequired, "this request needs the password that was set with --requirepass; send it with curl -u default");
 
     /// <summary>Says that a password was not checked.</summary>
     public static readonly Declined Busy = new(
-        ProblemTable.Overloaded, "too many logins are waiting, because clients send wrong passwords: try again");
+        ProblemTable.Overloaded, "too many logins are waiting, because other clients are sending wrong passwords: try again");
 
     private static readonly Declined Changed = new(
         ProblemTable.AccessChanged,
-        "the permissions of this user changed during the request: send it again");
+        "the permissions of this user changed during the request: retry the request");
 
     private static readonly Declined Required = new(
         ProblemTable.LoginRequired,
         "this request needs a login: use curl -u NAME with a token or password, or the header Authorization: Bearer TOKEN. "
-        + "The password of --requirepass belongs to the user 'default'. An administrator creates a user with gache access add NAME");
+        + "The password of --requirepass belongs to the user 'default'. An administrator can create a user with gache access add NAME");
 
     /// <summary>Returns the answer to a request whose permit ended while it was under way.</summary>
     public static Declined OfEnded(Permit permit) => Grant.HasLogin(permit) ? Changed : Ended;
@@ -45,12 +45,12 @@ internal static class Refused
     public static Declined OfKeys(Grant grant, Rights rights) => Of(grant, rights switch
     {
         Rights.Read when grant.User.Rules is not null =>
-            "may not read all of these keys: it needs a rule ~PATTERN or %R~PATTERN that matches them",
+            "may not read some of these keys: it needs a rule ~PATTERN or %R~PATTERN that matches them",
         Rights.Write when grant.User.Rules is not null =>
-            "may not write all of these keys: it needs a rule ~PATTERN or %W~PATTERN that matches them",
+            "may not write some of these keys: it needs a rule ~PATTERN or %W~PATTERN that matches them",
         _ when grant.User.Rules is not null => "may not both read and write these keys: it needs a rule ~PATTERN that matches them",
-        Rights.Read => "may not read all of these keys: it needs --read with their prefix",
-        Rights.Write => "may not write all of these keys: it needs --write with their prefix",
+        Rights.Read => "may not read some of these keys: it needs --read with their prefix",
+        Rights.Write => "may not write some of these keys: it needs --write with their prefix",
         _ => "may not both read and write these keys: it needs --read and --write with their prefix",
     });
 
@@ -58,7 +58,7 @@ internal static class Refused
     public static Declined OfRole(Grant grant, Rights role) => Of(grant, role switch
     {
         Rights.Read | Rights.Observe when grant.User.Rules is not null => "may not copy all keys: it needs %R~* and +sync",
-        _ when grant.User.Rules is not null => "has no role: it needs +@all ~* &* without exclusions",
+        _ when grant.User.Rules is not null => "may not do this: it needs the rules +@all ~* &* without exclusions",
         Rights.Observe => "may not view the cluster: it needs --observe",
         Rights.Operate => "may not change the cluster: it needs --operate",
         Rights.Read | Rights.Observe => "may not copy all keys: it needs --read '' and --observe",
@@ -84,6 +84,6 @@ internal static class Refused
 
     private static Declined Of(Grant grant, string words) => grant.HasEnded ? Ended
         : grant.IsAnonymous ? Required
-        : new Declined(ProblemTable.Forbidden, $"the user '{grant.Name}' {words}; an administrator changes that with "
+        : new Declined(ProblemTable.Forbidden, $"the user '{grant.Name}' {words}. An administrator can grant this with "
             + (grant.User.Rules is null ? "gache access add" : "ACL SETUSER"));
 }

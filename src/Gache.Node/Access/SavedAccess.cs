@@ -46,8 +46,7 @@ internal sealed partial class SavedAccess(DataFolder folder, ILogger log) : ISav
     }
 
     [LoggerMessage(EventId = 415, Level = LogLevel.Warning,
-        Message = "could not use the saved copy of the permissions ({Why}); if this node starts while the shard that stores the "
-            + "permissions is down, "
-            + "it has older users or none")]
+        Message = "could not use the saved copy of the permissions ({Why}). "
+            + "If this node restarts while the shard that stores the permissions is down, the node has outdated users, or none")]
     private static partial void LogFailed(ILogger log, string why);
 }

@@ -26,7 +26,7 @@ internal static class UserRules
     public static string? FaultOfName(string name) =>
         name.AsSpan().ContainsAny(' ', '\0') ? "Usernames can't contain spaces or null characters"
         : !AccessDocument.IsName(name) ? AccessDocument.NameForm
-        : name == AccessDocument.Anyone ? $"in gache '{name}' is everybody without a login: choose another name"
+        : name == AccessDocument.Anyone ? $"gache reserves the user name '{name}' for clients without a login: choose another name"
         : null;
 
     /// <summary>Applies rules to a user: all of them, or none.</summary>
@@ -37,7 +37,7 @@ internal static class UserRules
     public static (AccessUser? User, string? Fault) Apply(
         AccessUser user, IReadOnlyList<string> rules, DateTimeOffset now, AccessUser? newUser = null)
     {
-        if (rules.Count > MaxRules) return (null, $"a user takes at most {MaxRules} rules at once");
+        if (rules.Count > MaxRules) return (null, $"at most {MaxRules} rules can be applied to a user at once");
         AccessUser before = user;
         for (int i = 0; i < rules.Count; i++)
         {
@@ -49,7 +49,7 @@ internal static class UserRules
         }
 
         return user.Rules?.Text.Length > AclRules.MaxLength
-            ? (null, $"the rules of a user have at most {AclRules.MaxLength} characters")
+            ? (null, $"the rules of a user can have at most {AclRules.MaxLength} characters")
             : (user, null);
     }
 
@@ -104,8 +104,8 @@ internal static class UserRules
             case ['>' or '<' or '#' or '!', ..]: return ChangePassword(user, rule, before, now);
             default:
                 if (user is { Rules: null, Roles: not Rights.None } && !user.Has(Rights.Admin))
-                    return (null, "the user has --observe or --operate, which ACL rules cannot express: start the rules with reset, or "
-                        + "use gache access add");
+                    return (null, "the user has --observe or --operate, which ACL rules cannot express. "
+                        + "Put reset before the other rules, or use gache access add");
 
                 (AclRules? next, string? fault) = RulesOf(user).With(rule);
                 return (next is null ? null : user.WithRules(next), fault);
@@ -128,7 +128,7 @@ internal static class UserRules
         if (adds) tokens[id ?? NewId()] = known ?? AccessToken.OfRedis(hash, now);
         else if (id is null || !tokens.Remove(id)) return (null, "The password you are trying to remove from the user does not exist");
         return tokens.Count > AccessDocument.MaxTokens
-            ? (null, $"a user has at most {AccessDocument.MaxTokens} passwords and tokens")
+            ? (null, $"a user can have at most {AccessDocument.MaxTokens} passwords and tokens")
             : (user with { Tokens = tokens, TakesAnyPassword = user.TakesAnyPassword && !adds }, null);
 
         // Logs show the id, so it must tell nothing about the password.

@@ -45,8 +45,8 @@ internal sealed class OptionComparison(LiveSettings live, Router router, Func<IS
 
         static Alarm Of(ClusterOption option, string remedy) => new(
             AlarmCode.OptionInherited,
-            $"{option.Name} is in effect, but no running node was started with it: the cluster inherited it from former nodes. "
-            + $"To keep it, add it to the nodes' options. To turn it off, {remedy}")
+            $"{option.Name} is in effect, but no running node was started with it: the cluster inherited the option from former nodes. "
+            + $"To keep the option, add it to the nodes' command lines. To turn it off, {remedy}")
         { Subject = option.Name };
     }
 
@@ -82,9 +82,10 @@ internal sealed class OptionComparison(LiveSettings live, Router router, Func<IS
         foreach (NodeRecord node in nodes.Where(one => one.IsAlive && one.Record.Shard == target).Select(one => one.Record))
         {
             if (own.Traits.HasFlag(NodeTraits.DemandsPassword) && node.Traits.HasFlag(NodeTraits.IsOpen))
-                return $"its node at {node.ApiAddress} has no password. Restart it with --requirepass or --requirepass-file";
+                return $"its node at {node.ApiAddress} has no password. Restart that node with --requirepass or --requirepass-file";
             if (OptionTexts.Differences(own.Options, node.Options, ClusterOption.Mode, ClusterOption.Evict) is { Length: > 0 } text)
-                return $"its node at {node.ApiAddress} has different options from {own.ApiAddress}: {text}. Give all nodes the same values";
+                return $"its node at {node.ApiAddress} has different options than this node ({own.ApiAddress}): {text}. "
+                    + "Give all nodes the same values";
         }
 
         return null;

@@ -50,7 +50,7 @@ internal static class OptionTexts
         where here.Value != there.Value && here.Name != TakenName
         where only.Length == 0 || only.Any(option => here.Name.StartsWith(option.Name, StringComparison.Ordinal))
         where here.Name != ClusterOption.Routing.Name || here.Value == "redirect" || there.Value == "redirect" // only it answers MOVED
-        select $"{here.Name} is {there.Value} there and {here.Value} here");
+        select $"{here.Name} is {there.Value} at that node and {here.Value} at this node");
 
     /// <summary>Returns an option as people read it. A value that will be cut also gets a checksum.</summary>
     public static IEnumerable<(string Name, string Value)> PairsOf(ClusterOption option, SettingValues values)

@@ -29,8 +29,8 @@ internal sealed class StoreCapacity
         live.Known.Cluster.ValueOf(SettingId.MaxStoreBytes) is { } wanted && live.StoreCapacityBytes is { } most && wanted > most
             ? new Alarm(
                 AlarmCode.MemoryTooSmall,
-                $"this node cannot hold maxmemory {ByteSize.Format(wanted)}, so it and its shard keep a lower limit. "
-                + $"Give it more memory, or send CONFIG SET maxmemory {most >> 20}mb")
+                $"this node has too little memory for maxmemory {ByteSize.Format(wanted)}, so its shard keeps a lower limit. "
+                + $"Give the node more memory, or send CONFIG SET maxmemory {most >> 20}mb")
             { Subject = "maxmemory" }
             : null;
 

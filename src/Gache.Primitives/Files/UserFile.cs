@@ -96,7 +96,7 @@ public static partial class UserFile
         Span<byte> piece = stackalloc byte[4096];
         for (int count; (count = file.Read(piece)) > 0;)
         {
-            if (whole.Length + count > maxBytes) throw new IOException($"it is too large: the limit is {maxBytes / 1024} KiB");
+            if (whole.Length + count > maxBytes) throw new IOException($"the file is too large: the limit is {maxBytes / 1024} KiB");
             whole.Write(piece[..count]);
         }
 
@@ -131,13 +131,14 @@ public static partial class UserFile
     /// <summary>Returns a handle that leaves the descriptor open.</summary>
     internal static SafeFileHandle Borrow(string path, int descriptor) => descriptor <= 2 || Path.Exists(path)
         ? new SafeFileHandle(descriptor, ownsHandle: false)
-        : throw new IOException("this process has no such descriptor; sudo closes all but stdin, stdout and stderr");
+        : throw new IOException("this process has no such file descriptor; "
+            + "note that sudo closes all descriptors except stdin, stdout and stderr");
 
     /// <summary>Refuses the names for which the class library gives a misleading reason.</summary>
     internal static void RequireName(string path)
     {
-        if (path.Length == 0) throw new IOException("the name of the file is empty");
-        if (Directory.Exists(path)) throw new IOException("it is a directory: name a file in it");
+        if (path.Length == 0) throw new IOException("the file name is empty");
+        if (Directory.Exists(path)) throw new IOException("it is a directory: give the path of a file");
     }
 
     [LibraryImport("libc", EntryPoint = "statx", StringMarshalling = StringMarshalling.Utf8)]

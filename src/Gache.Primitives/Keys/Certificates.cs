@@ -24,8 +24,8 @@ static class Certificates
         X509Certificate2Collection all = [];
         all.ImportFromPem(pem);
         if (all.Count < pem.AsSpan().Count("-----BEGIN CERTIFICATE-"))
-            throw new CryptographicException("one of its certificates is truncated or damaged");
-        return all.Count > 0 ? all : throw new CryptographicException("it has no certificate in the PEM format (BEGIN CERTIFICATE)");
+            throw new CryptographicException("a certificate in the file is truncated or damaged");
+        return all.Count > 0 ? all : throw new CryptographicException("the file has no certificate in PEM format (BEGIN CERTIFICATE)");
     }
 
     /// <summary>Returns the certificate that belongs to a private key, with its chain.</summary>
@@ -44,7 +44,8 @@ static class Certificates
         }
 
         throw new CryptographicException(
-            keyPem.Contains("ENCRYPTED", StringComparison.Ordinal) ? "the private key has a passphrase: remove it with openssl pkey"
+            keyPem.Contains("ENCRYPTED", StringComparison.Ordinal)
+                ? "the private key has a passphrase: remove the passphrase with openssl pkey"
             : !keyPem.Contains("PRIVATE KEY-", StringComparison.Ordinal) ? "the private key is missing (BEGIN PRIVATE KEY)"
             : "the private key belongs to another certificate, is damaged, or is neither RSA nor ECDSA");
     }

@@ -66,8 +66,9 @@ public sealed class ClusterKey
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or ArgumentException)
         {
-            fault = e is FileNotFoundException or DirectoryNotFoundException ? "there is no such file. "
-                + "gache key new creates one" : e.Message;
+            fault = e is FileNotFoundException or DirectoryNotFoundException
+                ? "there is no such file. Create a cluster key with gache key new"
+                : e.Message;
         }
 
         fault = $"the cluster key cannot be read from {path}: {fault}";
@@ -157,15 +158,15 @@ public sealed class ClusterKey
     /// <returns>Null if one of the pairs signed it; otherwise the reason for users, with the first digits of both keys.</returns>
     public string? FindFault(X509Certificate2? certificate)
     {
-        if (certificate is null) return "it showed no certificate, so it does not have the cluster key";
+        if (certificate is null) return "the peer presented no certificate, so it does not have the cluster key";
         using var chain = new X509Chain { ChainPolicy = MakePeerPolicy() };
         bool isTrusted = chain.Build(certificate);
         foreach (X509ChainElement element in chain.ChainElements) element.Certificate.Dispose();
         if (isTrusted) return null;
         string ours = string.Join(" and ", Digits);
         return PeerName.TryReadDigits(certificate) is { } theirs && !Digits.Contains(theirs)
-            ? $"it has another cluster's key: {theirs}, and this one has {ours}"
-            : $"its certificate was not signed by the cluster key {ours}";
+            ? $"the peer has another cluster's key: its key is {theirs}, and the local key is {ours}"
+            : $"the peer's certificate was not signed by the cluster key {ours}";
     }
 
     /// <summary>Returns the digits of the pair with this CA certificate, or null.</summary>

@@ -80,13 +80,13 @@ internal sealed class KeyPair
                         secrets.Add(secret);
                         break;
                     case "ENCRYPTED PRIVATE KEY":
-                        return "its private key has a passphrase, and a node cannot prompt for it. Use a key without one";
+                        return "the private key has a passphrase, and a node cannot prompt for it. Use a key without a passphrase";
                 }
             }
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException)
         {
-            return "a part of it is damaged, or its private key is not an ECDSA key";
+            return "the file is damaged, or its private key is not an ECDSA key";
         }
 
         return Pair(authorities, secrets, out pairs);
@@ -155,12 +155,13 @@ internal sealed class KeyPair
     private static string? Pair(List<X509Certificate2> authorities, List<ECDsa> secrets, out KeyPair[] pairs)
     {
         pairs = [];
-        if (authorities.Count == 0) return "it has no complete certificate (BEGIN CERTIFICATE)";
-        if (authorities.Count > ClusterKey.MaxPairs) return $"it has more than {ClusterKey.MaxPairs} certificates";
+        if (authorities.Count == 0) return "the file has no complete certificate (BEGIN CERTIFICATE)";
+        if (authorities.Count > ClusterKey.MaxPairs) return $"the file has more than {ClusterKey.MaxPairs} certificates";
         if (authorities.Exists(IsIntermediate))
         {
-            return "it has an intermediate CA, and the cluster key must be self-signed. Everybody with a certificate of that CA would "
-                + "count as a node. Create a key with gache key new, and give your company's certificate to --api-certificate";
+            return "the file contains an intermediate CA, but the cluster key must be self-signed. Otherwise everybody with a certificate "
+                + "from that CA would be trusted as a node. Create a key with gache key new, "
+                + "and pass your company's certificate to --api-certificate";
         }
 
         var found = new KeyPair[authorities.Count];
@@ -170,8 +171,9 @@ internal sealed class KeyPair
             if (secrets.Find(s => s.ExportSubjectPublicKeyInfo().AsSpan().SequenceEqual(publicKey)) is not { } secret)
             {
                 return secrets.Count == 0
-                    ? "it has no complete private key. If this is the file for clients (cluster.ca), use the one for nodes (cluster.key)"
-                    : "one of its certificates has no private key in it";
+                    ? "the file has no complete private key. If this is the file for clients (cluster.ca), "
+                        + "use the file for nodes (cluster.key) instead"
+                    : "the file lacks the private key for one of its certificates";
             }
 
             found[i] = new KeyPair(authorities[i], secret);
@@ -188,12 +190,13 @@ internal sealed class KeyPair
                 chain.ChainPolicy.RevocationMode = X509RevocationMode.NoCheck;
                 chain.ChainPolicy.DisableCertificateDownloads = true;
                 chain.ChainPolicy.VerificationFlags = X509VerificationFlags.IgnoreNotTimeValid;
-                if (!chain.Build(pair.PeerCertificate)) return "its certificate is not that of a CA, so it cannot sign others";
+                if (!chain.Build(pair.PeerCertificate))
+                    return "the certificate is not a CA certificate, so it cannot sign other certificates";
             }
         }
         catch (Exception e) when (e is CryptographicException or ArgumentException or InvalidOperationException)
         {
-            return "its certificate is not that of a CA, so it cannot sign others";
+            return "the certificate is not a CA certificate, so it cannot sign other certificates";
         }
 
         pairs = found;

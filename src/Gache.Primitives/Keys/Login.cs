@@ -16,7 +16,7 @@ public sealed class Login
     public const string Variable = "GACHE_LOGIN";
 
     private const string UseTls =
-        "log in with --as FILE, or write https:// before the address if this machine trusts the CA of the node's certificate";
+        "log in with --as FILE. Or, if this machine trusts the CA of the node's certificate, write https:// before the address";
 
     private readonly ConcurrentDictionary<EndPoint, bool> takesClearText = [];
     private readonly ClusterKey? key;
@@ -140,8 +140,8 @@ public sealed class Login
             string why = (handshake?.Fault ?? refusal) is { } reason
                 ? $"{ConnectFaults.RefusedCertificate}: {reason}"
                 : handshake?.Explain(failure)
-                    ?? "it does not speak TLS, or has just stopped; it may run without --cluster-key and --api-certificate. "
-                    + $"Without TLS, log in with {Passwords.UserVariable} and {Passwords.Variable}";
+                    ?? "the node does not speak TLS, or has just stopped. It might be running without --cluster-key and --api-certificate. "
+                        + $"To log in without TLS, set {Passwords.UserVariable} and {Passwords.Variable}";
             throw new AuthenticationException(why, failure);
         }
     }

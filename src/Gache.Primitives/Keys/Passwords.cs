@@ -40,10 +40,11 @@ public sealed class Passwords
     /// <summary>Returns why a text cannot be a password, or null.</summary>
     public static string? FaultOf(string password) =>
         string.IsNullOrEmpty(password) ? "the password is empty"
-        : password.Length > MaxLength ? $"a password has at most {MaxLength} characters"
-        : password.Any(char.IsControl) ? "the password has a line end or another control character in it"
+        : password.Length > MaxLength ? $"a password can have at most {MaxLength} characters"
+        : password.Any(char.IsControl) ? "the password contains a line break or another control character"
         : password.Contains('\uFFFD', StringComparison.Ordinal) ? "the password is not UTF-8"
-        : IsNoPassword(password) ? $"{NoPassword} is not a password: it is allowed only as an extra line in the file of --requirepass-file"
+        : IsNoPassword(password)
+            ? $"{NoPassword} is not a password: it is allowed only as an extra line in the password file (--requirepass-file)"
         : null;
 
     /// <summary>Reads one password from an option or a variable. Blanks and one pair of quotes around it do not count.</summary>
@@ -80,9 +81,9 @@ public sealed class Passwords
         List<string> all = [.. lines.Select(UserLogin.CleanPassword)];
         bool isOptional = !all.TrueForAll(IsNoPassword) && all.RemoveAll(IsNoPassword) > 0;
         fault = lines.Length == 0 ? "the file is empty"
-            : lines.Length > MaxCount ? $"the file has {lines.Length} lines; write one password a line, and at most {MaxCount}"
+            : lines.Length > MaxCount ? $"the file has {lines.Length} lines; it can have at most {MaxCount}, with one password per line"
             : lines.Any(line => IsOfConfiguration(line) || (isFile && line.StartsWith('#')))
-                ? "a line looks like a comment or a setting; write only the password, or put it in quotes"
+                ? "a line looks like a comment or a setting; write only the password. If that line is the password, put it in quotes"
             : all.Select(FaultOf).FirstOrDefault(one => one is not null);
         passwords = fault is null ? new Passwords([.. all], isOptional) : null;
         return fault is null;

@@ -58,10 +58,14 @@ public sealed class PeerHandshake(ClusterKey key)
     {
         ArgumentNullException.ThrowIfNull(failure);
         if (Fault is not null) return Fault;
-        if (failure is OperationCanceledException or { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut } }) return "it did not identify itself in time";
-        if (failure is AuthenticationException && isDialler) return $"TLS failed: {failure.InnerException?.Message ?? failure.Message}; it may run without --cluster-key";
+        if (failure is OperationCanceledException or { InnerException: SocketException { SocketErrorCode: SocketError.TimedOut } })
+            return "the peer did not identify itself in time";
+        if (failure is AuthenticationException && isDialler)
+            return $"TLS failed: {failure.InnerException?.Message ?? failure.Message}; the peer might be running without --cluster-key";
         if (failure is AuthenticationException) return $"TLS failed: {failure.InnerException?.Message ?? failure.Message}";
-        return isDialler ? "it closed the connection instead of speaking TLS; it may run without --cluster-key" : DiallerLeft;
+        return isDialler
+            ? "the peer closed the connection instead of speaking TLS; it might be running without --cluster-key"
+            : DiallerLeft;
     }
 
     // The first call comes before the other end has shown its certificate. That certificate tells which pair the other end trusts.
@@ -76,7 +80,7 @@ public sealed class PeerHandshake(ClusterKey key)
     {
         // The name only says which pairs the dialler has.
         if ((errors & ~SslPolicyErrors.RemoteCertificateNameMismatch) == SslPolicyErrors.None) Pair = chain is null ? null : key.DigitsOf(chain.ChainElements[^1].Certificate);
-        if (Pair is null) Fault = key.FindFault(certificate as X509Certificate2) ?? "its certificate cannot be checked";
+        if (Pair is null) Fault = key.FindFault(certificate as X509Certificate2) ?? "the peer's certificate cannot be verified";
         return Pair is not null;
     }
 }

@@ -12,7 +12,7 @@ namespace Gache.Primitives.Keys;
 internal sealed record UserLogin(string? Secret, X509Certificate2Collection Authorities)
 {
     /// <summary>Describes the file of a user, for messages.</summary>
-    public const string FileForm = "a file for curl with a line user = \"NAME:TOKEN\", cacert = \"FILE\" or cert = \"FILE\"";
+    public const string FileForm = "a curl config file with a line user = \"NAME:TOKEN\", cacert = \"FILE\" or cert = \"FILE\"";
 
     /// <summary>The user of a password that comes without a name, as in Redis.</summary>
     public const string DefaultUser = "default";
@@ -72,7 +72,7 @@ internal sealed record UserLogin(string? Secret, X509Certificate2Collection Auth
         if (user is null ? !namesFiles : !user.Contains(':', StringComparison.Ordinal)) return false;
         if (key is not null && certificate is null)
         {
-            fault = "has a line key, but no line cert";
+            fault = "has a 'key' line, but no 'cert' line";
             return false;
         }
 
@@ -111,21 +111,21 @@ internal sealed record UserLogin(string? Secret, X509Certificate2Collection Auth
         if (chain is not null && Certificates.FindFaults(chain, Authorities) == X509ChainStatusFlags.NoError)
             errors &= ~SslPolicyErrors.RemoteCertificateChainErrors;
         if (errors == SslPolicyErrors.None) return null;
-        if (chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable)) return "it showed none";
+        if (chain is null || errors.HasFlag(SslPolicyErrors.RemoteCertificateNotAvailable)) return "the node presented no certificate";
         if (errors == SslPolicyErrors.RemoteCertificateNameMismatch)
         {
             // A node cannot know the IP address of a published port. It signs any name that a client asks for, so the name proves nothing.
             bool isOfCluster = Authorities.Count > 0
                 && chain.ChainElements[^1].Certificate.Subject.StartsWith("CN=gache cluster ", StringComparison.Ordinal);
-            return isOfCluster ? null : $"it is not valid for {host}; use a name that it has";
+            return isOfCluster ? null : $"it is not valid for {host}; use a host name that the certificate lists";
         }
 
         if (chain.ChainStatus.All(status => status.Status == X509ChainStatusFlags.NotTimeValid)
             || Certificates.FindFaults(chain, Authorities) == X509ChainStatusFlags.NotTimeValid)
             return "it has expired, or is not valid yet; check the clocks of both machines";
         return Authorities.Count > 0
-            ? "it was not signed by the login's cacert; get the current CA file (cluster.ca, or your own CA)"
-            : "no CA that this machine trusts has signed it; add a line cacert = \"cluster.ca\" to the login";
+            ? "it was not signed by the cacert in your login file; get the current CA file (cluster.ca, or your own CA)"
+            : "it was not signed by a CA that this machine trusts; add the line cacert = \"cluster.ca\" to your login file";
     }
 
     /// <summary>Leaves the secret out.</summary>

@@ -169,7 +169,7 @@ internal sealed class TlsInput(PipeReader encrypted, TlsRecords records, SslStre
                 if (emptyRecords > MaxEmptyRecords) throw new IOException("the client sends TLS records without data");
             }
 
-            if (read.IsCompleted && !hasEnded && !rest.IsEmpty) throw new IOException("the connection has ended inside a TLS record");
+            if (read.IsCompleted && !hasEnded && !rest.IsEmpty) throw new IOException("the connection ended in the middle of a TLS record");
             hasEnded |= read.IsCompleted;
         }
         catch (Exception e) when (e is IOException or AuthenticationException or InvalidOperationException or OutOfMemoryException)

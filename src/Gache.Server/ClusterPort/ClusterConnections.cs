@@ -96,6 +96,7 @@ internal sealed partial class ClusterConnections(ILogger log) : IAsyncDisposable
         }
     }
 
-    [LoggerMessage(EventId = 341, Level = LogLevel.Warning, Message = "{Count} connections from other nodes are open, and this node accepts no more")]
+    [LoggerMessage(EventId = 341, Level = LogLevel.Warning,
+        Message = "{Count} connections from other nodes are open, which is this node's limit; new connections are refused")]
     private static partial void LogFull(ILogger log, int count);
 }

@@ -41,8 +41,9 @@ internal sealed partial class ClusterListener : IAsyncDisposable
         if (!allowNonLoopback && !IPAddress.IsLoopback(ip))
         {
             throw new TransportListenException(ListenFailure.NotLoopback,
-                $"other machines can reach the cluster address {address}, and the cluster port trusts everybody who reaches it; "
-                + "use a loopback address, or start with --cluster-key FILE, or with --insecure-cluster if only members reach that network");
+                $"other machines can reach the cluster address {address}, and the cluster port trusts everybody who can connect. "
+                + "Use a loopback address, or start with --cluster-key FILE. "
+                + "If only members can reach that network, you can use --insecure-cluster instead");
         }
 
         ILogger<ClusterListener> log = loggers.CreateLogger<ClusterListener>();

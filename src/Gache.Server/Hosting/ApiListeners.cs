@@ -34,7 +34,7 @@ internal static class ApiListeners
     public static readonly TimeSpan HeadersTimeout = TimeSpan.FromSeconds(10);
 
     private static readonly byte[] NoHttp =
-        "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\nthis is the Sentinel port of gache; HTTP is at its --port\n"u8.ToArray();
+        "HTTP/1.1 400 Bad Request\r\nConnection: close\r\n\r\nthis is gache's Sentinel port; for HTTP, use the API port\n"u8.ToArray();
 
     /// <summary>Sets the limits of the API port.</summary>
     public static void Bound(KestrelServerOptions kestrel)

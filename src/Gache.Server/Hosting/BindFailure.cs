@@ -29,9 +29,9 @@ internal static class BindFailure
         return error switch
         {
             SocketError.AddressAlreadyInUse =>
-                $"the {name} port is in use: {where}; choose another port with {flag}, or stop the program that uses this one",
+                $"the {name} port is in use: {where}; choose another port with {flag}, or stop the program that uses the port",
             SocketError.AddressNotAvailable => $"this machine does not have the address {where}; see --listen",
-            SocketError.AccessDenied => $"this user may not open the port: {where}; choose one above 1023 with {flag}",
+            SocketError.AccessDenied => $"this user may not open the port: {where}; choose a port above 1023 with {flag}",
             _ => $"cannot listen on {where}: {failure.GetBaseException().Message}",
         };
     }

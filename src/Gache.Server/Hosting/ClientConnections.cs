@@ -54,8 +54,9 @@ internal sealed partial class ClientConnections : IDisposable
     public ClientConnections(Meter meter, HttpCounters counters, ILogger log, TimeProvider clock, int most = Most)
     {
         (this.counters, this.log, this.clock, Limit) = (counters, log, clock, most);
-        meter.CreateObservableCounter("gache.http.connections_refused", () => Interlocked.Read(ref refused), null, "connections refused because the node had too many");
-        meter.CreateObservableGauge("gache.process.max_fds", () => OpenFiles.Limit, null, "limit of open files and sockets");
+        meter.CreateObservableCounter("gache.http.connections_refused", () => Interlocked.Read(ref refused), null,
+            "connections refused because the node had reached its connection limit");
+        meter.CreateObservableGauge("gache.process.max_fds", () => OpenFiles.Limit, null, "maximum number of open files and sockets");
     }
 
     /// <summary>The most connections that the memory allows. A lower limit closes none.</summary>
@@ -73,8 +74,9 @@ internal sealed partial class ClientConnections : IDisposable
             if (count * 5 < most * 4) return null;
             return new Alarm(
                 AlarmCode.ConnectionsLow,
-                $"{count} clients are connected, and this node accepts about {most}. Look for a leak with gache top, close idle "
-                + $"connections with CONFIG SET timeout, or {(most < Limit ? "raise ulimit -n" : "spread the clients over more nodes")}");
+                $"{count} clients are connected, and this node's limit is about {most}. Look for a connection leak with gache top, "
+                + "close idle connections with CONFIG SET timeout, "
+                + $"or {(most < Limit ? "raise ulimit -n" : "spread the clients over more nodes")}");
         }
     }
 
@@ -172,8 +174,8 @@ internal sealed partial class ClientConnections : IDisposable
     }
 
     [LoggerMessage(EventId = 510, Level = LogLevel.Warning,
-        Message = "{Count} clients are connected, and this node accepts no more: others get 503 until some disconnect. "
-            + "Its memory allows {Most} clients. Its limit of open files is {Limit} (ulimit -n, or LimitNOFILE= of systemd)")]
+        Message = "{Count} clients are connected, and this node accepts no more. New clients get 503 until some clients disconnect. "
+            + "The node's memory allows {Most} clients. Its limit of open files is {Limit} (ulimit -n, or LimitNOFILE= in systemd)")]
     private static partial void LogFull(ILogger log, long count, int most, long limit);
 
     /// <summary>A refused client. It can send one request, and is disconnected when its time is over.</summary>

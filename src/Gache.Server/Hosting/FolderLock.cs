@@ -42,14 +42,15 @@ internal sealed class FolderLock : IDisposable
         catch (UnauthorizedAccessException)
         {
             taken?.Dispose();
-            return $"the data directory {folder} is not writable for this user; choose another with {option}, or change its owner";
+            return $"the data directory {folder} is not writable for this user. "
+                + $"Change its owner, or choose another directory with {option}";
         }
         catch (IOException failure)
         {
             taken?.Dispose();
             return IsHeld(folder)
-                ? $"the data directory {folder} is in use by {HolderOf(holder)}; a directory belongs to one node: "
-                    + $"stop that one, or choose another directory with {option}"
+                ? $"the data directory {folder} is in use by {HolderOf(holder)}. Each node needs its own directory: "
+                    + $"stop the other node, or choose another directory with {option}"
                 : $"the data directory {folder} cannot be used: {failure.Message}";
         }
     }
@@ -76,8 +77,8 @@ internal sealed class FolderLock : IDisposable
         if (File.ResolveLinkTarget(part, returnFinalTarget: true) is { } target && !File.Exists(target.FullName))
             return $"the data directory {folder} does not exist: {part} is a link to {target.FullName}, which does not exist. If that directory is on another disk, mount the disk first";
         return part == folder
-            ? $"the data directory {folder} is a file; choose another with {option}"
-            : $"the data directory {folder} cannot exist, because {part} is a file; choose another with {option}";
+            ? $"the data directory {folder} is a file; choose another path with {option}"
+            : $"the data directory {folder} cannot exist, because {part} is a file; choose another path with {option}";
     }
 
     /// <summary>Returns true if a process has the lock of a folder.</summary>

@@ -20,10 +20,14 @@ internal static class LeastResources
     {
         int needed = OpenFilesNeeded + OpenFiles.Count();
         if (OpenFiles.Limit is var limit && limit < needed)
-            throw new IOException(string.Create(CultureInfo.InvariantCulture, $"the limit of open files is {limit}, but this node needs at least {needed}; raise it (ulimit -n, or LimitNOFILE= of systemd)"));
+            throw new IOException(string.Create(CultureInfo.InvariantCulture,
+                $"the limit of open files is {limit}, but this node needs at least {needed}. "
+                + $"Raise the limit (ulimit -n, or LimitNOFILE= in systemd)"));
 
         if (ResourceLimits.Get(ResourceLimits.FileSize) is var largest && largest < FileBytesNeeded)
-            throw new IOException(string.Create(CultureInfo.InvariantCulture, $"the limit of the file size is {largest / 1024} KiB, but the log needs {FileBytesNeeded / 1024} KiB; raise it (ulimit -f, or LimitFSIZE= of systemd)"));
+            throw new IOException(string.Create(CultureInfo.InvariantCulture,
+                $"the file size limit is {largest / 1024} KiB, but the Raft log needs {FileBytesNeeded / 1024} KiB. "
+                + $"Raise the limit (ulimit -f, or LimitFSIZE= in systemd)"));
 
         using var end = new ManualResetEvent(false);
         List<Thread> threads = [];
@@ -38,7 +42,8 @@ internal static class LeastResources
         }
         catch (OutOfMemoryException)
         {
-            throw new IOException("the system allows this process too few threads, or too little memory for them; raise the limits (ulimit -u, ulimit -v, or TasksMax= of systemd)");
+            throw new IOException("cannot start enough threads: the limit on threads or on memory is too low. "
+                + "Raise the limits (ulimit -u, ulimit -v, or TasksMax= in systemd)");
         }
         finally
         {

@@ -222,21 +222,23 @@ internal sealed class MemoryPlan
         if (plan.SumBytes <= limitBytes)
         {
             long most = Boundary(usualBytes / MiB, limitBytes / MiB, store => With(limitBytes, store).SumBytes <= limitBytes);
-            advice = $"--max-memory {ByteSize.Format(storeBytes)} leaves too little for requests: lower it to {most}MiB, or give it more";
+            advice = $"--max-memory {ByteSize.Format(storeBytes)} leaves too little memory for requests: "
+                + $"lower it to {most}MiB, or give the node more memory";
         }
         else
         {
             long least = Boundary(4096, 0, limit => With(limit, Math.Min(maxMemoryBytes ?? limit, limit / 4)).SumBytes <= limit);
             advice = maxValueBytes > OptionTable.LeastDefaultMaxValueBytes
-                ? $"with --max-value {ByteSize.Format(maxValueBytes)} it needs {least}MiB: give it that, or lower --max-value"
-                : $"it needs {ByteSize.Format(LeastLimitBytes)}: give it that";
+                ? $"with --max-value {ByteSize.Format(maxValueBytes)}, the node needs {least}MiB: "
+                    + "give it that much memory, or lower --max-value"
+                : $"the node needs {ByteSize.Format(LeastLimitBytes)}: give it that much memory";
         }
 
         plan.Replica = plan.Replica with { MaxStoreBytes = storeBytes };
         plan.HeapBytes = null;
         long besideFullStore = With(limitBytes, Math.Min(storeBytes, limitBytes)).LargeCommandHeapBytes;
         plan.LargeCommandHeapBytes = Math.Max(besideFullStore, plan.LargeCommandHeapBytes / 4);
-        plan.Warning = $"this node may use {limitBytes / MiB}MiB of memory, and can run out of it under load; {advice}";
+        plan.Warning = $"this node is limited to {limitBytes / MiB}MiB of memory, and can run out of memory under load; {advice}";
         return plan;
 
         MemoryPlan With(long limit, long store) => new(limit, store, maxValueBytes, usesTls, programBytes);

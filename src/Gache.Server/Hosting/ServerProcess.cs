@@ -200,8 +200,9 @@ internal sealed partial class ServerProcess(
         string mark = Path.Combine(options.RaftDir, ConfiguredUsers.MarkName);
         if (StandIn is null && File.Exists(mark))
         {
-            return (false, "the users of this data directory are in the settings of gache redis-server: add --requirepass, and import them "
-                + $"with gache import --users. To start without them and without a password, remove {mark}");
+            return (false, "this data directory was used by gache redis-server, whose settings define its users. To keep the users, "
+                + "add --requirepass, and import them with gache import --users. "
+                + $"To start without users and without a password, remove {mark}");
         }
 
         // A DataFolder would create the folder, before the start has checked its ports and its place.
@@ -283,7 +284,7 @@ internal sealed partial class ServerProcess(
         LogStopping(events, signal);
         notices.TellStopping($"{signal}: stopping");
         TimeSpan left = StopDeadline;
-        string? unsaved = StandIn?.Saves is null ? null : "the stop took too long, so Redis's files were not written";
+        string? unsaved = StandIn?.Saves is null ? null : "the shutdown took too long, so the Redis persistence files were not written";
         try
         {
             await RunInTimeAsync(async () =>
@@ -392,7 +393,8 @@ internal sealed partial class ServerProcess(
     [LoggerMessage(EventId = 511, Level = LogLevel.Warning, Message = "{Warning}")]
     private static partial void LogOpenFolder(ILogger log, string warning);
 
-    [LoggerMessage(EventId = 502, Level = LogLevel.Information, Message = "{Signal}: stopping; a second signal, sent at least a second later, makes this node exit at once")]
+    [LoggerMessage(EventId = 502, Level = LogLevel.Information,
+        Message = "{Signal}: stopping; to exit immediately, wait one second and send the signal again")]
     private static partial void LogStopping(ILogger log, PosixSignal signal);
 
     [LoggerMessage(EventId = 531, Level = LogLevel.Warning, Message = "{Warning}")]

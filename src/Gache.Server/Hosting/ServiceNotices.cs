@@ -30,7 +30,7 @@ internal sealed partial class ServiceNotices : IDisposable
         (this.clock, this.log) = (clock, log);
         if (string.IsNullOrEmpty(address)) return;
         if (address[0] is '/' or '@') this.address = address;
-        else LogNotSent(log, address, "it is neither a path nor a name that begins with @");
+        else LogNotSent(log, address, "the address is neither a path nor a name that begins with @");
     }
 
     /// <summary>Says that the API serves. From now on, each change of the status is sent.</summary>

@@ -18,7 +18,7 @@ internal static class ClientCommand
         Syntax = "SETNAME name \\| GETNAME \\| SETINFO attribute value \\| ID \\| INFO \\| LIST [TYPE type] [ID id…] \\| KILL filter… "
             + $"\\| REPLY (ON \\| OFF \\| SKIP) \\| {SessionCommands.Client.Syntax} "
             + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF)",
-        Summary = "names the connection, or lists or closes connections; LIST needs `--observe`, KILL and UNBLOCK need `--operate`",
+        Summary = "sets the connection's name, or lists or closes connections. LIST needs `--observe`; KILL and UNBLOCK need `--operate`",
         Answer = Answer,
         AdminSubcommands = ["LIST", "KILL", "UNBLOCK", "NO-EVICT"],
         WaitsIf = static args =>
@@ -32,7 +32,7 @@ internal static class ClientCommand
 
     /// <summary>Returns the error if a connection cannot have a name, or null. CLIENT LIST shows all names, each in one line.</summary>
     public static RespError? ErrorOfName(ReadOnlySpan<byte> name) =>
-        name.Length > LongestName ? new RespError(ErrorKind.NameLength, $"ERR a connection's name has at most {LongestName} bytes")
+        name.Length > LongestName ? new RespError(ErrorKind.NameLength, $"ERR a connection name can have at most {LongestName} bytes")
         : !IsPrintable(name) ? $"ERR Client names {NotPrintable}"
         : null;
 
@@ -61,7 +61,7 @@ internal static class ClientCommand
         args.Is(2, "OFF"u8) ? null
         : !args.Is(2, "ON"u8) ? CommandErrors.Syntax
         : args.Is(1, "NO-TOUCH"u8) && session.Server.Settings.Evict is not null
-            ? "ERR NO-TOUCH is not supported: with --evict, every read counts for LRU"
+            ? "ERR NO-TOUCH is not supported with --evict: every read updates the key's LRU time"
         : null;
 
     private static RespError? SetName(RedisSession session, in RespArgs args)

@@ -35,7 +35,7 @@ internal sealed class ClientMonitor
         (this.session, time, isOfAllNodes) = (session, session.Host.Router.Time, session.TimeForOtherNodes() > TimeSpan.Zero);
 
     /// <summary>The row of the table.</summary>
-    public static RedisCommand Row => new("MONITOR", CommandGroup.Connection, "", 1, "shows the commands of all clients as they come")
+    public static RedisCommand Row => new("MONITOR", CommandGroup.Connection, "", 1, "streams the commands of all clients in real time")
     {
         Traits = CommandTraits.Admin, Needs = Rights.Observe, NeedsInManual = "`--observe`, `--read ''`", Later = BeginAsync,
     };
@@ -80,7 +80,9 @@ internal sealed class ClientMonitor
     private static string? ErrorOfRights(RedisSession session) =>
         session.Login.Identify(out Grant grant) ?? session.Login.ErrorOfRole(Rights.Observe)
         ?? (grant.FindForbidden([AclCommand.Find("monitor")!]) is { } lost ? AclDenial.OfCommand(lost.Name).ToError(grant.Name) : null)
-        ?? (grant.ForAll(Rights.Read, []) is null ? "NOPERM MONITOR shows all keys, so it needs the permission --read '', or %R~*" : null);
+        ?? (grant.ForAll(Rights.Read, []) is null
+            ? "NOPERM MONITOR shows all keys, so it needs the permission --read '' or the ACL rule %R~*"
+            : null);
 
     private async Task ReadAsync(TimeSpan pause, TimeSpan timeout)
     {

@@ -29,8 +29,9 @@ internal static class ClusterCommands
         Of("CLUSTER", Syntax, -2, "describes the cluster") with { Needs = Rights.Observe, Later = AnswerAsync },
         SessionCommands.ReadOnly,
         SessionCommands.ReadWrite,
-        Of("ASKING", "", 1, "does nothing: a node forwards commands for other nodes by itself", Fast) with { Answer = Nothing },
-        Of("ROLE", "", 1, "returns `master`, or `slave` at a follower in cluster mode", Fast | Dangerous) with { Answer = Role },
+        Of("ASKING", "", 1,
+            "has no effect, because a node forwards commands to the right node automatically", Fast) with { Answer = Nothing },
+        Of("ROLE", "", 1, "returns `master`; in cluster mode, a follower returns `slave`", Fast | Dangerous) with { Answer = Role },
     ];
 
     /// <summary>Returns the followers that a leader hears, each with the last entry that it has. WAIT counts the same ones.</summary>

@@ -33,7 +33,7 @@ internal static class CommandList
     private static RespError? Describe(RedisSession session, RespArgs args, RespWriter reply)
     {
         if (args.Count - 2 > MostNames)
-            return new(ErrorKind.CommandTooLarge, $"ERR COMMAND describes at most {MostNames} commands at once");
+            return new(ErrorKind.CommandTooLarge, $"ERR COMMAND can describe at most {MostNames} commands at once");
 
         RedisCommand?[] named = args.Count <= 2 ? [.. RedisCommands.All] : [.. Enumerable.Range(2, args.Count - 2).Select(Find)];
         RedisCommand[] known = [.. named.OfType<RedisCommand>()];

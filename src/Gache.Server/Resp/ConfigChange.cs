@@ -21,13 +21,13 @@ internal sealed class ConfigChange(RedisSession session)
     private const int MaxValueBytes = 96 * 1024; // the longest list of --evict fits
 
     private const string Unconfirmed =
-        "ERR outcome unknown: not every shard has stored the setting in time. See /readyz?scope=cluster, and retry the command";
+        "ERR outcome unknown: some shards did not confirm the setting in time. Check /readyz?scope=cluster, and retry the command";
 
     private static readonly RespError NeedsUpgrade = new(
         ErrorKind.FeatureLevel, "ERR a shard cannot store this setting yet. When all nodes run this version, run gache cluster upgrade");
 
     private static readonly RespError UnknownPolicy = new(
-        ErrorKind.UnsupportedSetting, "ERR gache never evicts by this policy: use noeviction, volatile-lru or allkeys-lru");
+        ErrorKind.UnsupportedSetting, "ERR gache does not support this eviction policy: use noeviction, volatile-lru or allkeys-lru");
 
     private readonly SettingsExchange exchange = session.Server.SettingsExchange;
     private readonly Dictionary<string, string> given = [];
@@ -50,9 +50,9 @@ internal sealed class ConfigChange(RedisSession session)
         : value == row.Value;
 
     private static RespError ErrorOfFixed(string name) => new(ErrorKind.UnsupportedSetting, name == "requirepass"
-        ? "ERR CONFIG SET cannot change secrets: change the file of --requirepass-file, which needs no restart"
+        ? "ERR CONFIG SET cannot change secrets: edit the password file (--requirepass-file) instead. No restart is needed"
         : $"ERR CONFIG SET supports only these settings: {string.Join(", ", SettingTable.Rows.Select(row => row.Names[0]))}. "
-            + "For the rest gache has options (gache --help)");
+            + "For other settings, use command-line options (see gache --help)");
 
     private static RespError Failed(string name, string why) => $"ERR CONFIG SET failed (possibly related to argument '{name}') - {why}";
 
@@ -114,8 +114,8 @@ internal sealed class ConfigChange(RedisSession session)
             : policy == CacheKeys.NoPolicy || cache is null or { NamesAllKeys: true } ? Add(list, keys)
             : new RespError(
                 ErrorKind.UnsupportedSetting,
-                "ERR gache never evicts keys that you have not named: send CONFIG SET evict with the prefixes or databases of the cache, "
-                + "as in cache:,db2, or with volatile-lru. The option is --evict");
+                "ERR gache evicts only the keys that you select. Send CONFIG SET evict with the key prefixes or databases of your cache, "
+                + "as in cache:,db2, or with volatile-lru. The command-line option is --evict");
     }
 
     /// <summary>Below feature level 4 the command takes what released versions take: the notifications, with any letter.</summary>
@@ -138,7 +138,7 @@ internal sealed class ConfigChange(RedisSession session)
             : null;
         if (tooSmall is not null && capacities[^1].Bytes < wanted)
         {
-            reply.Error(Failed("maxmemory", $"no node has the memory for it, so nothing has changed: {tooSmall}"));
+            reply.Error(Failed("maxmemory", $"no node has enough memory for this limit, so nothing was changed: {tooSmall}"));
             return;
         }
 
@@ -149,7 +149,7 @@ internal sealed class ConfigChange(RedisSession session)
         if (changes.Ids.Count > 0 && !await exchange.ChangeAsync(changes, () => session.Deadline.LeftToStart).ConfigureAwait(false))
             reply.Error(Unconfirmed, true);
         else if (tooSmall is not null)
-            reply.Error($"ERR the setting is stored, but {tooSmall}, so it and its shard keep their limit. Set a lower maxmemory");
+            reply.Error($"ERR the setting is stored, but {tooSmall}, so its shard keeps its current limit. Set a lower maxmemory");
         else
             reply.Ok();
     }

@@ -8,10 +8,12 @@ namespace Gache.Server.Resp;
 internal static class ConfigCommand
 {
     private static readonly RespError NoRewrite =
-        new(ErrorKind.UnsupportedSetting, "ERR CONFIG supports only GET, SET and RESETSTAT: a setting is stored at once");
+        new(ErrorKind.UnsupportedSetting,
+            "ERR CONFIG supports only GET, SET and RESETSTAT: CONFIG SET already saves each setting permanently");
 
     private static readonly RespError FileWins = new(
-        ErrorKind.UnsupportedSetting, "ERR CONFIG supports only GET, SET and RESETSTAT: to keep a setting after a restart, edit the file");
+        ErrorKind.UnsupportedSetting,
+        "ERR CONFIG supports only GET, SET and RESETSTAT: to keep a setting after a restart, edit the configuration file");
 
     /// <summary>Answers SET and RESETSTAT, which wait for other nodes.</summary>
     public static Task AnswerLaterAsync(RedisSession session, RespArgs args, RespWriter reply) =>

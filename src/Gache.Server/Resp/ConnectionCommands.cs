@@ -13,7 +13,7 @@ internal static class ConnectionCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("HELLO", "[2 \\| 3] [AUTH name password] [SETNAME name]", -1, "chooses the version of the protocol, and logs in", Fast) with
+        Of("HELLO", "[2 \\| 3] [AUTH name password] [SETNAME name]", -1, "selects the protocol version, and optionally logs in", Fast) with
         {
             IsForAll = true, LoginOf = LoginOfHello, Answer = Hello,
         },
@@ -29,7 +29,8 @@ internal static class ConnectionCommands
         AclCommands.Row,
         ClientCommand.Row,
         SessionCommands.Select,
-        Of("PING", "[text]", -1, "answers PONG, or the text; `LOADING` until the node can serve", Fast | ForSubscribers | HealthCheck) with
+        Of("PING", "[text]", -1,
+            "returns PONG or the given text; returns `LOADING` until the node is ready", Fast | ForSubscribers | HealthCheck) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
             {
@@ -60,7 +61,8 @@ internal static class ConnectionCommands
                 reply.Ok();
             },
         },
-        Of("RESET", "", 1, "resets the connection: no login, no transaction, protocol version 2", Fast | ForSubscribers) with
+        Of("RESET", "", 1,
+            "resets the connection: logs out, discards any transaction, and switches to protocol version 2", Fast | ForSubscribers) with
         {
             IsForAll = true, IsNeverQueued = true,
             Answer = static (RedisSession session, in RespArgs _, RespWriter _) =>

@@ -63,7 +63,8 @@ internal static class InlineCommand
     /// <summary>Finds the signs of other protocols. The connection must end there, because their later lines could be commands.</summary>
     private static string? ErrorOfName(ReadOnlySpan<byte> name) =>
         name.ContainsAnyExceptInRange((byte)' ', (byte)'~') ? "the name of an inline command must be ASCII text"
-        : Ascii.EqualsIgnoreCase(name, "POST"u8) || Ascii.EqualsIgnoreCase(name, "Host:"u8) ? "HTTP must begin with the connection"
+        : Ascii.EqualsIgnoreCase(name, "POST"u8) || Ascii.EqualsIgnoreCase(name, "Host:"u8)
+            ? "an HTTP request cannot follow Redis commands on the same connection"
         : null;
 
     /// <summary>Takes a quoted text from the beginning of the rest of a line. Returns false if it does not end properly.</summary>

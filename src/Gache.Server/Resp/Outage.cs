@@ -10,7 +10,7 @@ namespace Gache.Server.Resp;
 internal sealed partial class Outage(ServerParts node, TimeSpan closeAfter, TimeProvider time)
 {
     /// <summary>The answer to PING while <see cref="IsLong"/>.</summary>
-    public const string Error = "CLUSTERDOWN this node has no leader: use another node. Its /readyz says why";
+    public const string Error = "CLUSTERDOWN this node has no leader: use another node. This node's /readyz gives the reason";
 
     private long? beganAt;
     private long durationTicks;
@@ -47,7 +47,8 @@ internal sealed partial class Outage(ServerParts node, TimeSpan closeAfter, Time
     }
 
     [LoggerMessage(EventId = 575,
-        Message = "this node could not serve for {Seconds} s, so it closes Redis connections (--close-clients-after). /readyz says why")]
+        Message = "this node has been unavailable for {Seconds} s, so it closes its Redis connections (--close-clients-after). "
+            + "/readyz gives the reason")]
     private static partial void LogClosing(ILogger log, LogLevel level, double seconds);
 
     [LoggerMessage(EventId = 576, Level = LogLevel.Information, Message = "this node serves Redis clients again")]

@@ -41,21 +41,25 @@ internal sealed class RedisServer : SessionHost
             settings, node, StandInCommands.CommandsOf(settings), node.AllNodes,
             new Outage(node, settings.CloseClientsAfter, node.Router.Time))
     {
-        meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "commands of the Redis protocol by name and result");
-        meter.CreateObservableCounter("gache.redis.command_time", Counters.ReadSeconds, "s", "the time of these commands by name");
+        meter.CreateObservableCounter("gache.redis.commands", Counters.Read, null, "Redis commands by name and result");
+        meter.CreateObservableCounter("gache.redis.command_time", Counters.ReadSeconds, "s",
+            "total time spent on Redis commands, by command name");
         node.Commands.OnCaughtError = error => Refusals.Count(CommandOutcome.OfError(error), "a script's command");
-        meter.CreateObservableCounter("gache.redis.refusals", Refusals.Read, null, "errors that Redis would not give, by kind");
+        meter.CreateObservableCounter("gache.redis.refusals", Refusals.Read, null,
+            "Redis commands that failed with an error specific to gache, by kind");
         node.Commands.DescribeNode = args => InfoText.WriteForScript(this, args);
         AllNodes.ReplyTo(NodeQuestion.ReadMonitor, position => Monitor.Read(position.Span, Router.Time));
         RedisSampling.Attach(node.Top, this);
         ShardStops stops = node.Commands.Stops;
-        meter.CreateObservableCounter("gache.redis.stops", () => stops.Count, null, "commands that stopped the shard for over a second");
-        meter.CreateObservableCounter("gache.redis.stopped", () => stops.Time.TotalSeconds, "s", "the time of these stops");
+        meter.CreateObservableCounter("gache.redis.stops", () => stops.Count, null, "commands that blocked the shard for over a second");
+        meter.CreateObservableCounter("gache.redis.stopped", () => stops.Time.TotalSeconds, "s",
+            "total time for which long commands blocked the shard");
         meter.CreateObservableGauge("gache.redis.connections", () => Sessions.Count, null, "open connections that speak the Redis protocol");
-        meter.CreateObservableGauge("gache.redis.blocked_clients", () => BlockedClients, null, "connections whose command waits for items");
+        meter.CreateObservableGauge("gache.redis.blocked_clients", () => BlockedClients, null,
+            "connections that wait in a blocking command, such as BLPOP");
         meter.CreateObservableGauge(
             "gache.redis.second_password_clients", () => Sessions.Count(static one => one.Value.Login.Password == PasswordLine.Second),
-            null, "connections that have logged in with the second password of the file");
+            null, "connections that logged in with the second password in --requirepass-file");
     }
 
     /// <summary>Creates the server of the Sentinel port. It speaks only for itself, so other nodes cannot ask it.</summary>

@@ -32,7 +32,7 @@ internal sealed partial class RefusalLog(ILogger log, Func<long> nowMicroseconds
         new Measurement<long>(Interlocked.Read(ref counts[kind.Label].Total), new KeyValuePair<string, object?>("kind", kind.Label)));
 
     [LoggerMessage(EventId = 430, Level = LogLevel.Warning,
-        Message = "refused {Command} of a Redis client ({Kind}, {Total} since the start): {Remedy}")]
+        Message = "refused {Command} from a Redis client ({Kind}, {Total} since the start): {Remedy}")]
     private static partial void LogRefusal(ILogger log, string command, string kind, long total, string remedy);
 
     private sealed class KindCount

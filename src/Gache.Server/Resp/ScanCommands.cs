@@ -34,8 +34,8 @@ internal static class ScanCommands
         {
             IsScriptInTransaction = false, // the cursors of a script mean something else
         },
-        Of("KEYS", "pattern", 2, "lists all keys that match", ListAsync, Dangerous) with { RunsInParts = true },
-        Of("RANDOMKEY", "", 1, "returns some key", ChooseAsync),
+        Of("KEYS", "pattern", 2, "lists all keys that match a pattern", ListAsync, Dangerous) with { RunsInParts = true },
+        Of("RANDOMKEY", "", 1, "returns an arbitrary key", ChooseAsync),
         Of("DBSIZE", "", 1, "counts the keys", CountAsync, Fast) with { NeedsInManual = "`--observe` or `--read ''`" },
     ];
 
@@ -133,7 +133,7 @@ internal static class ScanCommands
             page.Clear();
             if (bytes > settings.MaxReplyBytes) error ??= TooManyKeys(settings.MaxReplyBytes);
             if (!at.IsEnd && session.Server.NowMilliseconds > endsAt)
-                error ??= new(ErrorKind.TooManyListedKeys, "ERR KEYS takes too long for --max-command-time: use SCAN");
+                error ??= new(ErrorKind.TooManyListedKeys, "ERR KEYS takes longer than --max-command-time: use SCAN");
 
             if (!at.IsEnd && !session.Deadline.MayStart()) error ??= RedisErrors.Late; // the deadline may have answered
             error ??= session.ReserveReply(bytes);
@@ -149,7 +149,7 @@ internal static class ScanCommands
     }
 
     private static RespError TooManyKeys(int maxBytes) =>
-        new(ErrorKind.TooManyListedKeys, $"ERR the matching keys have more than {maxBytes} bytes: use SCAN, or give the node more memory");
+        new(ErrorKind.TooManyListedKeys, $"ERR the matching keys exceed {maxBytes} bytes in total: use SCAN, or give the node more memory");
 
     private static async Task ChooseAsync(RedisSession session, RespArgs args, RespWriter reply)
     {

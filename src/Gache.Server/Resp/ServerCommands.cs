@@ -15,19 +15,21 @@ internal static class ServerCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("COMMAND", CommandSyntax, -1, "describes commands; without a subcommand, all of them") with { Answer = CommandList.Answer },
+        Of("COMMAND", CommandSyntax, -1,
+            "returns details about commands; without a subcommand, about all commands") with { Answer = CommandList.Answer },
         Of("CONFIG", "GET pattern… \\| SET name value… \\| RESETSTAT", -2,
-            "returns settings, or changes them for the whole cluster; SET needs `--admin`, and RESETSTAT `--operate`", Admin) with
+            "returns settings, or changes them for the whole cluster; SET needs `--admin`, and RESETSTAT needs `--operate`", Admin) with
         {
             Answer = ConfigCommand.Answer, Later = ConfigCommand.AnswerLaterAsync,
             WaitsIf = static args => args.Is(1, "SET"u8) || (args.Is(1, "RESETSTAT"u8) && args.Count == 2),
         },
-        Of("INFO", "[section…]", -1, "describes the node; counters, memory, CPU and keys need `--observe`", Dangerous) with
+        Of("INFO", "[section…]", -1,
+            "returns information about the node; statistics on counters, memory, CPU and keys need `--observe`", Dangerous) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) => reply.Bulk(InfoText.Write(session, args)),
             Later = InfoText.AnswerWithKeysAsync, WaitsIf = InfoText.CountsKeys,
         },
-        Of("SLOWLOG", "GET [count] \\| LEN \\| RESET", -2, "shows the last slow commands; RESET also needs `--operate`", Admin) with
+        Of("SLOWLOG", "GET [count] \\| LEN \\| RESET", -2, "shows the most recent slow commands; RESET also needs `--operate`", Admin) with
         {
             Needs = Rights.Observe, Later = SlowLog.AnswerAsync,
             WaitsIf = static args =>
@@ -36,7 +38,7 @@ internal static class ServerCommands
         },
         ClientMonitor.Row,
         Of("LATENCY", "LATEST \\| HISTORY event \\| RESET [event…] \\| HISTOGRAM [name…]", -2,
-            "returns nothing, as Redis does with its latency monitor off", Admin) with
+            "returns an empty reply, as Redis does when its latency monitor is off", Admin) with
         {
             Needs = Rights.Observe,
             Answer = static (RedisSession _, in RespArgs args, RespWriter reply) =>
@@ -48,7 +50,7 @@ internal static class ServerCommands
                 else reply.Error(RedisCommands.UnknownSubcommand(args));
             },
         },
-        Of("MODULE", "LIST", -2, "returns an empty list, because there are no modules", Admin) with
+        Of("MODULE", "LIST", -2, "returns an empty list, because gache has no modules", Admin) with
         {
             Answer = static (RedisSession _, in RespArgs args, RespWriter reply) =>
             {

@@ -14,7 +14,7 @@ internal static class StandInCommands
     [
         Row("SHUTDOWN", "[NOSAVE \\| SAVE] [NOW] [FORCE]", -1, "stops the process", ShutDownAsync),
         Row("SAVE", "", 1, "writes the dump", SaveAsync),
-        Row("BGSAVE", "[SCHEDULE]", -1, "begins to write the dump", BeginSaveAsync),
+        Row("BGSAVE", "[SCHEDULE]", -1, "starts writing the dump in the background", BeginSaveAsync),
     ];
 
     /// <summary>Returns the commands of a node's API port.</summary>

@@ -30,11 +30,12 @@ internal static class SubscribeCommands
 
     private static RedisCommand[] Pair(string letter, string argument, string what) =>
     [
-        new($"{letter}SUBSCRIBE", CommandGroup.Channels, $"{argument}…", -2, $"receives the messages of {what}")
+        new($"{letter}SUBSCRIBE", CommandGroup.Channels, $"{argument}…", -2, $"subscribes to {what}")
         {
             Needs = Rights.Read, Traits = CommandTraits.ForSubscribers, Later = AnswerAsync,
         },
-        new($"{letter}UNSUBSCRIBE", CommandGroup.Channels, $"[{argument}…]", -1, "ends these subscriptions, or all of this kind")
+        new($"{letter}UNSUBSCRIBE", CommandGroup.Channels, $"[{argument}…]", -1,
+            "unsubscribes from the given channels or patterns, or from all if none is given")
         {
             Traits = CommandTraits.ForSubscribers, Later = AnswerAsync,
         },

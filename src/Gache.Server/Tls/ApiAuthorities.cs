@@ -11,8 +11,8 @@ namespace Gache.Server.Tls;
 internal sealed record ApiAuthorities(X509Certificate2Collection All)
 {
     /// <summary>Says why <see cref="Overlaps"/> is refused.</summary>
-    public const string Overlap = "--api-ca has the CA of the cluster key, or one that it has signed. Each client would count as a node, "
-        + "and have all permissions: use another CA for clients";
+    public const string Overlap = "--api-ca contains the CA of the cluster key, or a CA signed by the cluster key. "
+        + "Every client would then be trusted as a node, with all permissions. Use a separate CA for clients";
 
     private const string ClientUse = "1.3.6.1.5.5.7.3.2";
 
@@ -64,8 +64,8 @@ internal sealed record ApiAuthorities(X509Certificate2Collection All)
     private static string? Explain(X509ChainStatusFlags faults) => faults switch
     {
         X509ChainStatusFlags.NoError => null,
-        X509ChainStatusFlags.NotTimeValid => "or its CA has expired, or is not valid yet",
-        X509ChainStatusFlags.NotValidForUsage => "is not valid for this purpose: clients need the usage clientAuth, and servers serverAuth",
-        _ => "was not signed by a CA of --api-ca, or lacks an intermediate certificate",
+        X509ChainStatusFlags.NotTimeValid => "or its CA has expired or is not valid yet",
+        X509ChainStatusFlags.NotValidForUsage => "has the wrong extended key usage: clients need clientAuth, and servers need serverAuth",
+        _ => "was not signed by a CA in --api-ca, or lacks an intermediate certificate",
     };
 }

@@ -21,7 +21,7 @@ internal static class ApiTls
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly Declined ClearText = new(
-        ProblemTable.ClearText, "ask with https:// and --cacert cluster.ca, or the CA of the node's own certificate");
+        ProblemTable.ClearText, "use https://, and pass --cacert with cluster.ca or with the CA that signed the node's own certificate");
 
     /// <summary>Adds TLS to a listener.</summary>
     public static void Use(ListenOptions listen, ApiSecurity security) =>

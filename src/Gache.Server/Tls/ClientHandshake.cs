@@ -15,8 +15,8 @@ internal sealed class ClientHandshake(TlsOptions options, ApiAuthorities authori
 
     /// <summary>The result. It is a refusal until the handshake says otherwise.</summary>
     public ConnectionTrust Trust { get; private set; } = Refuse(
-        "this node needs a client certificate: give curl or redis-cli --cert and --key, and gache's commands a file for --as with the "
-        + "lines cert and key");
+        "this node needs a client certificate. With curl or redis-cli, use --cert and --key. "
+        + "With gache commands, use --as with a file that has 'cert' and 'key' lines");
 
     /// <summary>Adds the question to the options of a handshake.</summary>
     public void AddTo(SslServerAuthenticationOptions handshake)

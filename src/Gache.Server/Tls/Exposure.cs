@@ -23,7 +23,8 @@ internal static class Exposure
             string risk = options.HasPassword
                 ? "the password and all data cross the network in clear text"
                 : "everybody who reaches the API can read and write everything, in clear text";
-            yield return $"{risk}: start with --cluster-key FILE or --api-certificate FILE, or with --insecure-api if this is intended";
+            yield return $"{risk}: start with --cluster-key FILE or --api-certificate FILE. "
+                + "If clear text is intended, start with --insecure-api";
         }
 
         bool demandsCertificates = options.Tls.ClientCertificates == ClientCertificates.Required;
@@ -31,18 +32,22 @@ internal static class Exposure
             yield return "TLS alone does not restrict access to the API: start with --requirepass-file FILE, or "
                 + "--client-certificates required";
         if (demandsCertificates && options.AllowsInsecureApi && options.Tls.SecondPort is null)
-            yield return "clients in clear text need no certificate (--insecure-api): start without that option once all use TLS";
+            yield return "clients can avoid the certificate check by connecting in clear text (--insecure-api). "
+                + "Remove that option once all clients use TLS";
         if (IsOpenToOthers(options.Tls.KeyFile))
-            yield return $"other users of this machine can read the certificate's private key: chmod o= {options.Tls.KeyFile}";
+            yield return $"other users of this machine can read the certificate's private key: run chmod o= {options.Tls.KeyFile}";
         if (options.Passwords is { IsOptional: true })
-            yield return $"clients without the password are let in: remove the line nopass from {options.PasswordFile}";
-        if (hasKey && options.AllowsInsecureCluster) yield return "nodes and clients without the cluster key are let in (--insecure-cluster): start without that option once all nodes have the key";
+            yield return $"clients can connect without the password: remove the line nopass from {options.PasswordFile}";
+        if (hasKey && options.AllowsInsecureCluster)
+            yield return "nodes and clients can connect without the cluster key (--insecure-cluster). "
+                + "Remove that option once all nodes have the key";
         else if (options.AllowsInsecureCluster && (IsReachable(options.RaftListen) || IsReachable(options.ClusterListen)))
-            yield return "everybody who reaches the raft or cluster port can take part in this cluster, in clear text (--insecure-cluster): --cluster-key FILE secures them";
+            yield return "the raft and cluster ports use clear text, and everybody who reaches them can take part in this cluster "
+                + "(--insecure-cluster). Secure them with --cluster-key FILE";
         if (IsOpenToOthers(options.PasswordFile))
-            yield return $"other users of this machine can read the password: chmod o= {options.PasswordFile}";
+            yield return $"other users of this machine can read the password: run chmod o= {options.PasswordFile}";
         if (IsOpenToOthers(options.ClusterKeyFile))
-            yield return $"other users of this machine can read the cluster key: chmod o= {options.ClusterKeyFile}";
+            yield return $"other users of this machine can read the cluster key: run chmod o= {options.ClusterKeyFile}";
     }
 
     private static bool IsOpenToOthers(string? file) =>

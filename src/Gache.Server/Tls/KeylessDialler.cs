@@ -45,7 +45,8 @@ internal sealed class KeylessDialler(ApiSecurity? security, bool hasPassword)
                 bool isChangingOver = security.AllowsInsecureApi || security.Keys is not null;
                 if (!isChangingOver && failure is IOException) throw;
                 if (!isChangingOver)
-                    throw new AuthenticationException("it does not speak TLS: add --insecure-api until all nodes do", failure);
+                    throw new AuthenticationException(
+                        "the other node does not speak TLS: start this node with --insecure-api until all nodes use TLS", failure);
             }
         }
 
@@ -61,6 +62,8 @@ internal sealed class KeylessDialler(ApiSecurity? security, bool hasPassword)
         if (shown is null || chain is null) return "is missing";
         if (Certificates.AreSame(shown, own.Context.TargetCertificate)) return null;
         if (authorities is not null) return authorities.FindFault(chain);
-        return errors == SslPolicyErrors.None ? null : "is not valid for this address by the CAs of this machine: give its CA to --api-ca";
+        return errors == SslPolicyErrors.None
+            ? null
+            : "is not valid for this address, or this machine does not trust its CA: pass that CA to --api-ca";
     }
 }

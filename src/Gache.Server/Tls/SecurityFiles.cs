@@ -21,7 +21,7 @@ internal sealed partial class SecurityFiles : IDisposable
     /// <summary>How long before a certificate expires the warnings begin.</summary>
     public static readonly TimeSpan WarnBefore = TimeSpan.FromDays(21);
 
-    private const string Rotate = "replace it with gache key rotate";
+    private const string Rotate = "replace the cluster key by running gache key rotate";
 
     /// <summary>Takes the place of <see cref="Interval"/> at a node without TLS. Its only file costs little to read.</summary>
     private static readonly TimeSpan PasswordInterval = TimeSpan.FromSeconds(1);
@@ -97,7 +97,8 @@ internal sealed partial class SecurityFiles : IDisposable
     public static string? ReadPasswords(string file, bool hasKey, out Passwords? read) =>
         !Passwords.TryRead(file, out read, out string? fault) ? fault
         : hasKey && read.IsOptional
-            ? "nopass cannot be combined with --cluster-key: remove that line, and grant permissions to the user 'anyone' instead"
+            ? "nopass cannot be combined with --cluster-key: remove nopass from the password file, "
+                + "and grant permissions to the user 'anyone' instead"
         : null;
 
     /// <inheritdoc/>
@@ -154,7 +155,7 @@ internal sealed partial class SecurityFiles : IDisposable
         if (Required is null || options.PasswordFile is not { } file || pipes.Contains(file)) return null;
         (Passwords? before, unconfirmed) = (unconfirmed, null);
         if (ReadPasswords(file, security?.Keys is not null, out Passwords? read) is { } fault)
-            return $"{fault.TrimEnd('.')}. This node keeps its current passwords, but it would fail to restart: repair the file";
+            return $"{fault.TrimEnd('.')}. This node keeps its current passwords, but it cannot restart until you fix the file";
         if (AreSame(read!, Required.Current)) return null;
         if (!AreSame(read!, before))
         {
@@ -194,7 +195,7 @@ internal sealed partial class SecurityFiles : IDisposable
 
         // An old CA may stay in the file beside its successor.
         return WordsOfDates(read.All.Min(one => one.NotBefore), read.All.Max(one => one.NotAfter)) is { } dates
-            ? $"the CA in {file} {dates}: add a new one to the file"
+            ? $"the CA in {file} {dates}: add a new CA certificate to the file"
             : null;
     }
 
@@ -204,8 +205,8 @@ internal sealed partial class SecurityFiles : IDisposable
         bool hasPeers = options.RaftListen is not null || options.ClusterListen is not null;
         if (!hasPeers || secure.Keys is not null || options.Tls.ClientCertificates != ClientCertificates.Required) return null;
         return secure.Certificates.Authorities!.FindFaultAsClient(secure.Certificates.Own!) is { } fault
-            ? $"joins fail, because nodes show each other their certificates, and {options.ApiCertificateFile} {fault}. "
-                + "Replace it, or give all nodes --cluster-key"
+            ? $"nodes cannot join, because they present their certificates to each other, and {options.ApiCertificateFile} {fault}. "
+                + "Replace the certificate, or start all nodes with --cluster-key"
             : null;
     }
 
@@ -224,13 +225,13 @@ internal sealed partial class SecurityFiles : IDisposable
 
         string meanwhile = keepsOld ? ". This node keeps its current certificate"
             : read.IsValidAt(now) || security!.Keys is null ? ""
-            : ". Meanwhile clients get a certificate that the cluster key has signed";
+            : ". Until then, clients get a certificate that is signed by the cluster key";
 
         // Programs renew a short-lived certificate when a third of its time is left.
         TimeSpan lifetime = (DateTimeOffset)read.Context.TargetCertificate.NotAfter - read.Begins;
         if (read.IsValidAt(now) && read.Ends - now > lifetime / 4) return null;
         return WordsOfDates(read.Begins, read.Ends) is { } dates
-            ? $"the certificate {file} {dates}: put a new one into the file{meanwhile}"
+            ? $"the certificate {file} {dates}: put a new certificate into that file{meanwhile}"
             : null;
     }
 
@@ -242,7 +243,8 @@ internal sealed partial class SecurityFiles : IDisposable
             if (WordsOfDates(authority.NotBefore, authority.NotAfter) is { } dates)
             {
                 yield return AlarmOf(
-                    $"dates {digits}", $"the certificate of the cluster key {digits} {dates}; clients accept only a valid one: {Rotate}");
+                    $"dates {digits}",
+                    $"the certificate of the cluster key {digits} {dates}. Clients accept only a valid certificate: {Rotate}");
             }
 
             if (!IsStrictlyValid(authority.Extensions))
@@ -265,7 +267,7 @@ internal sealed partial class SecurityFiles : IDisposable
     private string? WordsOfDates(DateTimeOffset begins, DateTimeOffset ends)
     {
         DateTimeOffset now = clock.GetUtcNow();
-        if (now < begins) return $"is not valid before {AccessText.TimeOf(begins)}, by the clock of this machine";
+        if (now < begins) return $"is not valid before {AccessText.TimeOf(begins)}, according to this machine's clock";
         if (now > ends) return "has expired";
         TimeSpan left = ends - now;
         return left > WarnBefore ? null : string.Create(CultureInfo.InvariantCulture, $"expires in {left.Days} days");
@@ -274,10 +276,11 @@ internal sealed partial class SecurityFiles : IDisposable
     [LoggerMessage(EventId = 547, Level = LogLevel.Information, Message = "the password file has changed; valid passwords: {Count}")]
     private static partial void LogPasswords(ILogger log, int count);
 
-    [LoggerMessage(EventId = 508, Level = LogLevel.Information, Message = "the cluster key has changed; this node trusts {Digits}")]
+    [LoggerMessage(EventId = 508, Level = LogLevel.Information,
+        Message = "the cluster key has changed; this node trusts these keys: {Digits}")]
     private static partial void LogKey(ILogger log, string digits);
 
-    [LoggerMessage(EventId = 583, Level = LogLevel.Information, Message = "the file of --api-ca has changed; trusted CAs: {Count}")]
+    [LoggerMessage(EventId = 583, Level = LogLevel.Information, Message = "the --api-ca file has changed; trusted CAs: {Count}")]
     private static partial void LogAuthorities(ILogger log, int count);
 
     [LoggerMessage(EventId = 509, Level = LogLevel.Information, Message = "the API uses a new certificate, which expires at {Ends}")]

@@ -42,7 +42,8 @@ internal sealed record TlsOptions
         bool asksClients = ClientCertificates != ClientCertificates.Off;
         if (KeyFile is not null && !hasCertificate) return "--api-certificate-key needs --api-certificate";
         if (NamesUser && !asksClients) return "--client-certificate-user needs --client-certificates required or optional";
-        if (asksClients && AuthorityFile is null) return "--client-certificates needs --api-ca: the CA that signs those certificates";
+        if (asksClients && AuthorityFile is null)
+            return "--client-certificates needs --api-ca, with the CA that signs the client certificates";
         return AuthorityFile is not null && !hasCertificate && !(hasClusterKey && asksClients)
             ? "--api-ca needs --api-certificate, or --cluster-key with --client-certificates"
             : null;

@@ -54,7 +54,8 @@ internal sealed class OpenTelemetryVariables(IReadOnlyDictionary<string, string>
 
         (string name, string? protocol) = ReadExporter("PROTOCOL");
         if (protocol is null or "http/protobuf") return endpoint;
-        warnings.Add($"{name} is not http/protobuf, so the collector is not used: name its port for OTLP over HTTP (usually 4318), and set {name}=http/protobuf");
+        warnings.Add($"{name} is not http/protobuf, so the collector is not used. "
+            + $"Use the collector's port for OTLP over HTTP (usually 4318), and set {name}=http/protobuf");
         return null;
     }
 
@@ -64,7 +65,7 @@ internal sealed class OpenTelemetryVariables(IReadOnlyDictionary<string, string>
         (string name, string? list) = ReadExporter("HEADERS");
         IReadOnlyList<KeyValuePair<string, string>> headers = ReadList(name, list);
         if (headers.All(header => header.Value.All(character => character is >= ' ' and <= '~'))) return headers;
-        Ignore(name, "a value has characters that a header cannot have");
+        Ignore(name, "a value contains characters that are not allowed in an HTTP header");
         return [];
     }
 
@@ -104,7 +105,7 @@ internal sealed class OpenTelemetryVariables(IReadOnlyDictionary<string, string>
         };
         if (root is null)
         {
-            Ignore(Name, "only always_on, always_off and traceidratio are supported, each also with parentbased_ before it");
+            Ignore(Name, "only always_on, always_off and traceidratio are supported, with or without the prefix parentbased_");
             (root, isParentBased) = (new AlwaysOffSampler(), true);
         }
 
@@ -164,7 +165,8 @@ internal sealed class OpenTelemetryVariables(IReadOnlyDictionary<string, string>
                 continue;
             }
 
-            Ignore(variable, "it is not a list of name=value, separated by commas, with other commas and percent signs written as %2C and %25");
+            Ignore(variable, "it must be a comma-separated list of name=value pairs. "
+                + "Inside a name or value, write a comma as %2C and a percent sign as %25");
             return [];
         }
 

@@ -115,6 +115,6 @@ internal sealed partial class RequestTracing : IDisposable
     [LoggerMessage(EventId = 405, Level = LogLevel.Warning, Message = "traces: {Warning}")]
     private static partial void LogIgnored(ILogger log, string warning);
 
-    [LoggerMessage(EventId = 406, Level = LogLevel.Warning, Message = "traces are off, because OpenTelemetry refuses a setting: {Why}")]
+    [LoggerMessage(EventId = 406, Level = LogLevel.Warning, Message = "tracing is off, because OpenTelemetry rejected a setting: {Why}")]
     private static partial void LogOff(ILogger log, string why);
 }

@@ -212,7 +212,7 @@ internal sealed class SlowClients(TimeProvider time, int pieceBytes = ApiSetting
             ReadResult result = await read.ConfigureAwait(false);
             if (!place.Value.IsCutOff) return result;
             request.Abort();
-            throw new OperationCanceledException("the client stopped sending its body, and other requests needed the memory");
+            throw new OperationCanceledException("the client stopped sending the request body, and other requests needed the memory");
         }
 
         /// <summary>Records that everything has arrived.</summary>

@@ -19,7 +19,8 @@ internal sealed record UnixSocketFile(string Path, UnixFileMode Mode)
         {
             if (!Directory.Exists(System.IO.Path.GetDirectoryName(Path))) throw new IOException("its directory does not exist");
             if (UserFile.IsSocket(Path)) RemoveIfUnused(endpoint);
-            if (System.IO.Path.Exists(Path)) throw new IOException("a file has this name; remove it, or choose another name");
+            if (System.IO.Path.Exists(Path))
+                throw new IOException("a file with this name already exists; remove it, or choose another name");
             Socket socket = SocketTransportOptions.CreateDefaultBoundListenSocket(endpoint);
             if (!OperatingSystem.IsWindows()) File.SetUnixFileMode(Path, Mode);
             return socket;
@@ -37,7 +38,7 @@ internal sealed record UnixSocketFile(string Path, UnixFileMode Mode)
         try
         {
             probe.Connect(endpoint);
-            throw new IOException("it is in use; stop the program that listens there, or choose another name");
+            throw new IOException("the socket is in use; stop the program that listens on it, or choose another name");
         }
         catch (SocketException failure) when (failure.SocketErrorCode == SocketError.ConnectionRefused)
         {

@@ -71,7 +71,8 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         (ulong revision, Declined? why) = await Keeper.ChangeAsync(document =>
         {
             if (permit.Ended.IsCancellationRequested) return (null, Refused.OfEnded(permit));
-            if (!session.Deadline.MayStart()) return (null, new Declined(ProblemTable.Overloaded, "it took too long; nothing was changed"));
+            if (!session.Deadline.MayStart())
+                return (null, new Declined(ProblemTable.Overloaded, "the command took too long; nothing was changed"));
             (AccessDocument? next, string? fault) =
                 removes ? Remove(document, texts) : loads ? Load(document) : Set(document, texts[0], texts[1..]);
             if (next is null) return (null, new Declined(ProblemTable.BodyMalformed, fault!));
@@ -94,7 +95,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
 
         // An earlier copy may have an open user 'default' from the time before the password.
         if (!(Keeper.Rules?.Document.Number >= after.Number))
-            return new Declined(ProblemTable.Timeout, "the change is stored, but is not in effect yet: send it again");
+            return new Declined(ProblemTable.Timeout, "the change is stored, but is not in effect yet: send the command again");
 
         server.Logins.UseStoredDefault();
         return null;
@@ -133,7 +134,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
 
     private (AccessDocument? Next, string? Fault) Load(AccessDocument document)
     {
-        if (configured?.FilePath is not { } path) return (null, $"{NoFile}: gache import --users FILE reads one");
+        if (configured?.FilePath is not { } path) return (null, $"{NoFile}: to load an ACL file, run gache import --users FILE");
         try
         {
             return (Replace(document, AclFile.Read(path)), null);
@@ -152,8 +153,9 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
     {
         string? error = Keeper is { Rules: null, IsDormant: false } ? RedisLogin.RightsUnknown
             : configured?.FilePath is { } path ? SaveTo(path)
-            : configured is not null ? $"ERR {NoFile}: change the user lines in its settings"
-            : server.Settings.Saves is not null ? $"ERR {NoFile}: set aclfile. Without it, a start that loads a dump loses the users"
+            : configured is not null ? $"ERR {NoFile}: change the 'user' lines in its configuration"
+            : server.Settings.Saves is not null
+                ? $"ERR {NoFile}: set aclfile. Otherwise the users are lost when the server restarts from a dump"
             : server.Settings.IsTemporary ? $"ERR {NoFile}, and a temporary node loses its users when it stops"
             : null;
         if (error is null) reply.Ok();
@@ -164,7 +166,8 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
     {
         const string Failed = "ERR There was an error trying to save the ACLs";
         if (AclCommands.UsersOf(server).FirstOrDefault(static one => !UserRules.FitsLine(one.Value)).Key is { } name)
-            return $"{Failed}: an ACL file cannot hold what gache access has given to '{name}'. Make that user again with ACL SETUSER";
+            return $"{Failed}: the permissions that gache access gave to '{name}' cannot be written to an ACL file. "
+                + "Recreate that user with ACL SETUSER";
 
         try
         {

@@ -18,7 +18,7 @@ internal static class AclCommands
         "ACL", CommandGroup.Connection,
         "SETUSER name [rule…] \\| GETUSER name \\| DELUSER name… \\| LIST \\| USERS \\| DRYRUN name command… \\| LOG [count \\| RESET] "
             + "\\| SAVE \\| LOAD \\| CAT [category] \\| GENPASS [bits] \\| WHOAMI",
-        -2, "shows and changes [users](users.md); all but the last three need `--admin`")
+        -2, "shows and changes [users](users.md); all subcommands except CAT, GENPASS and WHOAMI need `--admin`")
     {
         AdminSubcommands = ["SETUSER", "GETUSER", "DELUSER", "LIST", "USERS", "DRYRUN", "LOG", "SAVE", "LOAD"],
 
@@ -114,7 +114,8 @@ internal static class AclCommands
     private static void TryCommand(RedisServer server, string name, in RespArgs args, RespWriter reply)
     {
         if (UsersOf(server).GetValueOrDefault(name) is not { } user) reply.Error($"ERR User '{name}' not found");
-        else if (user.Rules is null) reply.Error($"ERR User '{name}' has prefixes and roles in place of rules: see gache access list");
+        else if (user.Rules is null)
+            reply.Error($"ERR User '{name}' has key prefixes and roles instead of ACL rules: see gache access list");
         else if (server.Rows.Find(args.Span(0)) is not { } row) reply.Error($"ERR Command '{args.Text(0)}' not found");
         else if (!row.Takes(args.Count)) reply.Error(row.WrongCount);
         else if (!row.IsForAll && UserRules.RulesOf(user).Check(row, args) is { } denial) reply.Bulk(denial.Describe(name));

@@ -88,7 +88,7 @@ internal sealed class DumpReader(RedisSession session, Permit permit, IShard own
             ReadOnlySpan<byte> key = done.Call!.Commands[0].Args.Span(1);
             if ((done.Error ?? Add(key, done.Result.Value.Span)) is not { } error) continue;
             string shown = Encoding.UTF8.GetString(key[..Math.Min(key.Length, ShownKeyBytes)]);
-            return error.IsTemporary ? error : error.FollowedBy($"; the dump has stopped at the key '{shown}': use gache export");
+            return error.IsTemporary ? error : error.FollowedBy($"; the dump stopped at the key '{shown}': use gache export instead");
         }
 
         open.RemoveAll(static one => one.IsDone);
@@ -115,6 +115,6 @@ internal sealed class DumpReader(RedisSession session, Permit permit, IShard own
         lastKeepalive = session.Host.NowMilliseconds;
         session.Reply.Raw("\n"u8);
         await session.Connection.FlushAsync().ConfigureAwait(false);
-        return file.IsAbandoned ? "ERR the dump has stopped, because the connection is being closed: ask another node" : null;
+        return file.IsAbandoned ? "ERR the dump was aborted, because the connection is being closed: ask another node" : null;
     }
 }

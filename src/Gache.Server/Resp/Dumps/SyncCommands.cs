@@ -31,7 +31,7 @@ internal static class SyncCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        new("REPLCONF", CommandGroup.Connection, "(option value)…", -3, "chooses the content of `SYNC`")
+        new("REPLCONF", CommandGroup.Connection, "(option value)…", -3, "selects what `SYNC` sends")
         {
             Traits = CommandTraits.Admin, Answer = Configure,
         },
@@ -72,7 +72,7 @@ internal static class SyncCommands
     private static async Task<RespError?> SendAsync(RedisSession session, Permit permit, IShard own)
     {
         if (!await session.Server.Dumps.WaitAsync(TimeSpan.Zero).ConfigureAwait(false))
-            return new(ErrorKind.Overloaded, $"TRYAGAIN this node is sending {MostAtOnce} dumps already: ask another node");
+            return new(ErrorKind.Overloaded, $"TRYAGAIN this node is already sending {MostAtOnce} dumps: ask another node");
 
         try
         {

@@ -13,7 +13,7 @@ internal static class SentinelCommands
     private static readonly string[] Shared =
         ["HELLO", "AUTH", "CLIENT", "PING", "ECHO", "QUIT", "RESET", "INFO", "SUBSCRIBE", "UNSUBSCRIBE", "PSUBSCRIBE", "PUNSUBSCRIBE"];
 
-    private static readonly RedisCommand Row = new("SENTINEL", CommandGroup.Cluster, Syntax, -2, "names the master")
+    private static readonly RedisCommand Row = new("SENTINEL", CommandGroup.Cluster, Syntax, -2, "returns the address of the master")
     {
         Later = AnswerAsync,
         IgnoresRules = true,
@@ -40,7 +40,8 @@ internal static class SentinelCommands
         : new RedisCommand(command.Name, CommandGroup.Connection, "", -1, "") { Answer = Refuse, Index = command.Index };
 
     private static void Refuse(RedisSession session, in RespArgs args, RespWriter reply) =>
-        reply.Error($"ERR unknown command '{args.Text(0)}': this is a Sentinel port; keys are at {session.Server.Settings.AdvertisedApi}");
+        reply.Error($"ERR unknown command '{args.Text(0)}': this is a Sentinel port; "
+            + $"send data commands to {session.Server.Settings.AdvertisedApi}");
 
     private static void Role(RedisSession session, in RespArgs args, RespWriter reply)
     {
@@ -62,7 +63,7 @@ internal static class SentinelCommands
                 reply.NullArray();
                 break;
             case ("MASTER" or "REPLICAS" or "SLAVES" or "SENTINELS" or "CKQUORUM", 3) when !isNamed:
-                reply.Error($"ERR No such master with that name. The name here is {sentinel.Name} (--sentinel-name)");
+                reply.Error($"ERR No such master with that name. The master name is {sentinel.Name} (--sentinel-name)");
                 break;
             case ("GET-MASTER-ADDR-BY-NAME" or "MASTER" or "REPLICAS" or "SLAVES" or "SENTINELS", 3) or ("MASTERS", 2) when master is null:
                 session.IsEnding = true; // without a reply, as in EndIfNoMasterAsync
@@ -99,7 +100,7 @@ internal static class SentinelCommands
                 reply.Error("ERR unknown subcommand 'FAILOVER': use gache cluster transfer");
                 break;
             default:
-                reply.Error($"ERR unknown subcommand or wrong number of arguments: SENTINEL has {Row.PlainSyntax}");
+                reply.Error($"ERR unknown subcommand or wrong number of arguments: SENTINEL supports {Row.PlainSyntax}");
                 break;
         }
     }
