@@ -42,7 +42,7 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
         if (whole is null)
         {
             IReadOnlyList<ArchivedShard> found = await FindUnmarkedAsync(stop).ConfigureAwait(false);
-            tell("warning: the archive has no checkpoint with all slots, so each shard is restored as far as it was copied");
+            tell("warning: the archive has no checkpoint that covers all slots. Each shard is restored up to its last archived write");
             return await ReplayAsync(found, AtPoints(found), newest, stop).ConfigureAwait(false);
         }
 
@@ -78,7 +78,7 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
         }
         catch (Exception failure) when (IsOfMoment(failure))
         {
-            tell($"warning: that point cannot be restored, so the checkpoint is used: {failure.Message}");
+            tell($"warning: that point cannot be restored, so the last checkpoint is restored instead: {failure.Message}");
             return null;
         }
     }
@@ -94,7 +94,7 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
         {
             Mark? earlier = await new MarkSearch(archive, whole).FindRestorableAsync(lost, stop).ConfigureAwait(false);
             if (earlier is null || earlier.Name == whole.Name) throw;
-            string text = $"{failure.Message}. The newest restore point with all its objects is {Describe(earlier)}. "
+            string text = $"{failure.Message}. The newest intact restore point is {Describe(earlier)}. "
                 + $"To restore it, add --as-of {NamePoints(earlier.Current)}";
             throw failure is ArchiveException loss
                 ? new ArchiveException(loss.Fault, text)
@@ -107,9 +107,9 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
     private void OfferEnds(IReadOnlyList<ArchivedShard> ends)
     {
         string[] away = [.. ends.Where(static shard => !shard.IsCurrent).Select(static shard => PastMoment.NameShard(shard.Id))];
-        tell($"warning: after that, {(away is [] ? "some slots" : $"shard {string.Join(" and ", away)}")} could not be copied. "
-            + $"The others have writes up to {PastMoment.NameDate(ends.Max(static shard => shard.Point.Date))}. "
-            + $"To restore all of them, add --as-of {NamePoints(ends)}");
+        tell($"warning: after that time, {(away is [] ? "some slots" : $"shard {string.Join(" and ", away)}")} could not be archived. "
+            + $"The rest of the cluster is archived up to {PastMoment.NameDate(ends.Max(static shard => shard.Point.Date))}. "
+            + $"To include those later writes, add --as-of {NamePoints(ends)}");
     }
 
     private async Task<IReadOnlyList<ArchivedShard>> FindUnmarkedAsync(CancellationToken stop) =>

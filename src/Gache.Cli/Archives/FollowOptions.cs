@@ -15,24 +15,24 @@ internal sealed class FollowOptions
 
     private readonly Option<bool> follow = new("--follow")
     {
-        Description = "Continuous backup: copies every write to FILE (a directory or s3://BUCKET/PATH) until it is stopped",
+        Description = "Continuous backup: copies every write to FILE (a directory or s3://BUCKET/PATH) until you stop the command",
     };
 
     private readonly Option<TimeSpan?> keep = TimeOption.Create(
-        "--keep", "with --follow: the retention of the archive, as in 30d [the archive's last value, or 7d]",
+        "--keep", "With --follow: how long the archive keeps its history, as in 30d [the archive's current retention, or 7d]",
         TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
 
     private readonly Option<bool> shorten = new("--shorten")
     {
-        Description = "with --keep: confirms a shorter time than the archive has, and deletes the older history",
+        Description = "With --keep: confirms that you want to shorten the retention. The older history is deleted",
     };
 
     private readonly Option<TimeSpan?> interval = TimeOption.Create(
-        "--interval", "with --follow: the time between two uploads [2s]", TimeSpan.FromMilliseconds(500), TimeSpan.FromMinutes(1));
+        "--interval", "With --follow: the time between two uploads [2s]", TimeSpan.FromMilliseconds(500), TimeSpan.FromMinutes(1));
 
     private readonly Option<bool> unfollow = new("--unfollow")
     {
-        Description = "Tells the cluster to stop expecting the archive in FILE, or without FILE any archive",
+        Description = "Unregisters the archive in FILE, so that the cluster stops monitoring it. Without FILE, unregisters all archives",
     };
 
     /// <summary>Adds the options to a command.</summary>
@@ -52,9 +52,9 @@ internal sealed class FollowOptions
         string? fault = !follows && parse.GetValue(keep) is not null ? "--keep needs --follow"
             : !follows && parse.GetValue(interval) is not null ? "--interval needs --follow"
             : parse.GetValue(shorten) && parse.GetValue(keep) is null ? "--shorten needs --keep"
-            : ends && (follows || hasOtherMode) ? "--unfollow takes only an archive, and the options that find the cluster"
+            : ends && (follows || hasOtherMode) ? "--unfollow cannot be combined with --follow, --verify, --list or --as-of"
             : follows && hasOtherMode ? "--follow cannot be combined with --verify, --list or --as-of"
-            : !ends && file is null ? "FILE is missing, as in gache backup nightly.gache, or gache backup --follow s3://BUCKET/PATH"
+            : !ends && file is null ? "FILE is missing. Examples: gache backup nightly.gache, or gache backup --follow s3://BUCKET/PATH"
             : null;
         return fault is null ? follows || ends : throw new BackupFailedException(ServerExitCode.Usage, fault);
     }

@@ -64,7 +64,8 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
         if (address is not null) await RequireExpectedAsync(tracked, target, stop).ConfigureAwait(false);
         await cluster.ReportAsync(new ArchiveReport(0, "") { Address = tracked }, stop).ConfigureAwait(false);
         string place = address is null ? "" : $" at {Printable.Line(tracked)}";
-        errors.WriteLine($"the cluster expects no archive{place} any more, until gache backup --follow runs again. No object was deleted");
+        errors.WriteLine($"the cluster expects no archive{place} any more. Nothing was deleted. "
+            + "To resume archiving, run gache backup --follow again");
         return ServerExitCode.Stopped;
     }
 
@@ -77,7 +78,7 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
         throw new BackupFailedException(
             ServerExitCode.Usage,
             $"the cluster expects no archive at {address}{(known is [] ? "" : $", only at {string.Join(" and ", known)}")}. "
-            + "Without an address, --unfollow turns off all archives");
+            + "To unregister all archives, run --unfollow without an address");
     }
 
     /// <summary>Returns the same text for each way to type an address.</summary>
@@ -140,14 +141,15 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
                 IReadOnlyList<Archive> all = await Archive.FindAllAsync(store, time, stop).ConfigureAwait(false);
                 if (all is [{ IsRoot: true } one])
                     throw new BackupFailedException(
-                        ServerExitCode.Usage, $"{one.Address} is one cluster's subdirectory of an archive: name its parent directory");
+                        ServerExitCode.Usage,
+                        $"{one.Address} is a cluster's subdirectory inside an archive. Give the parent directory instead");
                 Archive[] others = [.. all.Where(other => other.Address != own.Address)];
                 Archiver archiver = await Archiver.OpenAsync(parts with { Others = others }, stop).ConfigureAwait(false);
                 Tell($"copying the cluster to {own.Address}, with a retention of {Retention.Name(archiver.Retention.Time)}");
                 foreach (Archive other in archiver.Whole is null ? others : [])
                 {
-                    Tell($"warning: {other.Address} belongs to another cluster, and stays as it is until you delete it. "
-                        + "That is expected after a restore. But if the nodes have come up empty, restore it");
+                    Tell($"warning: {other.Address} belongs to another cluster. It is kept until you delete it. "
+                        + "This is normal after a restore. But if your nodes have lost their data, restore from that address");
                 }
 
                 return archiver;

@@ -83,7 +83,7 @@ internal sealed class FollowedCluster(BackupSources sources) : IArchivedCluster,
     /// <inheritdoc/>
     public async Task<ShardPoint> AskPointAsync(RunningShard shard, CancellationToken cancel)
     {
-        if (shard.Members is not [var leader, ..]) throw new PastRefusedException(PastFault.Unavailable, "it has no leader");
+        if (shard.Members is not [var leader, ..]) throw new PastRefusedException(PastFault.Unavailable, "the shard has no leader");
         string query = $"shard={shard.Id}&follow=true";
         byte[] answer = await AskAsync(leader, limit => sources.AskAsync(HttpMethod.Get, leader, query, limit), cancel)
             .ConfigureAwait(false);
@@ -147,7 +147,7 @@ internal sealed class FollowedCluster(BackupSources sources) : IArchivedCluster,
             throw answer.StatusCode switch
             {
                 HttpStatusCode.BadRequest or HttpStatusCode.NotFound =>
-                    new ArchiveException(ArchiveFault.Refused, $"{node} runs a version without archives: upgrade all nodes first"),
+                    new ArchiveException(ArchiveFault.Refused, $"the version of {node} does not support archives: upgrade all nodes first"),
                 HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden => new ArchiveException(ArchiveFault.Refused, refusal),
                 _ => new PastRefusedException(PastFault.Unavailable, refusal),
             };

@@ -87,6 +87,8 @@ internal sealed record NamedArchive(IReadOnlyList<Archive> Clusters)
         }
 
         choices.ForEach(tell);
-        throw new BackupFailedException(ServerExitCode.Usage, $"the archive has {choices.Count} clusters: give one of the addresses above");
+        throw new BackupFailedException(
+            ServerExitCode.Usage,
+            $"the archive has {choices.Count} clusters: run the command again with one of the addresses above");
     }
 }

@@ -34,7 +34,9 @@ internal static class VerifyRun
     {
         Action<string> tell = BackupProgress.Of(terminal.Errors).Say;
         NamedArchive named = await NamedArchive.FindAsync(address, tell, stop).ConfigureAwait(false)
-            ?? throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"--list needs an archive, and {address} has none");
+            ?? throw new BackupFailedException(
+                ServerExitCode.FolderNotUsable,
+                $"--list needs an archive, but there is no archive at {address}");
         bool hasAny = false;
         foreach (Archive archive in named.Clusters)
         {
@@ -45,11 +47,12 @@ internal static class VerifyRun
             terminal.Output.WriteLine(Printable.Line($"{archive.Address} has {(spans is [] ? "no " : "")}restore points{retention}"));
             foreach (string line in Describe(spans)) terminal.Output.WriteLine(line);
             if (whole is not null && (spans is [] || spans[^1].Last.Name != whole.Name))
-                tell($"warning: checkpoints continue until {PastMoment.NameDate(whole.Date)}, but objects for those times are missing");
+                tell($"warning: checkpoints continue until {PastMoment.NameDate(whole.Date)}, "
+                    + "but objects that are needed to restore them are missing");
             hasAny |= spans is not [];
         }
 
-        tell("this list was made from the checkpoints only; gache backup --verify reads all objects");
+        tell("this list is based only on the checkpoints. To check all objects, run gache backup --verify");
         return hasAny ? ServerExitCode.Stopped : ServerExitCode.DamagedData;
     }
 
@@ -60,7 +63,7 @@ internal static class VerifyRun
             { Faults: not [] } => "is damaged",
             { Spans: [] } => "has no restore point that covers all slots",
             { Spans: [_] } => "is intact",
-            _ => "has all its objects, but has gaps",
+            _ => "is not damaged, but its history has gaps",
         };
         yield return $"{archive.Address} {verdict}: {BackupProgress.Number(found.Objects)} objects were read";
         foreach (string fault in found.Faults.Take(MaxFaultLines)) yield return $"  {fault}";

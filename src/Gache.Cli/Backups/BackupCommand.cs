@@ -35,16 +35,20 @@ internal static class BackupCommand
     {
         var file = new Argument<string?>("FILE")
         {
-            Description = "The file or s3://BUCKET/NAME to write; - for stdout. An existing one is replaced when the new one is complete",
+            Description = "The file or s3://BUCKET/NAME to write; - for stdout. "
+                + "An existing file is replaced only when the new backup is complete",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var cluster = new ClusterOptions(LocalNode.Address(Environment.GetEnvironmentVariables()).ToString());
-        var verify = new Option<bool>("--verify") { Description = "Takes no backup: reads FILE as a restore does, and says whether it is complete. Needs no cluster" };
-        var list = new Option<bool>("--list") { Description = "Takes no backup: prints the times that the archive in FILE can restore" };
+        var verify = new Option<bool>("--verify")
+        {
+            Description = "Checks that FILE is complete and can be restored. Takes no backup, and needs no cluster",
+        };
+        var list = new Option<bool>("--list") { Description = "Lists the restore points of the archive in FILE. Takes no backup" };
         var command = new Command("backup",
             "Copies all data of a running cluster into one file, or every write into an archive.\n"
-            + "The file has every write that was acknowledged before the backup began, and each transaction as a whole or not at all.\n"
-            + "The default address follows GACHE_PORT and GACHE_LISTEN.")
+            + "The file has every write that was acknowledged before the backup began. Each transaction is either complete or absent.\n"
+            + "The default for --at is taken from GACHE_PORT and GACHE_LISTEN.")
         {
             file, verify, list,
         };
@@ -61,10 +65,12 @@ internal static class BackupCommand
             bool isOfBackup = parse.GetValue(verify) || past.AreGiven(parse);
             bool isOfArchive = follow.AreGiven(parse, parse.GetValue(file), isOfBackup || parse.GetValue(list));
             if (parse.GetValue(list) && isOfBackup)
-                throw new BackupFailedException(ServerExitCode.Usage, "--list runs by itself, without --verify or --as-of");
+                throw new BackupFailedException(ServerExitCode.Usage, "--list cannot be combined with --verify or --as-of");
             if (parse.GetValue(list)) return await VerifyRun.ListAsync(name, terminal, stop).ConfigureAwait(false);
             if (parse.GetValue(verify) && past.AreGiven(parse))
-                throw new BackupFailedException(ServerExitCode.Usage, "--verify only reads FILE: run it by itself, after the backup");
+                throw new BackupFailedException(
+                    ServerExitCode.Usage,
+                    "--verify cannot be combined with --as-of or --raft-dir. Take the backup first, and then verify it");
             Action<string> tell = BackupProgress.Of(terminal.Errors).Say;
             if (parse.GetValue(verify) && await NamedArchive.FindAsync(name, tell, stop).ConfigureAwait(false) is { } archive)
                 return await VerifyRun.RunAsync(archive, terminal.Errors, stop).ConfigureAwait(false);
@@ -83,7 +89,10 @@ internal static class BackupCommand
     /// <summary>Creates the command that makes a new cluster from a backup.</summary>
     public static Command CreateRestore(Terminal terminal)
     {
-        var file = new Argument<string>("FILE") { Description = "The backup or the archive, also as s3://BUCKET/PATH; - for stdin" };
+        var file = new Argument<string>("FILE")
+        {
+            Description = "The backup or archive to restore: a path, s3://BUCKET/PATH, or - for stdin",
+        };
         var past = new PastOptions(TimeProvider.System);
         var folder = new Option<string>("--raft-dir", "--data-dir")
         {
@@ -92,15 +101,15 @@ internal static class BackupCommand
         var shards = new Option<int>("--shards") { Description = "Divides the slots evenly over this many shards, and makes a directory DIR/shardN for each", HelpName = "N", DefaultValueFactory = _ => 1 };
         var key = new Option<string?>("--cluster-key")
         {
-            Description = "The key with which the new cluster will run. The users of the backup are carried over to it",
+            Description = "The cluster key of the new cluster. Signed users in the backup are signed again with this key",
             HelpName = "FILE",
         };
         Option<string?> retired = CreateRetiredKeyOption("--cluster-key");
         Option<bool> downtime = CreateDowntimeOption();
         var command = new Command("restore",
-            "Makes a new cluster with the data of a backup or an archive.\n"
-            + "The new cluster and the old one are separate, so the old one may keep running.\n"
-            + "Keys with a TTL, such as locks, get the time that was left when the backup was taken.")
+            "Creates a new cluster from a backup or an archive.\n"
+            + "The new cluster and the old one are separate, so the old one can keep running.\n"
+            + "Keys with a TTL, such as locks, get the TTL that they had left when the backup was taken.")
         {
             file, folder, past.AsOf, shards, downtime, key, retired,
         };
@@ -109,7 +118,11 @@ internal static class BackupCommand
         command.SetAction(parse => RunAsync(terminal, async stop =>
         {
             int count = parse.GetValue(shards);
-            if (count is < 1 or > ClusterRestore.MaxShards) throw new BackupFailedException(ServerExitCode.Usage, $"--shards {count} is not possible: name a number from 1 to {ClusterRestore.MaxShards}");
+            if (count is < 1 or > ClusterRestore.MaxShards)
+            {
+                throw new BackupFailedException(
+                    ServerExitCode.Usage, $"--shards {count} is not valid: give a number from 1 to {ClusterRestore.MaxShards}");
+            }
             RestoredUsers users = await Task.Run(() => new RestoredUsers(parse.GetValue(key), parse.GetValue(retired))) // a FIFO may block
                 .WaitAsync(stop).ConfigureAwait(false);
             var progress = BackupProgress.Of(terminal.Errors);
@@ -127,7 +140,8 @@ internal static class BackupCommand
     /// <param name="keyOption">The option that names the present key.</param>
     public static Option<string?> CreateRetiredKeyOption(string keyOption) => new("--retired-key")
     {
-        Description = $"The key that the cluster had at the time of the backup [the file that key rotate has left beside {keyOption}]",
+        Description = "The cluster key that was in use when the backup was taken "
+            + $"[the retired key that gache key rotate saved next to the {keyOption} file]",
         HelpName = "FILE",
     };
 

@@ -101,19 +101,20 @@ internal sealed class BackupRun
 
     private BackupFailedException Incomplete() => new(
         BackupCommand.NotDone,
-        $"slots {copied.Left} could not be copied: {sources.Trouble}. /readyz?scope=cluster of a node says who owns them");
+        $"slots {copied.Left} could not be copied: {sources.Trouble}. "
+        + "To see which shard owns these slots, check /readyz?scope=cluster on any node");
 
     /// <summary>Names the doubts about a backup that has all slots. Such a backup is better than none.</summary>
     private void WarnOfTornTransactions(TextWriter errors)
     {
-        const string Warning = "gache: warning: a transaction on several slots may be in the backup only in part";
+        const string Warning = "gache: warning: the backup may have only a part of a transaction on several slots";
         foreach (string shard in copied.Unconfirmed)
             errors.WriteLine($"{Warning}: the copy of shard {shard} could not be confirmed: {sources.Trouble}. Take another backup");
         foreach (string shard in copied.Torn)
         {
             errors.WriteLine(
-                $"{Warning}: the slots of shard {shard} were copied at different times. "
-                + "Its member needs free disk space for two copies of its data, and the node at --at needs this version");
+                $"{Warning}: the slots of shard {shard} were copied at different times. To avoid this, give the shard's nodes enough free "
+                + "disk space for two copies of their data, and upgrade the node at --at to this version");
         }
     }
 
@@ -240,7 +241,8 @@ internal sealed class BackupRun
         if (kind == BackupFrameKind.Records && shard.Slots.Contains(part.Slot))
             backup!.WriteRecords(part.Slot, part.IsFirst, part.Records.Span);
         if (kind != BackupFrameKind.Slots) return;
-        if (part.Slots.Index < index) throw new IOException("it lost its data meanwhile, and does not have all acknowledged writes yet");
+        if (part.Slots.Index < index)
+            throw new IOException("the node lost its data during the backup, and does not have all acknowledged writes yet");
         if (part.Slots.Level >= FeatureLevels.Third) copied.Doubt(shard.Shard);
         for (int first = part.Slots.First; first <= part.Slots.Last; first++)
         {

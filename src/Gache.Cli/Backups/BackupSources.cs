@@ -52,7 +52,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     public long LargestStoreBytes { get; private set; }
 
     /// <summary>The last thing that went wrong, in words.</summary>
-    public string Trouble { get; private set; } = "no shard is known to own them";
+    public string Trouble { get; private set; } = "no known shard owns these slots";
 
     /// <summary>True if a leader runs a version that does not know backups. Waiting does not help then.</summary>
     public bool IsTooOld { get; private set; }
@@ -116,7 +116,9 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
             if (answer.StatusCode is HttpStatusCode.Unauthorized or HttpStatusCode.Forbidden) // only the answer to GET names the right
                 (await OpenAsync(shard.Shard, asked, SlotSet.Of(0, 0), 0, limit.Token).ConfigureAwait(false))?.Dispose();
             IsTooOld = answer.StatusCode == HttpStatusCode.NotFound;
-            Trouble = IsTooOld ? $"{asked} runs a version that cannot be backed up like this: upgrade it first" : $"shard {shard.Shard} has no leader that answers ({asked}: HTTP {(int)answer.StatusCode})";
+            Trouble = IsTooOld
+                ? $"{asked} runs an older version of gache that does not support this command: upgrade it first"
+                : $"shard {shard.Shard} has no leader that answers ({asked}: HTTP {(int)answer.StatusCode})";
         }
         catch (Exception failure) when (!stop.IsCancellationRequested && failure is HttpRequestException or OperationCanceledException)
         {
@@ -235,7 +237,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
             HttpRequestException { InnerException: not IOException } request =>
                 $"{node} does not answer: {ConnectFaults.Describe(request)}",
             OperationCanceledException => $"{node} did not respond in time",
-            _ => $"{node} broke off",
+            _ => $"the connection to {node} was interrupted",
         };
     }
 
@@ -243,7 +245,8 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     public void NoteMoves(string shard) => Trouble = $"slots moved to or from shard {shard} while the backup ran";
 
     /// <summary>Remembers that a node ended its answer as usual, but within a slot.</summary>
-    public void NoteUnfinishedSlot(string node) => Trouble = $"{node} gave up a slot that moved, or changed too fast; a faster target may help";
+    public void NoteUnfinishedSlot(string node) =>
+        Trouble = $"{node} stopped sending a slot, because the slot moved or changed too fast. A faster backup destination may help";
 
     /// <summary>
     /// Sends <c>/backup</c> to a member: directly, which costs no other node anything, or else through the node that the user named.
@@ -315,7 +318,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
             }
 
             using JsonDocument page = JsonDocument.Parse(await answer.Content.ReadAsByteArrayAsync(limit.Token).ConfigureAwait(false));
-            if (page.RootElement.GetArrayLength() == 0) Trouble = $"{node} has not joined a shard yet; its /readyz says what it waits for";
+            if (page.RootElement.GetArrayLength() == 0) Trouble = $"{node} has not joined a shard yet. To see why, check its /readyz";
             foreach (JsonElement shard in page.RootElement.EnumerateArray())
             {
                 string cluster = shard.GetProperty("cluster").GetString()!;

@@ -28,8 +28,7 @@ internal sealed class BackupTarget : IBackupTarget
         if (file == Stdout && !Console.IsOutputRedirected)
         {
             throw new BackupFailedException(ServerExitCode.Usage,
-                "a terminal cannot show a backup, because it is not text: name a file, or use a pipe, "
-                + "as in gache backup - | gzip > nightly.gz");
+                "cannot write a binary backup to a terminal. Give a file name, or use a pipe, as in gache backup - | gzip > nightly.gz");
         }
 
         if (Directory.Exists(file))
@@ -101,7 +100,9 @@ internal sealed class BackupTarget : IBackupTarget
     {
         long free = RealFileSystem.Instance.FreeBytes(Path.GetDirectoryName(path)!);
         if (free - length >= neededBytes) return;
-        throw Failed($"its disk has {BackupProgress.Size(free)} left, and a node on this disk needs {BackupProgress.Size(neededBytes)} to take writes. Name a file on another disk. If no node uses this one, write through a pipe: gache backup - > FILE");
+        throw Failed($"the disk has only {BackupProgress.Size(free)} left, "
+            + $"and a node on this disk would need {BackupProgress.Size(neededBytes)} to accept writes. Write the backup to another disk. "
+            + "If no node uses this disk, write through a pipe: gache backup - > FILE");
     }
 
     private BackupFailedException Failed(Exception failure) => Failed(failure.Message);

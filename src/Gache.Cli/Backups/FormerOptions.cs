@@ -24,7 +24,7 @@ internal static class FormerOptions
         if (options is []) yield break;
         yield return values.Evict is null
             ? "The old cluster had these options:"
-            : "The old cluster had these options. Add --evict only when you have seen that the restored keys fit into the memory:";
+            : "The old cluster had these options. Before you add --evict, check that the restored keys fit in memory:";
         yield return Printable.Line($"  {string.Join(' ', options)}");
     }
 

@@ -25,8 +25,8 @@ internal static class ReplacedBackup
         if (BackupHead.Read(start.AsSpan(0, length)) is not { } head || head.Cluster == next?.Cluster) return;
         throw new BackupFailedException(ServerExitCode.FolderNotUsable, string.Create(
             CultureInfo.InvariantCulture,
-            $"{name} was not replaced: it is a backup of another cluster ({head.Cluster}, begun {head.Begun:yyyy-MM-dd HH:mm:ss} UTC), "
-            + $"and the nodes are of cluster {next?.Cluster}. If they have lost their data, restore that file. "
-            + $"Otherwise rename or delete it, or choose another name"));
+            $"{name} was not replaced: it is a backup of another cluster ({head.Cluster}, begun {head.Begun:yyyy-MM-dd HH:mm:ss} UTC). "
+            + $"The running nodes belong to cluster {next?.Cluster}. If they have lost their data, restore that backup. "
+            + $"Otherwise rename or delete the file, or choose another name"));
     }
 }

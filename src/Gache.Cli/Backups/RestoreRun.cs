@@ -83,8 +83,8 @@ internal static class RestoreRun
         if (DescribeExpired(restore) is { } expired) output.WriteLine(expired);
         if (shards == 1 && formerShards > 1)
         {
-            output.WriteLine($"warning: the backup is of {formerShards} shards, and this one shard has the keys of all. "
-                + $"To divide them, restore again with --shards {formerShards}, or use gache cluster init --from.");
+            output.WriteLine($"warning: the backup has {formerShards} shards, but all keys were restored into one shard. "
+                + $"To spread the keys, restore again with --shards {formerShards}, or use gache cluster init --from.");
         }
 
         foreach (string line in Next(folder, shards, users.KeyOption).Concat(FormerOptions.Describe(former)).Concat(users.Notes))
@@ -97,8 +97,8 @@ internal static class RestoreRun
     public static string? DescribeExpired(ClusterRestore restore) =>
         restore.CountsDowntime ? "That count includes keys that have expired since the backup. Clients will not see them."
         : restore.RevivedKeys == 0 ? null
-        : $"warning: {BackupProgress.Number(restore.RevivedKeys)} of the keys expired after the backup, and come back with the TTL that "
-            + "they had then. A restore with --count-downtime leaves them out.";
+        : $"warning: {BackupProgress.Number(restore.RevivedKeys)} of the keys expired after the backup was taken. "
+            + "They are restored with the TTL that they had in the backup. To leave them out, restore with --count-downtime.";
 
     private static void Take(string[] folders, List<FolderLock> taken)
     {
@@ -136,7 +136,7 @@ internal static class RestoreRun
             yield break;
         }
 
-        yield return "Start a node for each shard, here on one machine:";
+        yield return "Start a node for each shard. For example, on one machine:";
         for (int i = 0; i < shards; i++)
         {
             string members = i == 0 ? "" : $" --cluster-members 127.0.0.1:{FirstClusterPort}";

@@ -60,7 +60,9 @@ internal sealed class RestoredUsers
         areUnsigned = AccessDocument.ReadUnsigned(document) is not null;
         if (areUnsigned)
         {
-            string next = key is null ? "Several nodes with users need a password." : "Check and sign them with gache access sign.";
+            string next = key is null
+                ? "A cluster with users and more than one node needs a password."
+                : "Check and sign them with gache access sign.";
             Notes = [$"{NameKey(document)} {next}", OldTokens];
             return document;
         }
@@ -83,10 +85,12 @@ internal sealed class RestoredUsers
         {
             string other = retired is null ? "" : $", and the retired key is {string.Join(" and ", retired.Key.Digits)}";
             throw Refuse($"nothing was restored. {NameKey(document)} {keyFile} has {string.Join(" and ", key.Digits)}{other}. "
-                + "Name the right one with --retired-key FILE. If it is lost, run gache restore without a key, and add the users again");
+                + "Give the key that signed the users with --retired-key FILE. "
+                + "If that key is lost, run gache restore without a key, and add the users again");
         }
 
-        string carried = $"The users were carried over from the retired key {retired.Key.Digits[0]} to the key {key.Digits[^1]}.";
+        string carried = $"The users were signed with the retired key {retired.Key.Digits[0]}, "
+            + $"and are now signed with the key {key.Digits[^1]}.";
 
         // After a rotation the users keep the signatures of both keys, and a later theft marks only the file of the second one.
         RetiredKey? stolen = beside.Prepend(retired).FirstOrDefault(signer => signer.IsStolen);

@@ -26,7 +26,7 @@ internal sealed class ClusterOptions(string defaultAddress = "127.0.0.1:8000")
 {
     /// <summary>The option <c>--at</c>.</summary>
     public Option<string[]?> At { get; } =
-        Address.ListOption("--at", $"API addresses of nodes, tried in turn [{Addresses.Variable}, else {defaultAddress}]");
+        Address.ListOption("--at", $"API addresses of nodes, tried in order [{Addresses.Variable}, or {defaultAddress}]");
 
     /// <summary>The option <c>--as</c>.</summary>
     public Option<string?> As { get; } = LoginOption.Create();

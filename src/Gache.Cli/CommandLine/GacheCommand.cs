@@ -57,7 +57,7 @@ internal static class GacheCommand
         // No RootCommand: its name would be the name of its file.
         return new Command("gache", "A highly available key-value database that speaks Redis and HTTP.")
         {
-            new Option<bool>(JsonOption) { Description = "Prints JSON, one object a line", Recursive = true, Arity = ArgumentArity.Zero },
+            new Option<bool>(JsonOption) { Description = "Prints JSON, one object per line", Recursive = true, Arity = ArgumentArity.Zero },
             new HelpOption("--help", "-h", "-?") { Description = "Shows this help", Recursive = true, Action = new CommandHelp() },
             GetCommand.Create(terminal),
             WriteCommands.CreateSet(terminal),
@@ -90,8 +90,8 @@ internal static class GacheCommand
     {
         string[] names = [.. HelpText.CommandsOf(parent).Select(command => command.Name)];
         return (MeantByGuess(parent.Name, typed) ?? OptionSpelling.Nearest(typed, names)) is { } near
-            ? $"'{typed}' is not a command here, but {near} is"
-            : $"'{typed}' is not a command here: give one of {string.Join(", ", names)}";
+            ? $"unknown command '{typed}': did you mean '{near}'?"
+            : $"unknown command '{typed}': give one of {string.Join(", ", names)}";
     }
 
     /// <summary>Returns the command for a name that other tools use; null if the name is not among them.</summary>

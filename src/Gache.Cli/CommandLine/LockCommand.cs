@@ -23,19 +23,20 @@ internal static class LockCommand
     /// <summary>Creates the command with its options.</summary>
     public static Command Create(Terminal terminal)
     {
-        var name = new Argument<string>("NAME") { Description = "name of the lock; it is a key in the store" };
-        var command = new Argument<string[]>("COMMAND") { Description = "the command to run, after --", Arity = ArgumentArity.OneOrMore };
+        var name = new Argument<string>("NAME") { Description = "The name of the lock. The lock is stored as a key with this name" };
+        var command = new Argument<string[]>("COMMAND") { Description = "The command to run, after --", Arity = ArgumentArity.OneOrMore };
         Option<TimeSpan?> ttl = TimeOption.Create(
-            "--ttl", $"the lock's TTL; the lock is renewed three times per TTL [{LockOptions.DefaultTtl.TotalSeconds:0}s]",
+            "--ttl", $"The lock's TTL. The lock is renewed three times per TTL [{LockOptions.DefaultTtl.TotalSeconds:0}s]",
             LockOptions.LeastTtl, LockOptions.MostTtl);
         Option<TimeSpan?> wait = TimeOption.Create(
-            "--wait", $"how long to wait for the lock; 0 does not wait [{LockOptions.DefaultWait.TotalMinutes:0}m]", TimeSpan.Zero, LockOptions.MostWait);
+            "--wait", $"How long to wait for the lock; 0 does not wait [{LockOptions.DefaultWait.TotalMinutes:0}m]",
+            TimeSpan.Zero, LockOptions.MostWait);
         var cluster = new ClusterOptions();
         cluster.At.Aliases.Add("--server");
         name.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var text }] && (text.Length == 0 || text.Split('/').Any(part => part is "." or "..")))
-                result.AddError($"NAME '{text}' is not valid: a key has at least one byte, and no part between slashes is '.' or '..'");
+                result.AddError($"NAME '{text}' is not valid: it must not be empty, and no part between slashes can be '.' or '..'");
         });
 
         command.Validators.Add(result =>
@@ -48,11 +49,13 @@ internal static class LockCommand
 
         var word = new Command(
             "lock",
-            "Runs a command while it holds a lock.\nIt kills the command if the lock is lost.\n"
-            + "The command finds its fencing token in GACHE_FENCING_TOKEN. It should send the token with everything that it writes elsewhere,\n"
-            + "so that the receiver can distinguish a later holder of the lock from an earlier one.\n"
-            + $"Exit codes: the command's own; {ToolExitCode.NotHad} the lock was not free in time; {ToolExitCode.LockLost} the lock was lost, and the command was killed;\n"
-            + $"{ToolExitCode.CannotRun} the command cannot be run; {ToolExitCode.NotFound} there is no such command; {ToolExitCode.Usage} the command line is not valid; {ToolExitCode.Unreachable} no node answers; {ToolExitCode.Failed} the cluster refused the request.")
+            "Runs a command while holding a lock.\nIf the lock is lost, the command is killed.\n"
+            + "The command gets a fencing token in GACHE_FENCING_TOKEN. Send this token with every write to another system, "
+            + "so that the system can reject writes from an earlier holder of the lock.\n"
+            + $"Exit codes: the command's own exit code; {ToolExitCode.NotHad} the lock was not free in time; "
+            + $"{ToolExitCode.LockLost} the lock was lost, and the command was killed; {ToolExitCode.CannotRun} the command cannot be run; "
+            + $"{ToolExitCode.NotFound} there is no such command; {ToolExitCode.Usage} the command line is not valid; "
+            + $"{ToolExitCode.Unreachable} no node answers; {ToolExitCode.Failed} the cluster refused the request.")
         {
             name, command, ttl, wait,
         };

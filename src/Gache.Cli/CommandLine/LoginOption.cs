@@ -8,16 +8,15 @@ namespace Gache.Cli.CommandLine;
 internal static class LoginOption
 {
     /// <summary>Tells a user without a login what to do.</summary>
-    public const string Advice = $"log in with --as FILE or {Login.Variable} (the "
-        + $"cluster key, or a user's file). For a password, set {Passwords.Variable}, and {Passwords.UserVariable} unless "
-        + "the user is 'default'";
+    public const string Advice = $"log in with --as FILE or {Login.Variable} (the cluster key, or a user's file). "
+        + $"To log in with a password, set {Passwords.Variable}. For a user other than 'default', also set {Passwords.UserVariable}";
 
     /// <summary>Creates the option.</summary>
     public static Option<string?> Create() => new("--as")
     {
         HelpName = "FILE",
-        Description = $"your login, with TLS: the cluster key, or a curl config file with user, cacert, cert and key [{Login.Variable}]. "
-            + $"If it names no user, {Passwords.Variable} and {Passwords.UserVariable} are used",
+        Description = "Your credentials, used over TLS: the cluster key, or a curl config file with user, cacert, "
+            + $"cert and key [{Login.Variable}]. If the file has no user, {Passwords.Variable} and {Passwords.UserVariable} are used",
     };
 
     /// <summary>Reads the file that the option or the environment names, and the password if that file has no user.</summary>

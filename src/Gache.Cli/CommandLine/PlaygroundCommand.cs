@@ -11,27 +11,29 @@ internal static class PlaygroundCommand
     public static Command Create(Terminal terminal)
     {
         Option<int?> shards = NumberOption.Create(
-            "--shards", "N", $"number of shards [{PlaygroundOptions.DefaultShards}]", 1, PlaygroundOptions.MaxShards);
+            "--shards", "N", $"The number of shards [{PlaygroundOptions.DefaultShards}]", 1, PlaygroundOptions.MaxShards);
         Option<int?> replicas = NumberOption.Create(
-            "--replicas", "N", $"number of nodes in each shard [{PlaygroundOptions.DefaultReplicas}]", 1, PlaygroundOptions.MaxReplicas);
+            "--replicas", "N", $"The number of nodes in each shard [{PlaygroundOptions.DefaultReplicas}]",
+            1, PlaygroundOptions.MaxReplicas);
         Option<int?> port = NumberOption.Create(
             "--port", "PORT",
-            $"API port of the first node; raft ports are 1000 lower, cluster ports 1000 higher [{PlaygroundOptions.DefaultPort}, or free ports]",
+            "The API port of the first node. "
+            + $"Raft ports are 1000 lower, and cluster ports are 1000 higher [{PlaygroundOptions.DefaultPort}, or free ports]",
             PortBlock.LeastFirst, PortBlock.MostFirst);
         var folder = new Option<string?>("--folder")
         {
             HelpName = "DIR",
-            Description = "directory for the data of the nodes; it is kept at the end [a temporary directory, removed at the end]",
+            Description = "The directory for the nodes' data, which is kept on exit [a temporary directory, removed on exit]",
         };
-        var secure = new Option<bool>("--secure") { Description = "creates a cluster key, so that all ports use TLS" };
-        var logs = new Option<bool>("--logs") { Description = "prints every line that the nodes log" };
+        var secure = new Option<bool>("--secure") { Description = "Creates a cluster key, so that all ports use TLS" };
+        var logs = new Option<bool>("--logs") { Description = "Prints every line that the nodes log" };
         // For tests: the nodes run another program than this one.
         var server = new Option<string?>("--server") { Hidden = true };
 
         var word = new Command(
             "playground",
             "Starts a whole cluster on this machine, to try it.\n"
-            + "Type the number of a node to kill it, r to see a repair, and Ctrl-C to end everything.")
+            + "Type the number of a node to kill it, r to see a dead node replaced, or Ctrl-C to quit.")
         {
             shards, replicas, port, folder, secure, logs, server,
         };

@@ -16,7 +16,8 @@ internal static class TimeOption
         {
             string text = result.Tokens[0].Value;
             if (Duration.TryParse(TypedText.Clean(text), out TimeSpan time) && time >= least && time <= most) return time;
-            result.AddError($"{name} '{text}' is not valid: give a time, as in 1500ms, 30s, 5m or 2h, from {Text(least)} to {Text(most)}");
+            result.AddError($"{name} '{text}' is not valid: give a time from {Text(least)} to {Text(most)}. "
+                + "Write it like 1500ms, 30s, 5m or 2h");
             return null;
         },
     };

@@ -41,7 +41,7 @@ internal static class Completion
     public static Command Create(Terminal terminal)
     {
         var shell = new Argument<string>("SHELL") { Description = "bash, zsh or fish" };
-        var command = new Command("completion", "Prints a script with which a shell completes commands and options.") { shell };
+        var command = new Command("completion", "Prints a shell completion script.") { shell };
         command.SetAction(parse =>
         {
             string name = parse.GetRequiredValue(shell);

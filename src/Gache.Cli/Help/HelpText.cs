@@ -27,7 +27,8 @@ internal sealed class CommandHelp : SynchronousCommandLineAction
 internal static class HelpText
 {
     /// <summary>The rule for the options of a node.</summary>
-    public const string Variables = "Each option of a node is also an environment variable: --my-flag is GACHE_MY_FLAG. The option wins.";
+    public const string Variables =
+        "You can set each node option as an environment variable: --my-flag is GACHE_MY_FLAG. The option has priority.";
 
     private const int Columns = 110;
     private const int WidestName = 34;

@@ -21,7 +21,7 @@ internal static class ManPage
         foreach (HelpSection section in HelpText.NodeOptions) AppendRows(page.Append(".SS ").Append(Line(section.Heading)), section);
         page.Append(".SH COMMANDS\n");
         foreach (Command command in HelpText.CommandsOf(root)) AppendCommand(page, command);
-        return page.Append(".SH SEE ALSO\n").Append(Line("The packages have the manual in share/doc/gache/README.md.")).ToString();
+        return page.Append(".SH SEE ALSO\n").Append(Line("The packages install the manual at share/doc/gache/README.md.")).ToString();
     }
 
     private static void AppendCommand(StringBuilder page, Command command)

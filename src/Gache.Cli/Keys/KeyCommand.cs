@@ -16,9 +16,10 @@ internal static class KeyCommand
     /// <summary>Creates the command with its subcommands.</summary>
     public static Command Create(Terminal terminal) => new(
         "key",
-        "Creates and rotates the cluster key, for TLS and logins.\nEverybody"
-        + " who has this file can run nodes and is an administrator, so keep it secret.\nThe"
-        + " CA certificate goes into a second file, which ends in .ca. It is not secret: clients verify the nodes with it (curl --cacert).")
+        "Creates and rotates the cluster key, for TLS and logins.\n"
+        + "Keep the key file secret: anyone who has it can run nodes and is an administrator.\n"
+        + "The CA certificate goes into a second file, which ends in .ca. "
+        + "That file is not secret: clients use it to verify the nodes (curl --cacert).")
     {
         CreateNew(terminal).WithExamples("gache key new cluster.key"),
         CreateShow(terminal).WithExamples("gache key show cluster.key --at 127.0.0.1:8001"),
@@ -27,9 +28,12 @@ internal static class KeyCommand
 
     private static Command CreateNew(Terminal terminal)
     {
-        Argument<string> file = FileArgument("the new file, as in cluster.key");
+        Argument<string> file = FileArgument("The key file to create, as in cluster.key");
         Option<string?> ca = AuthorityOption();
-        var word = new Command("new", "Creates a cluster key. Copy it to every node, and start them with --cluster-key FILE.") { file, ca };
+        var word = new Command("new", "Creates a cluster key. Copy it to every node, and start the nodes with --cluster-key FILE.")
+        {
+            file, ca,
+        };
         word.SetAction((parse, _) =>
         {
             string path = parse.GetValue(file)!;
@@ -47,10 +51,10 @@ internal static class KeyCommand
 
     private static Command CreateShow(Terminal terminal)
     {
-        Argument<string> file = FileArgument("the key file");
+        Argument<string> file = FileArgument("The key file");
         Option<string?> at = AtOption();
         Option<string?> ca = AuthorityOption();
-        var word = new Command("show", "Shows the first digits of a key, and with --at which nodes of the cluster trust it.")
+        var word = new Command("show", "Shows the first digits of a cluster key. With --at, also shows which nodes trust the key.")
         {
             file, at, ca,
         };
@@ -72,29 +76,36 @@ internal static class KeyCommand
 
     private static Command CreateRotate(Terminal terminal)
     {
-        Argument<string> file = FileArgument("the key file");
+        Argument<string> file = FileArgument("The key file");
         Option<string?> at = AtOption();
         var force = new Option<bool>("--force")
         {
-            Description = "After a theft: drops the old key without waiting for nodes. All tokens are revoked, and 'anyone' "
-                + "loses its permissions",
+            Description = "For a stolen key: drops the old key without waiting for the nodes. "
+                + "All tokens are revoked, and the user 'anyone' loses its permissions",
         };
         var keep = new Option<bool>("--keep-tokens")
         {
-            Description = "With --force, if nothing was stolen: tokens stay valid. "
+            Description = "With --force: keeps the tokens valid. Use it only if the key was not stolen. "
                 + "Add --at to check that all running nodes trust both keys",
         };
-        var target = new Option<string?>("--out") { HelpName = "FILE", Description = "Writes the changed key to this file instead" };
+        var target = new Option<string?>("--out")
+        {
+            HelpName = "FILE",
+            Description = "Writes the rotated key to this file, and leaves the original file unchanged",
+        };
         var retired = new Option<string?>("--retired-key")
         {
             HelpName = "FILE",
-            Description = "Keeps the dropped key in this file, for restoring earlier backups [cluster.retired-DIGITS.key beside the key]",
+            Description = "Saves the old key in this file. "
+                + "You need it to restore earlier backups [cluster.retired-DIGITS.key next to the key file]",
         };
         Option<string?> ca = AuthorityOption();
         var word = new Command(
             "rotate",
-            "Rotates the key in two steps, without a restart. Run the command once, and copy both files: all nodes then trust the new key as well.\nRun"
-            + " it again with --at, and copy both files again: the old key is dropped. Nodes read the file every few seconds.")
+            "Rotates the cluster key in two steps, without a restart.\n"
+            + "Step 1: run the command. Copy the key file to the nodes, and the CA file to the clients. The nodes then trust both keys.\n"
+            + "Step 2: run the command with --at, and copy both files again. This drops the old key.\n"
+            + "Nodes read the key file every few seconds.")
         {
             file, at, force, keep, target, ca, retired,
         };
@@ -102,7 +113,9 @@ internal static class KeyCommand
         {
             string source = parse.GetValue(file)!, path = parse.GetValue(target) ?? source;
             if (path == source && !UserFile.IsPlain(source))
-                return terminal.Refuse(ToolExitCode.Usage, $"{source} is not a plain file: name the changed key with --out FILE");
+                return terminal.Refuse(
+                    ToolExitCode.Usage,
+                    $"{source} is not a regular file: use --out FILE to say where to write the rotated key");
             if (path != source && File.Exists(path) && UserFile.IsPlain(path)) return RefuseExisting(terminal, path);
             if (!ClusterKey.TryRead(source, out ClusterKey? key, out string? fault)) return terminal.Refuse(ToolExitCode.Failed, fault);
             bool isForced = parse.GetValue(force), isStolen = isForced && !parse.GetValue(keep);
@@ -119,7 +132,7 @@ internal static class KeyCommand
                 : parse.GetValue(retired) ?? (UserFile.IsPlain(path) ? RetiredKey.PathBeside(path, key.Digits[0]) : null);
             if (kept is { Length: > 0 }
                 && new[] { path, authority }.Any(other => other is { Length: > 0 } && Path.GetFullPath(other) == Path.GetFullPath(kept)))
-                return terminal.Refuse(ToolExitCode.Usage, $"the retired key needs a file of its own: choose another name than {kept}");
+                return terminal.Refuse(ToolExitCode.Usage, $"the retired key needs a file of its own: choose a name other than {kept}");
 
             // The retired key comes first, so that it is not lost if the command ends in between.
             if ((KeyFiles.Retire(kept, step.Retired) ?? KeyFiles.Write(path, authority, step.Next)) is { } unwritten)
@@ -135,14 +148,18 @@ internal static class KeyCommand
     /// <summary>Returns why the old key cannot be dropped yet, or null.</summary>
     private static async Task<string?> WhyTooEarlyAsync(string? at, ClusterKey key, bool isForced, CancellationToken cancel)
     {
-        if (at is null) return "this drops the old key, so all nodes must trust the new one first: name any node with --at HOST:PORT, so that this command can ask them. "
-            + "After a theft, --force drops the old key at once, and revokes all tokens";
+        if (at is null)
+        {
+            return "this step drops the old key, so all nodes must already trust the new key. "
+                + "Add --at HOST:PORT with any node, so that this command can check the nodes. "
+                + "If the key was stolen, use --force: it drops the old key at once, and revokes all tokens";
+        }
         (IReadOnlyList<NodeTrust> nodes, string? fault) = await TrustSight.LookAsync(at, key, cancel).ConfigureAwait(false);
         return fault ?? TrustSight.WhyTooEarly(nodes, isForced);
     }
 
     private static int RefuseExisting(Terminal terminal, string path) =>
-        terminal.Refuse(ToolExitCode.Failed, $"{path} exists already, and nodes may need it: choose another name");
+        terminal.Refuse(ToolExitCode.Failed, $"{path} already exists, and nodes may still need it: choose another name");
 
     private static Option<string?> AuthorityOption()
     {
@@ -153,13 +170,13 @@ internal static class KeyCommand
         ca.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var path }] && UserFile.IsPlain(path) && ClusterKey.TryRead(path, out _, out _))
-                result.AddError($"--ca '{path}' is a key, and nodes may need it: choose another name");
+                result.AddError($"--ca '{path}' would overwrite a cluster key that nodes may need: choose another name");
         });
         return ca;
     }
 
     private static Option<string?> AtOption() => Address.Option(
-        "--at", "HOST:PORT", $"API address of any node; all nodes are then asked which keys they trust [{Addresses.Variable}]");
+        "--at", "HOST:PORT", $"API address of any node. The command then asks all nodes which keys they trust [{Addresses.Variable}]");
 
     /// <summary>Reads the address of a node from the option or the environment. It is null if neither names one.</summary>
     private static string? ReadNode(ParseResult parse, Option<string?> at, out string? node)
@@ -175,7 +192,8 @@ internal static class KeyCommand
         file.Validators.Add(result =>
         {
             if (result.Tokens is [{ Value: var path }] && (path.Length == 0 || path.EndsWith(KeyFiles.AuthorityEnding, StringComparison.Ordinal)))
-                result.AddError($"FILE '{path}' is not valid: give the name of the secret file, as in cluster.key; the command itself makes the file that ends in {KeyFiles.AuthorityEnding}");
+                result.AddError($"FILE '{path}' is not valid: give the name of the secret key file, as in cluster.key. "
+                    + $"The {KeyFiles.AuthorityEnding} file is created automatically");
         });
         return file;
     }

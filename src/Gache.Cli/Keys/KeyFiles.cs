@@ -38,7 +38,7 @@ internal static class KeyFiles
         if (path is null || retired is null) return null;
         if (UserFile.IsPlain(path) && ClusterKey.TryRead(path, out ClusterKey? other, out _)
             && other.Digits.Except(retired.Key.Digits).Any())
-            return $"{path} has another key, which may still be needed: choose another name with --retired-key FILE";
+            return $"{path} contains another key, which may still be needed: choose another name with --retired-key FILE";
         try
         {
             UserFile.WriteText(path, retired.ToSecretPem(), isSecret: true);
@@ -46,7 +46,7 @@ internal static class KeyFiles
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return $"the retired key cannot be written, so the old key stays: {e.Message}";
+            return $"the retired key cannot be written, so the old key was not dropped: {e.Message}";
         }
     }
 }

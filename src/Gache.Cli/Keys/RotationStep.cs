@@ -24,26 +24,27 @@ internal sealed record RotationStep(ClusterKey Next, RetiredKey? Retired)
     {
         if (Retired is null)
         {
-            yield return $"{path} has the old key {Next.Digits[0]} and the new one {Next.Digits[^1]}. Copy it to every node, "
-                + $"and {authority} to clients. Then run: gache key rotate {path} --at HOST:PORT";
+            yield return $"{path} has the old key {Next.Digits[0]} and the new key {Next.Digits[^1]}. "
+                + $"Copy this file to every node, and copy {authority} to the clients. Then run: gache key rotate {path} --at HOST:PORT";
             yield return "The CA file now has two certificates. Some clients read only the first: give those clients two separate files.";
-            yield return "After a theft, copy nothing yet, and run this command again with --force.";
+            yield return "If the old key was stolen, do not copy the files yet: run this command again with --force.";
             yield break;
         }
 
-        yield return $"{path} has only the new key {Next.Digits[0]}. Copy it to every node, and ten seconds later {authority} to clients";
+        yield return $"{path} has only the new key {Next.Digits[0]}. Copy this file to every node. "
+            + $"Ten seconds later, copy {authority} to the clients";
         if (Retired.IsStolen)
         {
-            yield return "When a running node gets this file, it revokes all tokens and the permissions of 'anyone': a thief "
-                + "may have created them.";
+            yield return "When a running node gets this file, it revokes all tokens and the permissions of the user 'anyone', "
+                + "because an attacker may have created them.";
             yield return "Then check that gache access list shows no token, and create new ones with gache access token.";
-            yield return "A node of an earlier version keeps the tokens valid for all nodes. If the list still shows tokens, "
-                + "run gache access revoke NAME for each user, and gache access remove anyone.";
+            yield return "If any node runs an older version of gache, the tokens stay valid on all nodes. "
+                + "If the list still shows tokens, run gache access revoke NAME for each user, and gache access remove anyone.";
         }
 
         yield return retiredPath is not null
-            ? $"{retiredPath} has the retired key {Retired.Key.Digits[0]}. Keep it: the users in earlier backups need it for a restore."
-            : $"Keep the retired key {Retired.Key.Digits[0]}: the users in earlier backups need it for a restore."
+            ? $"{retiredPath} has the retired key {Retired.Key.Digits[0]}. Keep it: you need it to restore the users in earlier backups."
+            : $"Keep the retired key {Retired.Key.Digits[0]}: you need it to restore the users in earlier backups."
                 + (Retired.IsStolen ? " After such a restore, revoke the users' tokens." : "");
     }
 }

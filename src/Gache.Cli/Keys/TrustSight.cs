@@ -48,13 +48,14 @@ internal static class TrustSight
     /// <param name="isForced">True if it is enough that the nodes which answer trust both keys.</param>
     public static string? WhyTooEarly(IReadOnlyList<NodeTrust> nodes, bool isForced)
     {
-        if (nodes.FirstOrDefault(node => !node.IsSilent && !node.TrustsAll) is { } late) return Stays(late, "Copy the file there first");
+        if (nodes.FirstOrDefault(node => !node.IsSilent && !node.TrustsAll) is { } late)
+            return Stays(late, "Copy the key file to that node first");
         if (isForced) return null;
         if (nodes.FirstOrDefault(node => node.IsSilent) is { } silent)
-            return Stays(silent, "All nodes that answer trust both keys. If the others are dead, add --force --keep-tokens");
+            return Stays(silent, "All nodes that answer trust both keys. If the other nodes are dead, add --force --keep-tokens");
         return nodes.FirstOrDefault(node => node.UsesOld) is { } busy ? Stays(busy, "Try again in a few seconds") : null;
 
-        static string Stays(NodeTrust node, string advice) => $"the old key stays, because {node.Address} {node.Words}. {advice}";
+        static string Stays(NodeTrust node, string advice) => $"the old key was not dropped, because {node.Address} {node.Words}. {advice}";
     }
 
     private static async Task<NodeTrust> AskAsync(ClusterClient client, string node, ClusterKey key, CancellationToken cancel)

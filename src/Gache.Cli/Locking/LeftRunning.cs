@@ -43,7 +43,7 @@ internal sealed class LeftRunning(LockOptions options, Job job, PassedSignals si
         }
         else if (now >= killAt && !job.Send(Signal.Kill))
         {
-            Tell(left, "This user may not kill them.");
+            Tell(left, "This user has no permission to kill them.");
         }
     }
 

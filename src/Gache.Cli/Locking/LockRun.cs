@@ -160,7 +160,7 @@ internal sealed class LockRun(LockOptions options, Terminal terminal)
             await Task.WhenAny(job.Ended.IsCompleted ? Task.Delay(Glance) : job.Ended, Task.Delay(Glance)).ConfigureAwait(false);
         }
 
-        string except = isSent ? "" : ", except processes that this user may not kill";
+        string except = isSent ? "" : ", except processes that this user has no permission to kill";
         return terminal.Refuse(
             ToolExitCode.LockLost, $"the lock '{options.Name}' is lost, so the command was killed{except}: {held.LostReason}");
     }
@@ -169,7 +169,7 @@ internal sealed class LockRun(LockOptions options, Terminal terminal)
     {
         if (await held.ReleaseAsync().ConfigureAwait(false)) return;
         string expiry = $"the lock expires within {options.Ttl.TotalSeconds:0.###} s";
-        Say($"could not release the lock '{options.Name}', because no node confirmed it; {expiry}");
+        Say($"could not release the lock '{options.Name}', because no node confirmed the release; {expiry}");
     }
 
     private void Say(string message) => terminal.Errors.WriteLine(Printable.Line($"gache: {message}"));

@@ -14,13 +14,13 @@ internal sealed class PastOptions(TimeProvider clock)
     private readonly Option<string?> asOf = new("--as-of")
     {
         HelpName = "TIME",
-        Description = "use the data of an earlier point in time: 14:02, 2027-01-31T14:02Z, 10m, or a log position",
+        Description = "Uses the data of an earlier point in time: a time (14:02, 2027-01-31T14:02Z), an age (10m), or a log position",
     };
 
     private readonly Option<string[]> folders = new("--raft-dir", "--data-dir")
     {
         HelpName = "DIR",
-        Description = "with --as-of: read the directory of a stopped node; repeat it for each shard",
+        Description = "With --as-of: reads the data directory of a stopped node. Repeat the option for each shard",
     };
 
     /// <summary>The option for the moment, for a command that reads only archives.</summary>
@@ -63,11 +63,13 @@ internal sealed class PastOptions(TimeProvider clock)
     public async Task<(Stream Backup, ClusterSettings Settings)> OpenAsync(
         ParseResult parse, string address, Action<string> tell, Action<string> showProgress, CancellationToken stop)
     {
-        if (parse.GetValue(folders) is [_, ..]) throw new BackupFailedException(ServerExitCode.Usage, "an archive needs no --raft-dir");
+        if (parse.GetValue(folders) is [_, ..])
+            throw new BackupFailedException(ServerExitCode.Usage, "--raft-dir cannot be used with an archive");
         TypedMoment? moment = AreGiven(parse) ? ReadMoment(parse) : null;
         if (await NamedArchive.FindAsync(address, tell, stop).ConfigureAwait(false) is { } archive)
             return await archive.ReplayAsync(moment, clock, tell, showProgress, stop).ConfigureAwait(false);
-        if (moment is not null) throw new BackupFailedException(ServerExitCode.Usage, $"--as-of needs an archive, and {address} has none");
+        if (moment is not null)
+            throw new BackupFailedException(ServerExitCode.Usage, $"--as-of needs an archive, but there is no archive at {address}");
         return (await BackupCommand.OpenAsync(address, tell, stop).ConfigureAwait(false), ClusterSettings.None);
     }
 

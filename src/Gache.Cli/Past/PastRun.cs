@@ -33,7 +33,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         if (shards.Count(shard => typed.PlaceOf(shard.Id) is not null) != typed.Places.Count)
         {
             string known = string.Join(", ", shards.Select(NameOf));
-            throw new BackupFailedException(ServerExitCode.Usage, $"--as-of names a shard that is unknown; the known ones are {known}");
+            throw new BackupFailedException(ServerExitCode.Usage, $"--as-of names an unknown shard. The known shards are {known}");
         }
 
         if (typed.Time is { } time) tell($"as of {TypedMoment.Describe(time, clock)}");
@@ -60,8 +60,8 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         SlotSet missing = backup is null ? SlotSet.All : await backup.FinishAsync().ConfigureAwait(false);
         if (backup is null || missing.Count > 0) throw shards[0] is ArchivePast ? NotArchived(missing) : Incomplete(missing);
         if (backup.Overlapping.Count > 0)
-            tell($"warning: slots {backup.Overlapping} were moving at that time, so a transaction on several slots may "
-                + "be there only in part");
+            tell($"warning: slots {backup.Overlapping} were moving at that time, "
+                + "so the result may have only a part of a transaction on several slots");
         Settings = backup.Settings;
         return backup.Keys;
     }
@@ -92,9 +92,8 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         BackupCommand.NotDone,
         leftOut.Count > 0
             ? DescribeEarliest()
-            : $"slots {missing} cannot be restored to that point in time. If their shard is stopped or retired, add --raft-dir "
-                + "with the directory of "
-                + "one of its members. If they were just moving, try a second earlier");
+            : $"slots {missing} cannot be restored to that point in time. If their shard is stopped or retired, "
+                + "add --raft-dir with the directory of one of its members. If the slots were moving at that time, try one second earlier");
 
     /// <summary>A shard that was added later is not needed for the moments before it had slots. So the oldest past counts.</summary>
     private string DescribeEarliest()
@@ -102,7 +101,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         PastRefusedException oldest = leftOut.Values.MinBy(static one => one.EarliestDate == 0 ? ulong.MaxValue : one.EarliestDate)!;
         (IPastShard shard, PastRefusedException newest) = leftOut.MaxBy(static one => one.Value.EarliestDate);
         return newest.EarliestDate == oldest.EarliestDate ? oldest.Message
-            : $"{oldest.Message}, if no other shard was needed then. "
+            : $"{oldest.Message}. This applies only if no other shard had slots at that time. "
                 + $"The history of shard {NameOf(shard)} begins at {PastMoment.NameDate(newest.EarliestDate)}";
     }
 
@@ -111,7 +110,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         foreach (IPastShard shard in shards.Where(shard => shard.HasSlots && typed.PlaceOf(shard.Id) is null))
         {
             tell($"warning: --as-of has no log position for shard {NameOf(shard)}, so the writes of its last second may be missing. "
-                + "Add its log position after a comma");
+                + "To include them, add that shard's log position to --as-of, after a comma");
         }
     }
 
@@ -130,8 +129,8 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         foreach ((string name, ulong date, ulong before) in replay.LastDeletions)
         {
             if (date + CloseDeletionMilliseconds < replay.Date) continue;
-            tell($"warning: {name} began just before, at {PastMoment.NameDate(date)}. "
-                + $"The log position before it is {PastMoment.NamePlace(shard.Id, before)}");
+            tell($"warning: {name} began shortly before that point in time, at {PastMoment.NameDate(date)}. "
+                + $"The log position before that command is {PastMoment.NamePlace(shard.Id, before)}");
         }
     }
 
@@ -148,8 +147,8 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
                 bool hasAll = await shard.ReadAsync(member, moment, piece => Take(replay, piece) && !isProbe, stop).ConfigureAwait(false);
                 if (isProbe || hasAll || replay.IsProven) return replay;
                 string last = PastMoment.NamePlace(shard.Id, replay.Store.AppliedIndex);
-                refusals.Add(new(PastFault.Unavailable, $"{member} may lack the last writes before it. --as-of {last} "
-                    + "restores all that it has"));
+                refusals.Add(new(PastFault.Unavailable, $"{member} may lack the last writes before that point. "
+                    + $"To restore everything that this member has, use --as-of {last}"));
             }
             catch (PastRefusedException refusal)
             {

@@ -25,7 +25,8 @@ internal sealed partial record TypedMoment(DateTimeOffset? Time, IReadOnlyDictio
         }
 
         return time > clock.GetUtcNow()
-            ? throw new FormatException($"{Name(time.Value, clock)} is in the future. Add the zone or the day, as in \"yesterday 23:50\"")
+            ? throw new FormatException($"{Name(time.Value, clock)} is in the future. "
+                + "Add the time zone or the day, as in \"yesterday 23:50\"")
             : new TypedMoment(time, places);
     }
 

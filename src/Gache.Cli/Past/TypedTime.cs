@@ -39,13 +39,13 @@ internal static partial class TypedTime
         bool isSummer = name.Equals(own?.DaylightName, StringComparison.OrdinalIgnoreCase);
         bool isOwnName = (isWinter || isSummer) && name is [not ('+' or '-'), ..] && OffsetOfAbbreviation(name) is null;
         TimeZoneInfo zone = (name is "" || isOwnName ? own : ZoneOf(name))
-            ?? throw new FormatException("the zone in the variable TZ is not known here: add an offset, as in 14:02+01:00");
+            ?? throw new FormatException("the time zone in the variable TZ is unknown on this machine: add an offset, as in 14:02+01:00");
         DateOnly day = DayOf(parts, today: DateOnly.FromDateTime(TimeZoneInfo.ConvertTime(now, zone).DateTime));
         if (!day.DayOfWeek.ToString().StartsWith(parts["weekday"].Value, StringComparison.OrdinalIgnoreCase))
             throw new FormatException($"{day:O} is a {day.DayOfWeek}: check the date");
         string typed = parts["time"].Value.Replace(',', '.') + parts["half"].Value.ToUpperInvariant();
         if (!TimeOnly.TryParseExact(typed, TimeFormats, CultureInfo.InvariantCulture, DateTimeStyles.None, out TimeOnly time))
-            throw new FormatException($"there is no time {typed}");
+            throw new FormatException($"{typed} is not a valid time");
         var local = day.ToDateTime(time);
         TimeSpan[] offsets = zone.IsAmbiguousTime(local) ? zone.GetAmbiguousTimeOffsets(local) : [zone.GetUtcOffset(local)];
         if (isOwnName) offsets = Array.FindAll(offsets, offset => offset == zone.BaseUtcOffset ? isWinter : isSummer);
@@ -59,7 +59,7 @@ internal static partial class TypedTime
     {
         >= 1_000_000_000 and < 10_000_000_000 => DateTimeOffset.FromUnixTimeSeconds(number),
         >= 1_000_000_000_000 and < 10_000_000_000_000 => DateTimeOffset.FromUnixTimeMilliseconds(number),
-        _ => throw new FormatException($"an age needs its unit: {Forms}"),
+        _ => throw new FormatException($"a number needs a unit: {Forms}"),
     };
 
     private static DateOnly DayOf(GroupCollection parts, DateOnly today)
@@ -67,7 +67,7 @@ internal static partial class TypedTime
         if (!parts["day"].Success) return parts["yesterday"].Success ? today.AddDays(-1) : today;
         string text = $"{(parts["year"].Success ? Number(parts["year"]) : today.Year)}-{parts["month"]}-{parts["day"]}";
         if (!DateOnly.TryParseExact(text, ["yyyy-M-d", "yyyy-MMM-d"], CultureInfo.InvariantCulture, default, out DateOnly day))
-            throw new FormatException($"there is no day {text}");
+            throw new FormatException($"{text} is not a valid date");
 
         // journalctl prints no year. Its "Dec 31" is of last year if it is read in January.
         return !parts["year"].Success && day > today.AddMonths(1) ? day.AddYears(-1) : day;

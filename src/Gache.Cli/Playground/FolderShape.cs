@@ -25,6 +25,7 @@ internal static class FolderShape
         }
 
         string made = File.ReadAllText(file).Trim();
-        return made == asked ? null : $"{folder} was created with {made}: give the same options, or choose another directory for {asked}";
+        return made == asked ? null : $"{folder} was created with {made}: use the same options again. "
+            + $"For {asked}, choose another directory";
     }
 }

@@ -8,7 +8,7 @@ internal static class NodeLine
     {
         "[500]" => $"{node.Name} is ready",
         "[103]" => $"{node.Name} now leads shard {node.Shard}",
-        "[170]" => $"\nshard {node.Shard} has repaired itself. A replaced node comes back as a spare\n",
+        "[170]" => $"\nshard {node.Shard} has repaired itself. If you restart the replaced node, it joins as a spare\n",
         _ => null,
     };
 

@@ -150,7 +150,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         NodePlan[] candidates = [.. nodes.All.Where(node => !givenUp.Contains(node.Number))];
         NodePlan victim = Array.Find(candidates, node => processes[node.Number].Ended.IsCompleted) ?? candidates[0];
         if (PlanSpare(victim.Shard) is not { } spare) return;
-        printer.Say($"\n{victim.Name} is dead for good, and {spare.Name} joins as a spare. It becomes a voter in a few seconds\n");
+        printer.Say($"\n{victim.Name} is dead for good, and {spare.Name} joins as a spare. The spare becomes a voter in a few seconds\n");
         givenUp.Add(victim.Number);
         processes[victim.Number].Kill();
         Start(spare);
@@ -161,7 +161,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         try
         {
             if (nodes.AddSpare(shard, PortBlock.IsFree) is { } spare) return spare;
-            printer.Say("this playground has no ports for another node");
+            printer.Say("this playground has no free ports for another node");
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
@@ -174,7 +174,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
     private string Keys =>
         (nodes.CanRepair ? "  r and Enter: see a repair. A node dies for good, and a new one replaces it\n" : "")
         + $"  {(nodes.All.Count == 1 ? "1" : $"1 to {nodes.All[^1].Number}")} and Enter: kill that node (kill -9), or start it again."
-        + "  q and Enter, or Ctrl-C: end everything";
+        + "  q and Enter, or Ctrl-C: quit";
 
     private async Task AwaitServedAsync(CancellationToken over)
     {

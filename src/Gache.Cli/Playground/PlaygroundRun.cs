@@ -14,7 +14,10 @@ internal static class PlaygroundRun
     public static async Task<int> RunAsync(PlaygroundOptions options, Terminal terminal, StopSignals signals)
     {
         if (!File.Exists(options.Server))
-            return terminal.Refuse(ToolExitCode.Failed, $"there is no server program at {options.Server}: install gache again, or start the playground with gache in a clone");
+            return terminal.Refuse(
+                ToolExitCode.Failed,
+                $"there is no server program at {options.Server}: "
+                + "install gache again, or run ./gache playground in a clone of the repository");
         if (PortBlock.Find(options, PortBlock.IsFree, out int? taken) is not { } ports)
         {
             return terminal.Refuse(ToolExitCode.Unreachable, taken > 0

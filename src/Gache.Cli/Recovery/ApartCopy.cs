@@ -39,8 +39,12 @@ internal sealed class ApartCopy(TextWriter output, Func<int, string, int> refuse
 
             foreach (FolderIdentity member in members) output.WriteLine($"{member.Node} of shard {member.Shard}, {(member.Node == present ? "the member that the directory belongs to" : "set aside")}");
             return members.Length == 0
-                ? refuse(ServerExitCode.FolderNotUsable, inUse is null ? $"{path} has no data of any member" : $"{path} has no data that was set aside, and a node is using the rest. To inspect that, stop the node first")
-                : refuse(ServerExitCode.Usage, "there is data of several nodes: choose one with --node and the beginning of its id");
+                ? refuse(ServerExitCode.FolderNotUsable, inUse is null
+                    ? $"{path} has no data of any member"
+                    : $"{path} has only the data of a running node, and no older data that was set aside. "
+                        + "To inspect the node's data, stop the node first")
+                : refuse(ServerExitCode.Usage, "the directory has the data of several nodes: "
+                    + "choose a node with --node and the first digits of its id");
         }
     }
 

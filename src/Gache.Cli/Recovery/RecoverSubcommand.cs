@@ -31,18 +31,39 @@ internal sealed class RecoverSubcommand(Terminal terminal)
     {
         var dirs = new Option<string[]>("--raft-dir", "--data-dir")
         {
-            Description = "The data directory of the stopped member from which the shard continues. If you give several, they are compared, and nothing is done", HelpName = "DIR", Required = true,
+            Description = "The data directory of the stopped member to recover the shard from. "
+                + "If you give several directories, the command only compares them",
+            HelpName = "DIR",
+            Required = true,
         };
-        var copy = new Option<bool>("--copy") { Description = "Confirms that the directory is a copy (a backup), not the member's own. Needed only if starting this member would give the shard its quorum back" };
-        var loses = new Option<string?>("--yes-lose") { Description = "Accepts the loss without asking. SHARD is the shard's id", HelpName = "SHARD" };
-        var apart = new Option<string?>("--apart") { Description = "Recovers nothing. Copies the data to this new directory as a separate database, so that you can inspect it while the shard runs", HelpName = "NEW" };
-        var node = new Option<string?>("--node") { Description = "With --apart: the beginning of the id of the member whose data is copied, if the directory also has data that was set aside", HelpName = "ID" };
-        var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be done and lost, and does nothing" };
+        var copy = new Option<bool>("--copy")
+        {
+            Description = "Confirms that the directory is a copy (a backup), and not the member's own directory. "
+                + "Needed only if starting this member would restore the shard's quorum",
+        };
+        var loses = new Option<string?>("--yes-lose")
+        {
+            Description = "Accepts the data loss without asking. SHARD is the shard's id",
+            HelpName = "SHARD",
+        };
+        var apart = new Option<string?>("--apart")
+        {
+            Description = "Copies the data to this new directory as a separate database, and does not recover the shard. "
+                + "You can inspect the copy while the shard runs",
+            HelpName = "NEW",
+        };
+        var node = new Option<string?>("--node")
+        {
+            Description = "With --apart: the member whose data is copied, given by the first digits of its id. "
+                + "Needed if the directory has the data of several members",
+            HelpName = "ID",
+        };
+        var dryRun = new Option<bool>("--dry-run") { Description = "Shows what would be done and what would be lost, and changes nothing" };
         Option<string?> loginFile = LoginOption.Create();
         var command = new Command(
             "recover",
-            "Recovers a shard that has lost its quorum for good.\nThe"
-            + " next start of this node makes a new shard from its data.\n"
+            "Recovers a shard that has permanently lost its quorum.\n"
+            + "At its next start, this node creates a new shard from its data.\n"
             + "The command shows what is lost and asks for the old shard's id. If other members are only down, start them instead.")
         {
             dirs, copy, loses, dryRun, apart, node, loginFile,
@@ -78,22 +99,26 @@ internal sealed class RecoverSubcommand(Terminal terminal)
             {
                 return Refuse(
                     ServerExitCode.Usage,
-                    $"nothing was done: the node at {locked} needs its password to say whether the shard is alive. "
-                        + $"Put it into {Passwords.Variable}");
+                    $"nothing was done: the node at {locked} requires a password, so this command cannot check whether the shard is alive. "
+                    + $"Set the password in {Passwords.Variable}");
             }
 
             foreach (string line in Lines(location, picture, answers)) output.WriteLine(line);
             if (rule.WhyNot(answers) is { } alive) return Refuse(ServerExitCode.FolderNotUsable, alive);
             bool needsOnlyStart = rule.NeedsOnlyStart(answers);
             if (needsOnlyStart && !isCopy && !IsSaidToBeCopy())
-                return Refuse(ServerExitCode.Usage, $"nothing was done: this member and the others that answer are a majority of the shard, so start this member instead of recovering it. If {location} is a copy (a backup), add --copy");
+                return Refuse(
+                    ServerExitCode.Usage,
+                    "nothing was done: this member and the reachable members are a majority of the shard. "
+                    + $"Start this member instead of recovering the shard. If {location} is a copy (a backup), add --copy");
 
             if (BetterFolder(picture, answers) is { } better) output.WriteLine(better);
             foreach (string line in Losses(location, picture)) output.WriteLine(line);
             ShardId shard = picture.Who.Shard;
             if (isDryRun)
             {
-                output.WriteLine($"Nothing was done. To do it: {OwnCommand.Typed} cluster recover --raft-dir {dir}{(needsOnlyStart ? " --copy" : "")} --yes-lose {shard}");
+                output.WriteLine("Nothing was done. To recover the shard, run: "
+                    + $"{OwnCommand.Typed} cluster recover --raft-dir {dir}{(needsOnlyStart ? " --copy" : "")} --yes-lose {shard}");
                 return ServerExitCode.Stopped;
             }
 
@@ -101,7 +126,8 @@ internal sealed class RecoverSubcommand(Terminal terminal)
             return Try(() =>
             {
                 new RecoveryFiles(new DataFolder(new RealFileSystem(), location)).WriteWish(picture.Who);
-                output.WriteLine("done: the next start with this directory makes a new shard from its data, unless the old shard is alive then. Start the node as before. Then let other nodes join it, with empty directories.");
+                output.WriteLine("done: at its next start, the node creates a new shard from this directory, unless the old shard is alive "
+                    + "at that time. Start the node as before. Then let other nodes join it, with empty data directories.");
                 return ServerExitCode.Stopped;
             });
         }
@@ -172,7 +198,8 @@ internal sealed class RecoverSubcommand(Terminal terminal)
     private bool IsSaidToBeCopy()
     {
         if (!terminal.CanAsk) return false;
-        output.Write("This member and the others that answer are a majority of the shard. Is the directory a copy (a backup), not the member's own? Type yes, or press Enter for no: ");
+        output.Write("This member and the reachable members are a majority of the shard. "
+            + "Is the directory a copy (a backup), not the member's own? Type yes, or press Enter for no: ");
         output.Flush();
         return terminal.Input.ReadLine()?.Trim() is "yes" or "y";
     }
@@ -211,25 +238,37 @@ internal sealed class RecoverSubcommand(Terminal terminal)
     {
         (string Address, FolderReport Report) longest = answers.Where(one => one.Report.Shard == picture.Who.Shard).OrderByDescending(one => (one.Report.LastTerm, one.Report.LastIndex)).FirstOrDefault();
         return longest.Report is { } best && (best.LastTerm, best.LastIndex).CompareTo((picture.LastTerm, picture.LastIndex)) > 0
-            ? $"The node at {longest.Address} has a longer log. To lose less, stop it and recover from its directory instead." : null;
+            ? $"The node at {longest.Address} has a longer log. "
+                + "To lose fewer writes, stop that node and recover from its directory instead."
+            : null;
     }
 
     private static IEnumerable<string> Losses(string location, RecoveryView picture)
     {
-        yield return "The next start makes a new shard from this directory alone:";
-        yield return $"- Writes that only the other members have are lost for good, even if they were acknowledged. Nothing can list them{(picture.HasLostData ? "; this member also lost data itself" : "")}.";
+        yield return "At its next start, the node creates a new shard from this directory alone:";
+        yield return "- Writes that only the other members have are permanently lost, even if they were acknowledged. "
+            + $"There is no way to list these writes{(picture.HasLostData ? ". This member has also lost some of its own data" : "")}.";
         yield return "- Writes in this directory that were never acknowledged may become part of the data.";
         if (File.Exists(Path.Combine(location, SavedAccess.Name)))
             yield return "- Tokens that were revoked recently may be valid again: check gache access list afterwards.";
-        yield return "- Revisions and the epochs of slots jump far above those of the old shard, so that no number is used twice.";
-        yield return "- If the cluster has other shards, start them first. Only they know which slots have left this shard since; without them such slots get two owners.";
+        yield return "- Revisions and slot epochs restart far above the old shard's values, so that no number is used twice.";
+        yield return "- If the cluster has other shards, start them first. "
+            + "Only those shards know which slots have moved away from this shard. If they are down, such slots get two owners.";
         foreach (IGrouping<ShardId, int> peer in picture.Moving.GroupBy(move => move.State.Transfer.Peer, move => move.Slot).OrderBy(group => group.Key))
-            yield return Text($"- {peer.Count()} slots were moving between this shard and shard {peer.Key} ({string.Join(", ", peer.Take(MaxShown))}{(peer.Count() > MaxShown ? ", …" : "")}). Start a node of that shard first. Otherwise some of these slots may get two owners, or none; /readyz of the nodes then names them.");
+        {
+            string slots = string.Join(", ", peer.Take(MaxShown)) + (peer.Count() > MaxShown ? ", …" : "");
+            yield return Text($"- {peer.Count()} slots were moving between this shard and shard {peer.Key} ({slots}). ")
+                + "Start a node of that shard first. Otherwise some of these slots may get two owners or no owner. "
+                + "The nodes list such slots in /readyz.";
+        }
         if (picture.GrantsSlots)
-            yield return "- The lost writes may include an assignment of slots to another shard. So the recovered shard assigns no slots to new shards: start those with --cluster-slot none, and move slots to them.";
+            yield return "- The lost writes may include an assignment of slots to another shard. So the recovered shard assigns no slots "
+                + "to new shards: start each new shard with --cluster-slot none, and then move slots to it.";
         if (picture.Configuration.Members.Length > 1)
-            yield return "- The other members still belong to the old shard. Delete their directories; then they can join the new one.";
-        yield return $"- The present data stays in {Path.Combine(location, picture.Who.Node.ToString())} until you delete it, so the disk needs space for a copy.";
+            yield return "- The other members still belong to the old shard. "
+                + "Delete their data directories, so that they can join the new shard.";
+        yield return $"- The old data is kept in {Path.Combine(location, picture.Who.Node.ToString())} until you delete it. "
+            + "The disk needs space for a second copy.";
     }
 
     private int Refuse(int code, string words) => terminal.Refuse(code, words);

@@ -25,9 +25,8 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
         var cluster = new ClusterOptions();
         Option<int?> limit = NumberOption.Create("--limit", "N", "The maximum number of rows in each "
             + $"table [{DefaultRows}]", 1, TopRow.MaxRows);
-        Option<TimeSpan?> wait =
-            TimeOption.Create("--wait", "How long a one-off report waits until all key "
-                + "sizes are measured [10s]", Interval, TimeSpan.FromHours(1));
+        Option<TimeSpan?> wait = TimeOption.Create(
+            "--wait", "For a single report: how long to wait until all key sizes are measured [10s]", Interval, TimeSpan.FromHours(1));
         var command = new Command(
             "top",
             "Shows hot and large keys, slow commands and clients.\n"
@@ -43,7 +42,7 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
     }
 
     private static string FaultOf(Reply reply) =>
-        reply.Code == "path-unknown" ? $"{reply.From} runs an earlier version, which has no top: name another node with --at"
+        reply.Code == "path-unknown" ? $"{reply.From} runs an older version that does not support gache top: choose another node with --at"
         : reply.IsSuccess ? $"{reply.From} does not answer like a gache node: check the address"
         : reply.Words;
 
@@ -72,7 +71,7 @@ internal sealed class TopCommand(Terminal terminal, TimeProvider clock, ClusterT
             for (TopText last = text; ; last = text ?? last)
             {
                 Profile screen = Screen.Of(terminal).Profile;
-                string? fault = text is null ? $"These figures are old. {Printable.Line(FaultOf(reply))}" : null;
+                string? fault = text is null ? $"These figures are out of date. {Printable.Line(FaultOf(reply))}" : null;
                 IEnumerable<string> lines = last.Fit(screen.Width, screen.Height, terminal.HasColour, fault);
                 terminal.Output.Write($"\e[H{string.Join("\e[K\r\n", lines)}\e[J");
                 if (await QuitsDuringAsync(Task.Delay(Interval, clock, stop.End)).ConfigureAwait(false)) return ToolExitCode.Done;

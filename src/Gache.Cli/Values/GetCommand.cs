@@ -18,7 +18,7 @@ internal static class GetCommand
         return new Command(
             "get",
             "Prints the value of a key.\n"
-            + "A file or a pipe gets exactly its bytes. A collection is printed as JSON, one item a line.\n"
+            + "Output to a file or a pipe is exactly the bytes of the value. A collection is printed as JSON, one item per line.\n"
             + "Exit codes: 0 done; 2 there is no such key; 1 refused; 64 the command line is not valid; 69 no node answers.")
         {
             key,

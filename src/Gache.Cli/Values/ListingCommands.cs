@@ -15,8 +15,9 @@ internal static class ListingCommands
         Argument<string> prefix = ValueCommand.PrefixArgument();
         Option<bool> values = Switch("--values", "Also prints the values");
         Option<bool> details = Switch("--long", "Also prints the revision, and the remaining TTL in seconds", "-l");
-        Option<bool> unsorted = Switch("--unsorted", "Lists slot by slot, which is faster for many keys and works with earlier versions");
-        return new Command("ls", "Lists the keys that have a prefix, in byte order.") { prefix, values, details, unsorted }
+        Option<bool> unsorted = Switch("--unsorted", "Lists the keys slot by slot. "
+            + "This is faster for many keys, and also works with older versions of gache");
+        return new Command("ls", "Lists the keys that start with a prefix, in byte order.") { prefix, values, details, unsorted }
             .WithExamples("gache ls app/ --values", "gache ls session: --long")
             .Runs(terminal, async (parse, client) =>
             {
@@ -49,14 +50,15 @@ internal static class ListingCommands
             Description = "Resumes the watch after the event with this id. --json prints the ids",
         };
         Option<int?> count = NumberOption.Create("--count", "N", "Exits after N changes [never]", 1, int.MaxValue);
-        string description = "Prints each change of the keys that have a prefix.\nIt continues through a failover, and misses no change.";
+        string description = "Prints each change to the keys that start with a prefix.\n"
+            + "It continues through a failover, and misses no change.";
         return new Command("watch", description) { prefix, from, count }
             .WithExamples("gache watch app/", "gache watch app/ --count 1 --json")
             .Runs(terminal, async (parse, client) =>
             {
                 long left = parse.GetValue(count) ?? long.MaxValue;
                 var options = new GacheWatchOptions { From = parse.GetValue(from) };
-                ValueCommand.NoteStar(terminal, parse.GetRequiredValue(prefix), "this watches only keys that contain a star");
+                ValueCommand.NoteStar(terminal, parse.GetRequiredValue(prefix), "only keys with a literal * will match");
                 await foreach (GacheEvent change in client.WatchAsync(parse.GetRequiredValue(prefix), options).ConfigureAwait(false))
                 {
                     Write(terminal, change);

@@ -68,9 +68,10 @@ internal static class ValueCommand
         };
         string advice = failure.Code switch
         {
-            GacheException.Unreachable => "; name a node with --at HOST:PORT or in GACHE_AT (a playground's first is 127.0.0.1:8001)",
+            GacheException.Unreachable =>
+                "; name a node with --at HOST:PORT or in GACHE_AT (in a playground, the first node is 127.0.0.1:8001)",
             "login-required" or "clear-text" => $"; {LoginOption.Advice}",
-            "member-too-old" => "; until then, ls needs --unsorted, without --long",
+            "member-too-old" => "; until the upgrade, run ls with --unsorted and without --long",
             _ => "",
         };
         string doubt = failure.Outcome == GacheOutcome.Unknown ? "; the write may still have happened" : "";

@@ -23,7 +23,11 @@ internal static class WriteCommands
         var value = new Argument<string?>("VALUE") { Description = "The value [the bytes of stdin]", Arity = ArgumentArity.ZeroOrOne };
         Option<TimeSpan?> ttl = TimeOption.Create(
             "--ttl", "The time after which the key expires, as in 30s or 7d [never]", TimeSpan.FromMilliseconds(1), LongestTtl);
-        var ifMissing = new Option<bool>("--if-missing") { Description = "Only if the key does not exist", Arity = ArgumentArity.Zero };
+        var ifMissing = new Option<bool>("--if-missing")
+        {
+            Description = "Sets the value only if the key does not exist",
+            Arity = ArgumentArity.Zero,
+        };
         Option<ulong?> ifRevision = RevisionOption();
         return new Command("set", $"Sets the value of a key.\n{ExitCodes}") { key, value, ttl, ifMissing, ifRevision }
             .WithExamples("gache set app/color blue --ttl 1h", "gache set app/logo < logo.png", "gache set app/color red --if-revision 7")
@@ -84,7 +88,7 @@ internal static class WriteCommands
                     }
                     catch (GacheException failure) when (name != names[0])
                     {
-                        return ValueCommand.Refuse(terminal, failure, $"stopped at '{name}', and the keys before it are deleted: ");
+                        return ValueCommand.Refuse(terminal, failure, $"deleted the keys before '{name}', but failed at that key: ");
                     }
                 }
 
@@ -136,7 +140,7 @@ internal static class WriteCommands
     private static Option<ulong?> RevisionOption() => new("--if-revision")
     {
         HelpName = "N",
-        Description = "Only if the key has this revision, which get --json shows",
+        Description = "Changes the key only if it has this revision. gache get --json shows the revision",
         CustomParser = result =>
         {
             string text = result.Tokens[0].Value;

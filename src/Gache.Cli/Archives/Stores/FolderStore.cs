@@ -81,11 +81,11 @@ internal sealed class FolderStore(string root) : IObjectStore
             if (file is null) CreateFolder(folder);
             if (file is null && RealFileSystem.CountInodes(folder) is var (total, free) && LacksInodes(total, free))
             {
-                throw new IOException($"its disk has only {free} of {total} inodes left, and a node may need them. "
-                    + "Free some, or use another disk. A longer --interval makes fewer files");
+                throw new IOException($"the disk has only {free} of {total} inodes left, and a node may need them. "
+                    + "Delete files, or use another disk. With a longer --interval, the archive creates fewer files");
             }
 
-            if (RealFileSystem.Instance.FreeBytes(folder) < LeastFreeBytes) throw new IOException("its disk has less than 512 MiB left");
+            if (RealFileSystem.Instance.FreeBytes(folder) < LeastFreeBytes) throw new IOException("the disk has less than 512 MiB left");
             (file ??= OutputFile.Open(path, isSecret: true)).Write(bytes.Span);
         });
 

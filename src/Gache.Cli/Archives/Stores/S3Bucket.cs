@@ -141,10 +141,11 @@ internal sealed class S3Bucket(S3Service service, string name, Action<string> te
                 + $"Check AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and the permission {request.Right}"),
             AmazonServiceException { StatusCode: not 0 } refusal => new(
                 ArchiveFault.Refused,
-                $"{address} is refused ({Quote(refusal)}). Check the AWS_ variables, such as AWS_REGION and AWS_S3_ADDRESSING_STYLE"),
+                $"the request for {address} was refused ({Quote(refusal)}). "
+                + "Check the AWS_ variables, such as AWS_REGION and AWS_S3_ADDRESSING_STYLE"),
             AmazonClientException or InvalidOperationException or ArgumentException when !service.HasWorked => new(
                 ArchiveFault.Refused,
-                $"the bucket {name} cannot be asked. Are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY set? "
+                $"cannot send requests to the bucket {name}. Are AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY set? "
                 + failure.Message.Split('\n')[0]),
             OperationCanceledException or TimeoutException => new(ArchiveFault.Unavailable, $"the bucket {name} does not answer in time"),
             _ => new(ArchiveFault.Unavailable, $"the bucket {name} cannot be reached: {failure.GetBaseException().Message}"),

@@ -15,8 +15,8 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
     private const string Scheme = "s3://";
 
     private const string KeepsVersions =
-        "warning: the bucket keeps versions, so --keep frees no space by itself, and listings slow down. The bucket needs a lifecycle "
-        + "rule with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker. Ignore this if it has one";
+        "warning: the bucket keeps versions of deleted objects, so --keep frees no space and listings become slow. "
+        + "Make sure that the bucket has a lifecycle rule with NoncurrentVersionExpiration and ExpiredObjectDeleteMarker";
 
     /// <summary>A listing may have to pass many delete markers.</summary>
     private static readonly TimeSpan TimeToList = TimeSpan.FromSeconds(7);
@@ -47,7 +47,8 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
 
         bool isAddress = text.Contains("://", StringComparison.Ordinal) || text.StartsWith("s3:", StringComparison.OrdinalIgnoreCase);
         return !isAddress ? null : throw new BackupFailedException(
-            ServerExitCode.Usage, "a bucket is named as s3://BUCKET/PATH. For a server other than Amazon's, set AWS_ENDPOINT_URL");
+            ServerExitCode.Usage,
+            "the address of a bucket must have the form s3://BUCKET/PATH. For a server other than Amazon's, set AWS_ENDPOINT_URL");
     }
 
     /// <inheritdoc/>

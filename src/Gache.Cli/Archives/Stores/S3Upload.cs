@@ -79,7 +79,8 @@ internal sealed class S3Upload(S3Bucket bucket, string key) : IUpload
         catch (AmazonS3Exception gone) when (gone.ErrorCode == "NoSuchUpload")
         {
             return await IsStoredAsync(s3, limit).ConfigureAwait(false) ? true : throw new ArchiveException(
-                ArchiveFault.Unavailable, $"the bucket {bucket.Name} has dropped the parts of {key}, and does not show the object");
+                ArchiveFault.Unavailable,
+                $"the bucket {bucket.Name} has dropped the multipart upload of {key}, and does not have the complete object");
         }
     }
 

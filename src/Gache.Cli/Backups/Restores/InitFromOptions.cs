@@ -15,8 +15,8 @@ internal sealed class InitFromOptions(TimeProvider clock)
     private readonly Option<string?> from = new("--from")
     {
         HelpName = "SOURCE",
-        Description = "Restores an archive or a backup file, also as s3://BUCKET/PATH; - for stdin. "
-            + "Without --shards at the nodes, --at must name a node of each shard",
+        Description = "The archive or backup to restore: a path, s3://BUCKET/PATH, or - for stdin. "
+            + "If the nodes were started without --shards, list one node of each shard in --at",
     };
 
     /// <summary>The options, in the order of the help.</summary>
@@ -35,7 +35,7 @@ internal sealed class InitFromOptions(TimeProvider clock)
         {
             // An empty variable in a script must not create an empty cluster.
             if (parse.GetValue(from) is not { } source || string.IsNullOrWhiteSpace(source))
-                throw Usage("a restore needs the archive or the backup in --from. For an empty cluster, give only --at and the login");
+                throw Usage("a restore needs --from with an archive or a backup. To create an empty cluster, give only --at and the login");
             string? retiredFile = parse.GetValue(retired);
             if (retiredFile is not null && target.Login?.KeyFile is null) throw Usage("--retired-key needs the cluster key in --as FILE");
             RestoredUsers users = target.Login?.KeyFile is { } key

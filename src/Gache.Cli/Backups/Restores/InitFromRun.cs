@@ -103,7 +103,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
     }
 
     private static string? DescribeCopying(IReadOnlyList<WaitingShard> shards) => shards.Any(static shard => shard.Nodes.Count > 1)
-        ? "The other nodes copy the data now. Until gache cluster show lists them as voters, each shard has only one copy."
+        ? "The other nodes are now copying the data. Until gache cluster show lists them as voters, each shard has only one copy."
         : null;
 
     /// <summary>Returns the text by which the nodes and the operator tell one backup from another.</summary>
@@ -155,11 +155,11 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
     private async Task ResumeAsync(IReadOnlyList<WaitingShard> shards, RestoreJson first, string? backup, CancellationToken stop)
     {
         if (shards.FirstOrDefault(static shard => shard.Nodes.All(static node => node is { Cluster: null, Source: null })) is { } lost)
-            throw Refuse($"an earlier run is not finished, and {lost.Address} has lost the uploaded data. To start over, {StartOver}");
+            throw Refuse($"an earlier restore did not finish, and {lost.Address} has lost the uploaded data. To start over, {StartOver}");
         if (backup is not null && backup != first.Backup)
         {
             throw Refuse($"an unfinished restore uses the backup of {first.Backup}, but {Source} now has the backup of {backup}. "
-                + $"To finish that restore, put its backup back. To restore the other backup, {StartOver}");
+                + $"To finish that restore, put the original backup back. To restore the current backup instead, {StartOver}");
         }
 
         if (CountsDowntime != first.Downtime)
@@ -207,7 +207,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
                 }
             }
 
-            string more = owners.Count > shards.Count ? $", or start {owners.Count} shards and name a node of each in --at" : "";
+            string more = owners.Count > shards.Count ? $", or start {owners.Count} shards and list one node of each shard in --at" : "";
             throw Refuse($"the data does not fit: {misfit}{more}");
         }
         catch (BackupDamagedException damage)
@@ -244,7 +244,8 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
         if (AccessDocument.SignersOf(users).Count > 0 && !client.HasClusterKey)
             throw Refuse($"{RestoredUsers.NameKey(users)} Start the nodes with --cluster-key, and log in with that file (--as)");
         if (AccessDocument.Closes(users) && nodes.All.FirstOrDefault(static node => node.Open) is { } open)
-            throw Refuse($"the backup has users, and {open.Api} would serve everybody without a login. Start the nodes with --requirepass");
+            throw Refuse($"the backup has users, but {open.Api} would serve all clients without a login. "
+                + "Start the nodes with --requirepass");
         return Users.Carry(users);
     }
 
@@ -289,7 +290,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
         string[] firsts = [.. shards.Select(static shard => shard.Address)];
         foreach (string first in firsts)
             await client.SendAsync(first, HttpMethod.Post, $"{RestoreEndpoint.CommitPath}?cluster={cluster}", stop).ConfigureAwait(false);
-        progress.Say("the first node of each shard loads its data");
+        progress.Say("the first node of each shard is loading its data");
         await client.AwaitReadyAsync(firsts, bytes, stop).ConfigureAwait(false);
         foreach (string first in Enumerable.Reverse(firsts))
             await client.SendAsync(first, HttpMethod.Delete, $"{RestoreEndpoint.Path}?cluster={cluster}", stop).ConfigureAwait(false);

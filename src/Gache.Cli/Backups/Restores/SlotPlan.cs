@@ -22,12 +22,15 @@ internal sealed record SlotPlan(IReadOnlyList<SlotSet> Slots, string? Warning)
 
         string counts = $"warning: the backup has {Shards(former.Count)}, and the new cluster has {Shards(kept.Length)}";
         var together = new SlotPlan(kept, former.Count > kept.Length
-            ? $"{counts}, so some former shards are merged. A shard with --add-to gets slots only if --at names one of its nodes."
-            : $"{counts}. The extra shards begin without slots: let all your jobs run once, and then run gache cluster rebalance.");
+            ? $"{counts}, so some shards of the backup are merged. "
+                + "A shard that was started with --add-to gets slots only if you list one of its nodes in --at."
+            : $"{counts}. The extra shards start without slots. "
+                + "Let each of your jobs run once, so that gache sees which slots are used together. Then run gache cluster rebalance.");
         if (kept.Length == 1) return [together];
 
-        string split = $"{counts}, so the slots are divided evenly. A command or a script on keys of several slots may get CROSSSLOT, "
-            + "as with some job queues. gache cluster move brings such slots together again.";
+        string split = $"{counts}, so the slots are divided evenly. "
+            + "Commands and scripts that use keys in several slots may fail with CROSSSLOT. This affects some job queues. "
+            + "To bring such slots into one shard again, use gache cluster move.";
         return [together, new SlotPlan(Pair(ClusterRestore.SplitEvenly(kept.Length), planned), split)];
     }
 

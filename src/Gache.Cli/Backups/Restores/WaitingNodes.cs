@@ -20,13 +20,13 @@ internal sealed record WaitingShard(string Address, SlotSet Slots, IReadOnlyList
         RestoreJson[] voters = [.. Nodes.Where(static node => !node.Spare)];
         if (Array.Find(voters, node => node.MaxStoreBytes <= storeBytes) is { } small)
         {
-            return $"the shard of {Address} needs {ByteSize.Describe(storeBytes)} of memory for its keys, and {small.Api} has "
-                + $"{ByteSize.Describe(small.MaxStoreBytes)}. Raise --max-memory";
+            return $"the shard of {Address} needs {ByteSize.Describe(storeBytes)} of memory for its keys, "
+                + $"but {small.Api} has only {ByteSize.Describe(small.MaxStoreBytes)}. Raise --max-memory";
         }
 
         return Array.Find(voters, node => node.FreeDiskBytes < diskBytes) is { } full
-            ? $"the shard of {Address} needs {ByteSize.Describe(diskBytes)} on each disk, and {full.Api} has "
-                + $"{ByteSize.Describe(full.FreeDiskBytes)} free above its reserve. Give it a larger disk"
+            ? $"the shard of {Address} needs {ByteSize.Describe(diskBytes)} on each disk, but {full.Api} has only "
+                + $"{ByteSize.Describe(full.FreeDiskBytes)} free beyond its reserved space. Give that node a larger disk"
             : null;
     }
 
@@ -34,8 +34,8 @@ internal sealed record WaitingShard(string Address, SlotSet Slots, IReadOnlyList
     public string? WarnOfJoiners(SlotSet given) =>
         given.Count > 0
         && Nodes.FirstOrDefault(node => SlotSet.TryParse(node.ClusterSlot, out SlotSet own) && !own.Overlaps(given)) is { } odd
-            ? $"warning: the shard of {Address} gets the slots {given}, so it will refuse nodes that join with --cluster-slot "
-                + $"{odd.ClusterSlot}, and they will exit. Restart its other nodes with --cluster-slot {given}."
+            ? $"warning: the shard of {Address} gets the slots {given}. Nodes that join with --cluster-slot {odd.ClusterSlot} will be "
+                + $"refused, and will exit. Restart the shard's other nodes with --cluster-slot {given}."
             : null;
 }
 
@@ -74,12 +74,12 @@ internal sealed class WaitingNodes
         {
             string advice = member is { CreatesCluster: true, Source: { } source }
                 ? $"Its restore from {source} is not finished: run the command again with that source"
-                : "To copy keys into that cluster, use gache import. To replace it, stop its nodes, move their data directories away, "
-                    + "and start them with --bootstrap manual";
+                : "To copy keys into that cluster, use gache import. "
+                    + "To replace that cluster, stop its nodes, move their data directories away, and start them with --bootstrap manual";
             return $"{member.Api} has data: it belongs to cluster {member.Cluster}. {advice}";
         }
 
-        return All.Select(static node => node.Obstacle is { } obstacle ? $"{node.Api} cannot take a restore: {obstacle}"
+        return All.Select(static node => node.Obstacle is { } obstacle ? $"cannot restore to {node.Api}: {obstacle}"
                 : node.FeatureLevel < FeatureLevels.Latest ? $"{node.Api} runs an older version of gache: upgrade it"
                 : null)
             .FirstOrDefault(static text => text is not null);
@@ -91,11 +91,11 @@ internal sealed class WaitingNodes
     {
         string[] creators = [.. All.Where(static node => node.CreatesCluster).Select(static node => node.Api)];
         if (creators is [var one, var other, ..])
-            throw Refuse($"{one} and {other} would each create a cluster: name the nodes of only one in --at");
+            throw Refuse($"{one} and {other} would each create a separate cluster. In --at, list only the nodes of one cluster");
         if (creators is [])
         {
-            throw Refuse("none of the nodes would create a cluster: name a node of the first shard in --at, too. "
-                + "The first address of its --raft-join must be exactly the address of that node (--advertise)");
+            throw Refuse("none of the listed nodes is the one that creates the cluster. Add a node of the first shard to --at. "
+                + "In that shard, the first address in --raft-join must exactly match the --advertise address of a node");
         }
 
         WaitingShard[] shards =
@@ -109,7 +109,8 @@ internal sealed class WaitingNodes
         SlotSet missing = shards.Aggregate(SlotSet.All, static (rest, shard) => rest.Except(shard.Slots));
         return missing.Count == 0
             ? shards
-            : throw Refuse($"no node has the slots {missing} in its options: list one node of each shard in --at, separated by commas");
+            : throw Refuse($"none of the listed nodes is configured for the slots {missing}: "
+                + "list one node of each shard in --at, separated by commas");
     }
 
     private static BackupFailedException Refuse(string why) => new(ToolExitCode.Failed, $"nothing was restored: {why}");

@@ -33,7 +33,7 @@ internal sealed class Carrier(Terminal terminal, TimeProvider clock)
                 terminal.Output.WriteLine($"would send: {Curl(client, request)}");
             if (intention.Removal is { } removal) terminal.Output.WriteLine($"would send: {Curl(client, removal.Request)}");
             if (intention.Replacement is { } replacement)
-                terminal.Output.WriteLine($"would send, when the new member votes: {Curl(client, replacement.Removal)}");
+                terminal.Output.WriteLine($"would send, once the new member is a voter: {Curl(client, replacement.Removal)}");
             return ToolExitCode.Done;
         }
 

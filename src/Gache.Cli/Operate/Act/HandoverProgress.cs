@@ -43,7 +43,9 @@ internal sealed class HandoverProgress(ClusterClient client, Terminal terminal, 
         }
         catch (OperationCanceledException)
         {
-            return terminal.Refuse(ToolExitCode.Failed, "interrupted before the leaders were spread: run the same command again");
+            return terminal.Refuse(
+                ToolExitCode.Failed,
+                "interrupted before all leadership transfers were done: run the same command again");
         }
     }
 

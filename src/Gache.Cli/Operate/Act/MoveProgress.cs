@@ -60,7 +60,8 @@ internal sealed class MoveProgress(ClusterClient client, Terminal terminal, Time
     }
 
     private int RefuseStanding(int left) => terminal.Refuse(
-        ToolExitCode.Failed, $"{left} slots have not moved, and no move is running: it was aborted, another move took the slots elsewhere, or the shards refused it. To see the owners, run gache cluster show");
+        ToolExitCode.Failed, $"{left} slots have not moved, and no move is running. "
+            + "The move was aborted or refused, or another move sent the slots elsewhere. To see the owners, run gache cluster show");
 
     private int RefuseBlind(Reply reply) => terminal.Refuse(
         reply.IsSuccess ? ToolExitCode.Failed : reply.ExitCode,

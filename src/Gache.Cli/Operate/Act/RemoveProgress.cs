@@ -30,7 +30,13 @@ internal sealed class RemoveProgress(ClusterClient asked, Terminal terminal, Tim
             Reply last = terminal.IsScreen
                 ? await DrawAsync(end).ConfigureAwait(false)
                 : await LoopAsync(seen => lines.Write(seen, Wire.Default.RemoveJson), end).ConfigureAwait(false);
-            if (!last.IsSuccess) return terminal.Refuse(last.ExitCode, last.IsForNow ? $"{goal.Name} may not be removed yet: {last.Words}. Nothing is lost: run the same command again to continue" : last.Words);
+            if (!last.IsSuccess)
+            {
+                return terminal.Refuse(last.ExitCode, last.IsForNow
+                    ? $"the removal of {goal.Name} is not confirmed yet: {last.Words}. "
+                        + "Nothing is lost: run the same command again to continue"
+                    : last.Words);
+            }
             terminal.Output.WriteLine(Printable.Line($"done: {goal.Name} is no longer a member"));
             return ToolExitCode.Done;
         }

@@ -34,14 +34,14 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
                 ? await DrawAsync(end).ConfigureAwait(false)
                 : await LoopAsync(ProgressLines.Interval, seen => lines.Write(seen, Wire.Default.ReplaceJson), end).ConfigureAwait(false);
             if (last.State != States.Replaced) return terminal.Refuse(refused?.ExitCode ?? ToolExitCode.Failed, $"{goal.OldName} is not replaced yet: {last.Waits}{Again}");
-            string role = staysSpare ? "waits as a spare" : "votes";
+            string role = staysSpare ? "is a spare" : "is a voter";
             if (terminal.IsScreen)
                 terminal.Output.WriteLine(Printable.Line($"done: {goal.Address} {role}, and {goal.OldName} is no longer a member"));
             return ToolExitCode.Done;
         }
         catch (OperationCanceledException)
         {
-            return terminal.Refuse(ToolExitCode.Failed, $"interrupted; the cluster does not remove {goal.OldName} without this command{Again}");
+            return terminal.Refuse(ToolExitCode.Failed, $"interrupted, and the cluster will not remove {goal.OldName} by itself{Again}");
         }
     }
 
@@ -67,7 +67,10 @@ internal sealed class ReplaceProgress(ClusterClient asked, Terminal terminal, Ti
         (ShardJson? shard, Reply last) = await sight.LookAsync(end).ConfigureAwait(false);
         if (shard is null) return (new ReplaceJson(States.Joining, null, null, null, WhyBlind(last)), last.IsSuccess ? null : last);
         if (goal.NewIn(shard) is not { } fresh)
-            return (new ReplaceJson(States.Joining, null, null, null, $"no new member at {goal.Address} is listed in shard {ClusterView.Name(shard)}"), null);
+        {
+            string absent = $"shard {ClusterView.Name(shard)} does not list a new member at {goal.Address}";
+            return (new ReplaceJson(States.Joining, null, null, null, absent), null);
+        }
         string? waits = shard.Leader.Length == 0 ? $"shard {ClusterView.Name(shard)} has no leader now" : Unheard(fresh);
 
         // A joiner without space for the data stays a learner. The swap is then refused, and says why.

@@ -12,8 +12,8 @@ internal sealed record Retirement(string Shard, string NextSteps)
 {
     /// <summary>Returns the next steps for the emptied shard. Without its last entries, the archive would have a hole.</summary>
     public string Advise(ShardJson? shard) => shard?.ArchivedUntil is not { } archived ? NextSteps
-        : $"Warning: the archive ends at {archived}, and lacks the last entries of this shard. Keep its nodes running, "
-            + "check that gache backup --follow runs, and run this command again";
+        : $"Warning: the archive ends at {archived}, and lacks the last entries of this shard. "
+            + "Keep the shard's nodes running, check that gache backup --follow runs, and run this command again";
 }
 
 /// <summary>Follows a shard until its nodes may stop. Updates a line on a terminal. Elsewhere writes JSON lines.</summary>

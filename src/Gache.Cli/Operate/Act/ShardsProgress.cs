@@ -44,7 +44,7 @@ internal sealed class ShardsProgress(ClusterClient client, Terminal terminal, Ti
     }
 
     private static string DescribeRefusal(Reply reply) =>
-        reply.Code == Unknown ? "its leader runs an earlier version, so upgrade that node first" : reply.Words;
+        reply.Code == Unknown ? "its leader runs an older version of gache. Upgrade that node first" : reply.Words;
 
     private async Task<Reply> AskAsync(Request request, CancellationToken end)
     {

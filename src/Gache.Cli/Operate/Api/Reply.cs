@@ -37,7 +37,11 @@ internal sealed record Reply(string From, int Status, byte[] Body, string Fault 
         get
         {
             if (ConnectFaults.IsRefusal(Fault)) return $"{From}: {Fault}";
-            if (Status == 0) return $"{From} does not answer: {Fault}; name another node with --at HOST:PORT (a playground's first is 127.0.0.1:8001)";
+            if (Status == 0)
+            {
+                return $"{From} does not answer: {Fault}; "
+                    + "name another node with --at HOST:PORT (in a playground, the first node is 127.0.0.1:8001)";
+            }
             if (Code == "login-required") return $"{From} needs a login: {LoginOption.Advice}";
             if (Problem() is { Title: not null } problem) return $"{From} refused: {problem.Title}{(problem.Detail is { } detail ? $": {detail}" : "")} ({problem.Code ?? $"HTTP {Status}"})";
             string text = Encoding.UTF8.GetString(Body.AsSpan(0, Math.Min(Body.Length, MaxShown))).Trim();

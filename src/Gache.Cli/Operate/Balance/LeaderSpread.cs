@@ -8,7 +8,7 @@ namespace Gache.Cli.Operate.Balance;
 /// <summary>Adds the handovers that spread the leaders to a plan for the slots.</summary>
 internal static class LeaderSpread
 {
-    private const string Needs = "each new leader must catch up within an election timeout, or its shard keeps the current leader";
+    private const string Needs = "new leaders that catch up within an election timeout. Otherwise a shard keeps its current leader";
 
     /// <summary>Returns the plan with the handovers, or the same plan if the leaders are spread.</summary>
     public static async Task<Plan> AddAsync(ClusterClient client, ClusterView view, Plan plan)
@@ -49,6 +49,7 @@ internal static class LeaderSpread
         }
 
         foreach ((ShardJson shard, MemberJson to) in handovers)
-            yield return $"shard {ClusterView.Short(shard.Shard)} is led by {shard.Leader}; makes {ClusterView.Name(to)} its leader";
+            yield return $"transfers the leadership of shard {ClusterView.Short(shard.Shard)} "
+                + $"from {shard.Leader} to {ClusterView.Name(to)}";
     }
 }

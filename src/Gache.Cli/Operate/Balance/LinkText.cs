@@ -15,18 +15,18 @@ internal static class LinkText
     {
         foreach (string shard in spread.Stuck.Where(survey.HasUnknownLinks))
         {
-            yield return $"WARNING: shard {ClusterView.Short(shard)} keeps all its slots, because its clients use keys of several slots in "
-                + $"one command ({survey.CommandsAcrossSlotsOf(shard)} so far). Its leader runs an earlier version, and cannot "
-                + "report which slots: "
-                + "upgrade its nodes. --split moves its slots anyway, and such commands then FAIL unless their keys share a {tag}";
+            yield return $"WARNING: shard {ClusterView.Short(shard)} keeps all its slots, "
+                + $"because its clients use keys of several slots in one command ({survey.CommandsAcrossSlotsOf(shard)} so far). "
+                + "The shard's leader runs an older version that cannot report which slots these are, so upgrade the shard's nodes. "
+                + "With --split, the slots move anyway, and such commands then FAIL unless their keys share a {tag}";
         }
 
         if (spread.Left.Count == 0) yield break;
-        yield return $"leaves {Describe(spread.Left, survey)}";
+        yield return $"does not move {Describe(spread.Left, survey)}";
         foreach (string shard in spread.Stuck.Where(shard => !survey.HasUnknownLinks(shard)))
             yield return $"WARNING: too few slots can move, so shard {ClusterView.Short(shard)} keeps all its slots";
 
-        yield return $"{Cure(spread.Left)}. --split moves these slots anyway, and such commands then FAIL";
+        yield return $"{Cure(spread.Left)}. With --split, these slots move anyway, and such commands then FAIL";
     }
 
     /// <summary>Returns the warnings about the linked slots that a plan moves.</summary>
@@ -43,15 +43,15 @@ internal static class LinkText
         if (parted.Length > 0) yield return $"WARNING: this separates {Describe(parted, survey)}. Such commands FAIL from then on";
         if (whole.Length > 0)
         {
-            yield return $"WARNING: this moves {Describe(whole, survey)}. Slots that belong together go to one shard, "
-                + "but one by one: such commands FAIL until all have arrived, so stop their clients first";
+            yield return $"WARNING: this moves {Describe(whole, survey)}. Slots that are used together move to the same shard, "
+                + "but one at a time. Such commands FAIL until all of these slots have moved, so stop the clients that send them first";
         }
 
         if (parted.Length + whole.Length > 0) yield return Cure([.. parted, .. whole]);
         if (survey.Atomic.Where(IsParted).ToArray() is { Length: > 0 } sets)
         {
             yield return $"WARNING: MSETs lose their atomicity, because this separates {Describe(sets, survey)}. "
-                + "They keep working, but are atomic only within each shard. Keys with the same {tag} always stay together";
+                + "These MSETs still work, but are atomic only within each shard. Keys with the same {tag} always stay together";
         }
 
         foreach (string line in givers.Select(giver => OfUnknown(giver.Shard, survey)).OfType<string>()) yield return line;
@@ -68,8 +68,8 @@ internal static class LinkText
     private static string? OfUnknown(string shard, SlotSurvey survey) => survey.ReportOf(shard) switch
     {
         { FeatureLevel: >= FeatureLevels.Fifth } => null,
-        { } => $"WARNING: shard {ClusterView.Short(shard)} knows which slots clients use together only since its leader started. "
-            + "After gache cluster upgrade it remembers them for a month",
+        { } => $"WARNING: shard {ClusterView.Short(shard)} may not know all slots that clients use together, because it has tracked them "
+            + "only since its leader started. After gache cluster upgrade, the shard remembers such slots for a month",
         null when survey.CommandsAcrossSlotsOf(shard) is > 0 and var count =>
             $"WARNING: clients of shard {ClusterView.Short(shard)} use keys of several slots in one command ({count} so far). "
             + "Such commands FAIL while their keys are in different shards. Keys with the same {tag} always stay together",
@@ -87,7 +87,7 @@ internal static class LinkText
     }
 
     private static string Cure(IReadOnlyList<SlotGroup> groups) =>
-        (groups.Any(group => group.IsGrowing) ? "the names of these keys keep changing, so the next one may be in any slot. " : "")
+        (groups.Any(group => group.IsGrowing) ? "These commands keep using new key names, so their next key may be in any slot. " : "")
         + "To fix this, give the keys of one command the same {tag}, as in {jobs}:waiting and {jobs}:17. "
         + "Job queues and session stores have a setting for such a prefix. New key names without a tag can still land in different shards";
 

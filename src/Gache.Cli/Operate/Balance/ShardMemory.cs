@@ -52,8 +52,8 @@ internal sealed record ShardMemory(string Shard, SlotReportJson? Report, long? A
         string name = ClusterView.Short(Shard);
         if (Report is null)
         {
-            yield return $"shard {name} does not report its memory and which slots are used together: it has no leader now, or "
-                + "runs an earlier version";
+            yield return $"shard {name} does not report its memory use or which slots are used together. "
+                + "The shard has no leader now, or runs an older version";
             yield break;
         }
 
@@ -61,16 +61,17 @@ internal sealed record ShardMemory(string Shard, SlotReportJson? Report, long? A
         yield return $"shard {name} uses {Describe(Report.StoreBytes)} of {ByteSize.Describe(Report.MaxStoreBytes)}, and will use {after}";
         if (Report.Evicts && Reaches(EvictionPercent))
         {
-            yield return $"WARNING: shard {name} will evict keys to stay below {EvictionPercent} %. "
-                + $"If the keys that it may not evict fill {MaxPercent} %, the moves stall";
+            yield return $"WARNING: shard {name} will evict keys to stay below {EvictionPercent} % of its memory limit. "
+                + $"If keys that cannot be evicted fill {MaxPercent} %, the moves stall";
         }
     }
 
     /// <summary>Says why the moves do not fit.</summary>
     public string WhyNot() =>
-        $"the slots do not fit: shard {ClusterView.Short(Shard)} would use {Describe(BytesAfter)} of "
-        + $"{ByteSize.Describe(Report!.MaxStoreBytes)}, and a shard takes slots only below {MaxPercent} %. Nothing was moved. "
-        + "Raise its --max-memory, delete keys, or move less to it: gache cluster rebalance --by memory balances the memory";
+        "the slots do not fit: "
+        + $"shard {ClusterView.Short(Shard)} would use {Describe(BytesAfter)} of {ByteSize.Describe(Report!.MaxStoreBytes)}. "
+        + $"A shard accepts slots only while it is less than {MaxPercent} % full. Nothing was moved. Raise the shard's --max-memory, "
+        + "delete keys, or move fewer slots to it. To balance memory use, run gache cluster rebalance --by memory";
 
     private bool Reaches(int percent) => Takes && PercentOf(BytesAfter, Report!) >= percent;
 

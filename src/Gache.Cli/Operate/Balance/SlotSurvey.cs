@@ -74,8 +74,8 @@ internal sealed class SlotSurvey
     /// <summary>Says why the leader of a shard has not answered. Returns null if it has, or if the shard has no leader.</summary>
     /// <remarks>A 404 without an error code means that the node has no such page, and so nothing to report.</remarks>
     public string? WhyFailed(string shard) => answers.GetValueOrDefault(shard) is ({ } reply and not { Status: 404, Code: null }, null)
-        ? $"shard {ClusterView.Short(shard)} does not report its memory and which slots are used together, so nothing was "
-            + $"moved: {reply.Words}"
+        ? "nothing was moved, "
+            + $"because shard {ClusterView.Short(shard)} does not report its memory use or which slots are used together: {reply.Words}"
         : null;
 
     /// <summary>Asks the shards that have a leader.</summary>

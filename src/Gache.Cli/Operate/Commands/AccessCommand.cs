@@ -24,7 +24,10 @@ internal sealed class AccessCommand
     private readonly Terminal terminal;
     private readonly TimeProvider clock;
     private readonly ClusterOptions cluster = new();
-    private readonly Argument<string> name = new("NAME") { Description = "The user: a name without spaces; 'anyone' is everybody without a login" };
+    private readonly Argument<string> name = new("NAME")
+    {
+        Description = "The user name, without spaces. The user 'anyone' stands for all clients that have not logged in",
+    };
     private readonly Option<string?> ttl = new("--ttl") { HelpName = "TIME", Description = "The time after which the token expires, as in 90d [never]" };
     private readonly Option<string?> output = new("--out")
     {
@@ -35,7 +38,7 @@ internal sealed class AccessCommand
     private readonly Option<string?> passwordFile = new("--password-file")
     {
         HelpName = "FILE",
-        Description = "Adds the password in FILE to the user's logins, in place of a random token; /dev/stdin reads it from a pipe",
+        Description = "Gives the user the password in FILE, instead of a random token. To read the password from a pipe, use /dev/stdin",
     };
 
     private readonly Option<bool> yes = new("--yes") { Description = "Signs without asking" };
@@ -49,32 +52,43 @@ internal sealed class AccessCommand
 
     private Command Create() => new(
         "access",
-        "Shows and changes users and their permissions.\nSeveral nodes need --requirepass or a key. For rules on "
-            + "commands, use ACL SETUSER.\n"
-        + "A change takes effect at all nodes within a second. Revoking a permission also cancels the requests that use it.\nExit"
-        + " codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
+        "Shows and changes users and their permissions.\n"
+        + "To have users on more than one node, start the nodes with --requirepass or a cluster key. "
+        + "To allow or deny single commands, use ACL SETUSER.\n"
+        + "A change takes effect at all nodes within a second. Revoking a permission also cancels the requests that use it.\n"
+        + "Exit codes: 0 done; 1 refused or failed; 64 the command line is not valid; 69 no node answers.")
     {
-        Subcommand("list", "Lists the users with their permissions and the id and creation time of each token",
+        Subcommand("list", "Lists the users, their permissions, and the id and creation time of each token",
             (_, client, cancel) => ListAsync(client, cancel)).WithExamples("gache access list --as cluster.key"),
         Add().WithExamples("gache access add shop --read shop/ --write shop/ --out shop.curl --as cluster.key"),
-        Subcommand("token", "Creates another token for a user, and prints a file for curl -K and --as", TokenAsync, name, ttl, output, passwordFile)
+        Subcommand("token", "Creates another token for a user, and prints a login file for curl -K and --as",
+            TokenAsync, name, ttl, output, passwordFile)
             .WithExamples("gache access token shop --ttl 90d --out shop.curl --as cluster.key"),
         Revoke().WithExamples("gache access revoke shop --as cluster.key"),
         Subcommand("remove", "Removes a user with all its tokens", (parse, client, cancel) => ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}", null, "removed", cancel), name)
             .WithExamples("gache access remove shop --as cluster.key"),
-        Subcommand("sign", "Lists the users that were created without the cluster key, and signs them with it", SignAsync, yes)
+        Subcommand("sign", "Lists the users that were created without the cluster key, and signs them with that key", SignAsync, yes)
             .WithExamples("gache access sign --as cluster.key"),
     };
 
     private Command Add()
     {
-        var read = new Option<string[]>("--read") { HelpName = "PREFIX", Description = "The user may read keys that begin with PREFIX; may be repeated; '' stands for all keys" };
-        var write = new Option<string[]>("--write") { HelpName = "PREFIX", Description = "The user may write keys that begin with PREFIX; may be repeated" };
-        var observe = new Option<bool>("--observe") { Description = "The user may view the cluster and its metrics" };
-        var operate = new Option<bool>("--operate") { Description = "The user may change the cluster: members, leaders, slots" };
-        var admin = new Option<bool>("--admin") { Description = "The user may do everything, and grant permissions to others" };
+        var read = new Option<string[]>("--read")
+        {
+            HelpName = "PREFIX",
+            Description = "Lets the user read keys that begin with PREFIX; '' means all keys. You can repeat this option",
+        };
+        var write = new Option<string[]>("--write")
+        {
+            HelpName = "PREFIX",
+            Description = "Lets the user write keys that begin with PREFIX. You can repeat this option",
+        };
+        var observe = new Option<bool>("--observe") { Description = "Lets the user view the cluster and its metrics" };
+        var operate = new Option<bool>("--operate") { Description = "Lets the user change the cluster: members, leaders, slots" };
+        var admin = new Option<bool>("--admin") { Description = "Lets the user do everything, and grant permissions to other users" };
         return Subcommand(
-            "add", "Creates a user, and prints a file for curl -K and --as. If the user has a token already, replaces only its permissions",
+            "add", "Creates a user, and prints a login file for curl -K and --as. "
+                + "If the user already has a token, only the permissions are replaced",
             async (parse, client, cancel) =>
             {
                 var rights = new RightsRequest(parse.GetValue(read) ?? [], parse.GetValue(write) ?? [], parse.GetValue(observe), parse.GetValue(operate), parse.GetValue(admin));
@@ -99,7 +113,11 @@ internal sealed class AccessCommand
 
     private Command Revoke()
     {
-        var id = new Argument<string?>("ID") { Description = "The token, as list shows it [all tokens of the user]", Arity = ArgumentArity.ZeroOrOne };
+        var id = new Argument<string?>("ID")
+        {
+            Description = "The id of the token, as gache access list shows it [all tokens of the user]",
+            Arity = ArgumentArity.ZeroOrOne,
+        };
         return Subcommand("revoke", "Revokes one token of a user, or all of them", (parse, client, cancel) =>
         {
             string one = parse.GetValue(id) is { } token ? $"/{Uri.EscapeDataString(token)}" : "";
@@ -134,13 +152,17 @@ internal sealed class AccessCommand
         Reply reply = await client.GetAsync(Path, cancel).ConfigureAwait(false);
         if (!reply.IsSuccess) return terminal.Refuse(reply.ExitCode, reply.Words);
         if (reply.Read(Wire.Default.AccessJson) is not { Unsigned: { } digest } access)
-            return terminal.Refuse(ToolExitCode.Failed, $"{client.At} has no unsigned users. If there are some, ask a node that had them");
+            return terminal.Refuse(
+                ToolExitCode.Failed,
+                $"{client.At} has no unsigned users. If you expect unsigned users, use --at with a node that had those users");
 
         await ShowAsync(reply, access with { Warning = null }).ConfigureAwait(false);
         if (!parse.GetValue(yes))
         {
-            if (!terminal.CanAsk) return terminal.Refuse(ToolExitCode.Failed, "nothing was signed: if you know all these users, add --yes");
-            await terminal.Output.WriteAsync("Nodes without the key will refuse these users. Sign them? [y/N] ").ConfigureAwait(false);
+            if (!terminal.CanAsk)
+                return terminal.Refuse(ToolExitCode.Failed, "nothing was signed: if you trust all these users, add --yes");
+            await terminal.Output.WriteAsync("After signing, nodes without the cluster key will refuse these users. Sign them? [y/N] ")
+                .ConfigureAwait(false);
             string? answer = await terminal.Input.ReadLineAsync(cancel).ConfigureAwait(false);
             if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes")) return terminal.Refuse(ToolExitCode.Failed, "nothing was signed");
         }
@@ -166,7 +188,7 @@ internal sealed class AccessCommand
             foreach (TokenJson token in user.Tokens.OrderBy(token => token.Made, StringComparer.Ordinal))
             {
                 string kind = token.Password ? "password" : "token";
-                string times = $"made {token.Made ?? "at an unknown time"}{(token.Ends is { } ends ? $", until {ends}" : "")}";
+                string times = $"created {token.Made ?? "at an unknown time"}{(token.Ends is { } ends ? $", expires {ends}" : "")}";
                 await terminal.Output.WriteLineAsync($"    {kind} {token.Id}, {times}").ConfigureAwait(false);
             }
         }
@@ -178,7 +200,8 @@ internal sealed class AccessCommand
         password = null;
         if (parse.GetValue(passwordFile) is not { } path) return null;
         if (parse.GetValue(output) is not null) return "--out is for a random token, so it cannot be combined with --password-file";
-        if (parse.GetValue(name) == Anyone) return $"'{Anyone}' is everybody without a login, and can have no password";
+        if (parse.GetValue(name) == Anyone)
+            return $"'{Anyone}' stands for all clients that have not logged in, so it cannot have a password";
         if (!Passwords.TryRead(path, out Passwords? read, out string? fault)) return fault;
         if (read is not { All: [var only], IsOptional: false }) return $"{path} has two lines: add one password at a time";
         password = only;
@@ -194,7 +217,7 @@ internal sealed class AccessCommand
         if (reply.Read(Wire.Default.TokenJson) is not { } made)
             return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
         if (terminal.IsJson) terminal.WriteJson(Encoding.UTF8.GetString(reply.Body).Trim());
-        string done = $"{parse.GetRequiredValue(name)} has a new password with the id {made.Id}, and keeps any earlier one";
+        string done = $"{parse.GetRequiredValue(name)} has a new password with the id {made.Id}, and any earlier passwords stay valid";
         return await TellForceAsync(client, reply.Revision, done, cancel).ConfigureAwait(false);
     }
 
@@ -252,12 +275,14 @@ internal sealed class AccessCommand
     {
         string head = $"# {user}, token {made.Id}: a secret.", line = $"user = \"{user}:{made.Token}\"";
         if (made.Keyless && made.Host is null && login.Length == 0)
-            return $"{head} curl -K THIS-FILE {at}/... The tools take the token in {Passwords.Variable}\n{line}\nlocation-trusted\n";
+            return $"{head} curl -K THIS-FILE {at}/... For gache commands, put the token in {Passwords.Variable}\n"
+                + $"{line}\nlocation-trusted\n";
 
         if ((made.Host ?? (made.Keyless ? at[..at.LastIndexOf(':')] : null)) is { } host)
         {
             return $"{head} curl -K THIS-FILE https://{Printable.Line(host)}{at[at.LastIndexOf(':')..]}/...\n{line}\n"
-                + "# The node shows its own certificate (--api-certificate). If your system does not trust its CA, add: cacert = \"FILE\"\n"
+                + "# The node presents its own certificate (--api-certificate). "
+                + "If your system does not trust its CA, add: cacert = \"FILE\"\n"
                 + "location-trusted\n";
         }
 
@@ -269,8 +294,8 @@ internal sealed class AccessCommand
     }
 
     private static string NoteOfKeptTokens(string user, string? path) =>
-        $"Note: {user} keeps its tokens, so {(path is null ? "nothing is printed" : $"{path} is not written")}. "
-        + $"For another one, run: gache access token {user} --out FILE";
+        $"Note: {user} already has a token, so {(path is null ? "nothing is printed" : $"{path} is not written")}. "
+        + $"To create another token, run: gache access token {user} --out FILE";
 
     private async Task<int> ChangeAsync(ClusterClient client, HttpMethod method, string path, byte[]? body, string done, CancellationToken cancel)
     {
@@ -303,7 +328,7 @@ internal sealed class AccessCommand
             await Task.Delay(LookAgain, clock, cancel).ConfigureAwait(false);
         }
 
-        string missing = have == nodes.Length ? "" : "; a node that does not answer now gets the change before it serves again";
+        string missing = have == nodes.Length ? "" : ". A node that is unreachable gets the change before it serves clients again";
         await terminal.Errors.WriteLineAsync(string.Create(CultureInfo.InvariantCulture, $"{done}: in effect at {have} of {nodes.Length} nodes{missing}")).ConfigureAwait(false);
         return ToolExitCode.Done;
     }

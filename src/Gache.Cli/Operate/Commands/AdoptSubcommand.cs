@@ -11,9 +11,15 @@ internal static class AdoptSubcommand
 {
     public static Command Create(ClusterCommand common)
     {
-        var lost = new Argument<string>("SHARD") { Description = "The lost shard, whose nodes and data are all gone for good. Give its whole id if it is not listed. Separate several shards with commas" };
-        var to = new Option<string>("--to") { HelpName = "SHARD", Description = "The shard that takes over its slots", Required = true };
-        return common.Acting("adopt", "Gives the slots of a shard that is lost for good to another shard", (parse, _, view) => Adopt(view, parse.GetRequiredValue(lost), parse.GetRequiredValue(to)), lost, to);
+        var lost = new Argument<string>("SHARD")
+        {
+            Description = "The shard whose nodes and data are all permanently lost. "
+                + "If the cluster does not list the shard, give its full id. Separate several shards with commas",
+        };
+        var to = new Option<string>("--to") { HelpName = "SHARD", Description = "The shard that takes over the slots", Required = true };
+        return common.Acting(
+            "adopt", "Gives the slots of a permanently lost shard to another shard",
+            (parse, _, view) => Adopt(view, parse.GetRequiredValue(lost), parse.GetRequiredValue(to)), lost, to);
     }
 
     private static Plan Adopt(ClusterView view, string names, string to)
@@ -35,15 +41,16 @@ internal static class AdoptSubcommand
         {
             Does =
             [
-                $"gives {string.Join(", and ", gives)} to shard {ClusterView.Name(target)}: they start empty, and ALL KEYS IN THEM ARE LOST",
-                "slots that were moving to a lost shard and had not arrived go back to their old shard, with all their keys",
+                $"gives {string.Join(", and ", gives)} to shard {ClusterView.Name(target)}. "
+                + "These slots start empty, and ALL KEYS IN THEM ARE LOST",
+                "unfinished moves to a lost shard are cancelled: those slots stay with their old shard, with all their keys",
                 "if nodes of a lost shard come back, they neither vote nor serve requests",
             ],
             Needs =
             [
-                "confirmation that all nodes and data directories of a lost shard are gone; if one is left, gache cluster "
-                    + "recover saves its data",
-                "a leader in every other shard, because each must first say which slots it has",
+                "your confirmation that all nodes and data directories of the lost shard are gone. "
+                + "If a directory is left, save its data with gache cluster recover instead",
+                "a leader in every other shard, because each shard must first report its slots",
             ],
             Requests = [Request.Post("/cluster/adopt", new AdoptRequest(string.Join(',', ids), target.Shard), Wire.Default.AdoptRequest)],
             Afterwards = answer => answer?.Read(Wire.Default.AdoptedJson) is { Restored: { } restored, Begun: { } begun }

@@ -11,6 +11,9 @@ namespace Gache.Cli.Operate.Commands;
 /// <summary>The command <c>gache cluster</c>, and what its subcommands share.</summary>
 internal sealed class ClusterCommand
 {
+    /// <summary>The refusal of a change if the node knows no shard.</summary>
+    public const string NoShard = "this node has not joined a shard yet, and does not know of any shard";
+
     private readonly Terminal terminal;
     private readonly TimeProvider clock;
 

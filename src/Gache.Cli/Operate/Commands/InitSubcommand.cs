@@ -22,8 +22,9 @@ internal static class InitSubcommand
         var options = new ClusterOptions();
         Option<TimeSpan?> timeout =
             TimeOption.Create("--timeout", "How long to wait for the nodes [1m]", TimeSpan.FromSeconds(1), TimeSpan.FromHours(24));
-        const string Description = "Creates a new cluster from nodes that wait with --bootstrap manual: empty, or from a backup.\n"
-            + "All nodes of their --raft-join must answer, with empty data directories. An existing cluster stays as it is.";
+        const string Description = "Creates a new cluster, either empty or from a backup.\n"
+            + "The nodes must be started with --bootstrap manual and empty data directories. "
+            + "All nodes in their --raft-join must be reachable. An existing cluster is not changed.";
         var restore = new InitFromOptions(clock);
         Command command = options.AddTo(new Command("init", Description), [.. restore.All, timeout]);
         command.SetAction((parse, _) => options.Read(parse, out ClusterTarget target) is { } fault

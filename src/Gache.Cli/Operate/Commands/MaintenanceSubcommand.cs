@@ -18,7 +18,7 @@ internal static class MaintenanceSubcommand
     {
         var time = new Argument<string>("TIME")
         {
-            Description = "How long, as in 30m, up to 7d; off resumes the repairs", CustomParser = ReadTime,
+            Description = "How long to pause the repairs, as in 30m (at most 7d). Give off to resume them", CustomParser = ReadTime,
         };
         return common.Acting(
             "maintenance", "Pauses automatic repairs, so that a planned reboot does not replace a node",
@@ -36,20 +36,23 @@ internal static class MaintenanceSubcommand
 
     private static Plan Hold(ClusterView view, string time)
     {
-        if (view.Shards.Count == 0) return Plan.Refused("this node is in no shard yet, and knows none");
+        if (view.Shards.Count == 0) return Plan.Refused(ClusterCommand.NoShard);
         bool ends = time == Over;
         string span = char.IsAsciiLetter(time[^1]) ? time : $"{time}s";
         return new Intention
         {
-            Does = [ends ? "lets all shards replace "
-                + "unresponsive members again" : $"for {span}, no member is dropped and no --spare gets a vote"],
-            Needs = ["a leader in every shard; a shard without one stays as it is, and you can run the command again"],
+            Does =
+            [
+                ends ? "lets all shards replace unresponsive members again"
+                    : $"for {span}, no unresponsive member is removed, and no --spare node is promoted to voter",
+            ],
+            Needs = ["a leader in every shard. A shard without a leader is skipped, and you can run the command again later"],
             Requests = [],
             NeedsConsent = false,
             OfShards = new ShardsChange(
                 [.. view.Shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard, time)))],
                 _ => ends ? "repairs are not paused" : $"repairs are paused for {span}",
-                "stays as it is"),
+                "was not changed"),
         };
     }
 

@@ -16,7 +16,8 @@ internal static class MemberSubcommands
 
     /// <summary>Describes what a node needs before it can become a member.</summary>
     public const string WaitingNode =
-        "a node that waits at this address: start it with an empty directory, with this address as --raft-addr, and with the address of a live member as --raft-join";
+        "a new node running at this address. Start it with an empty data directory. "
+        + "Set --raft-addr to this address, and --raft-join to the address of a live member";
 
     public static Command Add(ClusterCommand common)
     {
@@ -56,7 +57,11 @@ internal static class MemberSubcommands
             return Plan.Refused($"{address} is {ClusterView.Name(known)}, already a member of shard {ClusterView.Name(found.Shard)}. To put a new node in its place, see gache cluster replace --help");
         return new Intention
         {
-            Does = [$"adds the node at {address} to {where} as a learner; it becomes a voter when it has caught up, unless it has --spare"],
+            Does =
+            [
+                $"adds the node at {address} to {where} as a learner. "
+                + "The node becomes a voter when it has caught up, unless it was started with --spare",
+            ],
             Needs = [WaitingNode, "a majority of the current voters, to commit the change"],
             Requests = [Request.Post(Path, new MembersRequest(Add: address, Shard: named), Wire.Default.MembersRequest)],
         };
@@ -64,7 +69,11 @@ internal static class MemberSubcommands
 
     private static Intention RemoveDropped(ShardJson shard, NodeId node) => new()
     {
-        Does = [$"removes former member {node} from shard {ClusterView.Name(shard)}: it cannot come back, and its address is free"],
+        Does =
+        [
+            $"removes former member {node} from shard {ClusterView.Name(shard)}. "
+            + "That member cannot rejoin, and its address can be used again",
+        ],
         Needs = ["a node that this shard has dropped as unresponsive"],
         Requests = [Request.Post(Path, new MembersRequest(Remove: node.ToString(), Shard: shard.Shard), Wire.Default.MembersRequest)],
     };
@@ -79,28 +88,33 @@ internal static class MemberSubcommands
         }
 
         string who = $"{ClusterView.Name(node.Member)}, {ClusterView.RoleOf(node.Member)}";
-        List<string> does = [$"removes {who}, from shard {ClusterView.Name(node.Shard)}; its data then no longer counts as a replica"];
+        List<string> does = [$"removes {who}, from shard {ClusterView.Name(node.Shard)}; that node is then no longer a replica"];
         int voters = node.Shard.Members.Count(IsVoter);
         if (voters > 1 && node.Member.Api is { Length: > 0 } api && api == node.Shard.Leader)
-            does.Add("it is the leader, so it transfers leadership to another voter first, and the new leader removes it; requests "
-                + "wait during the change");
+            does.Add("this member is the leader, so it first transfers leadership to another voter. The new leader then removes it. "
+                + "Requests wait during the transfer");
         if (IsVoter(node.Member)) does.Add(Left(voters - 1, voters));
         foreach (MemberJson silent in node.Shard.Members.Where(one => IsVoter(one) && one.Reachable == false && one.Id != node.Member.Id))
-            does.Add($"voter {ClusterView.Name(silent)} does not answer, so it has already failed");
+            does.Add($"voter {ClusterView.Name(silent)} does not answer, and already counts as failed");
         int members = node.Shard.Members.Count(static one => IsVoter(one) || one.Reachable != false);
         if (IsVoter(node.Member) && node.Shard.Size is { } size) does.Add(DescribeSize(size, members - 1));
         List<string> needs = ["a majority of the current voters, and a majority of the voters that remain"];
-        if (IsVoter(node.Member) && voters == 1) needs.Add("another voter, or the shard would be lost: add a member first. Or move its slots away (rebalance --drain) and stop the node");
+        if (IsVoter(node.Member) && voters == 1)
+        {
+            needs.Add("another voter, because the shard would be lost without its only voter. "
+                + "Add a member first, or move the shard's slots away (rebalance --drain) and stop the node");
+        }
         return new Intention { Does = does, Needs = needs, Requests = [], Removal = Removal.Of(node.Shard, node.Member) };
     }
 
     private static string DescribeSize(int size, int membersLeft) => membersLeft < size
-        ? "the shard's number of voters falls: it no longer waits for a replacement of this member"
-        : string.Create(CultureInfo.InvariantCulture, $"the shard keeps its size of {size}; a spare gets a vote if a voter is missing");
+        ? "the shard's target number of voters is reduced, so this member will not be replaced"
+        : string.Create(CultureInfo.InvariantCulture, $"the target stays at {size} voters. If a voter is missing, a spare is promoted");
 
     /// <summary>Returns a line that says how many voters are left, and how many of them may fail.</summary>
     public static string Left(int voters, int before) => string.Create(
-        CultureInfo.InvariantCulture, $"{voters} voter{(voters == 1 ? " remains" : "s remain")}; {Failures(voters)} of {voters} may fail (now {Failures(before)} of {before})");
+        CultureInfo.InvariantCulture, $"{voters} voter{(voters == 1 ? " remains" : "s remain")}; "
+            + $"{Failures(voters)} of {voters} can fail without an outage (currently {Failures(before)} of {before})");
 
     /// <summary>Returns true if the member votes.</summary>
     public static bool IsVoter(MemberJson member) => member.Role is not ("learner" or "outside" or "");

@@ -17,11 +17,19 @@ internal static class MoveSubcommand
     {
         Argument<IReadOnlyList<int>> slots = SlotsArgument.Create();
         var to = new Option<string?>("--to") { HelpName = "SHARD", Description = "The shard that gets the slots" };
-        var abort = new Option<bool>("--abort") { Description = "Stops the moves of these slots. Slots that already have their new owner stay with it" };
-        var dropCopy = new Option<string?>("--drop-copy") { HelpName = "SHARD", Description = "Deletes the leftover copies of these slots that this shard kept after their new owner was recovered from older data. Its /readyz reports such copies" };
+        var abort = new Option<bool>("--abort")
+        {
+            Description = "Stops the moves of these slots. Slots that have already moved stay with their new shard",
+        };
+        var dropCopy = new Option<string?>("--drop-copy")
+        {
+            HelpName = "SHARD",
+            Description = "Deletes this shard's leftover copies of these slots. "
+                + "A shard keeps such copies if the slots' new owner was recovered from older data. The shard's /readyz reports them",
+        };
         Option<bool> split = SplitOption();
         Command word = common.Acting(
-            "move", "Moves slots to another shard. Clients can use the slots meanwhile",
+            "move", "Moves slots to another shard. Clients can use the slots during the move",
             async (parse, client, view) => parse.GetValue(abort) ? Abort(parse.GetRequiredValue(slots))
                 : parse.GetValue(dropCopy) is { } keeper ? DropCopies(view, parse.GetRequiredValue(slots), keeper)
                 : await MoveAsync(client, view, common.Clock, parse.GetRequiredValue(slots), parse.GetValue(to)!, parse.GetValue(split))
@@ -61,15 +69,16 @@ internal static class MoveSubcommand
             .. before,
             .. transfers.Select(transfer =>
                 $"moves {transfer.Slots.Count} slots from shard {Name(view, transfer.From)} to shard {Name(view, transfer.To)}: {SlotRanges.Text(transfer.Slots, 8)}"),
-            "keys, revisions, expiry times and idempotency records move too; while a slot changes its owner, "
-                + "its HTTP requests briefly get 503, and clients must retry them",
-            "the moves continue without this command, also after crashes and failovers; gache cluster move SLOTS --abort stops those whose slots have not changed their owner yet",
+            "keys, revisions, expiry times and idempotency records move too. "
+            + "While a slot changes its owner, HTTP requests for that slot briefly get 503, and clients must retry them",
+            "the moves continue if this command exits, and also after crashes and failovers. "
+            + "To stop the unfinished moves, run gache cluster move SLOTS --abort",
             .. FewerDisks(view, transfers),
             .. HiddenMoves(view, transfers),
         ],
         Needs =
         [
-            $"a leader in each of these shards, and enough memory for the keys in {Taking(view, transfers)}",
+            $"a leader in each of these shards, and enough free memory for the keys in shard {Taking(view, transfers)}",
             .. Leaderless(view, transfers),
         ],
         Requests = [.. transfers.Select(transfer => Request.Post(Path, new MoveRequest(SlotRanges.Pairs(transfer.Slots), transfer.To), Wire.Default.MoveRequest))],
@@ -91,7 +100,7 @@ internal static class MoveSubcommand
 
     /// <summary>Creates the option that lets a plan part linked slots.</summary>
     public static Option<bool> SplitOption() =>
-        new("--split") { Description = "Also separates slots that clients have used in one command. Such commands then fail" };
+        new("--split") { Description = "Allows separating slots that clients have used together in one command. Such commands then fail" };
 
     private static async Task<Plan> MoveAsync(
         ClusterClient client, ClusterView view, TimeProvider clock, IReadOnlyList<int> named, string to, bool splits)
@@ -115,7 +124,8 @@ internal static class MoveSubcommand
         ];
         if (linked.Length == 0) return Review(view, survey, asNamed);
         Intention all = Move(view, [.. named.Concat(linked).Order()], to).Intention!;
-        string note = $"also moves slots {SlotRanges.Text(linked, 8)}, which clients use together with yours; --split moves only yours";
+        string note = $"also moves slots {SlotRanges.Text(linked, 8)}, because clients use them together with the slots that you named. "
+            + "To move only the named slots, add --split";
         return Review(view, survey, all with { Does = [note, .. all.Does] });
 
         bool Gives(ShardJson shard) => ClusterView.SlotsOf(shard).Any(first.ContainsKey);
@@ -123,8 +133,12 @@ internal static class MoveSubcommand
 
     private static Plan Abort(IReadOnlyList<int> slots) => new Intention
     {
-        Does = [$"stops the moves of slots {SlotRanges.Text(slots, 8)}: their current owners keep them, at a higher epoch, and the target shards drop their copies"],
-        Needs = ["slots that have not changed their owner yet; the other slots arrive, and you can move them back"],
+        Does =
+        [
+            $"stops the moves of slots {SlotRanges.Text(slots, 8)}. The slots stay with their current owners, at a higher epoch. "
+            + "The target shards drop their copies",
+        ],
+        Needs = ["slots that have not changed their owner yet. The other slots finish their move, and you can move them back afterwards"],
         Requests = [new Request(HttpMethod.Delete, Path, JsonSerializer.SerializeToUtf8Bytes(new AbortRequest(SlotRanges.Pairs(slots)), Wire.Default.AbortRequest))],
         Afterwards = answer => answer?.Read(Wire.Default.KeptJson)?.Kept switch
         {
@@ -137,12 +151,17 @@ internal static class MoveSubcommand
     private static Plan DropCopies(ClusterView view, IReadOnlyList<int> slots, string keeper) =>
         view.Find(keeper, out ShardJson shard) is { } unknown ? Plan.Refused(unknown) : new Intention
         {
-            Does = [$"DELETES the copies of slots {SlotRanges.Text(slots, 8)} that shard {ClusterView.Name(shard)} kept: writes that the new owner lacks are then gone for good"],
-            Needs = ["slots whose new owner was recovered from a directory; all other slots stay as they are"],
+            Does =
+            [
+                $"DELETES the copies of slots {SlotRanges.Text(slots, 8)} that shard {ClusterView.Name(shard)} kept. "
+                + "Any write that the new owner does not have is then permanently lost",
+            ],
+            Needs = ["slots whose new owner was recovered with gache cluster recover. Other slots are not changed"],
             Requests = [new Request(HttpMethod.Delete, Path, JsonSerializer.SerializeToUtf8Bytes(new DropCopiesRequest(SlotRanges.Pairs(slots), shard.Shard), Wire.Default.DropCopiesRequest))],
             Afterwards = answer => answer?.Read(Wire.Default.DroppedJson)?.Dropped switch
             {
-                0 => "that shard has no such copy of these slots, or its leader has just changed: look at its /readyz again in a few seconds",
+                0 => "that shard has no such copy of these slots, or its leader has just changed. "
+                    + "Check the shard's /readyz again in a few seconds",
                 var dropped => $"done: {dropped} {(dropped == 1 ? "copy is" : "copies are")} deleted",
             },
         };

@@ -14,8 +14,8 @@ internal static class ReadyCommand
     public static Command Create(Terminal terminal)
     {
         var options = new ClusterOptions(LocalNode.Address(Environment.GetEnvironmentVariables()).ToString());
-        Command command = options.AddTo(new Command("ready", "Exits with 0 if a node serves keys, and otherwise with "
-            + "1.\nIt needs no login."));
+        Command command = options.AddTo(new Command("ready", "Checks that a node is ready to serve keys.\n"
+            + "Exits with 0 if the node is ready, and otherwise with 1. No login is needed."));
         command.SetAction(async (parse, cancel) =>
         {
             if (options.Read(parse, out ClusterTarget target) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);

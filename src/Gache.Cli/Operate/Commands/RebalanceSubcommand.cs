@@ -18,28 +18,36 @@ internal static class RebalanceSubcommand
 
     public static Command Create(ClusterCommand common)
     {
-        var drain = new Option<string[]>("--drain") { HelpName = "SHARD", Description = "Moves all slots away from this shard. To remove it, see gache cluster retire. You can repeat this option" };
+        var drain = new Option<string[]>("--drain")
+        {
+            HelpName = "SHARD",
+            Description = "Moves all slots away from this shard. To remove the shard, see gache cluster retire. You can repeat this option",
+        };
         var weight = new Option<string[]>("--weight")
         {
             HelpName = "SHARD=N",
-            Description = $"Gives this shard N times the share of a shard without a weight. N is 0 to {MaxWeight}. You can repeat this option",
+            Description = $"Sets this shard's weight, from 0 to {MaxWeight}. "
+                + "The default is 1, and a shard with weight 2 gets twice as much. You can repeat this option",
         };
         weight.Validators.Add(result =>
         {
             foreach (var token in result.Tokens)
                 if (!TryParse(token.Value, out _, out _)) result.AddError($"--weight '{token.Value}' is not valid: give SHARD=N, with N from 0 to {MaxWeight}");
         });
-        var tidy = new Option<bool>("--tidy") { Description = "Gives each shard its share in one range of slots, even if that takes many moves" };
+        var tidy = new Option<bool>("--tidy")
+        {
+            Description = "Gives each shard one contiguous range of slots, even if that takes many moves",
+        };
         var keepLeaders = new Option<bool>("--keep-leaders") { Description = "Does not spread the leaders over the hosts" };
         var by = new Option<string?>("--by")
         {
             HelpName = "slots|memory",
-            Description = "What to balance: the number of slots (the default), or the share of each shard's memory that is in use",
+            Description = "What to balance: the number of slots (the default), or the percentage of memory that each shard uses",
         };
         Option<bool> split = MoveSubcommand.SplitOption();
         Command command = common.Acting(
             "rebalance",
-            "Spreads the slots evenly over the shards, with as few moves as possible, and the leaders over the hosts. "
+            "Spreads the slots evenly over the shards, and the leaders over the hosts. It moves as few slots as possible. "
             + "--weight applies only to this run",
             async (parse, client, view) =>
             {
@@ -56,9 +64,9 @@ internal static class RebalanceSubcommand
         command.Validators.Add(result =>
         {
             SpreadGoal? goal = GoalOf(result.GetResult(by)?.Tokens is [.., var token] ? token.Value : null);
-            if (goal is null) result.AddError("--by is slots or memory");
+            if (goal is null) result.AddError("--by must be slots or memory");
             else if (goal == SpreadGoal.Memory && result.GetResult(tidy) is { Implicit: false })
-                result.AddError("--tidy counts slots, so it cannot be combined with --by memory");
+                result.AddError("--tidy balances the number of slots, so it cannot be combined with --by memory");
         });
         return command;
     }
@@ -91,7 +99,8 @@ internal static class RebalanceSubcommand
         {
             if (view.Find(name, out ShardJson shard) is { } unknown) return Plan.Refused(unknown);
             if (shard.Leader.Length == 0)
-                return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so its slots cannot leave it: start its nodes. If all their directories are lost, see gache cluster adopt --help");
+                return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so its slots cannot be moved: start its nodes. "
+                    + "If all their data directories are lost, see gache cluster adopt --help");
             weights[shard.Shard] = 0;
         }
 
@@ -129,7 +138,7 @@ internal static class RebalanceSubcommand
             string even = holes.Length == 0
                 ? $"every shard has its share{(goal == SpreadGoal.Memory ? " of the memory, as far as whole slots allow" : "")}: "
                     + "there is nothing to move"
-                : $"every shard has its share of the slots that are owned: there is nothing to move; {unowned}";
+                : $"every shard has its share of the assigned slots: there is nothing to move; {unowned}";
             if (leaderless.Length > 0) even = $"{WordsOfLeaderless(leaderless)}; apart from that, {even}";
             if (onTheirWay > 0) even = $"{even}; {WordsOfMoves(onTheirWay)}";
             if (goal != SpreadGoal.Memory && IsMemoryUneven(loads, survey)) even = $"{even}; memory is uneven, so try --by memory";
@@ -164,7 +173,8 @@ internal static class RebalanceSubcommand
         CultureInfo.InvariantCulture, $"{count} {(count == 1 ? "slot is" : "slots are")} moving to another shard: rebalance again when gache cluster show lists no moving slots");
 
     private static string WordsOfLeaderless(ShardJson[] leaderless) =>
-        string.Join("; ", leaderless.Select(shard => $"shard {ClusterView.Name(shard)} has no leader now and is left out: rebalance again when it has one"));
+        string.Join("; ", leaderless.Select(shard => $"shard {ClusterView.Name(shard)} has no leader now and is left out: "
+            + "rebalance again when it has a leader"));
 
     /// <summary>Returns a line that says what scattered slots cost and how to tidy them, or null if they are not scattered.</summary>
     private static string? WordsOfScattered(ShardLoad[] loads)
@@ -174,7 +184,8 @@ internal static class RebalanceSubcommand
         int moves = RebalancePlanner.Tidy(loads).Sum(transfer => transfer.Slots.Count);
         return string.Create(
             CultureInfo.InvariantCulture,
-            $"the slots are scattered: {loads.Length} shards have them in {ranges} ranges, which makes listings and watches of many keys slower; gache cluster rebalance --tidy gives each shard one range, and moves {moves} slots");
+            $"the slots are scattered: {loads.Length} shards have {ranges} slot ranges, which slows down listings and watches of many "
+            + $"keys. To give each shard one range, run gache cluster rebalance --tidy, which moves {moves} slots");
     }
 
     private static bool TryParse(string text, out string shard, out int weight)

@@ -10,11 +10,12 @@ namespace Gache.Cli.Operate.Commands;
 /// <remarks>The command stores nothing. It reads the remaining steps from the cluster, so it continues if the same line is typed again.</remarks>
 internal static class ReplaceSubcommand
 {
-    private const string GoesOn = "how long to wait for the new member to catch up; after a timeout, run the same command again to continue";
+    private const string GoesOn = "time for the new member to catch up. "
+        + "If this command stops early, run the same command again to continue";
 
     public static Command Create(ClusterCommand common)
     {
-        Argument<string> node = MemberSubcommands.NodeArgument("The member to replace; it may be dead");
+        Argument<string> node = MemberSubcommands.NodeArgument("The member to replace, running or dead");
         Option<string?> with = Address.Option("--with", "HOST:RAFTPORT", "Raft address of the new member");
         with.Required = true;
         return common.Acting(
@@ -29,12 +30,14 @@ internal static class ReplaceSubcommand
         {
             return there is [var settled] && MemberSubcommands.IsVoter(settled.Member) && !view.Members.Any(pair => ClusterView.Means(pair.Member, name))
                 ? Plan.Nothing($"{address} is {ClusterView.Name(settled.Member)}, a voter of shard {ClusterView.Name(settled.Shard)}, and there is no member '{name}' any more: there is nothing to do")
-                : Plan.Refused($"{unknown}. Nodes of other shards forget a node that has been down for a long time: name a member of its own shard with --at");
+                : Plan.Refused($"{unknown}. Nodes of other shards forget a node that has been down for a long time. "
+                    + "Use --at with a member of that node's own shard");
         }
 
         (ShardJson Shard, MemberJson Member)[] others = [.. there.Where(pair => pair.Member.Id != old.Member.Id)];
         if (others.Any(pair => pair.Shard.Shard != old.Shard.Shard))
-            return Plan.Refused($"{address} is {ClusterView.Name(others[0].Member)}, a member of shard {ClusterView.Name(others[0].Shard)}: name a node that is in no shard yet");
+            return Plan.Refused($"{address} is {ClusterView.Name(others[0].Member)}, "
+                + $"a member of shard {ClusterView.Name(others[0].Shard)}: give a node that has not joined a shard yet");
         bool isSameAddress = old.Member.Raft == address;
         if (isSameAddress && old.Member.Reachable is true)
             return Plan.Refused($"{address} is the address of {ClusterView.Name(old.Member)} itself, which is running: stop it, and start the new node there with an empty directory");
@@ -44,7 +47,12 @@ internal static class ReplaceSubcommand
         return new Intention
         {
             Does = [.. Steps(old.Shard, old.Member, present, address)],
-            Needs = [.. present is null ? [MemberSubcommands.WaitingNode] : Array.Empty<string>(), "a majority of the voters at each step. For the last step, the majority must not depend on the old member", GoesOn],
+            Needs =
+            [
+                .. present is null ? [MemberSubcommands.WaitingNode] : Array.Empty<string>(),
+                "a majority of the voters at each step. For the last step, there must be a majority without the old member",
+                GoesOn,
+            ],
             Requests = present is null ? [Request.Post(MemberSubcommands.Path, new MembersRequest(Add: address, Shard: old.Shard.Shard), Wire.Default.MembersRequest)] : [],
             Replacement = new Replacement(old.Shard.Shard, old.Member, address, going.Request, going.Staying),
         };
@@ -53,12 +61,13 @@ internal static class ReplaceSubcommand
     private static IEnumerable<string> Steps(ShardJson shard, MemberJson old, MemberJson? present, string address)
     {
         yield return present is null ? $"adds the node at {address} to shard {ClusterView.Name(shard)} as a learner; it becomes a voter when it has caught up"
-            : MemberSubcommands.IsVoter(present) ? $"{address} is {ClusterView.Name(present)} already, which votes in shard {ClusterView.Name(shard)}"
-            : present.Spare ? $"{address} is {ClusterView.Name(present)} already, a spare: it replaces the old member as a voter"
-            : $"{address} is {ClusterView.Name(present)} already, a learner of shard {ClusterView.Name(shard)}: waits until it votes";
-        string what = $"removes {ClusterView.Name(old)}, {ClusterView.RoleOf(old)}, from the shard; "
-            + "its data then no longer counts as a replica";
-        yield return present is not null && MemberSubcommands.IsVoter(present) ? what : $"when the new member votes, {what}";
+            : MemberSubcommands.IsVoter(present) ? $"{address} is {ClusterView.Name(present)}, "
+                + $"already a voter of shard {ClusterView.Name(shard)}"
+            : present.Spare ? $"{address} is {ClusterView.Name(present)}, already a spare: it replaces the old member as a voter"
+            : $"{address} is {ClusterView.Name(present)}, already a learner of shard {ClusterView.Name(shard)}. "
+                + "This command waits until it is a voter";
+        string what = $"removes {ClusterView.Name(old)}, {ClusterView.RoleOf(old)}, from the shard; that node is then no longer a replica";
+        yield return present is not null && MemberSubcommands.IsVoter(present) ? what : $"once the new member is a voter, {what}";
 
         int before = shard.Members.Count(MemberSubcommands.IsVoter);
         int after = before + (present is null || !MemberSubcommands.IsVoter(present) ? 1 : 0) - (MemberSubcommands.IsVoter(old) ? 1 : 0);

@@ -15,11 +15,15 @@ internal static class RetireSubcommand
 {
     public static Command Create(ClusterCommand common)
     {
-        var shard = new Argument<string>("SHARD") { Description = "The shard to retire. Give its whole id if it is not listed any more" };
+        var shard = new Argument<string>("SHARD")
+        {
+            Description = "The shard to retire. If the cluster does not list the shard any more, give its full id",
+        };
         Option<bool> split = MoveSubcommand.SplitOption();
         return common.Acting(
             "retire",
-            "Takes a shard out of the cluster.\nIt moves all slots to the other shards. Then stop the shard's nodes, and run it again.",
+            "Takes a shard out of the cluster.\n"
+            + "The first run moves all its slots to the other shards. Then stop the shard's nodes, and run the command again.",
             (parse, client, view) => PlanAsync(client, view, common.Clock, parse.GetRequiredValue(shard), parse.GetValue(split)),
             shard, split);
     }
@@ -49,15 +53,15 @@ internal static class RetireSubcommand
         if (all?.Moves.FirstOrDefault(move => move.To == shard.Shard && move.State != "cleaning") is { } arriving)
         {
             return Plan.Refused($"slots such as {arriving.Slot} are moving to shard {ClusterView.Short(shard.Shard)}: "
-                + "wait until they have arrived, or stop them with gache cluster move SLOTS --abort");
+                + "wait until the moves are done, or stop them with gache cluster move SLOTS --abort");
         }
 
         var retirement = new Retirement(shard.Shard, NextSteps(shard, takers[0]));
         if (shard.Leader.Length > 0) return await EmptyAsync(client, view, survey, shard, takers, retirement, splits).ConfigureAwait(false);
         if (shard.Slots.Length > 0)
         {
-            return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so its slots cannot leave it: start its nodes. "
-                + "If all their directories are lost, see gache cluster adopt --help");
+            return Plan.Refused($"shard {ClusterView.Name(shard)} has no leader now, so its slots cannot be moved: start its nodes. "
+                + "If all their data directories are lost, see gache cluster adopt --help");
         }
 
         return shard.Members.Any(member => member.Reachable is not false)
@@ -68,12 +72,13 @@ internal static class RetireSubcommand
     private static string? WhyNever(ShardJson shard, ShardJson[] others)
     {
         string name = ClusterView.Short(shard.Shard);
-        if (others.Length == 0) return $"shard {name} is the last one, and its keys would have nowhere to go. Add another shard first";
+        if (others.Length == 0) return $"shard {name} is the only shard, so its keys would have nowhere to go. Add another shard first";
         return shard.Founding switch
         {
             true => $"shard {name} is the cluster's first shard, and no new shard can join without it. Retire another shard. "
-                + "To free this one's machines, replace its members: see gache cluster replace --help",
-            null => "the node that you asked runs an earlier version, which does not say if the cluster needs this shard. Upgrade it first",
+                + "To free the machines of the first shard, replace its members: see gache cluster replace --help",
+            null => "the node at --at runs an older version that does not report whether the cluster needs this shard. "
+                + "Upgrade that node first",
             false => null,
         };
     }
@@ -85,8 +90,8 @@ internal static class RetireSubcommand
         string name = ClusterView.Short(shard.Shard);
         (MovesJson? moves, Reply reply) = await RetireProgress.MovesOfAsync(client, shard.Shard, default).ConfigureAwait(false);
         if (moves is null)
-            return Plan.Refused($"shard {name} does not report its slot moves: {reply.Words}. If you have just stopped "
-                + "it, wait ten seconds");
+            return Plan.Refused($"shard {name} does not report its slot moves: {reply.Words}. "
+                + "If you have just stopped its nodes, wait ten seconds");
         if (moves.Left > 0)
         {
             return new Intention
@@ -107,7 +112,8 @@ internal static class RetireSubcommand
                 Pinned = ClusterView.SlotsOf(taker).ToHashSet(), LimitBytes = survey.ReportOf(taker.Shard)?.MaxStoreBytes ?? 0,
             }),
         ];
-        string summary = $"empties shard {name}; users and stored scripts move with their slots. Its nodes must run until that is done";
+        string summary = $"empties shard {name}. Users and stored scripts move with their slots. "
+            + "Keep the shard's nodes running until the moves are done";
         Plan even = PlanBy(SpreadGoal.Slots);
         return even.IsRefused && loads.Skip(1).All(load => load.LimitBytes > 0) ? PlanBy(SpreadGoal.Memory) : even;
 
@@ -127,7 +133,7 @@ internal static class RetireSubcommand
         if (holes.Length > 0)
         {
             return Plan.Refused($"slots {SlotRanges.Text(holes, 8)} have no known owner, and shard {name} may have their keys. "
-                + "Start its nodes, or the shard that owns these slots");
+                + $"Start the nodes of shard {name}, or of the shard that owns these slots");
         }
 
         return new Intention
@@ -145,9 +151,9 @@ internal static class RetireSubcommand
                 .. shard.Members.Select(
                     member => Request.Post("/cluster/forget", new ForgetRequest(member.Id), Wire.Default.ForgetRequest)),
             ],
-            Afterwards = _ => $"done: shard {name} is retired. Its data directories hold the only history of its slots, "
-                + "which --as-of reads "
-                + "with --raft-dir. Keep one of them for --keep-log (a day by default), and delete the others",
+            Afterwards = _ => $"done: shard {name} is retired. "
+                + "Its data directories have the only copy of its history, which you can read with --as-of and --raft-dir. "
+                + "Keep one directory for the time set by --keep-log (one day by default), and delete the other directories",
         };
     }
 
@@ -155,7 +161,7 @@ internal static class RetireSubcommand
         $"shard {ClusterView.Short(retirement.Shard)} has no slots, but its nodes were running seconds ago. {retirement.Advise(shard)}");
 
     private static string NextSteps(ShardJson shard, ShardJson staying) =>
-        "Take its addresses out of your clients and of --cluster-members. Stop its nodes: "
-        + $"{string.Join(", ", shard.Members.Select(ClusterView.Name))}. "
+        "Remove its addresses from your clients and from --cluster-members. "
+        + $"Stop its nodes: {string.Join(", ", shard.Members.Select(ClusterView.Name))}. "
         + $"Ten seconds later, run: gache cluster retire {shard.Shard} --at {staying.Leader}";
 }

@@ -33,8 +33,14 @@ internal static class TransferSubcommand
         string leader = shard.Leader.Length > 0 ? $"is led by {shard.Leader}" : "has no leader now";
         return new Intention
         {
-            Does = [$"shard {ClusterView.Name(shard)} {leader}; makes {successor} its leader; requests wait during the change"],
-            Needs = ["a leader now, and a successor that votes and catches up within an election timeout; otherwise nothing changes"],
+            Does =
+            [
+                $"shard {ClusterView.Name(shard)} {leader}. This command makes {successor} the leader. Requests wait during the transfer",
+            ],
+            Needs =
+            [
+                "a current leader, and a new leader that is a voter and catches up within an election timeout. Otherwise nothing changes",
+            ],
             Requests = [Request.Post("/cluster/transfer", new TransferRequest(shard.Shard, id), Wire.Default.TransferRequest)],
         };
     }

@@ -12,14 +12,18 @@ internal static class UpgradeSubcommand
     public static Command Create(ClusterCommand common) => common.Acting(
         "upgrade", "Completes a rolling upgrade: turns on the new features in every shard. After that you cannot downgrade", (_, _, view) => Upgrade(view));
 
-    private static Plan Upgrade(ClusterView view) => view.Shards.Count == 0 ? Plan.Refused("this node is in no shard yet, and knows none") : new Intention
+    private static Plan Upgrade(ClusterView view) => view.Shards.Count == 0 ? Plan.Refused(ClusterCommand.NoShard) : new Intention
     {
         Does =
         [
-            $"turns on the features that earlier versions of gache do not know, in {(view.Shards.Count == 1 ? "the shard" : $"all {view.Shards.Count} shards")}",
-            "after that, earlier versions cannot run the members any more: THERE IS NO WAY BACK",
+            $"turns on the new features of this version in {(view.Shards.Count == 1 ? "the shard" : $"all {view.Shards.Count} shards")}",
+            "after that, the nodes cannot run an older version of gache: THERE IS NO WAY BACK",
         ],
-        Needs = ["the new version on every member, and a leader in every shard; a shard that lacks this stays as it is, and you can run the command again"],
+        Needs =
+        [
+            "the new version on every member, and a leader in every shard. "
+            + "A shard that is not ready is skipped, and you can run the command again later",
+        ],
         Requests = [],
         OfShards = new ShardsChange(
             [.. view.Shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard)))],
@@ -34,7 +38,7 @@ internal static class UpgradeSubcommand
     {
         { Before: { } before, After: { } after } when before < after =>
             string.Create(CultureInfo.InvariantCulture, $"upgraded from feature level {before} to {after}"),
-        { After: { } after } => string.Create(CultureInfo.InvariantCulture, $"was upgraded before, and is at feature level {after}"),
+        { After: { } after } => string.Create(CultureInfo.InvariantCulture, $"already upgraded, and at feature level {after}"),
         _ => "upgraded",
     };
 }

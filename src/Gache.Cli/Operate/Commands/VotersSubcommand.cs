@@ -16,7 +16,7 @@ internal static class VotersSubcommand
         var size = new Argument<int>("N") { Description = $"The number of voters: {ShardSize.Form}", CustomParser = ReadSize };
         var shard = new Option<string?>("--shard") { Description = "Changes only this shard", HelpName = "SHARD" };
         return common.Acting(
-            "voters", "Sets the number of voters of each shard; further nodes wait without a vote",
+            "voters", "Sets the number of voters in each shard. Additional nodes are spares",
             (parse, _, view) => State(view, parse.GetRequiredValue(size), parse.GetValue(shard)), size, shard);
     }
 
@@ -30,7 +30,7 @@ internal static class VotersSubcommand
     private static Plan State(ClusterView view, int size, string? name)
     {
         IReadOnlyList<ShardJson> shards = view.Shards;
-        if (shards.Count == 0) return Plan.Refused("this node is in no shard yet, and knows none");
+        if (shards.Count == 0) return Plan.Refused(ClusterCommand.NoShard);
         if (name is not null)
         {
             if (view.Find(TypedText.Clean(name), out ShardJson named) is { } unknown) return Plan.Refused(unknown);
@@ -40,12 +40,12 @@ internal static class VotersSubcommand
         return new Intention
         {
             Does = [.. shards.Select(shard => Describe(shard, size))],
-            Needs = ["a leader in every shard; a shard without one stays as it is, and you can run the command again"],
+            Needs = ["a leader in every shard. A shard without a leader is skipped, and you can run the command again later"],
             Requests = [],
             OfShards = new ShardsChange(
                 [.. shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard, size)))],
-                _ => $"keeps {size} voters",
-                "stays as it is"),
+                _ => $"the target is now {size} voters",
+                "was not changed"),
         };
     }
 
@@ -53,8 +53,10 @@ internal static class VotersSubcommand
     {
         int voters = shard.Members.Count(MemberSubcommands.IsVoter);
         int lacking = size - shard.Members.Count(static member => member.Reachable != false);
-        string then = lacking > 0 ? $"; start {lacking} more" : voters > size ? "; the others stay members without a vote" : "";
-        return $"shard {ClusterView.Name(shard)} will keep {size} voters, and has {voters}{then}";
+        string then = lacking > 0 ? $"; start {lacking} more {(lacking == 1 ? "node" : "nodes")}"
+            : voters > size ? "; the extra voters become spares"
+            : "";
+        return $"shard {ClusterView.Name(shard)} gets a target of {size} voters, and currently has {voters}{then}";
     }
 
     private static Request RequestFor(ShardJson shard, int size) =>

@@ -8,7 +8,7 @@ namespace Gache.Cli.Operate.View;
 internal static class AlarmText
 {
     /// <summary>The line if no node can list the alarms.</summary>
-    public const string TooOld = "this node is too old to list alarms: see /readyz of each node";
+    public const string TooOld = "this node's version is too old to list alarms: check /readyz on each node";
 
     private const int MaxNodes = 3;
 

@@ -26,7 +26,7 @@ internal static class ClusterText
 
         if (view.Shards.Count == 0)
         {
-            yield return "this node is in no shard yet";
+            yield return "this node has not joined a shard yet";
             yield break;
         }
 
@@ -103,7 +103,7 @@ internal static class ClusterText
         if (shards is [] or [{ Moment: null }, ..]) yield break;
         yield return $"oldest restore point for --as-of: {shards[^1].Moment}";
         if (shards[0].Moment == shards[^1].Moment) yield break;
-        yield return $"      and from {shards[0].Moment} on, for as long as {ClusterView.Short(shards[0].Shard)} had all slots";
+        yield return $"      also from {shards[0].Moment}, but only while shard {ClusterView.Short(shards[0].Shard)} had all slots";
     }
 
     private static string[] Cells(MemberJson member, bool hasZones) =>
@@ -131,22 +131,25 @@ internal static class ClusterText
         int voters = shard.Members.Count(MemberSubcommands.IsVoter);
         int silent = shard.Members.Count(member => MemberSubcommands.IsVoter(member) && member.Reachable == false);
         if (shard.Leader.Length > 0 || voters == 0 || voters - silent > voters / 2) return null;
-        string word = silent == voters ? "recover --help if one directory is left, or gache cluster adopt --help if none is left" : "recover --help";
-        return Invariant($"{silent} of {voters} voters are not reachable: start them again. Only if their directories are lost for good, see gache cluster {word}");
+        string word = silent == voters
+            ? "recover --help if one directory is left, or gache cluster adopt --help if no directory is left"
+            : "recover --help";
+        return Invariant($"{silent} of {voters} voters are not reachable: start them again. ")
+            + $"Recover the shard only if their data directories are permanently lost: see gache cluster {word}";
     }
 
     private static string Note(MemberJson member, ShardJson shard)
     {
         if (member.Missing && shard.Size is not null && MemberSubcommands.IsVoter(member))
             return "no response for over a minute: start it again, or start a new node with --raft-join to replace it";
-        if (member.Missing && shard.Size is not null) return "no response for over a minute; it has no vote";
+        if (member.Missing && shard.Size is not null) return "no response for over a minute; this member is not a voter";
         if (member.Missing) return $"no response for over a minute: start it again. If it is gone for good, run gache cluster remove {member.Api}";
         List<string> notes = [];
         bool leads = member.Role == "leader"; // a leader's lag is only what it has not synced itself yet
         if (member.Late == true) notes.Add("slow: over a second behind");
         string bound = member.Reachable == true ? "" : "up to "; // a new leader counts its whole log until the member answers
         if (!leads && member.Lag is > 0 and { } lag) notes.Add(Invariant($"behind by {bound}{lag} {(lag == 1 ? "entry" : "entries")}"));
-        if (member.Reachable != true) notes.Add(member.Reachable is null ? "not known to be reachable" : "not reachable");
+        if (member.Reachable != true) notes.Add(member.Reachable is null ? "reachability unknown" : "not reachable");
         return string.Join(", ", notes);
     }
 
