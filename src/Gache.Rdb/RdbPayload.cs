@@ -53,8 +53,9 @@ public static class RdbPayload
         RdbInput input = Open(payload, bytes => (maxBytes -= bytes) >= 0);
         List<byte[]> libraries = [];
         while (input.HasMore())
-            libraries.Add((RdbCode)input.ReadByte() == RdbCode.Library ? input.ReadString() : throw input.Fault("it is "
-                + "not a function library"));
+            libraries.Add((RdbCode)input.ReadByte() == RdbCode.Library
+                ? input.ReadString()
+                : throw input.Fault("the data is not a function library"));
 
         return libraries;
     }
@@ -95,7 +96,7 @@ public static class RdbPayload
 
     private static RdbInput Open(ReadOnlyMemory<byte> payload, Func<long, bool>? mayUse)
     {
-        if (payload.Length < FootBytes) throw new RdbException(payload.Length, "it ends too early");
+        if (payload.Length < FootBytes) throw new RdbException(payload.Length, "the data ends too early");
         if (!MemoryMarshal.TryGetArray(payload, out ArraySegment<byte> bytes)) bytes = payload.ToArray();
         return new RdbInput(bytes[..^FootBytes], mayUse);
     }

@@ -67,14 +67,14 @@ public sealed class RdbReader(Stream file)
     {
         ReadOnlySpan<byte> head = input.Take(HeadBytes);
         if (head.StartsWith(CompressedStart))
-            throw new RdbException(0, "Valkey has compressed it as a whole: save it again after CONFIG SET rdbcompression yes");
+            throw new RdbException(0, "Valkey has compressed the whole file. Run CONFIG SET rdbcompression yes, and save the file again");
 
         bool isValkey = head[0] == 'V';
         if (!Recognizes(head) || !int.TryParse(head[^3..], NumberStyles.None, CultureInfo.InvariantCulture, out int version))
             throw new RdbException(0, "it is not an RDB file");
         if (isValkey ? RdbVersions.IsOfValkey(version) : version is > 0 and <= RdbVersions.LatestOfRedis) return version;
         throw input.Fault(
-            $"it has version {version}; supported versions are 1 to {RdbVersions.LatestOfRedis} of Redis, "
+            $"the file has RDB version {version}. gache supports versions 1 to {RdbVersions.LatestOfRedis} of Redis, "
             + $"and {RdbVersions.FirstOfValkey} to {RdbVersions.LatestOfValkey} of Valkey");
     }
 
@@ -102,9 +102,11 @@ public sealed class RdbReader(Stream file)
             case RdbCode.NoEviction when !isValkey:
                 return null;
             case RdbCode.Template when isValkey:
-                throw input.Fault("Valkey sent it to a replica, with commands between the keys: use the file that SAVE or BGSAVE writes");
+                throw input.Fault(
+                    "this is Valkey's replication format, with commands between the keys. Use a file written by SAVE or BGSAVE");
             case RdbCode.Attachment when isValkey:
-                throw input.Fault("it was saved while slots moved to its server, and has only a part of them: save it again");
+                throw input.Fault(
+                    "the file was saved while slots were moving to its server, so those slots are incomplete. Save the file again");
             case RdbCode.Attachment:
                 ForeignValues.SkipAttachments(input);
                 return null;

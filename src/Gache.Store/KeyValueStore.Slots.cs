@@ -411,7 +411,7 @@ public sealed partial class KeyValueStore
         bool isRead = grants.TryReadFrom(ref reader) && ownership.TryReadFrom(ref reader)
             && (reader.Remaining == 0 || clocks.TryReadFrom(ref reader));
         if (!isRead || reader.Remaining > 0)
-            throw new SnapshotDamagedException("what the snapshot says of slots cannot be read");
+            throw new SnapshotDamagedException("the snapshot's slot ownership data cannot be read");
         importing = ownership.Moving.Count(slot => ownership.PhaseOf(slot) == SlotPhase.Importing);
     }
 

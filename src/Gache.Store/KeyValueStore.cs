@@ -272,7 +272,8 @@ public sealed partial class KeyValueStore : IDisposable
         if (Checksum != expectedChecksum || Checksum != head.Checksum)
         {
             throw new SnapshotDamagedException(
-                $"the restored state's checksum is {Checksum:x32}; the snapshot says {head.Checksum:x32}, expected was {expectedChecksum:x32}");
+                $"the restored state has the checksum {Checksum:x32}, "
+                + $"but the snapshot records {head.Checksum:x32} and the expected checksum is {expectedChecksum:x32}");
         }
 
         restore.Dispose();

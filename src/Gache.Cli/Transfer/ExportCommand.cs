@@ -15,12 +15,12 @@ internal static class ExportCommand
     {
         var file = new Argument<string?>("FILE")
         {
-            Description = "the file to write; it appears only when it is complete [stdout]", Arity = ArgumentArity.ZeroOrOne,
+            Description = "the output file, which appears only when the export is complete [stdout]", Arity = ArgumentArity.ZeroOrOne,
         };
         var to = new Option<string?>("--to")
         {
             HelpName = "URL",
-            Description = $"write to Redis or Valkey: redis[s]://[USER@]HOST[:PORT]; the password is in {RedisUrl.PasswordVariable}",
+            Description = $"write to Redis or Valkey: redis[s]://[USER@]HOST[:PORT]; set the password in {RedisUrl.PasswordVariable}",
         };
         var format = new Option<string?>("--format")
         {
@@ -29,7 +29,7 @@ internal static class ExportCommand
         var command = new Command(
             "export",
             "Writes keys as JSON lines or RDB, or copies them to Redis.\n"
-            + "It reads one key after the other. For a consistent snapshot, use gache backup.")
+            + "Keys are read one at a time. For a consistent snapshot, use gache backup.")
         {
             file, format, to,
         };
@@ -49,11 +49,11 @@ internal static class ExportCommand
             bool usesStdout = url is null && (path is null or "-" || UserFile.IsStdout(path));
             string? wrong = path is ['-', _, ..] ? TransferOptions.NameUnknown(command, path)
                 : path is not null && url is not null ? "give one target: a FILE, or --to redis://HOST:PORT"
-                : path is [.., '/'] ? "FILE names a directory: to choose keys, use --prefix"
+                : path is [.., '/'] ? "FILE must not be a directory. To select keys, use --prefix"
                 : path is [.., '.', 'g', 'z'] ? "gache export does not compress: use gache export | gzip > FILE"
-                : chosen is not (null or "jsonl" or "rdb") ? $"--format {chosen} is not known: give jsonl or rdb"
-                : chosen is not null && url is not null ? "--format applies to a file, but --to writes to a server: give one of them"
-                : isRdb && usesStdout && terminal.IsScreen ? "RDB is not text: give a FILE, as in gache export dump.rdb"
+                : chosen is not (null or "jsonl" or "rdb") ? $"--format {chosen} is not known: use jsonl or rdb"
+                : chosen is not null && url is not null ? "--format applies to a file, but --to writes to a server. Use only one of them"
+                : isRdb && usesStdout && terminal.IsScreen ? "RDB is not text. Give a FILE, as in gache export dump.rdb"
                 : null;
             if (wrong is not null) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, wrong));
 

@@ -19,8 +19,8 @@ namespace Gache.Cli.Transfer;
 internal static class ImportCommand
 {
     private const string OneSource =
-        "--as-of reads the cluster's own history or an archive, and no other source. "
-        + "Put a time with spaces in quotes, and commas between log positions";
+        "--as-of reads only from the cluster's own history or from an archive. If the time contains spaces, put it in quotes. "
+        + "Separate log positions with commas";
 
     private static readonly string[] OfKeys =
         ["--prefix", "--db", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl", "--count-downtime", "--conflict-prefix"];
@@ -30,28 +30,28 @@ internal static class ImportCommand
     {
         var file = new Argument<string?>("FILE")
         {
-            Description = "dump.rdb, appendonlydir, a backup or archive, JSON of gache export, etcdctl or consul; - is stdin",
+            Description = "dump.rdb, appendonlydir, a backup, an archive, or JSON from gache, etcdctl or consul; - is stdin",
             Arity = ArgumentArity.ZeroOrOne,
         };
         var from = new Option<string?>("--from")
         {
             HelpName = "URL",
-            Description = $"read Redis or Valkey: redis[s]://[USER@]HOST[:PORT]; the password is in {RedisUrl.PasswordVariable}",
+            Description = $"read Redis or Valkey: redis[s]://[USER@]HOST[:PORT]; set the password in {RedisUrl.PasswordVariable}",
         };
         Option<TimeSpan?> leaseTtl = TimeOption.Create(
-            "--lease-ttl", "the TTL for etcd keys that have a lease; without it they are skipped",
+            "--lease-ttl", "the TTL for etcd keys that have a lease [skip those keys]",
             TimeSpan.FromSeconds(1), TimeSpan.FromDays(3650));
         var downtime = new Option<bool>("--count-downtime") { Description = "skip keys that have expired since the backup was taken" };
         var conflictPrefix = new Option<string?>("--conflict-prefix")
         {
             HelpName = "TEXT",
-            Description = "if a key already exists with other content, import it under this prefix",
+            Description = "if a key already exists with a different value, import it under this prefix",
         };
-        var users = new Option<bool>("--users") { Description = "copy only the users, from --from or from an ACL FILE" };
+        var users = new Option<bool>("--users") { Description = "copy only the users, from a server (--from) or an ACL file (FILE)" };
         var command = new Command(
             "import",
             "Copies keys from a file, Redis, etcd or Consul into the cluster.\n"
-            + "Keys that exist are skipped and counted. After an interruption, run the same command again.")
+            + "Existing keys are skipped and counted. After an interruption, run the same command again.")
         {
             file, from, leaseTtl, downtime, conflictPrefix, users,
         };
@@ -109,7 +109,7 @@ internal static class ImportCommand
     private static string? FaultOfConflictPrefix(ParseResult parse, string? prefix) => prefix switch
     {
         null => null,
-        "" or ['-', '-', ..] => "--conflict-prefix needs a text, such as old:",
+        "" or ['-', '-', ..] => "--conflict-prefix needs a prefix, as in --conflict-prefix old:",
         _ when Array.Find(["--overwrite", "--dry-run", "--verify", "--follow", "--mirror"], name => parse.GetValue<bool>(name)) is { } other
             => $"--conflict-prefix and {other} cannot be combined",
         _ => null,
@@ -141,7 +141,7 @@ internal static class ImportCommand
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw new TransferException($"{failure.Message}. The directory that TMPDIR names needs space for a backup");
+            throw new TransferException($"{failure.Message}. The temporary directory (TMPDIR) needs enough free space for a backup");
         }
 
         void Show(string text) => report.Progress = text;

@@ -11,13 +11,13 @@ internal sealed class LiveOptions
     private readonly Option<bool> yes = new("--yes") { Description = "do not ask before --mirror removes keys" };
 
     /// <summary>The option <c>--follow</c>.</summary>
-    public Option<bool> Follow { get; } = new("--follow") { Description = "replicate the source continuously, until --finish" };
+    public Option<bool> Follow { get; } = new("--follow") { Description = "replicate the source continuously, until you run --finish" };
 
     /// <summary>The option <c>--finish</c>.</summary>
-    public Option<bool> Finish { get; } = new("--finish") { Description = "wait for the last changes, and end --follow" };
+    public Option<bool> Finish { get; } = new("--finish") { Description = "wait for the last changes, then stop the running --follow" };
 
     /// <summary>The option <c>--abort</c>.</summary>
-    public Option<bool> Abort { get; } = new("--abort") { Description = "abort an unfinished --follow; its keys stay" };
+    public Option<bool> Abort { get; } = new("--abort") { Description = "abort an unfinished --follow, and keep the imported keys" };
 
     /// <summary>The option <c>--mirror</c>.</summary>
     public Option<bool> Mirror { get; } = new("--mirror")
@@ -39,7 +39,7 @@ internal sealed class LiveOptions
         if (Array.Find([Finish, Abort], parse.GetValue) is { } end)
         {
             bool hasMore = hasFile || hasServer || given.Except([end.Name, "--at", "--as", "--json", "--yes"]).Any();
-            return hasMore ? $"{end.Name} takes no source, and only the options --at, --as and --json" : null;
+            return hasMore ? $"{end.Name} takes no source, and accepts only the options --at, --as and --json" : null;
         }
 
         if (Array.Find([Follow, Mirror], parse.GetValue) is not { } chosen) return null;

@@ -12,22 +12,22 @@ namespace Gache.Cli.Transfer;
 internal sealed class TransferOptions
 {
     private readonly ClusterOptions cluster = new();
-    private readonly Option<string?> prefix = new("--prefix") { HelpName = "TEXT", Description = "only keys that begin with this text" };
-    private readonly Option<int?> database = new("--db") { HelpName = "N", Description = "only keys of this database [all]" };
-    private readonly Option<bool> overwrite = new("--overwrite") { Description = "replace keys that exist, instead of skipping them" };
+    private readonly Option<string?> prefix = new("--prefix") { HelpName = "TEXT", Description = "only the keys with this prefix" };
+    private readonly Option<int?> database = new("--db") { HelpName = "N", Description = "only the keys of this database [all]" };
+    private readonly Option<bool> overwrite = new("--overwrite") { Description = "replace existing keys instead of skipping them" };
     private readonly Option<bool> dryRun = new("--dry-run")
     {
-        Description = "write nothing; count the keys, and name those that would fail",
+        Description = "write nothing; count the keys, and list those that would fail",
     };
-    private readonly Option<bool> verify = new("--verify") { Description = "write nothing; compare the keys of both sides" };
+    private readonly Option<bool> verify = new("--verify") { Description = "write nothing; compare the keys of the source and the target" };
     private readonly Option<bool> allowIncomplete = new("--allow-incomplete")
     {
-        Description = "only warn if the source may have hidden some keys",
+        Description = "continue with a warning if source keys may be missing",
     };
 
     private readonly Option<string?> authority = FileOption("--redis-cacert", "the CA certificate that verifies the Redis server");
-    private readonly Option<string?> certificate = FileOption("--redis-cert", "your certificate and its chain, if Redis asks for one");
-    private readonly Option<string?> privateKey = FileOption("--redis-key", "the private key of that certificate");
+    private readonly Option<string?> certificate = FileOption("--redis-cert", "a client certificate and its chain, if Redis requires one");
+    private readonly Option<string?> privateKey = FileOption("--redis-key", "the private key for --redis-cert");
 
     /// <summary>The cluster of the transfer that runs. Its login is read only once, because it may come from a pipe.</summary>
     public ClusterTarget? Cluster { get; private set; }
@@ -115,11 +115,11 @@ internal sealed class TransferOptions
         int? chosen = parse.GetValue(database);
         if (chosen < 0) return $"--db {chosen} is not valid: give the number of a database, 0 or more";
         if (url?.Database is { } named && (chosen ?? named) != named)
-            return "--db and the address of Redis name different databases: give one";
+            return "--db and the Redis address specify different databases. Remove one of the two";
         if (writesFile && Array.Find([overwrite, dryRun, verify], parse.GetValue) is { } option)
             return $"{option.Name} needs --to. To check a file, use: gache import {option.Name} FILE";
         if (parse.GetValue(verify) && (parse.GetValue(overwrite) || parse.GetValue(dryRun)))
-            return "--verify only compares: run it by itself, after the keys are copied";
+            return "--verify only compares keys. Run it after the copy, without --overwrite and --dry-run";
         return parse.GetValue(privateKey) is not null && parse.GetValue(certificate) is null ? "--redis-key needs --redis-cert" : null;
     }
 }

@@ -133,7 +133,7 @@ internal sealed class TransferReport : IDisposable
     /// <exception cref="TransferException">The user has not allowed that.</exception>
     public void Doubt(string reason)
     {
-        if (!AllowsIncomplete) throw new TransferException($"keys may be missing: {reason}. --allow-incomplete accepts missing keys");
+        if (!AllowsIncomplete) throw new TransferException($"keys may be missing: {reason}. To continue anyway, add --allow-incomplete");
         Warn($"keys may be missing: {reason}");
     }
 
@@ -181,7 +181,7 @@ internal sealed class TransferReport : IDisposable
             if (count <= MaxNamed) problems.Add((outcome, key, line, reason));
             if (count > MaxNamed && mode != TransferMode.DryRun)
             {
-                if (count == MaxNamed + 1) WriteError($"further keys that are {NameOf(outcome)} are only counted");
+                if (count == MaxNamed + 1) WriteError($"further {NameOf(outcome)} keys are only counted, not listed");
                 return;
             }
 

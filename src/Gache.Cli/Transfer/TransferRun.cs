@@ -38,7 +38,8 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     public void ExportRdb(RespEndpoint from, Action<ReadOnlySpan<byte>> write)
     {
         using RespSession source = RespSession.Open(from, clock);
-        if (ServerLibraries.Read(source) is [_, ..]) report.Warn("the file cannot hold functions: use FUNCTION DUMP and FUNCTION RESTORE");
+        if (ServerLibraries.Read(source) is [_, ..])
+            report.Warn("functions are not exported to the file. Copy them with FUNCTION DUMP and FUNCTION RESTORE");
         RdbExport.Write(KeysOf(source), write, report, clock);
     }
 
@@ -84,7 +85,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         }
         catch (ImportEndedException)
         {
-            throw new TransferException("the import was ended, although gache may not have all changes of the source");
+            throw new TransferException("another command ended the import. gache may be missing some changes of the source");
         }
     }
 
@@ -108,7 +109,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (reader.IsBackup && mode == TransferMode.Copy) report.SkippedDifferent = 0;
         Deliver(keys, null, target);
         if (reader.IsBackup && selection is not { Prefix: [], Database: null } && Enum.GetValues<KeyOutcome>().All(one => report[one] == 0))
-            report.Warn("no key matches --prefix and --db. A prefix is plain text, without *");
+            report.Warn("no key matches --prefix and --db. Note that a prefix is plain text, not a pattern with *");
         ServerLibraries.Deliver(reader.Libraries, target, mode, overwrites, report);
     }
 
@@ -120,7 +121,8 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
             using RespSession? source = from is null ? null : RespSession.Open(from, clock);
             List<AclLine> users = source is null ? path == "-" ? AclFile.Parse(stdin.ReadToEnd(), "stdin") : AclFile.Read(path!)
                 : UserImport.Read(source, out string? error)
-                    ?? throw new TransferException($"{source.Name} does not show its users (ACL LIST), so give an ACL file: {error}");
+                    ?? throw new TransferException(
+                        $"cannot read the users of {source.Name} (ACL LIST). Give an ACL file instead. The error was: {error}");
             if (users.Count == 0) throw new TransferException("the source has no users");
             using RespSession target = RespSession.Open(to, clock);
             new UserImport(target, mode, overwrites).Run(users, report);
@@ -153,7 +155,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     private string DescribeRemoval(RespEndpoint from, RespEndpoint to) =>
         $"{to.Name} will lose each key that {from.Name} does not have, in "
         + (selection.Database is { } database ? $"database {database}" : "all databases")
-        + (selection.Prefix is [] ? "" : $", if it begins with {TransferReport.Quote(selection.Prefix)}");
+        + (selection.Prefix is [] ? "" : $". This applies only to keys that begin with {TransferReport.Quote(selection.Prefix)}");
 
     /// <summary>If an unfinished import went on after a copy of its source, it would apply changes that the keys have already.</summary>
     private void RefuseDuringFollow(RespSession source, RespSession target)
@@ -161,7 +163,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (target.Run(new RespCommand(null, "IMPORT", "STATE", 0)).Items is not [var stored, _]) return;
         var mark = ImportMark.Parse(stored.Bytes);
         if (mark.Exists && (report.IsMirror || ImportNote.Parse(mark.Note)?.Source == source.Name))
-            throw new TransferException("an import with --follow is unfinished. End it first, with gache import --finish or --abort");
+            throw new TransferException("an import with --follow is unfinished. Run gache import --finish or gache import --abort first");
     }
 
     private void WriteDifferences(IEnumerable<SourceKey> keys, RespEndpoint from, RespSession source, RespSession target)

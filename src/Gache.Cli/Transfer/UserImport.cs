@@ -12,16 +12,18 @@ namespace Gache.Cli.Transfer;
 /// <param name="overwrites">True if users that gache has are replaced.</param>
 internal sealed class UserImport(RespSession target, TransferMode mode, bool overwrites)
 {
-    private const string Withheld = "not copied, because the import takes all users or none";
+    private const string Withheld = "not copied, because the import failed for another user. It copies all users or none";
 
-    private const string DefaultHasMore = "gache's user 'default' has more permissions than the source gives it. "
-        + "The password of --requirepass always has all permissions. To restrict 'default', use --cluster-key instead. "
-        + "If only administrators know that password, import a file without this line";
+    private const string DefaultHasMore =
+        "the user 'default' has more permissions in gache than in the source. The password of --requirepass always has all permissions. "
+        + "To restrict 'default', use --cluster-key instead. "
+        + "If only administrators know that password, import an ACL file without the line for 'default'";
 
-    private const string NeedsFile = "refused: the next start takes 'default' from the server's settings again. "
-        + "Set aclfile, and put the users in that file";
+    private const string NeedsFile =
+        "refused: at its next start, the server would reset 'default' from its settings. Set aclfile, and put the users in that file";
 
-    private const string CannotSave = "refused: these rules forbid the ACL SAVE that must follow. "
+    private const string CannotSave =
+        "refused: these rules forbid ACL SAVE, which the import must run afterwards. "
         + "Put the users in the aclfile and send ACL LOAD, or import as another user";
 
     private TransferException? stop; // the first failure that ended a command without a reply
@@ -43,7 +45,7 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
     public void Run(List<AclLine> users, TransferReport report)
     {
         List<AclLine> present = Read(target, out string? error)
-            ?? throw new TransferException($"{target.Name} does not show its users: {error}");
+            ?? throw new TransferException($"cannot read the users of {target.Name}: {error}");
 
         // The last ones may take the permissions of this very connection. The removal of a new user undoes its copy exactly.
         string? own = target.Run(new RespCommand(null, "ACL", "WHOAMI")) is { Error: null } who ? who.Text : null;
@@ -101,11 +103,12 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
         bool admitsStrangers = isDefault && !isOpen && user.TakesAnyPassword;
         if (!admitsStrangers && (isMissing || overwrites)) return step;
         if (step.HasMore && isDefault) return step.Fail($"refused: {DefaultHasMore}. Without --requirepass, --overwrite replaces the user");
-        if (step.HasMore) return step.Fail("refused: gache has a user of this name with more permissions: see --overwrite");
+        if (step.HasMore)
+            return step.Fail("refused: this user already exists in gache, with more permissions. To replace the user, add --overwrite");
         return step.End(
-            admitsStrangers ? "skipped, because an import grants no permissions to clients without a login"
-            : isDefault ? "skipped, because gache defines this user itself, for example by --requirepass"
-            : "skipped, because gache has another user of this name: see --overwrite");
+            admitsStrangers ? "skipped, because an import never grants permissions to clients that have not logged in"
+            : isDefault ? "skipped, because gache defines this user itself, for example from --requirepass"
+            : "skipped, because this user already exists in gache, with other rules. To replace the user, add --overwrite");
     }
 
     /// <summary>Returns true if a change of <c>default</c> needs ACL SAVE. Refuses the step if the change cannot outlast a start.</summary>
@@ -140,9 +143,10 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
             string? error = outage ?? Send(undo);
             if (stop is { ExitCode: ToolExitCode.Unreachable }) outage = error;
             string outcome = step.HasFailed ? step.Outcome!.TrimEnd('.') : Withheld;
-            if (error is not null && step.HasFailed) step.Fail($"{outcome}. It may be stored, and that could not be undone: {error}");
-            else if (error is not null) step.Fail($"copied, and that could not be undone: {error}");
-            else step.End(step.Before is null ? outcome : $"{outcome}. It has its earlier rules again, but no tokens of gache access");
+            if (error is not null && step.HasFailed)
+                step.Fail($"{outcome}. The user may have been stored anyway, and the rollback failed: {error}");
+            else if (error is not null) step.Fail($"copied, and the rollback failed: {error}");
+            else step.End(step.Before is null ? outcome : $"{outcome}. Its old rules are restored, but its gache access tokens are lost");
         }
     }
 

@@ -164,5 +164,5 @@ internal sealed class PackedList
         return bytes.AsSpan(at - length, length);
     }
 
-    private RdbException Damaged() => input.Damaged($"the {form.ToString().ToLowerInvariant()} before it");
+    private RdbException Damaged() => input.Damaged($"the preceding {form.ToString().ToLowerInvariant()}");
 }

@@ -56,7 +56,7 @@ internal sealed class RdbInput
     /// <summary>Asks the caller before a value is decoded.</summary>
     public void Use(long bytes)
     {
-        if (mayUse?.Invoke(bytes + BytesPerValue) is false) throw Fault("it takes too much time or memory");
+        if (mayUse?.Invoke(bytes + BytesPerValue) is false) throw Fault("decoding takes too much time or memory");
     }
 
     /// <summary>Returns true if another byte follows.</summary>
@@ -117,7 +117,7 @@ internal sealed class RdbInput
         }
 
         if (BeginString(out long length, out Lzf? lzf) is { } whole) return whole;
-        if (length > MaxStringBytes) throw Fault($"an item claims {length} bytes, and at most {MaxStringBytes} are read");
+        if (length > MaxStringBytes) throw Fault($"an item has a declared length of {length} bytes, but the limit is {MaxStringBytes}");
         if (stream is null) return ReadPiece((int)length, lzf);
         List<byte[]> pieces = [.. ReadPieces(length, lzf)];
         whole = new byte[length];
@@ -131,7 +131,7 @@ internal sealed class RdbInput
     /// <summary>Passes over a string of any length.</summary>
     public void SkipString() => _ = ReadPieces().Last();
 
-    private RdbException CutOff() => new(offsetOfBuffer + end, "it ends too early");
+    private RdbException CutOff() => new(offsetOfBuffer + end, "the data ends too early");
 
     private ulong NumberFrom(byte first) => first switch
     {

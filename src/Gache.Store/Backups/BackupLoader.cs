@@ -104,7 +104,9 @@ public sealed class BackupLoader
     private void Complete(int slot, in CopiedSlots copied)
     {
         if (copied.Level > FeatureLevels.Latest)
-            throw new BackupDamagedException($"it has data of feature level {copied.Level}, which this program does not know: use the version that wrote it, or a newer one");
+            throw new BackupDamagedException(
+                $"the backup has data of feature level {copied.Level}, which this version of gache does not support. "
+                + "Use the version that wrote the backup, or a newer one");
         if (copied.Level > store.FeatureLevel) Do(FeatureLevels.Encode(copied.Level));
         bool isEmpty = copied.Checksum == 0; // then no records come before this. There may be some of an earlier copy that broke off
         if (store.PhaseOf(slot) != SlotPhase.Importing || (isEmpty && store.RecordCountOf(slot) > 0)) Begin(slot);

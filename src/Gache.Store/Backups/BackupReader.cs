@@ -113,7 +113,8 @@ public sealed class BackupReader
     /// <exception cref="BackupDamagedException">Slots are missing.</exception>
     public void CheckThatAllIsThere()
     {
-        if (Complete.Count < Store.Slots.Slot.Count) throw new BackupDamagedException($"it is a part of a backup: slots {Complete.Complement()} are missing");
+        if (Complete.Count < Store.Slots.Slot.Count)
+            throw new BackupDamagedException($"the backup is incomplete: slots {Complete.Complement()} are missing");
     }
 
     private void ReadHead(int at)
@@ -121,7 +122,12 @@ public sealed class BackupReader
         if (!Recognizes(buffer.AsSpan(at))) throw new BackupDamagedException("it is not a gache backup");
         (uint version, Cluster, Begun, checksum) =
             BackupHead.Read(buffer.AsSpan(at)) ?? throw Damaged("the header does not match its checksum");
-        if (version != BackupFormat.Version) throw new BackupDamagedException($"it has format version {version}, and this program knows only {BackupFormat.Version}: use the version that wrote it, or a newer one");
+        if (version != BackupFormat.Version)
+        {
+            throw new BackupDamagedException(
+                $"the backup has format version {version}, but this version of gache supports only format {BackupFormat.Version}. "
+                + "Use the version that wrote the backup, or a newer one");
+        }
     }
 
     private bool TryRead(BackupFrameKind kind)

@@ -71,7 +71,7 @@ public sealed class CacheKeys
     {
         // Only commas separate: a split at a blank would leave a shorter prefix, and evict more than the operator has named.
         string[] items = [.. TypedText.Clean(list).Split(',').Select(TypedText.Clean).Where(static item => item.Length > 0)];
-        error = items.Any(static item => TypedText.Split(item).Count > 1) ? "separate the prefixes and databases by commas" : null;
+        error = items.Any(static item => TypedText.Split(item).Count > 1) ? "separate the prefixes and databases with commas" : null;
         bool isNone = items is [var only] && only.Equals("none", StringComparison.OrdinalIgnoreCase);
         return error is not null || isNone ? null : Parse(items, out error);
     }
@@ -106,12 +106,12 @@ public sealed class CacheKeys
         bool isSetting = word is "on" or "off" or "yes" or "no" or "true" or "false" or "none" or "noeviction" or "db"
             || word.Split('-', '_') is ["allkeys", "lru" or "lfu" or "random" or "ttl"];
         return database >= Databases.Count ? $"the databases are db0 to db{Databases.Count - 1}"
-            : item.TrimEnd('*').Length == 0 ? "write db0 for all keys of database 0, with its locks and jobs"
+            : item.TrimEnd('*').Length == 0 ? "to evict any key of database 0, including locks and jobs, write db0"
             : item.All(char.IsAsciiDigit) ? $"write db{item} for the database, or {item}* for the prefix"
-            : isVolatile ? $"write {VolatileLru} for the keys that have an expiry; the least recently used go first"
-            : isSetting ? "name the keys that may be evicted, as in cache:,db2. To evict no key, give only none"
-            : prefix.AsSpan().ContainsAny('*', '?', '\0') ? "give the beginning of the keys, as in cache:; patterns are not supported"
-            : Encoding.UTF8.GetByteCount(prefix) > Databases.MaxNameBytes(database) ? "a prefix is longer than any key"
+            : isVolatile ? $"write {VolatileLru}, which evicts keys that have an expiry, least recently used first"
+            : isSetting ? "list the prefixes or databases to evict, as in cache:,db2. To turn eviction off, use the value none by itself"
+            : prefix.AsSpan().ContainsAny('*', '?', '\0') ? "patterns are not supported. Give a plain prefix, as in cache:"
+            : Encoding.UTF8.GetByteCount(prefix) > Databases.MaxNameBytes(database) ? "a prefix is longer than the maximum key length"
             : null;
     }
 }

@@ -50,7 +50,7 @@ internal sealed class LoggedLinks
         {
             ulong number = reader.ReadUInt64();
             if (LinkSet.ReadFrom(ref reader) is not { } links || !reader.IsValid || (ulong)periods.Count > EarlierPeriods)
-                throw new SnapshotDamagedException("the snapshot's links between slots cannot be read");
+                throw new SnapshotDamagedException("the snapshot's list of linked slots cannot be read");
 
             periods.Add((number, links));
         }

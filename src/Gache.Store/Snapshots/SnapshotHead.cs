@@ -45,7 +45,8 @@ public readonly record struct SnapshotHead(
         if (format is < FormatWithSlots or > FormatWithCalendar) return FixedBytes;
         reader.ReadBytes(FixedBytes - sizeof(uint));
         uint length = reader.ReadUInt32();
-        if (!reader.IsValid || length > MaxSlotsBytes) throw new SnapshotDamagedException($"the snapshot's head says {length} bytes of slots");
+        if (!reader.IsValid || length > MaxSlotsBytes)
+            throw new SnapshotDamagedException($"the snapshot's header gives an invalid length for the slot data: {length} bytes");
         return FixedBytes + sizeof(uint) + (int)length;
     }
 

@@ -36,8 +36,8 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
         uint continued = reader.ReadUInt32();
         uint records = reader.ReadUInt32();
 
-        if (continued > (uint)reader.Remaining) throw Damaged("a value goes on beyond it");
-        if ((continued > 0) != (unfinished != 0)) throw Damaged("it does not go on where the one before ended");
+        if (continued > (uint)reader.Remaining) throw Damaged("a value extends past the end of the chunk");
+        if ((continued > 0) != (unfinished != 0)) throw Damaged("the chunk does not continue where the previous chunk ended");
         if (continued > 0) ContinueValue(reader.ReadBytes((int)continued));
         for (uint i = 0; i < records; i++) TakeRecord(ref reader);
         if (reader.Remaining > 0) throw Damaged($"{reader.Remaining} bytes follow its last record");
@@ -46,7 +46,7 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
 
     public SnapshotHead Finish()
     {
-        if (unfinished != 0) throw Damaged("it is missing, and the last value with it");
+        if (unfinished != 0) throw Damaged("the chunk is missing, so the last value is incomplete");
         leaves.EndLeaf();
         if (table.KeyCount != head.KeyCount) throw new SnapshotDamagedException($"the snapshot held {table.KeyCount} keys instead of {head.KeyCount}");
         return head;
@@ -62,7 +62,7 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
 
     private void TakeRecord(ref ByteReader reader)
     {
-        if (unfinished != 0) throw Damaged("a record follows a value that is not at its end");
+        if (unfinished != 0) throw Damaged("a record follows an incomplete value");
 
         int slot = reader.ReadUInt16();
         int flags = reader.ReadUInt16();
@@ -77,12 +77,12 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
         int known = (Trees.IsOfKeys(slot) || mayBeRun ? ChunkFormat.HeadFlag : 0) | (mayExpire ? ChunkFormat.ExpiresFlag : 0);
         if ((flags & ~known) != 0) throw Damaged($"a record has the unknown flags {flags:x4}");
         if (keyLength is 0 or > StoreLimits.MaxLongKeyBytes || slot >= Trees.Count || (Trees.IsOfKeys(slot) && Slot.Of(key) != slot))
-            throw Damaged($"a key of {keyLength} bytes is not one of slot {slot}");
-        if (valueLength > StoreLimits.MaxStoredBytes) throw Damaged($"a value has {valueLength} bytes");
+            throw Damaged($"a key of {keyLength} bytes is not valid in slot {slot}");
+        if (valueLength > StoreLimits.MaxStoredBytes) throw Damaged($"a value is too large: {valueLength} bytes");
         bool isPossible = Trees.IsOfItems(slot)
             ? revision == ItemKeys.Revision // the items of a removed collection may be all that the shard ever had
             : revision <= head.Revision && (revision > 0 || !Trees.IsOfKeys(slot));
-        if (!isPossible) throw Damaged($"a record has revision {revision} of {head.Revision}");
+        if (!isPossible) throw Damaged($"a record has the invalid revision {revision} (the snapshot's revision is {head.Revision})");
         if (slot < lastSlot || (slot == lastSlot && key.SequenceCompareTo(LastKey) <= 0)) throw Damaged($"a key of slot {slot} is out of order");
 
         lastSlot = slot;
@@ -108,18 +108,18 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
     private void CheckForm(ReadOnlySpan<byte> value)
     {
         if (Trees.IsOfIdempotency(lastSlot) && !IdempotencyRecord.IsOne(LastKey, value))
-            throw Damaged("an idempotency record cannot be one");
+            throw Damaged("an idempotency record is malformed");
 
         if (Trees.IsOfItems(lastSlot) && !ItemKeys.IsOne(LastKey)) throw Damaged("an item has no collection");
         if (lastFlags == 0) return;
-        if (Trees.IsOfItems(lastSlot) && !ListRun.IsOne(value)) throw Damaged("the run of a list cannot be one");
-        if (Trees.IsOfKeys(lastSlot) && !CollectionHead.IsOne(value)) throw Damaged("the head of a collection cannot be one");
+        if (Trees.IsOfItems(lastSlot) && !ListRun.IsOne(value)) throw Damaged("a segment of a list is malformed");
+        if (Trees.IsOfKeys(lastSlot) && !CollectionHead.IsOne(value)) throw Damaged("the header of a collection is malformed");
     }
 
     private void ContinueValue(ReadOnlySpan<byte> bytes)
     {
         var value = new LargeBytes(unfinished);
-        if (bytes.Length > value.Length - unfinishedRead) throw Damaged("a value is longer than its record says");
+        if (bytes.Length > value.Length - unfinishedRead) throw Damaged("a value is longer than its declared length");
         bytes.CopyTo(value.Bytes[unfinishedRead..]);
         unfinishedRead += bytes.Length;
         if (unfinishedRead < value.Length) return;

@@ -113,7 +113,8 @@ public sealed record TxnCommand(
     {
         int slot = AllSlots.First();
         if (Compare.Count > MaxOperations || Then.Count + Else.Count > MaxOperations)
-            throw new InvalidOperationException($"a transaction has at most {MaxOperations} operations, and as many comparisons");
+            throw new InvalidOperationException(
+                $"a transaction can have at most {MaxOperations} operations and {MaxOperations} comparisons");
         var writer = new ByteWriter(1_024);
         Command.WriteHead(writer, CommandKind.Txn);
         bool touches = Then.Concat(Else).Any(one => one.Kind == TxnOperationKind.Touch);

@@ -92,7 +92,7 @@ internal sealed class JsonRecords(Stream text, TransferReport report)
 
         Expect('}');
         if (isPartial || counted > given)
-            report.Doubt($"etcd has more keys than the answer in line {line} holds. Run etcdctl without --limit and other filters");
+            report.Doubt($"the etcd response in line {line} does not contain all keys. Run etcdctl without --limit and other filters");
     }
 
     /// <summary>Returns the beginning of the first name in the object that comes next.</summary>
@@ -181,7 +181,8 @@ internal sealed class JsonRecords(Stream text, TransferReport report)
     private bool Fill(int offset)
     {
         if (offset >= MaxBytes)
-            throw new TransferException($"line {line} has more than {MaxBytes >> 20} MiB. Give each key a line, and a large key several");
+            throw new TransferException(
+                $"line {line} is longer than {MaxBytes >> 20} MiB. Put each key on its own line, and split a large key into several lines");
         byte[] target = offset < buffer.Length ? buffer : new byte[buffer.Length * 2];
         if (start > 0 || target != buffer) buffer.AsSpan(start, end - start).CopyTo(target);
         (buffer, start, end) = (target, 0, end - start);

@@ -125,13 +125,14 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
     private void TakeLibraries(List<byte[]> libraries, KeySelection selection)
     {
         if (selection is { Prefix: [], Database: null }) Libraries = libraries;
-        else if (libraries.Count > 0) report.Warn("the source's functions are left out, because --prefix or --db chooses keys");
+        else if (libraries.Count > 0)
+            report.Warn("the source's functions are not imported, because --prefix or --db limits the import to some keys");
     }
 
     private void CheckEnd(RdbKeys keys)
     {
         byte[] rest = keys.ReadRest(EndMarkBytes + 1);
         if (rest.Length is 0 or EndMarkBytes && Array.TrueForAll(rest, static one => char.IsAsciiHexDigit((char)one))) return;
-        report.Doubt($"more follows the end of {Name}, as in an append-only file. Import the file that SAVE writes");
+        report.Doubt($"{Name} has more data after the end of the dump, as an append-only file does. Import a file written by SAVE");
     }
 }

@@ -28,11 +28,12 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
             SourceKey key = line.Key;
             IEnumerable<KeyItem> items = key.Type == KeyType.Stream ? StreamRules.Check(ItemsFrom(line)) : ItemsFrom(line);
             if (line.Part == 1) yield return key with { Items = items };
-            else if (!IsSameKey(last, key)) yield return Bad(key, $"this line is part {line.Part}, and the earlier ones are missing");
+            else if (!IsSameKey(last, key))
+                yield return Bad(key, $"this line is part {line.Part} of the key, but the earlier parts are missing");
             last = key; // nobody has asked for the further parts of a key that was left out
         }
 
-        if (last is null && report[KeyOutcome.Failed] == 0) report.Warn("the input has no keys: check the command that wrote it");
+        if (last is null && report[KeyOutcome.Failed] == 0) report.Warn("the input has no keys. Check the command that produced the input");
     }
 
     private static bool IsSameKey(SourceKey? one, SourceKey other) =>
@@ -53,7 +54,8 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
             foreach (KeyItem item in line.Key.Items) yield return item;
             if (!line.HasMore) yield break;
             if (Peek() is not { } next || next.Part != line.Part + 1 || !IsSameKey(line.Key, next.Key))
-                throw new BadKeyException($"its part {line.Part + 1} does not follow line {line.Key.Line}: the file is incomplete");
+                throw new BadKeyException(
+                    $"the file is incomplete: part {line.Part + 1} of this key is missing after line {line.Key.Line}");
             (line, ahead) = (next, null);
         }
     }
@@ -87,7 +89,7 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
         catch (Exception failure) when (failure is IOException or InvalidDataException or DecoderFallbackException)
         {
             string reason =
-                failure is DecoderFallbackException ? "its UTF-16 or UTF-32 is damaged or truncated" : FileStart.ReasonOf(failure);
+                failure is DecoderFallbackException ? "the UTF-16 or UTF-32 text is damaged or truncated" : FileStart.ReasonOf(failure);
             throw new TransferException($"the input cannot be read after line {records?.Current.Line ?? 0}: {reason}");
         }
     }
@@ -110,7 +112,8 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
         {
             json = json.TrimEnd(", \t\u001A"u8);
             if (HasTooManyValues(json.Span))
-                throw new BadKeyException($"the line has more than {MaxValues} values: split it into lines with \"part\" and \"more\"");
+                throw new BadKeyException(
+                    $"the line has more than {MaxValues} values. Split it into several lines, using the fields \"part\" and \"more\"");
             using JsonDocument document = JsonDocument.Parse(json);
             JsonElement record = document.RootElement;
             if (record.TryGetProperty("mod_revision", out _) || record.TryGetProperty("create_revision", out _)) return ParseEtcd(record);
@@ -124,7 +127,7 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
         }
         catch (InvalidOperationException)
         {
-            throw new BadKeyException("a string has half of a surrogate pair: write such bytes as {\"base64\":\"…\"}");
+            throw new BadKeyException("a string contains half of a UTF-16 surrogate pair. Write binary data as {\"base64\":\"…\"}");
         }
     }
 
@@ -133,7 +136,8 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
         byte[] name = KeyLine.FromBase64(KeyLine.Field(record, "key") ?? default, "key");
         if (KeyLine.Field(record, "lease")?.ToString() is null or "0") return StringOf(name, KeyLine.Field(record, "value"));
         return leaseExpiresAt is null
-            ? new KeyLine(SourceKey.Bad(0, name, "it has a lease, whose TTL etcdctl does not export: set one with --lease-ttl"))
+            ? new KeyLine(SourceKey.Bad(0, name,
+                "the key has a lease, but etcdctl does not export the lease's TTL. Set a TTL with --lease-ttl"))
             : StringOf(name, KeyLine.Field(record, "value"), leaseExpiresAt);
     }
 

@@ -29,14 +29,14 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
         foreach (JsonProperty field in line.EnumerateObject())
         {
             if (!IsAmong(field, CommonFields) && !(type == KeyType.Stream && IsAmong(field, FieldsOfStreams)))
-                throw new BadKeyException($"the field \"{field.Name}\" is unknown: a line has {string.Join(", ", CommonFields)}");
+                throw new BadKeyException($"the field \"{field.Name}\" is unknown. Valid fields are {string.Join(", ", CommonFields)}");
         }
 
         byte[] key = BytesOf(Required(line, "key"), "key");
         long database = Field(line, "db") is { } number ? NumberOf(number, "db") : 0;
         List<KeyItem> items = ItemsOf(type, Required(line, "value"));
         if (type == KeyType.Stream) items.AddRange(StreamFields.All.SelectMany(kind => StreamItemsOf(kind, line)));
-        if (items.Count == 0) throw new BadKeyException($"the {type.Name()} is empty, and such a key cannot exist");
+        if (items.Count == 0) throw new BadKeyException($"the {type.Name()} is empty, and an empty collection cannot be stored");
         long? expiresAt = Field(line, "expires") is { } date ? DateOf(date, "\"expires\"") : null;
         return new KeyLine(
             new SourceKey((int)Math.Min(database, int.MaxValue), key, type, expiresAt, items),
@@ -76,7 +76,7 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
         JsonValueKind.String => Encoding.UTF8.GetBytes(value.GetString()!),
         JsonValueKind.Number => JsonMarshal.GetRawUtf8Value(value).ToArray(),
         JsonValueKind.Object when value.GetPropertyCount() == 1 && Field(value, "base64") is { } text => FromBase64(text, "base64"),
-        _ => throw Wrong(name, "a string, or {\"base64\":\"…\"}; a collection needs its \"type\""),
+        _ => throw Wrong(name, "a string, or {\"base64\":\"…\"}. For a collection, add the field \"type\""),
     };
 
     private static long NumberOf(JsonElement value, string name) =>
@@ -110,7 +110,7 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
         int length = item.ValueKind == JsonValueKind.Array ? item.GetArrayLength() : 0;
         if (type == KeyType.Hash && length == 3)
         {
-            long? date = item[2].ValueKind == JsonValueKind.Null ? null : DateOf(item[2], "the expiry after a field and its value");
+            long? date = item[2].ValueKind == JsonValueKind.Null ? null : DateOf(item[2], "the expiry of a hash field (its third element)");
             return PairOf(type, BytesOf(item[0], "value"), item[1]) with { ExpiresAt = date };
         }
 

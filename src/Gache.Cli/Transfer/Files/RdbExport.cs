@@ -20,7 +20,7 @@ internal static class RdbExport
                 RdbLoss? loss = writer.Write(new RdbKey(key.Database, key.Name, key.ExpiresAt, RdbItems.ToValue(key.Type, key.Items, now)));
                 if (loss is not null) report.Count(KeyOutcome.Copied);
                 if (WarningOf(loss) is { } warning)
-                    report.Warn($"{warning}. gache export --to has no such limit, from Redis 7.4 and Valkey 9 on");
+                    report.Warn($"{warning}. To avoid this, use gache export --to with Redis 7.4, Valkey 9 or later");
             }
             catch (BadKeyException bad)
             {
@@ -45,10 +45,12 @@ internal static class RdbExport
 
     private static string? WarningOf(RdbLoss? loss) => loss switch
     {
-        RdbLoss.FieldExpiry => "the file cannot hold the expiry of fields, so those fields will never expire",
-        RdbLoss.StreamCounters => "the file cannot hold how many entries of a stream were added and read, so a group's lag may be unknown",
+        RdbLoss.FieldExpiry => "the file cannot store the expiry of hash fields, so those fields will never expire",
+        RdbLoss.StreamCounters =>
+            "the file cannot store a stream's counters of added and read entries, so the lag of a consumer group may be unknown",
         RdbLoss.NewerServers =>
-            "do not load the file in Redis 8.8, Valkey 9.1 or later: a stream has a string of a length that they encode in another way",
+            "do not load the file in Redis 8.8, Valkey 9.1 or later. "
+            + "A stream contains a string whose length those versions encode differently",
         _ => null,
     };
 }

@@ -27,7 +27,7 @@ internal static class StreamRules
                     "\"maxDeletedId\" is above \"lastId\"",
                 KeyItemKind.Group when !groups.Add(Convert.ToHexString(values[0])) => "two groups have the same name",
                 KeyItemKind.Consumer or KeyItemKind.Pending when !groups.Contains(Convert.ToHexString(values[0])) =>
-                    "a consumer or a pending entry names a group that \"groups\" does not have",
+                    "a consumer or a pending entry refers to a group that is missing from \"groups\"",
                 _ => null,
             };
             if (fault is not null) throw new BadKeyException(fault);

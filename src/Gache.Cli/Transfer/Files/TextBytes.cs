@@ -27,8 +27,10 @@ internal static class TextBytes
     {
         [(byte)'P', (byte)'K', 3, 4, ..] or [0x28, 0xB5, 0x2F, 0xFD, ..] or [0xFD, (byte)'7', (byte)'z', ..]
             or [(byte)'B', (byte)'Z', (byte)'h', ..] =>
-            "the input is compressed, but not by gzip: unpack it first",
-        [0, 0, 0, 0, ..] => "the input is not text. For a snapshot of etcd, restore it and use: etcdctl get '' --prefix -w json",
+            "the input is compressed in a format other than gzip: unpack it first",
+        [0, 0, 0, 0, ..] =>
+            "the input is not text. If it is an etcd snapshot, restore it to etcd, and export the keys with: "
+            + "etcdctl get '' --prefix -w json",
         _ => null,
     };
 }

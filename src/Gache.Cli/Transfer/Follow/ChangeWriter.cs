@@ -17,7 +17,8 @@ internal sealed class ChangeWriter(
     RespSession target, List<TargetShard> shards, KeySelection selection, TargetLimits limits, TransferReport report, Action poll)
 {
     /// <summary>The message if a cluster has changed its shards.</summary>
-    public const string SlotsMoved = "slots of the source have moved. When the move has ended, run the command again";
+    public const string SlotsMoved =
+        "slots have moved in the source cluster. Wait until the resharding has finished, then run the command again";
 
     private const int MaxCommandBytes = 24 << 20;
 
@@ -48,8 +49,9 @@ internal sealed class ChangeWriter(
     {
         primary.Poll(); // fails if it has become a replica, while the notes still have the id that its successor knows
         if (shards.Exists(shard => shard.Note.Positions.ContainsKey(primary.Name)))
-            report.Tell("the source no longer has the missed changes, so all keys are copied again. A larger "
-                + "repl-backlog-size avoids that");
+            report.Tell(
+                "the missed changes are no longer in the source's backlog, so all keys are copied again. "
+                + "To avoid this, raise repl-backlog-size");
         foreach (TargetShard shard in shards) shard.Note.Positions.Remove(primary.Name);
         (primary.Position, primary.LastWriteOffset, shards[0].Note.IsComplete) = (null, 0, false);
         if (primary.CopiedKeys is not null) Remove(primary, selection, shards);
@@ -101,7 +103,7 @@ internal sealed class ChangeWriter(
         List<CommandKey> keys = command.FindKeys();
         if (!keys.Exists(key => key.IsWritten && IsSelected(key))) return false;
         if (!keys.TrueForAll(IsSelected) || (command.HasPatterns && selection.Prefix is not []))
-            throw command.Refusal("it also uses keys outside --prefix or --db");
+            throw command.Refusal("the command also uses keys outside --prefix or --db");
         if (!command.IsRemoval && FindFault(command, keys) is { } fault)
         {
             foreach (SourceCommand removal in command.GiveUp(fault))
@@ -112,7 +114,7 @@ internal sealed class ChangeWriter(
 
         TargetShard shard = ShardOf(primary, keys[0].Database, keys[0].Name);
         if (keys.Skip(1).Any(key => ShardOf(primary, key.Database, key.Name) != shard))
-            throw command.Refusal("its keys belong to several shards of gache");
+            throw command.Refusal("the command's keys belong to several shards of gache");
         if (behind.Contains(shard)) shard.Add(command);
         return true;
 
@@ -131,7 +133,7 @@ internal sealed class ChangeWriter(
         if (command.SetsPackedString) return TargetLimits.PackedString;
         if (command.Name != "RESTORE" && limits.FaultOfArgument(command.Arguments.Max(static one => one.Length)) is { } tooLarge)
             return tooLarge;
-        return command.Bytes > MaxCommandBytes ? $"one {command.Name} has more than {MaxCommandBytes >> 20} MiB" : null;
+        return command.Bytes > MaxCommandBytes ? $"one {command.Name} command is larger than {MaxCommandBytes >> 20} MiB" : null;
     }
 
     /// <summary>Functions belong to no shard. So they are changed beside the batches, in a form that may be repeated.</summary>

@@ -125,7 +125,7 @@ internal sealed class FollowRun : IDisposable
 
     private void NameLoss(LostKey key, string reason)
     {
-        if (++losses <= MaxNamedLosses) report.Warn($"{key.Describe()} is skipped: {reason}. --finish tries it again");
+        if (++losses <= MaxNamedLosses) report.Warn($"{key.Describe()} is skipped: {reason}. gache import --finish will retry this key");
         else if (losses == MaxNamedLosses + 1) report.Warn("further skipped keys are not listed");
     }
 
@@ -146,7 +146,8 @@ internal sealed class FollowRun : IDisposable
         statusAt = clock.GetTimestamp();
         shards[0].Commit();
         bool isClose = primaries.TrueForAll(static primary => primary.HasReached(primary.Head));
-        if (isClose && !hasCaughtUp) report.Tell("gache has caught up. To switch, stop the writers, and run gache import --finish");
+        if (isClose && !hasCaughtUp)
+            report.Tell("gache has caught up. To switch over, stop all writes to the source, and run gache import --finish");
         hasCaughtUp |= isClose;
         _ = PollSource();
         shards[0].Note.Samples = [.. primaries.SelectMany(one => one.ChooseSamples(1 + (MaxStoredSamples / primaries.Count)))];

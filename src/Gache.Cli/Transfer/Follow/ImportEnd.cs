@@ -7,7 +7,7 @@ namespace Gache.Cli.Transfer.Follow;
 /// <summary>Runs <c>gache import --finish</c> and <c>--abort</c>. Both may be repeated after a break.</summary>
 internal static class ImportEnd
 {
-    private const string NoImport = "no import is unfinished";
+    private const string NoImport = "no import is in progress";
 
     /// <summary>The following process commits every second. It counts as gone after this many polls without that: at least 20 s.</summary>
     private const int MaxIdlePolls = 400;
@@ -24,7 +24,7 @@ internal static class ImportEnd
         ImportMark mark = shards.TrueForAll(static shard => shard.Mark.Exists) ? AwaitAnswer(shards[0], clock) : shards[0].Mark;
         string layout = TargetShard.LayoutOf(TargetShard.FindAll(target));
         if (ImportNote.Parse(mark.Note) is not { IsComplete: true } note || note.Layout != layout)
-            throw new TransferException($"slots of gache have moved, or the import was partly aborted. {TargetShard.StartAnew}");
+            throw new TransferException($"slots have moved in gache, or the import was partly aborted. {TargetShard.StartAnew}");
         for (int i = shards.Count - 1; i >= 0; i--) shards[i].End(mark.Owner);
         return $"The import is finished: gache has all changes of {note.Source}.";
     }
@@ -35,7 +35,7 @@ internal static class ImportEnd
         List<TargetShard> shards = TargetShard.FindAll(target);
         foreach (TargetShard shard in shards) shard.End(owner: null);
         return shards.Exists(static shard => shard.Mark.Exists)
-            ? "The import is aborted. Its keys stay, but may be incomplete or outdated."
+            ? "The import is aborted. The imported keys remain, but may be incomplete or outdated."
             : $"Nothing was done: {NoImport}.";
     }
 
@@ -46,13 +46,14 @@ internal static class ImportEnd
         for (int idle = 0; idle < MaxIdlePolls; Task.Delay(PollPause, clock).Wait())
         {
             ImportMark mark = first.ReadMark();
-            if (!mark.Exists) throw new TransferException("another command has ended the import meanwhile");
+            if (!mark.Exists) throw new TransferException("another command has already ended the import");
             (idle, last) = (mark == last ? idle + 1 : 0, mark);
             if (ImportNote.Parse(mark.Note) is not { } note || note.AnsweredRequest < request) continue;
             if (note.IsComplete) return mark;
             throw new TransferException(note.Obstacle.Length == 0
-                ? $"clients still write to {note.Source}. Stop them, and run the command again"
-                : $"keys of {note.Source} cannot be migrated: {note.Obstacle}. Remove or change them there, and run the command again");
+                ? $"clients still write to {note.Source}. Stop those clients, and run the command again"
+                : $"some keys of {note.Source} cannot be migrated: {note.Obstacle}. "
+                    + "Remove or change those keys in the source, and run the command again");
         }
 
         throw new TransferException("gache import --follow does not answer. Start it again, or abort the import with --abort");

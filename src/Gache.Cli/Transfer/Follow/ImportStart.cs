@@ -16,16 +16,22 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
     /// <summary>Returns the primaries of a source that has all its keys.</summary>
     public List<SourcePrimary> FindPrimaries(RespEndpoint endpoint, TimeProvider clock)
     {
-        if (source.IsGache) throw new TransferException($"{source.Name} is gache, which cannot be followed. Use --mirror without --follow");
+        if (source.IsGache)
+        {
+            throw new TransferException(
+                $"{source.Name} is gache, and --follow does not support gache as a source. Use --mirror without --follow");
+        }
         if (new SourceHealth(source, clock).CheckSlots(selection.Prefix) is { } fault)
             throw new TransferException($"{source.Name} {fault}");
         if (SourceSurvey.FindReplicationError(source) is { } error)
-            throw new TransferException($"{source.Name} does not replicate: {error}. Allow REPLCONF, or use --mirror without --follow");
+            throw new TransferException(
+                $"{source.Name} refuses replication: {error}. Allow the user to run REPLCONF, or use --mirror without --follow");
         List<SourcePrimary> all = [.. SourcePrimary.FindSlots(source).Select(slots => new SourcePrimary(endpoint, source, slots, clock))];
         if (selection is { Prefix: [], Database: null })
             report.ExpectedKeys = all.Sum(static primary => primary.Status.Databases.Values.Sum(static count => count.Keys));
         if (all.Min(static primary => primary.Status.Number("repl_backlog_size")) is < AdvisedBacklogBytes and long bytes)
-            report.Warn($"the source keeps only {bytes >> 10} KiB of changes, so a short interruption causes a full resync. "
+            report.Warn(
+                $"the source's backlog holds only {bytes >> 10} KiB of changes, so a short interruption causes a full resync. "
                 + "Raise repl-backlog-size");
         return all;
     }
@@ -42,13 +48,15 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
         if (notes.Find(note => note.Selection != keys || !IsOfSource(note, primaries)) is { } other)
         {
             throw new TransferException(
-                $"another import from {other.Source} is unfinished. Run it with the same address, --prefix and --db, or use --abort");
+                $"another import from {other.Source} is unfinished. To resume that import, use the same address, --prefix and --db. "
+                + "To cancel it, use --abort");
         }
 
         bool resumes = notes.Count == shards.Count && notes.TrueForAll(note => note.Layout == layout);
         bool hasKeys = resumes || new KeyScanner(target).Scan(selection).Any(static page => page.Names.Count > 0);
         if (hasKeys && !resumes && !mayRemove)
-            throw new TransferException($"{target.Name} has keys already. --mirror removes them first; --prefix and --db choose others");
+            throw new TransferException(
+                $"{target.Name} has keys already. Add --mirror to remove them first, or select other keys with --prefix or --db");
         foreach (SourcePrimary primary in primaries) primary.CopiedKeys = hasKeys ? 0 : null;
         foreach (TargetShard shard in shards)
         {

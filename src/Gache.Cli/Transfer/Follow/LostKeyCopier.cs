@@ -89,7 +89,8 @@ internal sealed class LostKeyCopier(RespSession source, TargetLimits limits, Tim
             }
             catch (TransferException failure)
             {
-                problems.AddRange(keys.Keys.Select(key => $"{key.Describe()}: its name is long, and {failure.Message}"));
+                problems.AddRange(keys.Keys.Select(key =>
+                    $"{key.Describe()}: this long key name can be found only by a scan, and the scan failed: {failure.Message}"));
                 return false;
             }
         }

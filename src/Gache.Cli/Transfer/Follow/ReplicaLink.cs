@@ -92,7 +92,8 @@ internal sealed class ReplicaLink(RespEndpoint endpoint, Func<HostPort> address,
                     if (snapshots >= MaxFruitlessSnapshots || clock.GetElapsedTime(heardAt) > RetryTimeout)
                     {
                         throw new TransferException(
-                            $"{address()} does not replicate: {failure.Message}. Check its log and its client-output-buffer-limit",
+                            $"replication from {address()} failed: {failure.Message}. "
+                            + "Check that server's log and its client-output-buffer-limit",
                             ToolExitCode.Unreachable);
                     }
                 }
@@ -122,7 +123,7 @@ internal sealed class ReplicaLink(RespEndpoint endpoint, Func<HostPort> address,
             if (nextId != resume.Id && resume.Offset < furthest)
             {
                 resume = null;
-                throw new IOException("it has failed over");
+                throw new IOException("the source has failed over");
             }
 
             if (history is null) begin(history = new SourceHistory(resume with { Id = nextId }, hasSnapshot: false));
@@ -156,7 +157,7 @@ internal sealed class ReplicaLink(RespEndpoint endpoint, Func<HostPort> address,
         }
         else
         {
-            throw new IOException($"it sends no snapshot: {head}");
+            throw new IOException($"the source sent no snapshot: {head}");
         }
 
         snapshot.Complete();
@@ -178,7 +179,7 @@ internal sealed class ReplicaLink(RespEndpoint endpoint, Func<HostPort> address,
         if (error is null) return;
         if (RespErrors.IsTransient(error) || RespErrors.CodeOf(error) == "NOMASTERLINK") throw new IOException(error);
         throw new TransferException(
-            $"{endpoint.Name} does not replicate: {error.TrimEnd('.', ' ')}. Allow the user PSYNC and REPLCONF. "
+            $"{endpoint.Name} refuses replication: {error.TrimEnd('.', ' ')}. Allow the user to run PSYNC and REPLCONF. "
             + "Or run gache import --abort, and use --mirror without --follow");
     }
 }

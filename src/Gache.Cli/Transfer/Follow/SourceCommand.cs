@@ -107,9 +107,10 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
         ? null
         : Name switch
         {
-            "EVAL" or "EVALSHA" => "the source must send the effects of scripts, as Redis 5 does with lua-replicate-commands yes",
-            "RESTORE-ASKING" => "slots of the source are moving",
-            _ => "gache does not have this command",
+            "EVAL" or "EVALSHA" =>
+                "the source must replicate the effects of scripts, not the scripts. In Redis 5, set lua-replicate-commands yes",
+            "RESTORE-ASKING" => "slots are moving in the source cluster",
+            _ => "gache does not support this command",
         };
 
     /// <summary>Returns the keys that the command uses.</summary>
@@ -127,7 +128,7 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
         }
 
         if (Name == "MOVE") keys.Add(new CommandKey((int)NumberAt(2), Arguments[1], 1, IsWritten: true));
-        return keys.Count > 0 ? keys : throw Refusal("gache finds no key in it");
+        return keys.Count > 0 ? keys : throw Refusal("gache finds no key in the command");
     }
 
     /// <summary>Returns the arguments as the functions of commands take them.</summary>

@@ -65,8 +65,8 @@ internal sealed class SourcePrimary
         if (Status.IsReplica && session.Mode != ServerMode.Cluster)
             throw new TransferException($"{session.Name} is a replica: run the command with the address of its primary");
         if (Status["master_replid"] is not { } id || Status.Number("master_repl_offset") is not { } offset)
-            throw new TransferException($"{session.Name} does not report its replication offset. Allow the user INFO, or use "
-                + "--mirror without --follow");
+            throw new TransferException(
+                $"{session.Name} does not report its replication offset. Allow the user to run INFO, or use --mirror without --follow");
         var head = new SourcePosition(id, offset, 0);
         if (head != Head && samples.Count < MaxSamples) samples.Enqueue(new(id, offset, clock.GetUtcNow().ToUnixTimeMilliseconds()));
         Head = head;

@@ -63,7 +63,8 @@ internal sealed class Spool : Stream
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                throw new TransferException($"{Path.GetTempPath()} cannot hold the source's data: {failure.Message} Set TMPDIR");
+                throw new TransferException(
+                    $"cannot buffer the source's data in {Path.GetTempPath()}: {failure.Message} Set TMPDIR to another directory");
             }
 
             Monitor.PulseAll(gate);

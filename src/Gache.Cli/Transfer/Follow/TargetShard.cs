@@ -10,9 +10,9 @@ namespace Gache.Cli.Transfer.Follow;
 internal sealed class TargetShard
 {
     /// <summary>The advice if an import cannot go on.</summary>
-    public const string StartAnew = "To copy all keys again, run gache import --abort, and then add --mirror to --follow";
+    public const string StartAnew = "To copy all keys again, run gache import --abort, and then import with --follow --mirror";
 
-    private const string Remedies = "If you can remove the cause, run the command again. " + StartAnew;
+    private const string Remedies = "If you can fix the cause, run the command again. " + StartAnew;
 
     /// <summary>A node does not repeat a long batch whose leaders were lost. The batch might be the cause, so this is bounded.</summary>
     private const int MaxRepeatsAfterLostLeader = 3;
@@ -34,7 +34,7 @@ internal sealed class TargetShard
         (Mark, string served) = Ask("STATE");
         Slots = SlotSet.TryParse(served, out SlotSet slots) && slots.Contains(slot)
             ? slots
-            : throw new TransferException($"{session.Name} does not name the slots of its shards");
+            : throw new TransferException($"{session.Name} does not report the slots of its shards");
     }
 
     /// <summary>Tells which names the shard cannot have. Their removals are left out.</summary>
@@ -154,9 +154,9 @@ internal sealed class TargetShard
         if (kind == ErrorKind.ImportEnded && operation == "APPLY") throw new ImportEndedException();
         throw new TransferException(kind switch
         {
-            ErrorKind.ImportTakenOver => "another gache import --follow has taken the import over",
-            ErrorKind.UnknownCommand => $"{session.Name} runs a version that cannot follow a server: upgrade it",
-            ErrorKind.CrossShard => $"a change needs keys of several shards of gache, or slots have moved there. {StartAnew}",
+            ErrorKind.ImportTakenOver => "another gache import --follow has taken over this import",
+            ErrorKind.UnknownCommand => $"{session.Name} runs a version that does not support --follow. Upgrade the nodes",
+            ErrorKind.CrossShard => $"a change uses keys in several shards of gache, or slots have moved in gache. {StartAnew}",
             _ => $"{session.Name} refuses: {reply.Error?.TrimEnd('.')}{(operation == "APPLY" ? $". {Remedies}" : "")}",
         });
     }

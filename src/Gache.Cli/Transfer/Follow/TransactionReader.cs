@@ -32,8 +32,8 @@ internal sealed class TransactionReader(RespLink input, int database)
             }
 
             RespValue value = input.Peek() == '*' ? input.ReadUnasked(MaxTransactionBytes - Bytes) : default;
-            if (value.Error == RespValue.TooLarge) throw new IOException("a command or a transaction has more than 1 GiB");
-            if (value.Items.Length == 0) throw new IOException("the stream has data that is not a command");
+            if (value.Error == RespValue.TooLarge) throw new IOException("a command or a transaction is larger than 1 GiB");
+            if (value.Items.Length == 0) throw new IOException("the stream contains data that is not a command");
             var command = new SourceCommand(Database, [.. value.Items.Select(static item => item.Bytes)]);
             Bytes += command.Bytes;
             if (command.Name == "SELECT") Database = (int)command.NumberAt(1);

@@ -67,16 +67,17 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
     /// <summary>Returns how the target's key differs from this one, or null.</summary>
     public string? DifferenceTo(KeyDigest target) => (Key.ExpiresAt, target.Key.ExpiresAt) switch
     {
-        _ when Key.Type != target.Key.Type => $"it is a {Key.Type.Name()} in the source, and a {target.Key.Type.Name()} in the target",
-        _ when Sum != target.Sum && Count != target.Count => $"it has {Count} items in the source, and {target.Count} in the target",
-        _ when Sum != target.Sum && (FieldDates ?? target.FieldDates) is not null => "its content or the expiry of a field differs",
-        _ when Sum != target.Sum => "its content differs",
-        _ when !IgnoresUnreplicated && UnreplicatedSum != target.UnreplicatedSum => "its consumers or their counts of deliveries differ",
+        _ when Key.Type != target.Key.Type => $"the key is a {Key.Type.Name()} in the source, and a {target.Key.Type.Name()} in the target",
+        _ when Sum != target.Sum && Count != target.Count => $"the key has {Count} items in the source, and {target.Count} in the target",
+        _ when Sum != target.Sum && (FieldDates ?? target.FieldDates) is not null => "the content or the expiry of a field differs",
+        _ when Sum != target.Sum => "the content differs",
+        _ when !IgnoresUnreplicated && UnreplicatedSum != target.UnreplicatedSum =>
+            "the stream's consumers or their delivery counts differ",
         _ when !Key.IsExpiryAssumed && !HasFieldDatesOf(target) => "the expiry of a field differs",
-        (null, not null) => "it expires only in the target",
-        (not null, null) => "it expires only in the source",
+        (null, not null) => "the key expires only in the target",
+        (not null, null) => "the key expires only in the source",
         ({ } own, { } other) when !Key.IsExpiryAssumed && Math.Abs(own - other) > ExpiryToleranceMilliseconds =>
-            $"its expiry differs by {Math.Abs(own - other) / 1000} s",
+            $"the expiry differs by {Math.Abs(own - other) / 1000} s",
         _ => null,
     };
 

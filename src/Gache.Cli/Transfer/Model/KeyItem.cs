@@ -53,7 +53,7 @@ internal readonly record struct KeyItem(KeyItemKind Kind, params byte[][] Values
         if (score.TrimStart('+') is "inf" or "-inf")
             return new KeyItem(KeyItemKind.Plain, member, Encoding.ASCII.GetBytes(score.TrimStart('+')));
         if (!double.TryParse(score, NumberStyles.Float, CultureInfo.InvariantCulture, out double number) || !double.IsFinite(number))
-            throw new BadKeyException("a score is not a number: write it as in 1.5, \"inf\" or \"-inf\"");
+            throw new BadKeyException("a score is not a number. Examples of valid scores: 1.5, \"inf\", \"-inf\"");
         return Scored(member, number);
     }
 
@@ -78,7 +78,7 @@ internal static class EntryId
         && ulong.TryParse(text[..dash], NumberStyles.None, CultureInfo.InvariantCulture, out ulong time)
         && ulong.TryParse(text[(dash + 1)..], NumberStyles.None, CultureInfo.InvariantCulture, out ulong sequence)
             ? new UInt128(time, sequence)
-            : throw new BadKeyException("an id of the stream is not valid: write it as in \"1700000000000-0\"");
+            : throw new BadKeyException("a stream id is not valid. Example of a valid id: \"1700000000000-0\"");
 
     /// <summary>Returns the text of an id.</summary>
     public static byte[] Format(UInt128 id)

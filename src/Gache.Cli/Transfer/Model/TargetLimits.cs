@@ -24,14 +24,14 @@ internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
     {
         < 0 or >= Databases.Count => $"gache has only the databases 0 to {Databases.Count - 1}",
         _ when name.Length > Databases.MaxNameBytes(database, takesLongKeys) =>
-            $"the key has {name.Length} bytes, and gache takes at most {Databases.MaxNameBytes(database, takesLongKeys)}",
-        0 when ReservedKeys.IsReserved(name) => "gache keeps its own data under this prefix",
+            $"the key has {name.Length} bytes, but gache accepts at most {Databases.MaxNameBytes(database, takesLongKeys)}",
+        0 when ReservedKeys.IsReserved(name) => "this prefix is reserved for gache's own data",
         _ => null,
     };
 
     /// <summary>Returns why an argument of this length can be neither a key nor a value, or null.</summary>
     public string? FaultOfArgument(int bytes) => bytes > Math.Max(maxValueBytes, Databases.MaxNameBytes(0, takesLongKeys))
-        ? $"a value has {bytes} bytes, and the cluster takes at most {maxValueBytes} at once"
+        ? $"a value has {bytes} bytes, but the cluster accepts at most {maxValueBytes} in one write"
         : null;
 
     private IEnumerable<KeyItem> CheckedItems(SourceKey key)
@@ -42,7 +42,7 @@ internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
         long stringBytes = 0;
         foreach (KeyItem item in key.Items)
         {
-            if (item.Values.Length / 2 > MaxEntryFields) throw new BadKeyException($"an entry has more than {MaxEntryFields} fields");
+            if (item.Values.Length / 2 > MaxEntryFields) throw new BadKeyException($"a stream entry has more than {MaxEntryFields} fields");
             long bytes = 0;
             if (item.Kind == KeyItemKind.Entry) foreach (byte[] value in item.Values.AsSpan(1)) bytes += value.Length;
             else foreach (byte[] value in item.Values) bytes = Math.Max(bytes, value.Length);
@@ -51,9 +51,9 @@ internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
             if (bytes > maxBytes)
             {
                 bool fitsNoNode = bytes > (isString ? StoreLimits.MaxStringBytes : StoreLimits.MaxValueBytes);
-                string advice = fitsNoNode ? "split it" : "start the nodes with a larger --max-value";
+                string advice = fitsNoNode ? "split the value" : "start the nodes with a larger --max-value";
                 throw new BadKeyException(
-                    $"a value has {bytes} bytes{(isFirst ? "" : " or more")}, and the cluster takes at most {maxBytes}: {advice}");
+                    $"a value has {bytes} bytes{(isFirst ? "" : " or more")}, but the cluster accepts at most {maxBytes}: {advice}");
             }
 
             if (isString && isFirst && PackedValue.Is(item.Values[0])) throw new BadKeyException(PackedString);

@@ -50,12 +50,12 @@ internal sealed class RedisUrl
         };
         int at = halves[^1].LastIndexOf('@');
         string[] place = halves[^1][(at + 1)..].Split('/', 2);
-        if (place.Any(static part => part.Contains('?'))) throw Invalid("it has a query");
-        if (Addresses.ReadHostOrAddress(place[0], out string host, out int? port) is not null) throw Invalid("its host or port is wrong");
+        if (place.Any(static part => part.Contains('?'))) throw Invalid("a query string (?) is not supported");
+        if (Addresses.ReadHostOrAddress(place[0], out string host, out int? port) is not null) throw Invalid("the host or port is wrong");
         int database = -1;
         string path = place.Length == 2 ? place[1].TrimEnd('/') : "";
         if (path.Length > 0 && !int.TryParse(path, NumberStyles.None, CultureInfo.InvariantCulture, out database))
-            throw Invalid("its path is not the number of a database");
+            throw Invalid("the path is not a database number");
 
         string[] login = at <= 0 ? [] : [.. halves[^1][..at].Split(':', 2).Select(Uri.UnescapeDataString)];
         otherPassword = otherPassword?.TrimEnd('\r', '\n');
@@ -81,7 +81,7 @@ internal sealed class RedisUrl
         X509Certificate2Collection authorities = [];
         if (authorityFile is not null) ReadPem(authorityFile, text => authorities.ImportFromPem(text));
         if (authorityFile is not null && authorities.Count == 0)
-            throw new TransferException($"{authorityFile} has no certificate in the PEM format", ToolExitCode.Usage);
+            throw new TransferException($"{authorityFile} contains no certificate in PEM format", ToolExitCode.Usage);
         SslStreamCertificateContext? own = null;
         string? privateKey = null;
         if (keyFile is not null) ReadPem(keyFile, text => privateKey = text);
@@ -91,15 +91,15 @@ internal sealed class RedisUrl
         {
             Credentials = [.. Credentials.Select(Encoding.UTF8.GetBytes)],
             Secure = UsesTls ? (stream, host, cancel) => SecureAsync(stream, host, authorities, own, cancel) : null,
-            LoginAdvice = $"Give the password in {PasswordVariable}, and a user as in redis://USER@HOST",
+            LoginAdvice = $"Set the password in {PasswordVariable}. Put a user name in the address, as in redis://USER@HOST",
             ConnectAdvice = UsesTls
-                ? "Check the address, --redis-cacert, and whether the server asks for --redis-cert"
-                : "Check the address; a server with TLS needs rediss://",
+                ? "Check the address and --redis-cacert. The server may also require a client certificate (--redis-cert)"
+                : "Check the address. If the server uses TLS, begin the address with rediss://",
         };
     }
 
     private static TransferException Invalid(string reason) =>
-        new($"the address of Redis is not valid: {reason}. Write it as in redis://USER:PASSWORD@HOST:6379", ToolExitCode.Usage);
+        new($"the Redis address is not valid: {reason}. Use the form redis://USER:PASSWORD@HOST:6379", ToolExitCode.Usage);
 
     private static void ReadPem(string path, Action<string> use)
     {
@@ -142,8 +142,8 @@ internal sealed class RedisUrl
         {
             string reason = faults == SslPolicyErrors.RemoteCertificateNameMismatch
                 ? $"is not valid for {host}"
-                : "has expired, or no trusted authority has signed it";
-            throw new AuthenticationException($"its certificate {reason}", failure);
+                : "has expired, or is not signed by a trusted CA";
+            throw new AuthenticationException($"the server's certificate {reason}", failure);
         }
     }
 }

@@ -43,8 +43,8 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
         {
             Credentials = user is null ? [] : [user[..colon], user[(colon + 1)..]],
             Secure = login is null ? null : login.SecureAsync,
-            LoginAdvice = $"Give your login with --as, or the password in {Passwords.Variable}",
-            ConnectAdvice = "Start a node, or give its address with --at",
+            LoginAdvice = $"Pass your login with --as, or set the password in {Passwords.Variable}",
+            ConnectAdvice = "Start a node, or give the address of a running node with --at",
         };
     }
 
@@ -63,7 +63,7 @@ internal sealed record RespEndpoint(string Name, IReadOnlyList<HostPort> Address
 
             // A server without AUTH repeats the arguments in its error.
             if (RespErrors.KindOf(error) == ErrorKind.UnknownCommand && Credentials.Count > 0)
-                error = "it does not know the command AUTH";
+                error = "the server does not support the command AUTH";
             throw new TransferException($"{Name} refuses the login: {error.TrimEnd('.')}. {LoginAdvice}");
         }
         catch

@@ -116,7 +116,7 @@ internal sealed class RespLink(Stream stream) : IDisposable
     /// <inheritdoc/>
     public void Dispose() => stream.Dispose(); // not the buffer, which would try to send its rest
 
-    private static IOException NotResp() => new("it does not speak Redis's protocol");
+    private static IOException NotResp() => new("the server does not speak Redis's protocol");
 
     private void WriteHead(char type, int count)
     {
@@ -180,6 +180,6 @@ internal sealed class RespLink(Stream stream) : IDisposable
         if (end == input.Length) throw NotResp();
         int count = stream.Read(input, end, input.Length - end);
         receivedBytes += count;
-        end += count > 0 ? count : throw new EndOfStreamException("it has closed the connection");
+        end += count > 0 ? count : throw new EndOfStreamException("the server closed the connection");
     }
 }

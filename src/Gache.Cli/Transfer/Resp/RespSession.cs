@@ -172,7 +172,7 @@ internal sealed class RespSession : IDisposable
             if (Mode == ServerMode.Single) return true;
             RespValue slots = link.Ask("CLUSTER", "SLOTS");
             if (slots.Error is { } error && Mode == ServerMode.Cluster)
-                throw new TransferException($"{Name} does not name the nodes of its cluster: {error}. Allow the user CLUSTER SLOTS");
+                throw new TransferException($"{Name} does not list the nodes of its cluster: {error}. Allow the user to run CLUSTER SLOTS");
             if (slots.Items.Length > 0) (owners, Mode) = (OwnersOf(slots, address), ServerMode.Cluster);
             else if (slots.Error?.Contains("cluster support disabled", StringComparison.Ordinal) is true) Mode = ServerMode.Single;
             return true;
@@ -193,7 +193,7 @@ internal sealed class RespSession : IDisposable
         // gache then serves all shards here; other servers refuse it. A node of an earlier version might scan only its own shard.
         bool isAccepted = link.Ask("CLIENT", "STANDALONE").Error is null;
         if (servesAllShards && owners is null && !isAccepted)
-            throw new IOException($"{address} runs an earlier version than the first node");
+            throw new IOException($"{address} runs an older gache version than the first node");
         servesAllShards = isAccepted;
         return link;
     }
@@ -257,7 +257,8 @@ internal sealed class RespSession : IDisposable
     {
         command.Reply = reply;
         if (reply.Error is not { } error) return;
-        if (RespErrors.IsFatal(error)) throw new TransferException($"{Name} refuses: {error.TrimEnd('.')}. Then run the command again");
+        if (RespErrors.IsFatal(error))
+            throw new TransferException($"{Name} refuses: {error.TrimEnd('.')}. Fix the cause, then run the command again");
         if (owners is not null && error.Split(' ') is ["MOVED" or "ASK", _, var node])
         {
             if (error[0] == 'A' && !command.FollowsAsk) return;
@@ -316,7 +317,7 @@ internal sealed class RespSession : IDisposable
             if (range.Items is not [{ Number: >= 0 and { } first }, { Number: < Slot.Count and { } last }, var primary, ..]
                 || primary.Items is not [var host, var port, ..])
             {
-                throw new IOException("its reply to CLUSTER SLOTS is not valid");
+                throw new IOException("the server's reply to CLUSTER SLOTS is not valid");
             }
 
             var owner = new HostPort(host.Text is "" or "?" ? answering.Host : host.Text, (ushort)(port.Number ?? 0));

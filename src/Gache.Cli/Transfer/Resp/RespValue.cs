@@ -8,7 +8,7 @@ namespace Gache.Cli.Transfer.Resp;
 internal readonly struct RespValue
 {
     /// <summary>The error that stands for a reply which was dropped because of its size.</summary>
-    public const string TooLarge = "a value is larger than any that gache stores";
+    public const string TooLarge = "a value is larger than gache can store";
 
     private readonly object? content; // bytes, an array, or the text of an error
 
@@ -64,6 +64,6 @@ internal readonly struct RespValue
     {
         null => this,
         TooLarge => throw new BadKeyException(TooLarge),
-        _ => throw new BadKeyException($"it cannot be read: {Error}"),
+        _ => throw new BadKeyException($"the key cannot be read: {Error}"),
     };
 }

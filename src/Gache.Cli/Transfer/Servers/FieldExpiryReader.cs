@@ -45,7 +45,8 @@ internal sealed class FieldExpiryReader(RespSession session)
             }
 
             RespValue[] dates = question.Command.Reply.OrBadKey().Items;
-            if (dates.Length != question.Fields.Length) throw new BadKeyException("the server does not report the expiry of its fields");
+            if (dates.Length != question.Fields.Length)
+                throw new BadKeyException("the server does not report the expiry of this hash's fields");
             foreach ((KeyItem item, RespValue date) in question.Fields.Zip(dates))
                 if (date.Number != NoField) yield return item with { ExpiresAt = date.Number >= 0 ? date.Number : null };
         }

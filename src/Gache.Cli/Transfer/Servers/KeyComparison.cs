@@ -9,10 +9,11 @@ namespace Gache.Cli.Transfer.Servers;
 /// <param name="report">Gets the outcomes.</param>
 internal sealed class KeyComparison(RespSession target, TimeProvider clock, TransferReport report)
 {
-    private const string Missing = "it is missing in the target";
+    private const string Missing = "the key is missing in the target";
 
-    private const string Unreplicated = "streams differ in consumers without pending entries, or in counts of deliveries. "
-        + "Redis does not replicate all of these, so they count as equal. --mirror copies them";
+    private const string Unreplicated =
+        "some streams differ in their delivery counts, or in consumers without pending entries. "
+        + "Redis does not replicate all of these details, so the streams are treated as equal. To copy the details too, use --mirror";
 
     private readonly KeyReader reader = new(target, clock);
 
@@ -59,7 +60,7 @@ internal sealed class KeyComparison(RespSession target, TimeProvider clock, Tran
             RespCommand[] questions = [.. page.Names.Select(name => RespCommand.On(database, "EXISTS", name))];
             source.Run(questions);
             foreach (RespCommand exists in questions.Where(static exists => exists.Reply.Number != 1))
-                report.Name(KeyOutcome.Extra, new SourceKey(database, exists.Key!, default, null, []), "it is only in the target");
+                report.Name(KeyOutcome.Extra, new SourceKey(database, exists.Key!, default, null, []), "the key is only in the target");
         }
     }
 
@@ -73,7 +74,7 @@ internal sealed class KeyComparison(RespSession target, TimeProvider clock, Tran
         catch (BadKeyException bad)
         {
             digest = null;
-            return $"in the target {bad.Message}";
+            return $"in the target, {bad.Message}";
         }
     }
 }

@@ -42,20 +42,21 @@ internal sealed class KeyMirror(RespSession target, TimeProvider clock, Transfer
             RespCommand[] questions = [.. page.Names.Select(name => RespCommand.On(page.Place.Database, "EXISTS", name))];
             source.Run(questions);
             if (checkedAt != (source.Disruptions, source.SlotChanges)) // it may have restarted without its keys
-                throw new TransferException($"{source.Name} has lost the connection or moved slots. Check it, and run the command again");
+                throw new TransferException(
+                    $"the connection to {source.Name} was lost, or its slots have moved. Check the source, and run the command again");
             List<RespCommand> removals = [];
             foreach (RespCommand exists in questions.Where(static one => one.Reply.Number != 1))
             {
-                if (exists.Reply.Number != 0) Name(KeyOutcome.Failed, exists, "it was not removed, because the source says: "
-                    + $"{exists.Reply.Error}");
-                else if (isDryRun) Name(KeyOutcome.Removed, exists, "it would be removed");
+                if (exists.Reply.Number != 0)
+                    Name(KeyOutcome.Failed, exists, $"the key was not removed, because the source returned an error: {exists.Reply.Error}");
+                else if (isDryRun) Name(KeyOutcome.Removed, exists, "the key would be removed");
                 else removals.Add(RespCommand.On(exists.Database, "DEL", exists.Key!));
             }
 
             target.Run(removals);
             foreach (RespCommand removal in removals)
             {
-                if (removal.Reply.Error is { } error) Name(KeyOutcome.Failed, removal, $"it cannot be removed: {error}");
+                if (removal.Reply.Error is { } error) Name(KeyOutcome.Failed, removal, $"the key cannot be removed: {error}");
                 else report.Count(KeyOutcome.Removed);
             }
         }

@@ -38,7 +38,7 @@ internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKe
         };
         foreach (KeyItem item in items) yield return item;
         if (isPaged && HasChanged(length))
-            throw new BadKeyException("it has changed while it was read: stop its writers, and run the command again");
+            throw new BadKeyException("the key changed while it was being read. Stop the writes to this key, and run the command again");
     }
 
     /// <summary>Returns true if the pages may overlap, have gaps, or mix two values.</summary>

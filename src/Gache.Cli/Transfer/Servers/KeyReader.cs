@@ -66,7 +66,7 @@ internal sealed class KeyReader(RespSession session, TimeProvider clock)
                 (questions[3 * i].Reply, questions[(3 * i) + 1].Reply, questions[(3 * i) + 2].Reply);
             if ((type.Error ?? expiry.Error) is { } error)
             {
-                outlines.Add(new KeyOutline(SourceKey.Bad(database, names[i], $"it cannot be read: {error}"), 0));
+                outlines.Add(new KeyOutline(SourceKey.Bad(database, names[i], $"the key cannot be read: {error}"), 0));
             }
             else if (type.Text == "none" || expiry.Number == -2)
             {

@@ -28,7 +28,9 @@ internal sealed class KeyScanner(RespSession session)
         // gache lists only the user's own keys, which would pass for all. Released versions lack this option, and refuse the scan itself.
         var probe = new RespCommand(null, "SCAN", 0, "MATCH", selection.ToPattern(), "COUNT", 1, "PARTIAL", "NO");
         if (session.IsGache && session.Run(probe).Error is { } error && RespErrors.CodeOf(error) == "NOPERM")
-            throw new TransferException($"{session.Name} does not list all these keys, so choose yours with --prefix: {error}");
+            throw new TransferException(
+                $"{session.Name} does not let this user list all selected keys. Select the user's own keys with --prefix. "
+                + $"The error was: {error}");
 
         return session.FindShards().SelectMany(slot => FindDatabases(slot, selection)).SelectMany(place => Scan(place, selection));
     }
@@ -51,7 +53,7 @@ internal sealed class KeyScanner(RespSession session)
                 || error.Contains("in cluster mode", StringComparison.Ordinal)
                 || (session.IsGache && !error.Contains("NOPERM", StringComparison.Ordinal));
             if (isBehindLast) return false;
-            throw new TransferException($"{session.Name} lets this user neither list nor select databases. Choose one with --db");
+            throw new TransferException($"{session.Name} does not let this user list or select databases. Choose a database with --db");
         }
     }
 
@@ -68,7 +70,7 @@ internal sealed class KeyScanner(RespSession session)
                 Slot = place.Slot, Database = place.Database,
             };
             if (session.Run(scan).Items is not [var next, var names])
-                throw new TransferException($"{session.Name} does not list the keys: {scan.Reply.Error}");
+                throw new TransferException($"cannot list the keys of {session.Name}: {scan.Reply.Error}");
             IEnumerable<byte[]> selected = names.Items.Select(static name => name.Bytes).Where(selection.HasPrefix);
             yield return new KeyPage(place, [.. selected], names.Items.Length, IsFirst: cursor is [(byte)'0']);
             cursor = next.Bytes;

@@ -116,7 +116,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
                 string? difference = KeyComparison.Compare(KeyDigest.Of(key), stored);
                 if (difference is null) Count(key, wasRepeated ? KeyOutcome.Copied : KeyOutcome.Skipped);
                 else if (WritesRenamed)
-                    report.Name(KeyOutcome.Failed, key, "it already exists with a different value: choose another --conflict-prefix");
+                    report.Name(KeyOutcome.Failed, key, "the key already exists with a different value: choose another --conflict-prefix");
                 else if (report.ConflictPrefix is { } prefix) renamed.Add(key with { Name = [.. prefix, .. key.Name] });
                 else report.Name(KeyOutcome.Skipped, key, $"skipped as existing, but {difference}");
             }
@@ -165,7 +165,12 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
             report.Name(KeyOutcome.Failed, part.Key, "a client created this key during the copy: run the command again");
         else if (reply.Number != PartCommands.DraftLost) Count(part.Key, reply);
         else if (part.IsLast && command.HadUnknownOutcome && Exists(part.Key)) Count(part.Key, KeyOutcome.Copied); // by the first try
-        else report.Name(KeyOutcome.Failed, part.Key, "its temporary copy has expired, or another import writes it: run the command again");
+        else
+        {
+            report.Name(
+                KeyOutcome.Failed, part.Key,
+                "the temporary copy of this key has expired, or another import is writing the key. Run the command again");
+        }
     }
 
     private bool Exists(SourceKey key) => session.Run(RespCommand.On(key.Database, "EXISTS", key.Name)).Number == 1;
@@ -188,14 +193,16 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private void Count(SourceKey key, KeyOutcome outcome)
     {
         if (WritesRenamed)
-            report.Name(KeyOutcome.Renamed, key, "copied under this name, because the original key exists with other content");
+            report.Name(KeyOutcome.Renamed, key, "copied under this name, because the original key exists with a different value");
         else report.Count(outcome);
     }
 
     private void Refuse(SourceKey key, string error)
     {
         bool lacksFieldExpiry = key.Type == KeyType.Hash && error.Contains("command called from script", StringComparison.Ordinal);
-        string advice = lacksFieldExpiry ? ". Fields that expire need Redis 7.4 or Valkey 9; --format rdb writes them without expiry" : "";
-        report.Name(KeyOutcome.Failed, key, $"{session.Name} refuses it: {error}{advice}");
+        string advice = lacksFieldExpiry
+            ? ". Hash fields with an expiry need Redis 7.4 or Valkey 9. To export the fields without their expiry, use --format rdb"
+            : "";
+        report.Name(KeyOutcome.Failed, key, $"{session.Name} refuses the key: {error}{advice}");
     }
 }

@@ -27,7 +27,7 @@ internal static class ServerLibraries
             foreach (byte[] code in libraries.Where(code => !present.Exists(one => one.AsSpan().SequenceEqual(code))))
             {
                 RespArgument[] load = overwrites ? ["FUNCTION", "LOAD", "REPLACE", code] : ["FUNCTION", "LOAD", code];
-                string? error = mode == TransferMode.Verify ? "it differs in the target, or is missing"
+                string? error = mode == TransferMode.Verify ? "the target has different code, or does not have this library"
                     : !overwrites && present.Exists(one => HaveOneName(one, code)) ? "the target has other code; --overwrite replaces it"
                     : mode == TransferMode.DryRun ? null
                     : target.Run(new RespCommand(null, load) { Slot = slot }).Error;
@@ -44,7 +44,7 @@ internal static class ServerLibraries
         IEnumerable<byte[]> present = target.FindShards().SelectMany(slot => Read(target, slot) ?? []);
         foreach (string library in present.Where(one => !libraries.Exists(code => HaveOneName(one, code))).Select(Describe).Distinct())
         {
-            string problem = $"{library} is only in the target: remove it there with FUNCTION DELETE or FUNCTION FLUSH";
+            string problem = $"{library} is only in the target. Remove it from the target with FUNCTION DELETE or FUNCTION FLUSH";
             if (target.IsGache) report.Warn(problem);
             else report.NameLine(0, problem);
         }

@@ -20,11 +20,13 @@ internal sealed class SourceHealth(RespSession session, TimeProvider clock)
     /// <param name="prefix">The beginning of keys that the user may read.</param>
     public string? CheckSlots(byte[] prefix) => session.Mode switch
     {
-        ServerMode.Unknown => "does not say whether it is a part of a cluster. Allow the user INFO, or give the address behind the proxy",
+        ServerMode.Unknown =>
+            "does not report whether it is part of a cluster. "
+            + "Allow the user to run INFO, or give the address of the server behind the proxy",
         ServerMode.Single => null,
-        _ when session.UnownedSlots > 0 => $"knows no primary for {session.UnownedSlots} slots. Repair the cluster first",
+        _ when session.UnownedSlots > 0 => $"has no primary for {session.UnownedSlots} slots. Repair the cluster first",
         _ when !session.IsGache && FindMovingSlot(prefix) is { } slot =>
-            $"is moving slot {slot}. Wait until the move ends, or end it with redis-cli --cluster fix",
+            $"is moving slot {slot}. Wait until the move has finished, or finish it with redis-cli --cluster fix",
         _ => null,
     };
 
@@ -32,10 +34,11 @@ internal sealed class SourceHealth(RespSession session, TimeProvider clock)
     public static string? CheckNode(ShardStatus status)
     {
         if (status["loading"] == "1" || status["async_loading"] == "1") return "is still loading its data. Wait until it has finished";
-        if (status.Role.Length == 0) return "does not say whether it is a replica. Allow the user INFO";
+        if (status.Role.Length == 0) return "does not report whether it is a replica. Allow the user to run INFO";
         if (!status.IsReplica) return null;
         if (status["master_link_status"] is not { } link)
-            return "is a replica, and does not say whether it is in sync. Allow the user INFO, or give the address of the primary";
+            return "is a replica, and does not report whether it is in sync. "
+                + "Allow the user to run INFO, or give the address of the primary";
         return link == "up" && status["master_sync_in_progress"] != "1"
             ? null
             : "is a replica that is not in sync with its primary. Give the address of the primary";

@@ -35,7 +35,7 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
         {
             RespValue reply = source.Run(new RespCommand(null, "INFO", "commandstats") { Slot = slot });
             string[] lines = [.. reply.Text.Split('\n').Where(static line => line.StartsWith("cmdstat_", StringComparison.Ordinal))];
-            if (lines.Length == 0) unseen.Add($"the commands in use (INFO commandstats): {reply.Error ?? "it is empty"}");
+            if (lines.Length == 0) unseen.Add($"the commands in use (INFO commandstats): {reply.Error ?? "the reply is empty"}");
             foreach (string line in lines)
             {
                 if (line["cmdstat_".Length..].ToLowerInvariant().Split(':', '=', ',') is [var name, "calls", var digits, ..]
@@ -73,8 +73,8 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
     {
         report.AddSection("missingCommands", "Commands in use that gache lacks", [.. FindMissingCommands()]);
         report.AddSection("needs", "The nodes need", [.. FindMemory(), .. FindOptions(hasLogin)]);
-        if (FindUsers() is [_, ..] users) report.AddSection("users", "Users, which gache import --users copies", users);
-        if (FindReplicationError(source) is { } error) unseen.Add($"its changes (REPLCONF), so use --mirror in place of --follow: {error}");
+        if (FindUsers() is [_, ..] users) report.AddSection("users", "Users (copy them with gache import --users)", users);
+        if (FindReplicationError(source) is { } error) unseen.Add($"replication (REPLCONF), so use --mirror instead of --follow: {error}");
         report.AddSection("unseen", "Checks skipped", [.. unseen.Distinct()]);
     }
 
@@ -97,7 +97,7 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
     private string[] FindUsers()
     {
         List<AclLine>? users = UserImport.Read(source, out string? error);
-        if (users is null) unseen.Add($"its users (ACL LIST): {error}");
+        if (users is null) unseen.Add($"the source's users (ACL LIST): {error}");
         if (users is null or [{ Name: Passwords.DefaultUser, Rules: [.., "+@all"] }]) return [];
         return [.. users.Select(static one => UserImport.Translate(one).Fault is { } why ? $"{one.Name} is refused: {why}" : one.Name)];
     }
@@ -116,30 +116,31 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
 
     private IEnumerable<string> FindOptions(bool hasLogin)
     {
-        if (source.Mode == ServerMode.Cluster) yield return "--redis-mode cluster, also if they have --profile redis";
+        if (source.Mode == ServerMode.Cluster) yield return "--redis-mode cluster, even with --profile redis";
         else if (source.Mode != ServerMode.Unknown) yield return "--profile redis, or at least --redis-mode standalone";
-        if (hasLogin) yield return "--requirepass, or users: the source asks for a password";
+        if (hasLogin) yield return "--requirepass or ACL users, because the source requires a password";
         if (calls.ContainsKey("flushall") || calls.ContainsKey("flushdb")) yield return "--redis-flush, if clients flush database 0";
         var status = new ShardStatus(source, slot: 0); // managed services forbid CONFIG, but not INFO
         if ((status["maxmemory_policy"] ?? SettingOf("maxmemory-policy")) is { } policy and not "noeviction" && status["maxmemory"] != "0")
         {
             yield return policy.StartsWith("volatile-", StringComparison.Ordinal)
-                ? $"--evict volatile-lru: the source evicts by {policy}, which keeps keys without an expiry. It"
-                    + " can also evict locks, as in Redis; to protect them, add the prefixes or databases of the cache"
-                : $"--evict with the prefixes or databases of the cache: the source evicts by {policy}";
+                ? $"--evict volatile-lru, because the source evicts by {policy}, which keeps keys without an expiry. "
+                    + "As in Redis, this policy can also evict locks. "
+                    + "To protect locks, add the prefixes or databases of your cache to --evict"
+                : $"--evict with the prefixes or databases of your cache, because the source evicts by {policy}";
         }
 
         if (SettingOf("notify-keyspace-events") is { Length: > 0 } events) yield return $"CONFIG SET notify-keyspace-events {events}";
         RespValue sentinels = source.Run(new RespCommand(null, "PUBSUB", "NUMSUB", "__sentinel__:hello"));
-        if (sentinels.Error is { } error) unseen.Add($"whether it has Sentinels (PUBSUB NUMSUB): {error}");
-        if (sentinels.Items is [_, { Number: > 0 }]) yield return "--sentinel-port, if clients ask the source's Sentinels";
+        if (sentinels.Error is { } error) unseen.Add($"whether the source has Sentinels (PUBSUB NUMSUB): {error}");
+        if (sentinels.Items is [_, { Number: > 0 }]) yield return "--sentinel-port, if clients connect through the source's Sentinels";
     }
 
     private string? SettingOf(string name)
     {
         RespValue reply = source.Run(new RespCommand(null, "CONFIG", "GET", name));
         if (reply.Items is [_, var value]) return value.Text;
-        unseen.Add($"the setting {name} (CONFIG GET): {reply.Error ?? "it is hidden"}");
+        unseen.Add($"the setting {name} (CONFIG GET): {reply.Error ?? "the source hides this setting"}");
         return null;
     }
 }

@@ -40,7 +40,7 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
         _ = session.FindShards();
         if (session.SlotChanges != slotChanges)
         {
-            Doubt("has failed over or moved slots meanwhile. Run the command again");
+            Doubt("failed over or moved slots while it was being read. Run the command again");
             yield break;
         }
 
@@ -56,11 +56,12 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
     private static string? CompareNode(ShardStatus first, ShardStatus last, bool hasReconnected)
     {
         if (first["run_id"] != last["run_id"] || first.Role != last.Role)
-            return "has restarted or failed over meanwhile. Check its data, and run the command again";
+            return "restarted or failed over while it was being read. Check its data, and run the command again";
         if (first["run_id"] is null && hasReconnected)
-            return "has lost the connection, and does not say whether it has restarted. Allow the user INFO, or run the command again";
+            return "lost the connection, and does not report whether it has restarted. "
+                + "Allow the user to run INFO, or run the command again";
         return SourceHealth.CheckNode(last) ?? (last.IsReplica && last.CountChangesSince(first) > 0
-            ? "is a replica that has changed meanwhile, so it may be behind its primary. Give the address of the primary"
+            ? "is a replica whose data changed while it was being read, so it may be behind its primary. Give the address of the primary"
             : null);
     }
 
@@ -80,7 +81,7 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
             if (!hasStrayKeys && page.Names.Exists(name => !session.HaveOneOwner(Slot.Of(name), page.Place.Slot)))
             {
                 hasStrayKeys = true; // no command reaches them, so they would pass for deleted
-                Doubt("has keys at a node that does not own their slot. Repair the cluster with redis-cli --cluster fix");
+                Doubt("has keys on a node that does not own their slot. Repair the cluster with redis-cli --cluster fix");
             }
 
             (long keys, long expiring) = page.IsFirst ? default : listed[page.Place];
@@ -110,22 +111,26 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
         ShardStatus? last = first is null ? null : new ShardStatus(session, place.Slot);
         if (size.Number is null && last is not { HasKeyspace: true })
         {
-            Doubt($"does not report its number of keys: {size.Error?.TrimEnd('.')}. Allow the user DBSIZE or INFO");
+            Doubt($"does not report its number of keys: {size.Error?.TrimEnd('.')}. Allow the user to run DBSIZE or INFO");
             return;
         }
 
         (long Keys, long Expiring) own = last is { HasKeyspace: true } ? last.Databases.GetValueOrDefault(place.Database) : (0, expiring);
         long counted = Math.Max(size.Number ?? 0, own.Keys), changes = last?.CountChangesSince(first!) ?? 0;
-        if (changes > 0) report.Warn($"clients have written to {session.Name} meanwhile. Stop them before the last run of the import");
+        if (changes > 0)
+        {
+            report.Warn(
+                $"clients have written to {session.Name} while it was being read. Stop the clients before the final run of the import");
+        }
         if (counted <= keys) return;
 
         // A replica and a paused primary count expired keys, but do not list them.
         long missedWithoutExpiry = (counted - own.Expiring) - (keys - expiring);
-        string gap = $"counts {counted} keys in database {place.Database}, but has listed only {keys}";
+        string gap = $"reports {counted} keys in database {place.Database}, but has listed only {keys}";
         if (isVerifying ? missedWithoutExpiry > 0 || changes > 0 : missedWithoutExpiry > changes)
-            Doubt($"{gap}. Stop its writers, and check that no proxy or missing permission hides keys");
+            Doubt($"{gap}. Stop all writes to the source. Check whether a proxy or a missing permission hides keys");
         else
-            report.Warn($"{session.Name} {gap}. The others may have expired, or were written meanwhile");
+            report.Warn($"{session.Name} {gap}. The unlisted keys may have expired, or may have been written during the scan");
 
         RespValue Count() => session.Run(new RespCommand(null, "DBSIZE") { Slot = place.Slot, Database = place.Database });
     }

@@ -67,8 +67,8 @@ internal sealed class AppendOnlyFile(string name, Stream file)
         catch (Exception failure) when (failure is IOException or InvalidDataException)
         {
             throw new TransferException(
-                $"{name} cannot be read at byte {end}: {FileStart.ReasonOf(failure)}. redis-check-aof --fix can truncate a "
-                    + "copy of the file there");
+                $"{name} cannot be read at byte {end}: {FileStart.ReasonOf(failure)}. "
+                + "To truncate the file at that point, run redis-check-aof --fix on a copy");
         }
     }
 

@@ -16,10 +16,12 @@ internal static partial class AppendOnlyFolder
         string[] found = ManifestsIn(folder, depth: 0) is [_, ..] own ? own
             : ManifestsIn(folder, depth: 1) is [_, ..] below ? below
             : [.. Directory.GetFiles(folder, "*.aof").Where(static path => !IsPart(path) && !IsTemporary(path))];
-        if (found is []) throw new IOException("it is a directory without an append-only file or its manifest: name a file in it");
-        if (found is not [var entry]) throw new IOException($"it has several append-only files: name one of {string.Join(", ", found)}");
+        if (found is [])
+            throw new IOException("the directory contains no append-only file and no manifest. Give the path of a file instead");
+        if (found is not [var entry])
+            throw new IOException($"the directory contains several append-only files. Choose one of {string.Join(", ", found)}");
         if (Path.Combine(folder, "dump.rdb") is var dump && File.Exists(dump))
-            report.Warn($"{dump} is not read. If the server ran with appendonly no, import that file instead");
+            report.Warn($"{dump} is ignored. If the server ran with appendonly no, import that file instead");
         return entry;
     }
 
@@ -51,14 +53,15 @@ internal static partial class AppendOnlyFolder
             if (name.Length == 0 || name.Contains('\0', StringComparison.Ordinal) || name != Path.GetFileName(name)
                 || type is not ("b" or "i" or "h"))
             {
-                throw new IOException($"its line {number} is invalid: it needs a file name without a path, and the type b, i or h");
+                throw new IOException(
+                    $"line {number} of the manifest is invalid. A line needs a file name without a path, and the type b, i or h");
             }
 
             // A file of the history waits for its deletion.
             if (type != "h") paths.Insert(type == "b" ? 0 : paths.Count, Path.Combine(Path.GetDirectoryName(manifest)!, name));
         }
 
-        return paths.Count > 0 ? paths : throw new IOException("it lists no file");
+        return paths.Count > 0 ? paths : throw new IOException("the manifest lists no file");
     }
 
     private static string[] ManifestsIn(string folder, int depth)

@@ -40,7 +40,7 @@ internal sealed class AppendOnlyKeys(List<AppendOnlyFile> files, bool hasManifes
         }
 
         Libraries.AddRange(first?.Libraries ?? []);
-        report.Progress = "running the commands of the append-only file";
+        report.Progress = "replaying the append-only file";
         names.Rewind();
         foreach (AppendOnlyFile file in files) file.ReadCommands(command => Follow(file, command, store));
         report.Progress = null;
@@ -59,13 +59,13 @@ internal sealed class AppendOnlyKeys(List<AppendOnlyFile> files, bool hasManifes
         {
             file.ReadCommands(command => Follow(file, command, store: null));
             if (file.CutAt is not { } offset) continue;
-            string cut = $"{file.Name} is truncated within the command or transaction at byte {offset}";
-            if (file == files[^1]) report.Warn($"{cut}. That part is left out, as Redis does after a crash");
-            else report.Doubt($"{cut}, and further files follow");
+            string cut = $"{file.Name} is truncated in the middle of the command or transaction at byte {offset}";
+            if (file == files[^1]) report.Warn($"{cut}. The import skips the incomplete part, as Redis does after a crash");
+            else report.Doubt($"{cut}, but it is not the last file");
         }
 
         if (!hasManifest && (AppendOnlyFolder.IsPart(files[0].Name) || files[0] is { IsBase: true, HasCommands: false }))
-            report.Doubt($"{files[0].Name} is only a part of an appendonlydir, and its manifest is missing. Name the whole directory");
+            report.Doubt($"{files[0].Name} is only a part of an appendonlydir, and its manifest is missing. Import the whole directory");
     }
 
     /// <summary>Takes the next command. The first reading has no store, and runs nothing.</summary>
@@ -82,8 +82,9 @@ internal sealed class AppendOnlyKeys(List<AppendOnlyFile> files, bool hasManifes
         {
             if (command.FindUnknown() is { } reason)
             {
-                report.Doubt($"{file.Name} has the command {TransferReport.Quote(command.Arguments[0])}: {reason}. "
-                    + "Start a server with these files, and import from there");
+                report.Doubt(
+                    $"{file.Name} contains the command {TransferReport.Quote(command.Arguments[0])}: {reason}. "
+                    + "Start a Redis server with these files, and import from that server");
                 continue;
             }
 

@@ -56,7 +56,7 @@ internal sealed class ScratchStore : IDisposable
         string? error = null;
         foreach (SourceCommand one in passed) error ??= one.SetsPackedString ? TargetLimits.PackedString : Execute(one);
         if (error is null || command.IsRemoval) return;
-        foreach (SourceCommand removal in command.GiveUp($"its {command.Name} cannot be applied: {error}")) Run(removal);
+        foreach (SourceCommand removal in command.GiveUp($"{command.Name} cannot be applied to this key: {error}")) Run(removal);
     }
 
     /// <summary>Returns the key with a name; null if it does not exist. Call it after the last command.</summary>
@@ -86,6 +86,6 @@ internal sealed class ScratchStore : IDisposable
         RespError? error = Imports.Replay(context, command.ToArgs(), rehearsal);
         CommandEnd end = rehearsal.EndCommand(out _);
         foreach (byte[] entry in rehearsal.End()) store.Apply(store.AppliedIndex + 1, entry);
-        return end == CommandEnd.Done ? error?.Text : context.Refusal?.Text ?? "it is too large";
+        return end == CommandEnd.Done ? error?.Text : context.Refusal?.Text ?? "the command is too large";
     }
 }
