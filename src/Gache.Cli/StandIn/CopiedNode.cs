@@ -60,14 +60,16 @@ internal sealed class CopiedNode
             using (var state = ShardRecovery.Open(unchanged, new(unchanged, data.Location), who, new LogOptions(), Random.Shared))
             {
                 if (state.View.Configuration.Members.Length > 1) return null; // the other members decide about such a folder
-                if (state.View.Revision < leastRevision) return "its data is older than the dump";
+                if (state.View.Revision < leastRevision) return "the data is older than the dump";
                 state.CopyApart(RealFileSystem.Instance, data); // this replaces the identity last, in one step
             }
 
             // With the note, TTLs count the time since the copy was made.
             if (ClockFile.Read(data, who.Node) is { } clock) ClockFile.Write(data, data.ReadIdentity()!.Node, clock);
             Directory.Delete(Path.Combine(data.Location, who.Node.ToString()), recursive: true);
-            warn($"{data.Location} is a copy, so this is a new server with the same keys. Its history and its archive start over");
+            warn(
+                $"{data.Location} is a copy of another data directory, so this node starts as a new server with the same keys. "
+                + "Its history and its archive start over");
         }
         catch (LogDamagedException damage)
         {
@@ -81,7 +83,7 @@ internal sealed class CopiedNode
         {
             if (data.ReadIdentity() != who) return null;
             foreach (string begun in Directory.GetDirectories(data.Location).Except(before)) Directory.Delete(begun, recursive: true);
-            warn($"{data.Location} is a copy, but keeps the identity of its original: {failure.Message}");
+            warn($"{data.Location} is a copy of another data directory, but could not be given a new identity: {failure.Message}");
         }
 
         return null;

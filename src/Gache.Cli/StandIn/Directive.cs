@@ -10,7 +10,7 @@ internal sealed record Directive(string Place, string Name, string[] Values)
 {
     /// <summary>The only value.</summary>
     public string Value => Values is [var only] ? only
-        : throw Refuse("it takes one value. Put a value with spaces in quotes, and a comment on a line of its own");
+        : throw Refuse("this setting takes one value. If the value contains spaces, put it in quotes. Put comments on their own lines");
 
     /// <summary>The parts of a list, which may also stand in one pair of quotes.</summary>
     public string[] Items => [.. Values.SelectMany(static value => value.Split([' ', '\t'], StringSplitOptions.RemoveEmptyEntries))];

@@ -46,7 +46,8 @@ internal static class DumpLoader
         if (isWhole && node.ExitCode == ServerExitCode.Stopped) return;
         if (Directory.Exists(folder)) Directory.Delete(folder, recursive: true);
         throw new StartException(
-            $"{file} cannot be loaded completely; see above. Move it away to start without it; gache import then copies what it can",
+            $"{file} cannot be loaded completely; see the errors above. To start without the file, move it away. "
+            + "You can then copy its usable keys with gache import",
             ServerExitCode.DamagedData);
     }
 

@@ -8,7 +8,7 @@ namespace Gache.Cli.StandIn;
 internal static class FixedDirectives
 {
     private const string Remove = "remove this setting";
-    private const string UseMembers = "start gache with --raft-addr and --raft-join for several nodes";
+    private const string UseMembers = "To run several nodes, start gache with --raft-addr and --raft-join";
 
     /// <summary>These pass with any value. Patterns have a star.</summary>
     private static readonly string[] Passing =
@@ -39,27 +39,30 @@ internal static class FixedDirectives
     /// <summary>These pass only with the value that gache keeps; null if there is none. They go before <see cref="Passing"/>.</summary>
     private static readonly (string Names, string? Kept, string Remedy)[] Limited =
     [
-        ("replicaof slaveof", "no one", $"gache import --from URL --follow copies a running Redis; {UseMembers}"),
-        ("min-replicas-to-write min-slaves-to-write", "0", $"this node has no replicas: {UseMembers}"),
-        ("cluster-enabled", "no", $"this is one node: {UseMembers}, or try gache playground"),
-        ("sentinel", null, "a node is its own Sentinel: start gache with --sentinel-port"),
-        ("loadmodule", null, $"gache loads no modules: {Remove} if you use none of the module's commands"),
+        ("replicaof slaveof", "no one",
+            $"this node cannot be a Redis replica. To replicate a running Redis, use gache import --from URL --follow. {UseMembers}"),
+        ("min-replicas-to-write min-slaves-to-write", "0", $"this node has no replicas. {UseMembers}"),
+        ("cluster-enabled", "no", $"redis-server runs a single node. {UseMembers}, or try gache playground"),
+        ("sentinel", null, "gache needs no separate Sentinel, because each node can act as one. Start gache with --sentinel-port"),
+        ("loadmodule", null, $"gache loads no modules. If you do not use the module's commands, {Remove}"),
         ("enable-debug-command enable-module-command", "no", $"gache has neither DEBUG nor modules: {Remove}"),
-        ("enable-protected-configs", "no", $"CONFIG SET cannot move the data: {Remove}"),
-        ("aof-load-truncated", "yes", $"gache loads a truncated file, and warns: check it with redis-check-aof, and {Remove}"),
-        ("shutdown-on-sigint shutdown-on-sigterm", "default", $"gache saves at shutdown if it has save points or appendonly yes: {Remove}"),
-        ("oom-score-adj", "no", "use OOMScoreAdjust= of systemd instead"),
+        ("enable-protected-configs", "no", $"CONFIG SET cannot change where gache stores its data: {Remove}"),
+        ("aof-load-truncated", "yes",
+            $"gache always loads a truncated file, with a warning. Check the file with redis-check-aof, and {Remove}"),
+        ("shutdown-on-sigint shutdown-on-sigterm", "default",
+            $"gache always saves at shutdown if save points or appendonly yes are set: {Remove}"),
+        ("oom-score-adj", "no", "set OOMScoreAdjust= in the systemd unit instead"),
         ("unixsocketgroup", "", "run gache with that group instead"),
-        ("locale-collate", "", $"gache compares the bytes of strings: {Remove}"),
+        ("locale-collate", "", $"gache always compares strings byte by byte: {Remove}"),
     ];
 
     /// <summary>These pass with any value, because they touch neither data nor access. Another value than this gets a warning.</summary>
     private static readonly (string Name, string Kept, string Instead)[] Warned =
     [
-        ("latency-monitor-threshold", "0", "gache has SLOWLOG and /metrics in place of the latency monitor"),
+        ("latency-monitor-threshold", "0", "gache has no latency monitor. Use SLOWLOG and /metrics instead"),
         ("syslog-enabled", "no", "gache logs to stderr, or to the logfile"),
-        ("maxmemory-clients", "0", "gache derives the size of the clients' buffers from its memory"),
-        ("client-query-buffer-limit", "1gb", "gache derives the size of the clients' buffers from its memory"),
+        ("maxmemory-clients", "0", "gache sizes the client buffers automatically, based on its memory"),
+        ("client-query-buffer-limit", "1gb", "gache sizes the client buffers automatically, based on its memory"),
     ];
 
     /// <summary>Stops the start if gache cannot run with a directive. Else it returns a warning, or null.</summary>
@@ -71,7 +74,9 @@ internal static class FixedDirectives
             return null; // these compare bytes
 
         if (Array.Find(Warned, row => row.Name == directive.Name) is (not null, var usual, var instead))
-            return directive.Value.Equals(usual, StringComparison.OrdinalIgnoreCase) ? null : directive.Say($"it has no effect: {instead}");
+            return directive.Value.Equals(usual, StringComparison.OrdinalIgnoreCase)
+                ? null
+                : directive.Say($"this setting has no effect: {instead}");
 
         foreach ((string names, string? kept, string remedy) in Limited)
         {
@@ -85,14 +90,14 @@ internal static class FixedDirectives
         bool matches = Passing.Any(pattern => FileSystemName.MatchesSimpleExpression(pattern, directive.Name));
         if (matches && !known.Any(name => IsSlip(directive.Name, name)))
         {
-            if (directive.Values.Length == 0) throw directive.Refuse("its value is missing");
+            if (directive.Values.Length == 0) throw directive.Refuse("the value is missing");
             return null;
         }
 
         throw directive.Refuse(
             OptionTable.Rows.FirstOrDefault(row => row.Name == directive.Name) is { } own
-                ? $"this is an option of gache, and not of Redis: set {own.Variable}, or start gache without redis-server"
-            : OptionSpelling.Nearest(directive.Name, known) is { } near ? $"gache does not know this setting, but it knows {near}"
+                ? $"this is a gache option, not a Redis setting. Set {own.Variable}, or start gache without redis-server"
+            : OptionSpelling.Nearest(directive.Name, known) is { } near ? $"gache does not know this setting. Did you mean {near}?"
             : "gache does not know this setting: correct or remove it");
     }
 

@@ -67,7 +67,8 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
             note = note with { Files = [.. note.Files.Append(dump!.Fingerprint).Distinct()], DumpStamp = null };
         if (!isKept && FindChange() is { } change)
         {
-            if (!isSaved) throw RedisFolder.Refuse($"{change}, but gache may have writes that it has not saved. {Choices}");
+            if (!isSaved)
+                throw RedisFolder.Refuse($"{change}, but gache may have newer writes that are not saved in Redis's files. {Choices}");
             await LoadAsync(load, change).ConfigureAwait(false);
             return;
         }
@@ -77,14 +78,14 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         (HasUnsavedWrites, keepsOwnDump) = (!isSaved || isKept || note.DumpStamp is not null, !isSaved);
         if (isSaved || dump is null) return;
         warn($"{folder.Dump} is not loaded, because {folder.Home} has every write up to the last shutdown"
-            + (IsDumpOutdated ? "" : ". To return to the dump, send SHUTDOWN NOSAVE and move that directory away"));
+            + (IsDumpOutdated ? "" : ". To load the dump instead, send SHUTDOWN NOSAVE and move that directory away"));
     }
 
     /// <summary>Notes that the files get old from now on, and keeps Redis from append-only ones. Call it before the first write.</summary>
     public void TakeOver()
     {
         if (FolderNote.StampOf(folder.Dump) != dumpStamp || !ReadAppendOnlyFiles().ToHashSet().SetEquals(appended))
-            throw new IOException("they have changed during this start. Stop the server that writes them, and start again");
+            throw new IOException("the files changed while gache was starting. Stop the server that writes them, and start gache again");
 
         note = Stamped(note with { Files = FoundFingerprints }, dumpStamp);
         using DraftFile? guard = folder.IsAppendOnly ? new(FirstPathOf(appended), file => file.Write(folder.Guard)) : null;
@@ -162,7 +163,8 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
     {
         if (FindMarks().Length > (note.State == FolderState.Loaded ? 0 : 1))
         {
-            throw RedisFolder.Refuse($"{folder.Home} mixes older and newer files, as if a backup was unpacked over it. "
+            throw RedisFolder.Refuse(
+                $"{folder.Home} mixes older and newer files, perhaps because a backup was unpacked over it. "
                 + $"Move all files out of {folder.Dir}, and unpack the backup again. "
                 + $"If that does not help, move {folder.Home} away to load Redis's files");
         }
@@ -172,34 +174,36 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         if (dump is not null && !note.Files.Contains(dump.Fingerprint))
         {
             return !loadsAppended ? $"{folder.Dump} {IsNew}" : throw RedisFolder.Refuse(
-                $"{folder.Dump} {IsNew}, but with appendonly yes Redis would not load it. Move it away to keep the present data. "
-                + $"To load it, move the append-only files and {folder.Home} away");
+                $"{folder.Dump} {IsNew}, but with appendonly yes Redis would not load it. To keep the current data, move the dump away. "
+                + $"To load the dump, move the append-only files and {folder.Home} away");
         }
 
         if (loadsAppended || note.State is not (FolderState.Running or FolderState.Saved)) return null;
         bool isDumpTouched = note.IsDumpTouched(dumpStamp, FolderNote.StampOf(Witness));
         if (appended.Length > 0 && dump is not null && note is { State: FolderState.Saved, DumpStamp: not null } && !isDumpTouched)
-            throw RedisFolder.Refuse($"without appendonly Redis would load {folder.Dump}, which may lack the last writes. {Choices}");
+            throw RedisFolder.Refuse($"appendonly is off, so Redis would load {folder.Dump}, which may lack the last writes. {Choices}");
 
         string[] left = [.. note.Files.Select(NameIn)];
         return folder.IsAppendOnly && left.Any(name => name != folder.DumpName) ? $"the append-only files in {folder.Dir} are gone"
             : dump is null && left.Contains(folder.DumpName) ? $"{folder.Dump} is gone"
-            : isDumpTouched ? $"{folder.Dump} was put back or touched"
+            : isDumpTouched ? $"{folder.Dump} was put back, or its timestamp was updated"
             : null;
     }
 
     /// <summary>Returns false if the copy was torn, and the dump has taken its place.</summary>
     private async Task<bool> TryOpenCopyAsync(CopiedNode copy, bool isKept, Func<string, string, Task> load)
     {
-        string? obstacle = dump is null ? "It has no dump either. Copy the directory of a stopped server, or use gache backup"
+        string? obstacle = dump is null
+                ? "There is no dump to load instead. Copy the directory while its server is stopped, or use gache backup"
             : isKept ? $"To start from {folder.Dump}, remove {KeepFile}"
             : folder.IsAppendOnly
                 ? $"With appendonly yes, {folder.Dump} may be far older. "
-                    + $"To start from it, move {folder.Home} and the append-only files away"
+                    + $"To start from the dump, move {folder.Home} and the append-only files away"
             : copy.HasUsers && !HasConfiguredUsers
-                ? $"{folder.Dump} lacks its users. To start without them, move {folder.Home} away, set requirepass, and create them again"
+                ? $"{folder.Dump} does not contain the server's users. "
+                    + $"To start without the users, move {folder.Home} away and set requirepass. Then create the users again"
             : copy.DumpRevision is null
-                ? $"This server did not write {folder.Dump}, so it may be far older. To start from it, move {folder.Home} away"
+                ? $"This server did not write {folder.Dump}, so the dump may be far older. To start from the dump, move {folder.Home} away"
             : null;
         if (copy.Renew(leastRevision: obstacle is null ? copy.DumpRevision ?? 0 : 0, warn) is not { } tear)
         {
@@ -207,9 +211,10 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
             return true;
         }
 
-        string torn = $"{folder.Home} is a torn copy ({tear})";
-        if (obstacle is not null) throw RedisFolder.Refuse($"{torn}, as if its server took writes meanwhile. {obstacle}");
-        const string Loss = ". Writes after the time of the dump are not loaded: keep that directory if you need them";
+        string torn = $"{folder.Home} is an inconsistent copy ({tear})";
+        if (obstacle is not null)
+            throw RedisFolder.Refuse($"{torn}. It was probably copied while its server was taking writes. {obstacle}");
+        const string Loss = ". Writes made after the dump are not loaded. If you need them, keep that directory";
         await LoadAsync(load, torn, Loss).ConfigureAwait(false);
         return false;
     }
@@ -222,8 +227,9 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         {
             if (!FolderLock.DataIn(Path.Combine(other, RedisFolder.NodeName)).Any()) continue;
             if (FolderNote.Read(other).State is not (FolderState.None or FolderState.Loaded)) continue;
-            throw RedisFolder.Refuse($"{other} may have this server's data, under an earlier dbfilename. "
-                + $"Start and stop gache once with that name, or move that directory out of {folder.Dir}");
+            throw RedisFolder.Refuse(
+                $"{other} may hold this server's data from an earlier dbfilename. "
+                + $"Start and stop gache once with the earlier dbfilename, or move that directory out of {folder.Dir}");
         }
     }
 
@@ -234,8 +240,9 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         foreach (string other in unknown.Length == 0 ? [] : Directory.GetDirectories(folder.Dir, "gache-*"))
         {
             if (!FolderNote.Read(other).Written.Intersect(unknown).Any()) continue;
-            throw RedisFolder.Refuse($"the server of {other} has written the append-only files. Give this one another appendfilename, "
-                + $"and create the file {KeepFile}. To load them instead, move {folder.Home} away");
+            throw RedisFolder.Refuse(
+                $"another server, which uses {other}, has written the append-only files. Give this server another appendfilename, "
+                + $"and create the file {KeepFile}. To load the other server's files instead, move {folder.Home} away");
         }
     }
 
@@ -297,8 +304,8 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
 
         foreach (RedisFile file in isOverwritten[false].Reverse()) Move(file.FullName, PlaceOf(file)); // the manifest goes last
         note = note with { Files = after, Written = [.. note.Written.Intersect(after)] };
-        if (Directory.Exists(aside)) warn($"gache moved the Redis files that it replaced to {aside}; delete them when "
-            + "you no longer need them");
+        if (Directory.Exists(aside))
+            warn($"gache replaced some Redis files, and moved the old files to {aside}. Delete them when you no longer need them");
 
         // Only the latest of gache's own files stay, or each restart would add a copy of all data.
         string PlaceOf(RedisFile file) =>

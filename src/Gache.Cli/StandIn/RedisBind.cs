@@ -9,7 +9,7 @@ namespace Gache.Cli.StandIn;
 internal static class RedisBind
 {
     private const string Protected =
-        "protected mode lets in only clients of this machine. For others, set requirepass, or protected-mode no";
+        "protected mode accepts only clients on this machine. To accept remote clients, set requirepass or protected-mode no";
 
     private const string OnlyLoopback = $"this node listens only on loopback: {Protected}";
 
@@ -42,7 +42,8 @@ internal static class RedisBind
         }
 
         if (addresses.Contains(IPAddress.IPv6Any) && !addresses.Contains(IPAddress.Any))
-            throw bind.Refuse("in gache, :: also accepts IPv4 clients: add * to allow that, or list the IPv6 addresses");
+            throw bind.Refuse(
+                "in gache, the address :: also accepts IPv4 clients. To allow them, add *. Otherwise, list the IPv6 addresses");
         bind.Check(OptionValues.Listen(draft, string.Join(',', addresses.AsEnumerable())));
     }
 

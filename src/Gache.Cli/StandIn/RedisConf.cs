@@ -17,7 +17,8 @@ internal sealed class RedisConf
     private const string OutputBuffers = "client-output-buffer-limit";
 
     private const string NoEviction =
-        "maxmemory-policy evicts nothing without maxmemory, as in Redis. A full store refuses writes: set maxmemory for a cache";
+        "maxmemory-policy evicts nothing without maxmemory, as in Redis. When memory is full, the node refuses writes. "
+        + "To run a cache, set maxmemory";
 
     private readonly OptionsDraft draft = new()
     {
@@ -45,7 +46,8 @@ internal sealed class RedisConf
         if (OptionTable.OfClusters.Concat(["--raft-dir", "--temporary"]).FirstOrDefault(draft.Given.Contains) is { } flag)
         {
             string variable = OptionTable.Rows.First(row => row.Flag == flag).Variable;
-            throw new StartException($"redis-server is one node, and the settings dir and save control its data: unset {variable}");
+            throw new StartException(
+                $"redis-server runs a single node, and uses the settings dir and save for its data. Unset {variable}");
         }
 
         foreach ((string names, Action<OptionsDraft, Directive> set) in RedisOptions.Rows)
@@ -69,7 +71,7 @@ internal sealed class RedisConf
 
         // The variable is gache's own option, and needs no limit.
         bool hasPolicy = Take("maxmemory-policy") is not null || !draft.Given.Contains("--evict");
-        if (draft is { Port: 0, UnixSocket: null }) throw new StartException("there is nothing to listen on: set port, or unixsocket");
+        if (draft is { Port: 0, UnixSocket: null }) throw new StartException("there is nothing to listen on: set port or unixsocket");
         if (OptionsCheck.Complete(draft, out ServerOptions options) is { } wrong) throw new StartException(wrong);
         if (hasPolicy && options is { MaxMemoryBytes: null, Defaults.Evict: not null })
             options = options with { Warnings = [.. options.Warnings, NoEviction] };
@@ -114,9 +116,11 @@ internal sealed class RedisConf
         var renamed = new RenamedCommands();
         foreach (Directive line in directives.Where(line => line.Name == setting))
         {
-            if (line.Values is not [var name, var newName]) throw line.Refuse("give a command, and its new name or \"\" to turn it off");
+            if (line.Values is not [var name, var newName])
+                throw line.Refuse("give a command and its new name. To disable the command, use \"\" as the new name");
             if (!Exists(name)) throw line.Refuse("there is no such command, or an earlier line has renamed it");
-            if (Exists(newName) && !newName.Equals(name, StringComparison.OrdinalIgnoreCase)) throw line.Refuse("the new name is in use");
+            if (Exists(newName) && !newName.Equals(name, StringComparison.OrdinalIgnoreCase))
+                throw line.Refuse("the new name is already in use");
             renamed.Rename(name, newName);
         }
 
@@ -157,19 +161,19 @@ internal sealed class RedisConf
 
     private RedisFolder ChooseFolder(bool hasSavePoints)
     {
-        if (Take("dir") is { } named && !Directory.Exists(dir)) throw named.Refuse($"there is no directory {dir}: create it");
+        if (Take("dir") is { } named && !Directory.Exists(dir)) throw named.Refuse($"the directory {dir} does not exist. Create it first");
         var folder = new RedisFolder(
             dir, NameOf("dbfilename") ?? "dump.rdb", NameOf("appenddirname") ?? "appendonlydir",
             NameOf("appendfilename") ?? "appendonly.aof", IsAppendOnly: Take("appendonly") is { IsOn: true });
         draft.IsTemporary = !hasSavePoints && !folder.IsAppendOnly;
         if (draft.IsTemporary && Directory.Exists(folder.Home))
-            draft.Warnings = [.. draft.Warnings, $"this node is temporary, and does not read {folder.Home}: add appendonly yes for that"];
+            draft.Warnings = [.. draft.Warnings, $"this node is temporary, and ignores {folder.Home}. To load it, add appendonly yes"];
         return folder;
     }
 
     private string? NameOf(string setting) => Take(setting) is not { Value: { Length: > 0 } name } line ? null
         : name == Path.GetFileName(name) ? name
-        : throw line.Refuse("give a name without a directory; the directory is the setting dir");
+        : throw line.Refuse("give a name without a directory. To choose the directory, use the setting dir");
 
     private string? CreateLog(Directive? line)
     {
@@ -182,7 +186,7 @@ internal sealed class RedisConf
         }
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
-            throw line!.Refuse($"{failure.Message} Choose another file, or an empty value for stderr");
+            throw line!.Refuse($"{failure.Message} Choose another file, or set an empty value to log to stderr");
         }
     }
 }

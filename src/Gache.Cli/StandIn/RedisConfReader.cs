@@ -44,7 +44,7 @@ internal sealed class RedisConfReader
             return [.. Enumerable.Range(0, args.Count).Select(i => Encoding.UTF8.GetString(args.Span(i)))];
 
         throw new StartException(args.Count == 0
-            ? $"{place}: a quote is not closed, or no space follows it"
+            ? $"{place}: a quote is not closed, or a closing quote is not followed by a space"
             : $"{place}: this is not the name of a setting. Use plain spaces, and save the file as UTF-8");
     }
 
@@ -52,7 +52,8 @@ internal sealed class RedisConfReader
     {
         string place = $"argument {at + 1}", arg = args[at++];
         if (!IsName(arg) || !char.IsAsciiLetter(arg[2]))
-            throw new StartException($"{place}: a setting begins with two dashes, as in --port 6379, and a file must come first");
+            throw new StartException(
+                $"{place}: a setting must begin with two dashes, as in --port 6379. A configuration file must be the first argument");
 
         bool hasEquals = arg.Split(' ')[0].Contains('=', StringComparison.Ordinal);
         List<string> parts = [.. hasEquals ? arg[2..].Split('=', 2) : Split(arg[2..], place)];
@@ -63,7 +64,7 @@ internal sealed class RedisConfReader
         while (at < args.Length && !IsName(args[at])) parts.Add(args[at++]);
         if (parts.Count == 1 && name == "save") parts.Add("");
         if (parts is [_, var value, ..] && IsName(value) && name is not ("requirepass" or "sentinel"))
-            throw new StartException($"{place}: {name}: its value is missing");
+            throw new StartException($"{place}: {name}: the value is missing");
         Add(new Directive(place, name, [.. parts.Skip(1)]), 0);
     }
 
@@ -82,7 +83,8 @@ internal sealed class RedisConfReader
         }
 
         if ((totalChars += text.Length) > MaxTotalChars || ++files > MaxFiles)
-            throw new StartException($"{include?.Place ?? path}: the included files are too large or too many: include each only once");
+            throw new StartException(
+                $"{include?.Place ?? path}: the included files are too large or too many. Include each file only once");
 
         int number = 0;
         foreach (string whole in text.Split(["\r\n", "\n", "\r"], StringSplitOptions.None))
@@ -101,10 +103,10 @@ internal sealed class RedisConfReader
         if (!directive.Name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter is '-' or '_'))
             throw new StartException($"{directive.Place}: write the name of a setting, a space, and its value");
         if (directive.Values.Any(static value => value.AsSpan().ContainsAny('\0', '\uFFFD')))
-            throw directive.Refuse("its value is not UTF-8 text: save the file as UTF-8");
+            throw directive.Refuse("the value is not UTF-8 text: save the file as UTF-8");
 
         if (directive.Name == "dir" && string.IsNullOrWhiteSpace(directive.Value))
-            throw directive.Refuse("its value is empty, as from a variable that is not set: name a directory");
+            throw directive.Refuse("the value is empty, perhaps because a variable is not set. Give a directory");
 
         // Redis changes its working folder at once, so this also moves the includes that follow.
         if (directive.Name == "dir") directive = directive with { Values = [folder = Path.GetFullPath(directive.Value, folder)] };

@@ -82,8 +82,9 @@ internal sealed record RedisFolder(string Dir, string DumpName, string AppendFol
         if (appended is not [var first, ..]) return File.Exists(Dump) ? Dump : null;
         if (appended.Select(GuardedHomeOf).OfType<string>().FirstOrDefault() is { } home)
         {
-            throw Refuse($"{first} has no keys: they are in {Path.Combine(Dir, home)}, whose server still runs or did "
-                + "not shut down cleanly. "
+            throw Refuse(
+                $"{first} has no keys. The keys are in {Path.Combine(Dir, home)}, "
+                + "whose server is still running or did not shut down cleanly. "
                 + "Start and stop gache with that directory and its dbfilename, or give this server another appendfilename. "
                 + $"To load the older {DumpName} instead, move the append-only files away");
         }

@@ -34,7 +34,11 @@ internal static class RedisOptions
     /// <summary>Stores one line of <c>client-output-buffer-limit</c>. Each class of clients may have a line of its own.</summary>
     public static void SetOutputBuffers(OptionsDraft draft, Directive line)
     {
-        if (line.Items is []) throw line.Refuse("give normal, replica or pubsub, two sizes and the seconds, as in pubsub 32mb 8mb 60");
+        if (line.Items is [])
+        {
+            throw line.Refuse(
+                "give a client class (normal, replica or pubsub), a hard limit, a soft limit and seconds, as in pubsub 32mb 8mb 60");
+        }
         SettingRow row = SettingTable.Of(SettingId.SubscriberBuffer);
         line.Check(row.Give(draft, $"{row.Show(draft.Defaults)} {string.Join(' ', line.Items)}"));
     }
@@ -51,14 +55,16 @@ internal static class RedisOptions
             CacheKeys.NoPolicy, CacheKeys.VolatileLru, "volatile-lfu", "volatile-lrm", "volatile-random", "volatile-ttl",
             CacheKeys.AllKeysLru, "allkeys-lfu", "allkeys-lrm", "allkeys-random");
         string policy = named == CacheKeys.NoPolicy ? named : $"{named.Split('-')[0]}-lru";
-        if (policy != named) draft.Warnings = [.. draft.Warnings, line.Say($"{named} becomes {policy}, which evicts among the same keys")];
+        if (policy != named)
+            draft.Warnings = [.. draft.Warnings, line.Say($"{named} is treated as {policy}, which chooses from the same keys")];
         line.Check(OptionValues.Evict(draft, CacheKeys.ListOfPolicy(policy)!));
     }
 
     private static Action<OptionsDraft, Directive> SetterOf(SettingRow row) => (draft, line) =>
     {
         line.Check(row.Give(draft, NearestLimit(draft, row.Id, line) ?? line.Value));
-        if (row.Id == SettingId.Events && draft.Defaults.Events.HasFlag(KeyEvents.Misses)) throw line.Refuse("leave out the letter m");
+        if (row.Id == SettingId.Events && draft.Defaults.Events.HasFlag(KeyEvents.Misses))
+            throw line.Refuse("gache does not support key-miss events: leave out the letter m");
     };
 
     /// <summary>Returns the nearest value if Redis takes a limit of the slow log or of scripts, but gache does not; else null.</summary>
@@ -69,7 +75,7 @@ internal static class RedisOptions
         (long least, long most) = SettingValues.RangeOf(id);
         long nearest = number == 0 && id == SettingId.MaxCommandTime ? most : Math.Clamp(number, least, most); // 0 means no limit
         if (nearest == number) return null;
-        draft.Warnings = [.. draft.Warnings, line.Say($"{number} becomes {nearest}, the nearest value that gache has")];
+        draft.Warnings = [.. draft.Warnings, line.Say($"{number} is changed to {nearest}, the nearest value that gache supports")];
         return $"{nearest}";
     }
 

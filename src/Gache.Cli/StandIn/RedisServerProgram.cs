@@ -15,10 +15,10 @@ internal static class RedisServerProgram
     /// <summary>Returns the command as the help lists it.</summary>
     public static Command Describe() => new Command(
         Name,
-        "Starts one node with the arguments of Redis.\nA link to gache with this name does the same. The port is 6379, and FLUSHALL "
-        + "and SHUTDOWN work. An unsupported setting stops the start.")
+        "Starts one node with the arguments of Redis.\nA link to gache named redis-server does the same. The port is 6379, "
+        + "and FLUSHALL and SHUTDOWN work. An unsupported setting is an error.")
     {
-        new Argument<string[]>("SETTINGS") { Description = "a redis.conf, or - for stdin; then settings, as in --port 6380" },
+        new Argument<string[]>("SETTINGS") { Description = "a redis.conf (- for stdin), followed by settings such as --port 6380" },
     }.WithExamples("gache redis-server --save '' --port 6380", "gache redis-server /etc/redis/redis.conf");
 
     /// <summary>Returns Redis's arguments if the program was called for them; else null.</summary>

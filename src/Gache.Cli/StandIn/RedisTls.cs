@@ -16,9 +16,9 @@ internal static class RedisTls
         if (take("tls-port") is not { } line) return;
         int port = (int)RedisOptions.Number(line, (0, ushort.MaxValue));
         if (port == 0) return;
-        if (port == draft.Port) throw line.Refuse("port has the same number: add port 0 to take only TLS");
+        if (port == draft.Port) throw line.Refuse("port and tls-port have the same number. To accept only TLS, add port 0");
         if (take("tls-key-file-pass") is { Value.Length: > 0 } passphrase)
-            throw passphrase.Refuse("gache reads only a key without a passphrase: make one with openssl pkey");
+            throw passphrase.Refuse("gache cannot read a key with a passphrase. Remove the passphrase with openssl pkey");
 
         ClientCertificates mode = take("tls-auth-clients")?.OneOf("yes", "no", "optional") switch
         {
@@ -28,9 +28,9 @@ internal static class RedisTls
         };
         bool asksClients = mode != ClientCertificates.Off;
         if (take("tls-ca-cert-dir") is { Value.Length: > 0 } folder && asksClients)
-            throw folder.Refuse("put the CAs of your clients into one file, and name it in tls-ca-cert-file");
+            throw folder.Refuse("put the CAs of your clients into one file, and set tls-ca-cert-file to that file");
 
-        draft.ApiCertificateFile = pathOf(take("tls-cert-file")) ?? throw line.Refuse("it needs tls-cert-file");
+        draft.ApiCertificateFile = pathOf(take("tls-cert-file")) ?? throw line.Refuse("this setting needs tls-cert-file");
         draft.Tls = new TlsOptions
         {
             KeyFile = pathOf(take("tls-key-file")),
@@ -39,12 +39,13 @@ internal static class RedisTls
             NamesUser = take("tls-auth-clients-user")?.OneOf("cn", "off") == "cn" && asksClients,
             SecondPort = draft.Port == 0 || take("bind") is { Items: [] } ? null : port,
         };
-        if (asksClients && draft.Tls.AuthorityFile is null) throw line.Refuse("it needs tls-ca-cert-file, or tls-auth-clients no");
+        if (asksClients && draft.Tls.AuthorityFile is null)
+            throw line.Refuse("this setting needs tls-ca-cert-file, unless you set tls-auth-clients no");
         if (take("tls-protocols") is { Items.Length: > 0 } versions) draft.Tls = draft.Tls with { Protocols = ProtocolsOf(versions) };
         foreach (string name in (string[])["tls-ciphers", "tls-ciphersuites"])
         {
             if (take(name) is { Items.Length: > 0 } ciphers)
-                draft.Warnings = [.. draft.Warnings, ciphers.Say("it has no effect: gache takes the ciphers from openssl.cnf")];
+                draft.Warnings = [.. draft.Warnings, ciphers.Say("this setting has no effect: gache takes the ciphers from openssl.cnf")];
         }
 
         draft.AllowsInsecureApi = draft.Port != 0;
@@ -53,7 +54,7 @@ internal static class RedisTls
 
     private static SslProtocols ProtocolsOf(Directive line)
     {
-        const string Known = "gache speaks TLSv1.2 and TLSv1.3: name one of them, or both";
+        const string Known = "gache supports only TLSv1.2 and TLSv1.3. Give one or both";
         SslProtocols all = SslProtocols.None;
         foreach (string version in line.Items)
         {

@@ -8,7 +8,8 @@ namespace Gache.Cli.StandIn;
 internal static class RedisUsers
 {
     private const string HidesSignedUsers =
-        "a node with the cluster key keeps its own users, which these would hide: remove the setting, and use gache import --users";
+        "a node with a cluster key stores its own users, and this setting would hide them. "
+        + "Remove the setting, and use gache import --users";
 
     private const string Replaced = "this password has no effect, because a line for the user 'default' replaces it, as in Redis";
 
@@ -64,5 +65,5 @@ internal static class RedisUsers
 
     private static AclLine LineOf(Directive line) => (line.Values is [_] ? line.Items : line.Values) is [var name, .. var rules]
         ? new AclLine($"{line.Place}: {line.Name}", name, rules)
-        : throw line.Refuse("give a name and its rules");
+        : throw line.Refuse("give a user name and the user's rules");
 }

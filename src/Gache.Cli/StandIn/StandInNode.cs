@@ -98,7 +98,8 @@ internal sealed record StandInNode(ServerOptions Options)
             await turn.OpenAsync(Load).ConfigureAwait(false);
             if (folder.IsAppendOnly)
             {
-                Warn("while gache runs, the append-only files have no keys, so a copy of them is no backup. "
+                Warn(
+                    "while gache runs, the append-only files have no keys, so you cannot use them as a backup. "
                     + $"Send SAVE and copy {folder.Dump}, or use gache backup");
             }
 
@@ -152,7 +153,7 @@ internal sealed record StandInNode(ServerOptions Options)
             }
             catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
             {
-                return $"gache must be able to replace Redis's files in {Folder!.Dir}: {failure.Message}";
+                return $"gache cannot replace Redis's files in {Folder!.Dir}: {failure.Message}";
             }
         }
 

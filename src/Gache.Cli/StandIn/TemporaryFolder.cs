@@ -27,7 +27,7 @@ internal sealed class TemporaryFolder : IDisposable
         catch (Exception failure) when (failure is IOException or UnauthorizedAccessException)
         {
             throw new StartException(
-                $"no directory can be created in {Path.GetTempPath()}; name another place in TMPDIR. {failure.Message}",
+                $"cannot create a directory in {Path.GetTempPath()}. Set TMPDIR to another location. {failure.Message}",
                 ServerExitCode.FolderNotUsable);
         }
 
