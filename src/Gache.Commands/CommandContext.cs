@@ -157,10 +157,10 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
 
         RespError error = isAppended
             ? CommandErrors.ValueTooLarge(MaxValueBytes)
-            : new(ErrorKind.ValueTooLarge, $"{TooLong}: at most {MaxValueBytes} bytes here (--max-value)");
+            : new(ErrorKind.ValueTooLarge, $"{TooLong}: the limit is {MaxValueBytes} bytes (--max-value)");
         return Fail(stored.TakesLargeCommands
             ? error
-            : error.FollowedBy("; without that option it may have 512 MiB after 'gache cluster upgrade'"));
+            : error.FollowedBy(". To allow strings of up to 512 MiB, leave --max-value unset and run 'gache cluster upgrade'"));
     }
 
     /// <summary>Finds a key for a command on strings. If it holds another type, writes the error and returns false.</summary>
@@ -220,6 +220,6 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
         bool fits = isSmaller || value.Length <= MaxValueBytes;
         if (fits) Keys.Put(key, value.Written, Expiry.Keep);
         else Keys.Spend(2L * value.Length); // the value was copied all the same
-        return fits || Fail(CommandErrors.ValueTooLarge(MaxValueBytes).FollowedBy("; a hash or a list is one value"));
+        return fits || Fail(CommandErrors.ValueTooLarge(MaxValueBytes).FollowedBy(". A whole hash or list counts as one value"));
     }
 }

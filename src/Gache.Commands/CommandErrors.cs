@@ -25,14 +25,14 @@ public static class CommandErrors
     public const string Overflow = "ERR increment or decrement would overflow";
 
     /// <summary>Follows the error for a large value if the default of <c>--max-value</c> waits for feature level 4.</summary>
-    public const string LargerAfterUpgrade = "; the default rises with 'gache cluster upgrade', where memory allows";
+    public const string LargerAfterUpgrade = ". If the nodes have enough memory, 'gache cluster upgrade' raises the default limit";
 
     /// <summary>Stands before an error after which clients would repeat a whole pipeline, if that could do harm.</summary>
     public const string BeforeUnrepeatable = "NOTAPPLIED ";
 
     /// <summary>A field of a hash gets an expiry below feature level 4.</summary>
     public static RespError FieldExpiryAfterUpgrade { get; } =
-        new(ErrorKind.FeatureLevel, "ERR fields of a hash cannot expire yet. When all nodes run this version, run gache cluster upgrade");
+        new(ErrorKind.FeatureLevel, "ERR fields of a hash cannot expire yet. Upgrade all nodes, then run gache cluster upgrade");
 
     /// <summary>Returns the error for a command with too few or too many arguments.</summary>
     public static RespError WrongCount(string command) =>
@@ -46,7 +46,7 @@ public static class CommandErrors
     {
         int most = Databases.MaxNameBytes(database, takesLongKeys);
         if (length <= most) return null;
-        string hint = takesLongKeys ? "" : $", and {StoreLimits.MaxLongNameBytes} after 'gache cluster upgrade'";
+        string hint = takesLongKeys ? "" : $". To raise the limit to {StoreLimits.MaxLongNameBytes} bytes, run 'gache cluster upgrade'";
         return new(ErrorKind.NameLength, $"ERR a key has at most {most} bytes{hint}");
     }
 
@@ -69,5 +69,5 @@ public static class CommandErrors
 
     /// <summary>Returns the error for a value that is larger than allowed.</summary>
     public static RespError ValueTooLarge(int maxBytes) =>
-        new(ErrorKind.ValueTooLarge, $"ERR a value has at most {maxBytes} bytes here (--max-value)");
+        new(ErrorKind.ValueTooLarge, $"ERR a value has at most {maxBytes} bytes (the limit of --max-value)");
 }

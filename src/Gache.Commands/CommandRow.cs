@@ -83,7 +83,7 @@ public record CommandRow(string Name, CommandGroup Group, string Syntax, int Ari
 
     /// <summary>The error for too few or too many arguments. If a subcommand precedes the key, it names the forms that gache has.</summary>
     public RespError WrongCount =>
-        CommandErrors.WrongCount(Name).FollowedBy(Keys is { First: > 1, AreFixed: true } ? $": {Name} has {PlainSyntax}" : "");
+        CommandErrors.WrongCount(Name).FollowedBy(Keys is { First: > 1, AreFixed: true } ? $": {Name} supports {PlainSyntax}" : "");
 
     /// <summary>Returns what the command does with its keys, given its arguments.</summary>
     public KeyAccess AccessWith(in RespArgs args) => AccessOf?.Invoke(args) ?? Access;

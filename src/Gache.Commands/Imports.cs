@@ -28,7 +28,7 @@ public static class Imports
 
     /// <summary>The row. Scripts cannot call it.</summary>
     public static CommandRow Row { get; } = new(
-        "IMPORT", CommandGroup.Cluster, "operation slot [argument…]", -3, "is only for [`gache import --follow`](moving.md)")
+        "IMPORT", CommandGroup.Cluster, "operation slot [argument…]", -3, "is used internally by [`gache import --follow`](moving.md)")
     {
         Access = KeyAccess.ReadWrite,
         AccessOf = static args => args.Is(1, "STATE"u8) ? KeyAccess.Read : KeyAccess.ReadWrite,
@@ -42,12 +42,12 @@ public static class Imports
     public static RespError? Replay(CommandContext context, in RespArgs args, AppliedKeys keys)
     {
         context.HasChosenAmongEquals = false;
-        if (CallableCommands.Find(args.Span(0)) is not { IsWrite: true } row) return "it is no write that gache has";
+        if (CallableCommands.Find(args.Span(0)) is not { IsWrite: true } row) return "gache has no such write command";
         if (!row.Takes(args.Count)) return row.WrongCount;
         foreach (int i in row.Keys.In(args))
         {
             if (CommandErrors.OfKey(context.Keys.Database, args[i].Length, context.Stored.HasRaisedLimits) is { } wrong) return wrong;
-            if (!context.Allows(KeyAccess.ReadWrite, args.Span(i))) return "gache keeps its own data under this prefix";
+            if (!context.Allows(KeyAccess.ReadWrite, args.Span(i))) return "this prefix is reserved for gache's own data";
         }
 
         int from = context.Replies.Length;
@@ -60,8 +60,8 @@ public static class Imports
         context.Replies.Truncate(from);
         if (error is not null || !context.HasChosenAmongEquals) return error;
         return row.Group == CommandGroup.Streams
-            ? "the source may have trimmed fewer of the entries that follow the pending entries"
-            : "the source may have chosen other members among equal ones";
+            ? "the source may have trimmed fewer entries after the pending entries than gache would"
+            : "several members are equal, and the source may have chosen different ones than gache would";
     }
 
     private static int? SlotOf(in RespArgs args) =>
@@ -80,9 +80,9 @@ public static class Imports
 
     private static void Execute(CommandContext context, in RespArgs args)
     {
-        if (!context.Rights.Allows(KeyAccess.ReadWrite, [])) context.Fail("NOPERM IMPORT needs the rights --read '' and --write ''");
+        if (!context.Rights.Allows(KeyAccess.ReadWrite, [])) context.Fail("NOPERM IMPORT needs the permissions --read '' and --write ''");
         else if (context.Stored is not AppliedKeys { TakesLargeCommands: true } keys)
-            context.Fail(new(ErrorKind.FeatureLevel, "ERR IMPORT needs feature level 4: type 'gache cluster upgrade'"));
+            context.Fail(new(ErrorKind.FeatureLevel, "ERR IMPORT needs feature level 4. Run 'gache cluster upgrade'"));
         else if (SlotOf(args) is not { } slot) context.Fail("ERR invalid slot");
         else if (args.Count > 3 && (args[3].Length is 0 or > MaxTextBytes || args.Span(3).Contains((byte)'\n')))
             context.Fail("ERR invalid owner");

@@ -6,7 +6,7 @@ namespace Gache.Commands;
 public static class MissingCommands
 {
     /// <summary>The hint for a replica of Redis.</summary>
-    public const string NoReplicas = "gache cannot be the primary of a Redis replica: gache export copies its keys";
+    public const string NoReplicas = "gache cannot be the primary of a Redis replica. To copy the keys, use gache export";
 
     /// <summary>The hint for commands of modules.</summary>
     public const string NoModules = "gache loads no modules, so it has no JSON, search or vector commands";
@@ -14,14 +14,15 @@ public static class MissingCommands
     private static readonly (string Instead, string Names)[] Table =
     [
         (NoModules, "VADD VCARD VDIM VEMB VGETATTR VINFO VISMEMBER VLINKS VRANDMEMBER VREM VSETATTR VSIM"),
-        ("a database is a part of its keys, so two cannot be swapped: let clients SELECT the other one", "SWAPDB"),
+        ("gache stores the database number in each key, so databases cannot be swapped. Let clients SELECT the other database",
+            "SWAPDB"),
         ("use gache backup and restore", "SAVE BGSAVE BGREWRITEAOF"),
         ("use DUMP and RESTORE, or gache export --to", "MIGRATE"),
-        ("a node answers it at its --sentinel-port", "SENTINEL"),
-        ("nodes find each other, and a client may ask any of them", "REPLICAOF SLAVEOF FAILOVER"),
+        ("send Sentinel commands to a node's --sentinel-port", "SENTINEL"),
+        ("gache manages replication and failover itself. Clients can connect to any node", "REPLICAOF SLAVEOF FAILOVER"),
         (NoReplicas, "PSYNC"),
-        ("it works on Redis's internals, which gache does not have: see MONITOR, SLOWLOG and /metrics", "DEBUG"),
-        ("stop the process instead; only gache --temporary and gache redis-server support this command", "SHUTDOWN"),
+        ("this command works on Redis's internals, which gache does not have. Use MONITOR, SLOWLOG or /metrics", "DEBUG"),
+        ("stop the process instead. Only gache --temporary and gache redis-server support this command", "SHUTDOWN"),
     ];
 
     private static readonly Dictionary<string, string> ByName =
@@ -45,7 +46,7 @@ public static class MissingCommands
     /// <summary>Returns the error for a command that gache does not have. Clients look for its first words.</summary>
     public static RespError ErrorOf(in RespArgs args) => HintFor(args, out string name) is { } instead
         ? Unknown(name, $"ERR unknown command '{name}': {instead}")
-        : Unknown(name, $"ERR unknown command '{name}'; COMMAND lists those that gache has");
+        : Unknown(name, $"ERR unknown command '{name}'; COMMAND lists the supported commands");
 
     /// <summary>Returns the error for a command that a script cannot call. Clients look for the phrases of Redis.</summary>
     internal static RespError ErrorInScript(in RespArgs args) => HintFor(args, out string name) is { } instead
@@ -58,7 +59,7 @@ public static class MissingCommands
     {
         ReadOnlySpan<byte> given = args.Span(0).TrimEnd(RenamedCommands.OffMark);
         name = Encoding.UTF8.GetString(given[..Math.Min(given.Length, CommandErrors.ShownNameBytes)]);
-        if (given.Length < args.Span(0).Length) return "this name is turned off; see rename-command in the server's settings";
+        if (given.Length < args.Span(0).Length) return "this command name is turned off by rename-command in the server's settings";
         return name.Contains('.', StringComparison.Ordinal) ? NoModules : ByName.GetValueOrDefault(name.ToUpperInvariant()); // as JSON.GET
     }
 }

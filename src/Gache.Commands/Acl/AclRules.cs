@@ -97,8 +97,8 @@ public sealed class AclRules
         ['+', .. var name] when name.Split('|') is [var command, var subcommand, _] && AclCommand.Find($"{command}|{subcommand}") is { } =>
             (null, "Allowing first-arg of a subcommand is not supported"),
         ['+' or '-', ..] => (null, "Unknown command or category name in ACL"),
-        ['(', ..] => (null, "gache has no selectors: make a user for each set of rules"),
-        ['d', 'b', '=', ..] or "resetdbs" => (null, "gache has no rules for databases: the rules for keys hold in all of them"),
+        ['(', ..] => (null, "gache does not support selectors. Create a separate user for each set of rules"),
+        ['d', 'b', '=', ..] or "resetdbs" => (null, "gache does not support rules for databases. Key rules apply to all databases"),
         _ => (null, "Syntax error"),
     };
 
@@ -181,7 +181,7 @@ public sealed class AclRules
         List<NamePattern> all = [.. isChannel ? channels : keys];
         int at = all.FindIndex(one => one.Text == text);
         if (NamePattern.Parse(text, at < 0 ? access : access | all[at].Access) is not { } pattern)
-            return (null, $"a pattern has 1 to {NamePattern.MaxLength} characters of UTF-8, without blanks");
+            return (null, $"a pattern must have 1 to {NamePattern.MaxLength} UTF-8 characters, and no spaces");
 
         if (all is [{ IsAll: true }] && (text != "*" || access != KeyAccess.ReadWrite))
         {
@@ -192,7 +192,8 @@ public sealed class AclRules
         if (pattern.IsAll) all = [pattern];
         else if (at >= 0) all[at] = pattern;
         else all.Add(pattern);
-        if (all.Count > MaxPatterns) return (null, $"a user has at most {MaxPatterns} patterns of keys, and as many of channels");
+        if (all.Count > MaxPatterns)
+            return (null, $"a user can have at most {MaxPatterns} key patterns and {MaxPatterns} channel patterns");
         return (isChannel ? new(keys, [.. all], Commands) : new([.. all], channels, Commands), null);
     }
 }

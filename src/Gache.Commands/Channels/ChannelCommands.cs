@@ -10,11 +10,11 @@ internal static class ChannelCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Publishing("PUBLISH", "sends a message, and returns the number of its subscribers at all nodes", TopicKind.Channel),
-        Publishing("SPUBLISH", "the same for a shard channel", TopicKind.Shard),
+        Publishing("PUBLISH", "sends a message to a channel, and returns the number of subscribers on all nodes", TopicKind.Channel),
+        Publishing("SPUBLISH", "sends a message to a shard channel, and returns the number of subscribers on all nodes", TopicKind.Shard),
         new("PUBSUB", CommandGroup.Channels,
             "CHANNELS [pattern] \\| NUMSUB [channel…] \\| NUMPAT \\| SHARDCHANNELS [pattern] \\| SHARDNUMSUB [channel…]", -2,
-            "lists channels and counts subscribers, at all nodes")
+            "lists channels and counts subscribers across all nodes")
         {
             ReachOf = static _ => Reach.FirstSlot, Run = Describe,
         },
@@ -53,7 +53,8 @@ internal static class ChannelCommands
         else context.Fail(Unknown(args.Text(1)));
 
         static RespError Unknown(string name) => new(
-            ErrorKind.Unsupported, $"ERR unknown subcommand '{name}': PUBSUB has CHANNELS, NUMSUB, NUMPAT, SHARDCHANNELS and SHARDNUMSUB");
+            ErrorKind.Unsupported,
+            $"ERR unknown subcommand '{name}': PUBSUB supports CHANNELS, NUMSUB, NUMPAT, SHARDCHANNELS and SHARDNUMSUB");
     }
 
     private static void List(CommandContext context, in RespArgs args, TopicKind kind)

@@ -68,7 +68,7 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
     {
         long maxBytes = Math.Clamp(compiling.LimitBytes / BytesOfCompiling, SmallBytes, Script.MaxBytes);
         if (text.Length > maxBytes)
-            return Script.Failed(new(ErrorKind.ScriptTooLarge, $"ERR a script has at most {maxBytes} bytes at this node"));
+            return Script.Failed(new(ErrorKind.ScriptTooLarge, $"ERR the script is too large: this node accepts at most {maxBytes} bytes"));
 
         using var share = new BudgetShare(compiling);
         bool hasMemory = text.Length <= SmallBytes || share.TryGrow((long)text.Length * BytesOfCompiling);

@@ -9,9 +9,9 @@ internal static class ScriptCommands
     public static IEnumerable<CommandRow> All =>
     [
         Row("EVAL", "runs a [script](scripts.md) as one atomic command", ScriptArgument.Text, KeyAccess.ReadWrite),
-        Row("EVALSHA", "runs the script with this SHA-1", ScriptArgument.Hash, KeyAccess.ReadWrite),
-        Row("EVAL_RO", "runs a script that may only read", ScriptArgument.Text, KeyAccess.Read),
-        Row("EVALSHA_RO", "the same by its SHA-1", ScriptArgument.Hash, KeyAccess.Read),
+        Row("EVALSHA", "runs a cached script, given its SHA-1", ScriptArgument.Hash, KeyAccess.ReadWrite),
+        Row("EVAL_RO", "runs a read-only script", ScriptArgument.Text, KeyAccess.Read),
+        Row("EVALSHA_RO", "runs a cached read-only script, given its SHA-1", ScriptArgument.Hash, KeyAccess.Read),
         Row("FCALL", "runs a [function](scripts.md#functions) as one atomic command", ScriptArgument.Function, KeyAccess.ReadWrite),
         Row("FCALL_RO", "runs a function that has the flag `no-writes`", ScriptArgument.Function, KeyAccess.Read),
     ];

@@ -8,7 +8,7 @@ namespace Gache.Commands.Scripts;
 internal static class ScriptErrors
 {
     private const string Stopped = "so it was stopped and has changed nothing.";
-    private const string Upgrade = "`gache cluster upgrade` lifts this limit.";
+    private const string Upgrade = "To remove this limit, run `gache cluster upgrade`.";
 
     private const int ShownErrorBytes = 900; // the place must fit behind them
 

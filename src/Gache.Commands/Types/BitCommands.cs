@@ -16,7 +16,8 @@ internal static class BitCommands
         Row("SETBIT", "key offset bit", 4, "sets a bit and returns its previous value", ReadWrite, Set, Bitmap),
         Row("GETBIT", "key offset", 3, "returns a bit", Read, Get, Fast | Bitmap),
         Row("BITCOUNT", $"key [first last {Units}]", -2, "counts the bits that are 1", Read, Count, Bitmap),
-        Row("BITPOS", $"key bit [first [last {Units}]]", -3, "finds the first bit that is 0, or 1", Read, Find, Bitmap),
+        Row("BITPOS", $"key bit [first [last {Units}]]", -3,
+            "returns the position of the first bit that has the given value", Read, Find, Bitmap),
         BitOperationCommand.Row,
     ];
 

@@ -37,7 +37,7 @@ internal static class BitFieldCommands
         {
             AccessOf = static args => args.HasFrom(2, "SET"u8) || args.HasFrom(2, "INCRBY"u8) ? ReadWrite : Read,
         },
-        Row("BITFIELD_RO", "key [GET type offset]…", -2, "reads such numbers", Read, Run, Fast | Bitmap),
+        Row("BITFIELD_RO", "key [GET type offset]…", -2, "reads numbers of 1 to 64 bits in the value", Read, Run, Fast | Bitmap),
     ];
 
     private static void Run(CommandContext context, in RespArgs args)

@@ -23,11 +23,12 @@ internal static class CompareCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("DELIFEQ", "key value", 3, "removes the key if it has this value", ReadWrite, RemoveIfEqual, Fast | Removes) with
+        Row("DELIFEQ", "key value", 3, "removes the key if it has the given value", ReadWrite, RemoveIfEqual, Fast | Removes) with
         {
             HasCondition = static _ => true,
         },
-        Row("DELEX", $"key [{Conditions}]", -2, "removes the key if the condition holds", ReadWrite, RemoveIf, Fast | Removes) with
+        Row("DELEX", $"key [{Conditions}]", -2,
+            "removes the key if its value meets the condition", ReadWrite, RemoveIf, Fast | Removes) with
         {
             AccessOf = static args => args.Count == 2 ? Write : ReadWrite,
             HasCondition = static args => args.Count > 2,

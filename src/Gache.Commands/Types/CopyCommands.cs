@@ -14,11 +14,11 @@ internal static class CopyCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("RENAME", "source target", 3, "gives a key another name", ReadWrite, Rename, Removes) with
+        Row("RENAME", "source target", 3, "renames a key", ReadWrite, Rename, Removes) with
         {
             Keys = KeyPositions.Two, AccessByPlace = (ReadWrite, Write),
         },
-        Row("RENAMENX", "source target", 3, "gives a key another name if no key has it", ReadWrite, Rename, Fast | Removes) with
+        Row("RENAMENX", "source target", 3, "renames a key, unless the new name already exists", ReadWrite, Rename, Fast | Removes) with
         {
             Keys = KeyPositions.Two, AccessByPlace = (ReadWrite, Write), HasCondition = static _ => true,
         },
@@ -27,7 +27,8 @@ internal static class CopyCommands
             Keys = KeyPositions.Two, AccessByPlace = (Read, Write), HasCondition = static _ => true,
             ReachOf = static args => args.HasFrom(3, "DB"u8) ? Reach.Shard : Reach.NamedKeys,
         },
-        Row("MOVE", "key database", 3, "moves a key to another database, if that has no such key", ReadWrite, Move, Fast | Removes) with
+        Row("MOVE", "key database", 3,
+            "moves a key to another database, unless the key already exists there", ReadWrite, Move, Fast | Removes) with
         {
             ReachOf = static _ => Reach.Shard, HasCondition = static _ => true,
         },

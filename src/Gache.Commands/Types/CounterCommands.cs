@@ -16,9 +16,9 @@ internal static class CounterCommands
     [
         Counter("INCR", "key", 2, "adds 1 to a number", sign: 1),
         Counter("DECR", "key", 2, "subtracts 1 from a number", sign: -1),
-        Counter("INCRBY", "key number", 3, "adds to a number", sign: 1),
-        Counter("DECRBY", "key number", 3, "subtracts from a number", sign: -1),
-        Row("INCRBYFLOAT", "key number", 3, "adds to a number that may have a fraction", ReadWrite, AddFloat, Fast),
+        Counter("INCRBY", "key number", 3, "adds the given amount to an integer", sign: 1),
+        Counter("DECRBY", "key number", 3, "subtracts the given amount from an integer", sign: -1),
+        Row("INCRBYFLOAT", "key number", 3, "adds the given amount to a floating-point number", ReadWrite, AddFloat, Fast),
         BoundedCounterCommand.Row,
     ];
 

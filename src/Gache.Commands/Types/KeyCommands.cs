@@ -16,18 +16,19 @@ internal static class KeyCommands
     public static IEnumerable<CommandRow> All =>
     [
         Counting("DEL", "removes keys", Write, Remove, Removes) with { Plain = PlainRemove },
-        Counting("UNLINK", "the same as DEL", Write, Remove, Fast | Removes) with { Plain = PlainRemove },
-        Counting("EXISTS", "counts the keys that exist", Read, Count, Fast),
-        Counting("TOUCH", "the same as EXISTS", Read, Count, Fast),
+        Counting("UNLINK", "works like `DEL`", Write, Remove, Fast | Removes) with { Plain = PlainRemove },
+        Counting("EXISTS", "counts how many of the given keys exist", Read, Count, Fast),
+        Counting("TOUCH", "works like `EXISTS`", Read, Count, Fast),
         Row("TYPE", "key", 2, "returns `string`, `hash`, `list`, `set`, `zset`, `stream` or `none`", Read, Type, Fast),
-        Expiring("EXPIRE", "s", "sets the time to live in seconds", ExpiryUnit.Seconds),
-        Expiring("PEXPIRE", "ms", "sets the time to live in milliseconds", ExpiryUnit.Milliseconds),
+        Expiring("EXPIRE", "s", "sets a key's TTL in seconds", ExpiryUnit.Seconds),
+        Expiring("PEXPIRE", "ms", "sets a key's TTL in milliseconds", ExpiryUnit.Milliseconds),
         Expiring("EXPIREAT", "time", "sets the time at which a key expires, in seconds since 1970", ExpiryUnit.AtSecond),
         Expiring("PEXPIREAT", "ms", "sets the time at which a key expires, in milliseconds since 1970", ExpiryUnit.AtMillisecond),
-        Telling("TTL", "returns the seconds until a key expires, -1 if it never does, -2 if there is none", ExpiryUnit.Seconds),
-        Telling("PTTL", "the same in milliseconds", ExpiryUnit.Milliseconds),
-        Telling("EXPIRETIME", "returns the time at which a key expires, in seconds since 1970, or -1 or -2", ExpiryUnit.AtSecond),
-        Telling("PEXPIRETIME", "the same in milliseconds", ExpiryUnit.AtMillisecond),
+        Telling("TTL", "returns a key's TTL in seconds (-1: no expiry, -2: no such key)", ExpiryUnit.Seconds),
+        Telling("PTTL", "returns a key's TTL in milliseconds (-1: no expiry, -2: no such key)", ExpiryUnit.Milliseconds),
+        Telling("EXPIRETIME", "returns a key's expiry as Unix time in seconds (-1: no expiry, -2: no such key)", ExpiryUnit.AtSecond),
+        Telling("PEXPIRETIME",
+            "returns a key's expiry as Unix time in milliseconds (-1: no expiry, -2: no such key)", ExpiryUnit.AtMillisecond),
         Row("PERSIST", "key", 2, "removes the expiry of a key", Write, Persist, Fast | SetsExpiry),
     ];
 

@@ -15,7 +15,7 @@ internal static class ObjectCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("OBJECT", ObjectSyntax, 3, "returns Redis's name for the value's form; the count is 1", Read, Describe) with
+        Row("OBJECT", ObjectSyntax, 3, "returns Redis's name for the value's encoding; REFCOUNT always returns 1", Read, Describe) with
         {
             Keys = AfterSubcommand,
         },
@@ -27,7 +27,7 @@ internal static class ObjectCommands
 
     private static RespError Unknown(in RespArgs args, string name, string syntax) => new(
         ErrorKind.Unsupported,
-        $"ERR unknown subcommand '{args.Text(1)}': {name} has {syntax.Replace("\\|", "|", StringComparison.Ordinal)}");
+        $"ERR unknown subcommand '{args.Text(1)}': {name} supports {syntax.Replace("\\|", "|", StringComparison.Ordinal)}");
 
     private static void Describe(CommandContext context, in RespArgs args)
     {
@@ -36,7 +36,7 @@ internal static class ObjectCommands
         StoredKey key = context.Keys.Find(args[2]);
         if (!isKnown) context.Reply.Error(Unknown(args, "OBJECT", ObjectSyntax));
         else if (!key.Exists) context.Reply.Null();
-        else if (isOfAccess) context.Reply.Error(new(ErrorKind.Unsupported, "ERR access time and frequency are not tracked for each key"));
+        else if (isOfAccess) context.Reply.Error(new(ErrorKind.Unsupported, "ERR access time and frequency are not tracked per key"));
         else if (args.Is(1, "REFCOUNT"u8)) context.Reply.Number(1);
         else context.Reply.Bulk(EncodingOf(context.KindOf(key), IsPacked(key.Head)));
     }

@@ -16,8 +16,8 @@ internal static class RangeCommands
         Row("APPEND", "key value", 3, "appends to the value and returns its length", ReadWrite, Append, Fast),
         Row("STRLEN", "key", 2, "returns the length of the value", Read, Length, Fast),
         Row("GETRANGE", "key first last", 4, "returns a part of the value", Read, GetRange),
-        Row("SUBSTR", "key first last", 4, "the same as GETRANGE", Read, GetRange),
-        Row("SETRANGE", "key offset value", 4, "overwrites a part of the value and returns the whole length", ReadWrite, SetRange),
+        Row("SUBSTR", "key first last", 4, "works like `GETRANGE`", Read, GetRange),
+        Row("SETRANGE", "key offset value", 4, "overwrites a part of the value and returns the new length", ReadWrite, SetRange),
     ];
 
     /// <summary>Turns places that may count from the end into the places from <c>Start</c> up to, but without, <c>End</c>.</summary>

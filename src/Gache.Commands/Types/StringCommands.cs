@@ -34,8 +34,8 @@ public static class StringCommands
             HasCondition = static _ => true,
             Plain = new(EncodeSetIfNew, static (reply, in result) => reply.Number(result.Status == ApplyStatus.Done ? 1 : 0)),
         },
-        SetFor("SETEX", "key s value", "sets the value with a time to live in seconds", ExpiryUnit.Seconds),
-        SetFor("PSETEX", "key ms value", "sets the value with a time to live in milliseconds", ExpiryUnit.Milliseconds),
+        SetFor("SETEX", "key s value", "sets the value with a TTL in seconds", ExpiryUnit.Seconds),
+        SetFor("PSETEX", "key ms value", "sets the value with a TTL in milliseconds", ExpiryUnit.Milliseconds),
         Row("GETSET", "key value", 3, "sets the value and returns the previous one", ReadWrite, GetAndSet, Fast | Lookup),
         Row("GETDEL", "key", 2, "returns the value and removes the key", ReadWrite, GetAndRemove, Fast | Removes | Lookup),
         Row("GETEX", $"key [{Times} \\| PERSIST]", -2, "returns the value and sets or removes its expiry", ReadWrite, GetAndExpire) with
@@ -49,7 +49,8 @@ public static class StringCommands
         {
             Keys = Pairs, HasCondition = static _ => true,
         },
-        Row("MSETEX", $"numkeys key value… [NX \\| XX] [{Times} \\| KEEPTTL]", -4, "sets keys with one expiry", Write, SetAllFor) with
+        Row("MSETEX", $"numkeys key value… [NX \\| XX] [{Times} \\| KEEPTTL]", -4,
+            "sets several keys with the same expiry", Write, SetAllFor) with
         {
             Keys = CountedPairs, HasCondition = static args => args.HasFrom(4, "NX"u8) || args.HasFrom(4, "XX"u8),
         },

@@ -40,7 +40,8 @@ internal readonly ref struct StringDraft
         if (Bytes.Length > context.MaxValueBytes) return StoredString.CreateItems(context, key, Bytes, expiry) is not null;
         if (context.Unpack(new StoredKey(default, Bytes, null)).Kind != ValueKind.String)
             return context.Fail(
-                new(ErrorKind.Unsupported, "ERR the new value would have the form of a hash or a list; nothing was changed"));
+                new(ErrorKind.Unsupported,
+                    "ERR the new value would have the form that gache uses internally for a hash or a list; nothing was changed"));
 
         context.Keys.Put(key, Bytes, expiry);
         return true;

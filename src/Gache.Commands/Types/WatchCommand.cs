@@ -9,7 +9,7 @@ public static class WatchCommand
 {
     /// <summary>The row.</summary>
     public static CommandRow Row { get; } = new(
-        "WATCH", CommandGroup.Transactions, "key…", -2, "cancels the next transaction if one of the keys changes before it")
+        "WATCH", CommandGroup.Transactions, "key…", -2, "makes the next transaction abort if any of the keys changes before EXEC")
     {
         Keys = KeyPositions.All, Access = KeyAccess.Read, IgnoresValues = true, Run = ReadVersions,
         Traits = CommandTraits.Fast | CommandTraits.Watches,

@@ -16,15 +16,16 @@ namespace Gache.Node.Channels;
 internal sealed partial class ChannelHub
 {
     /// <summary>The error of a subscription that needs a shard without a leader.</summary>
-    public const string NoShard = "CLUSTERDOWN a shard does not answer, so messages could be missed; nothing was subscribed";
+    public const string NoShard = "CLUSTERDOWN cannot subscribe: a shard does not answer, so messages could be missed";
 
     private const long MaxBytes = 128 << 20; // of all subscriptions, and again of all waiting messages
 
     private static readonly RespError NoMemory =
-        new(ErrorKind.TooManySubscriptions, "OOM this node has too many subscriptions; nothing was subscribed");
+        new(ErrorKind.TooManySubscriptions, "OOM cannot subscribe: this node has too many subscriptions");
 
     private static readonly RespError TooManyPatterns =
-        new(ErrorKind.TooManySubscriptions, "ERR this node has too many patterns: use channels, or patterns with * only at the end");
+        new(ErrorKind.TooManySubscriptions,
+            "ERR this node has too many patterns. Subscribe to channels instead, or use patterns that have * only at the end");
 
     private static readonly SlotPlace[] FromStart = [default];
 
@@ -85,8 +86,9 @@ internal sealed partial class ChannelHub
     public Alarm? Alarm => queues.Buffer.HardBytes > Math.Max(messageBytes.LimitBytes, SubscriberBuffer.Default.HardBytes)
         ? new Alarm(
             AlarmCode.MemoryTooSmall,
-            $"this node cannot hold {ByteSize.Format(queues.Buffer.HardBytes)} for a subscriber, and disconnects it at "
-            + $"{ByteSize.Describe(messageBytes.LimitBytes)}. Give the node more memory, or lower client-output-buffer-limit")
+            $"this node has too little memory to buffer {ByteSize.Format(queues.Buffer.HardBytes)} for a subscriber, "
+            + $"so it disconnects a subscriber at {ByteSize.Describe(messageBytes.LimitBytes)}. "
+            + "Give the node more memory, or lower client-output-buffer-limit")
         { Subject = "subscribers" }
         : null;
 

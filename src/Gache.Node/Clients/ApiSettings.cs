@@ -41,7 +41,7 @@ internal sealed record ApiSettings
     public bool AllowsLongStrings => UpgradedValueBytes is not null || MaxValueBytes >= StoreLimits.ReleasedMaxValueBytes;
 
     /// <summary>The text of the problem for a value above <see cref="MaxValueBytes"/>.</summary>
-    public string ValueTooLargeDetail => $"a value has at most {MaxValueBytes} bytes here (--max-value)"
+    public string ValueTooLargeDetail => $"the value is too large: the limit is {MaxValueBytes} bytes (--max-value)"
         + (UpgradedValueBytes > MaxValueBytes ? CommandErrors.LargerAfterUpgrade : "");
 
     /// <summary>The memory for all bodies, answers and calls of other nodes. The budget of each kind is a part of it (P10).</summary>

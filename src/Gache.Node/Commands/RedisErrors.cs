@@ -9,24 +9,24 @@ namespace Gache.Node.Commands;
 /// <summary>The errors that a node gives to Redis clients, beside those of the commands themselves (<see cref="CommandErrors"/>).</summary>
 internal static class RedisErrors
 {
-    public const string LateDetail = "the command timed out before the node began it; nothing was changed";
+    public const string LateDetail = "the command timed out before the node started it; nothing was changed";
     public const string NoLogin = "NOAUTH Authentication required. Log in with AUTH PASSWORD or AUTH NAME TOKEN";
-    public const string Loading = "LOADING this node cannot serve commands yet; its /readyz says why";
+    public const string Loading = "LOADING this node cannot serve commands yet. See its /readyz for the reason";
 
     /// <summary>
     /// The beginning of the error for a command with an unknown outcome. No client repeats a command automatically after this error.
     /// </summary>
-    public const string Unknown = "ERR outcome unknown: read the key before you repeat";
+    public const string Unknown = "ERR outcome unknown: read the key before you retry";
 
     /// <summary>Ends the error of a limit that follows from the memory for requests.</summary>
-    public const string ByMemory = "with this node's memory: send less at once, or give the nodes more memory";
+    public const string ByMemory = "with this node's memory. Send less at once, or give the nodes more memory";
 
     /// <summary>Ends the refusal, and the log line, of a call that moves a large collection to another slot.</summary>
-    public const string RenameCure = ". RENAME and MOVE copy a collection unless its old and new name have the same {tag}";
+    public const string RenameCure = ". RENAME and MOVE copy the whole collection, unless the old and the new name have the same {tag}";
 
     /// <summary>The refusal of a call whose reply finds no memory at the client's own node.</summary>
     public static readonly Refusal NoReplyMemory =
-        new(RefusalCode.Overloaded, "this node holds too many large values at once; nothing was changed");
+        new(RefusalCode.Overloaded, "this node is handling too many large values at once; nothing was changed");
 
     public static readonly RespError TooManyValues = new(ErrorKind.NoReplyMemory, $"TRYAGAIN {NoReplyMemory.Detail}");
     public static readonly RespError Late = new(ErrorKind.Overloaded, $"TRYAGAIN {LateDetail}");
@@ -34,15 +34,17 @@ internal static class RedisErrors
 
     public static readonly RespError CrossSlot = new(
         ErrorKind.CrossShard,
-        "CROSSSLOT Keys in request don't hash to the same slot, and their slots are in different shards: "
-        + "give them the same {tag}, or use them in separate commands outside a transaction");
+        "CROSSSLOT Keys in request don't hash to the same slot, and their slots are in different shards. "
+        + "Give the keys the same {tag}, or use them in separate commands outside a transaction");
 
     public static readonly RespError TooMuchWork = new(
         ErrorKind.TooMuchWork,
-        "ERR these commands take too long together; nothing was done. Send fewer, or allow large commands with gache cluster upgrade");
+        "ERR these commands take too long together; nothing was done. "
+        + "Send fewer commands, or run gache cluster upgrade to allow large commands");
 
     public static readonly RespError TooMuchTime = new(
-        ErrorKind.TooMuchWork, "ERR these commands take too long; nothing was done. Raise --max-command-time, or do less at once");
+        ErrorKind.TooMuchWork,
+        "ERR these commands take too long; nothing was done. Raise --max-command-time, or split the work into smaller parts");
 
     public static readonly RespError NoFreeMemory = new(
         ErrorKind.TooMuchMemory,
@@ -51,23 +53,23 @@ internal static class RedisErrors
 
     public static readonly RespError EndedLeader = new(
         ErrorKind.EndedLeader,
-        "ERR the shard's leader failed while it ran this command, so the command was not repeated. It has changed nothing");
+        "ERR the shard's leader failed while it ran this command. The command changed nothing, and was not retried");
 
     public static readonly RespError TooManyRunning =
         new(ErrorKind.Overloaded, "TRYAGAIN this node is running too many large commands at once");
 
     public static readonly RespError OnlyForwards =
-        new(ErrorKind.Unsupported, "ERR this node belongs to no shard, and only forwards commands on keys: ask another node");
+        new(ErrorKind.Unsupported,
+            "ERR this node belongs to no shard, so it can only forward commands that have keys. Send this command to another node");
 
     public static readonly RespError LeaderTooOld = new(
         ErrorKind.FeatureLevel,
-        "ERR the shard's leader runs an earlier version, which takes 15 MiB, 65,534 commands and as many "
-        + "watched keys at once; nothing was done. Upgrade all nodes, then run gache cluster upgrade");
+        "ERR the shard's leader runs an earlier version, which limits a request to 15 MiB, 65,534 commands and 65,534 watched keys. "
+        + "Nothing was done. Upgrade all nodes, then run gache cluster upgrade");
 
     public static readonly RespError JoinedTooLarge = new(
         ErrorKind.ReplyTooLarge,
-        "ERR the keys of a command are read together, so they and their values have at most "
-        + $"{ManyLimits.MaxJoinedBytes} bytes: ask for fewer");
+        $"ERR the keys and values that one command reads must not exceed {ManyLimits.MaxJoinedBytes} bytes in total. Request fewer keys");
 
     /// <remarks>A released node that reads a page of items for HTTP compares the whole text.</remarks>
     public static RespError ReplyTooLarge(int mostBytes, string remedy = "give the nodes more memory") => new(
@@ -76,24 +78,27 @@ internal static class RedisErrors
 
     public static RespError TooLargeForLeader(string detail) => new(
         ErrorKind.CommandTooLarge,
-        $"ERR the command is too large for the shard's leader: {detail}. Send less at once, or give that node more memory");
+        $"ERR the command is too large for the shard's leader: {detail}. Send less at once, or give the leader more memory");
 
     public static RespError TooMuchMemory(long maxBytes) => new(
         ErrorKind.TooMuchMemory,
-        $"ERR a command, a script or a transaction may allocate {maxBytes} bytes here; "
-        + "nothing was done. Work in smaller parts, or allow large commands with gache cluster upgrade");
+        $"ERR a command, a script or a transaction may allocate at most {maxBytes} bytes; nothing was done. "
+        + "Split the work into smaller parts, or run gache cluster upgrade to allow large commands");
 
     public static RespError TooManyChanges(int maxBytes) => new(
         ErrorKind.TransactionTooLarge,
-        $"ERR a command or a transaction stores at most {maxBytes >> 20} MiB; nothing was done. gache cluster upgrade lifts this limit");
+        $"ERR a command or a transaction stores at most {maxBytes >> 20} MiB; nothing was done. "
+        + "To remove this limit, run gache cluster upgrade");
 
     public static RespError ItemTooLarge(int maxBytes) =>
-        new(ErrorKind.ValueTooLarge, $"ERR a value has at most {maxBytes >> 20} MiB, also as one item of a collection; nothing was done");
+        new(ErrorKind.ValueTooLarge,
+            $"ERR a value has at most {maxBytes >> 20} MiB; nothing was done. The limit also applies to each item of a collection");
 
     public static RespError GroupTooLarge(long maxBytes) => new(
         ErrorKind.TooMuchMemory,
-        $"ERR this call needs more memory or disk space than a member has free, which takes {maxBytes >> 20} MiB of changes; "
-        + "nothing was done. Free disk space, give the nodes more memory, or lower --max-memory");
+        "ERR this call needs more memory or disk space than a member has free; nothing was done. "
+        + $"That member has space for {maxBytes >> 20} MiB of changes. "
+        + "Free some disk space, give the nodes more memory, or lower --max-memory");
 
     /// <summary>Returns the error for a command that may have had an effect.</summary>
     public static RespError UnknownBecause(string why) => new(ErrorKind.OutcomeUnknown, $"{Unknown} ({why})");

@@ -50,12 +50,13 @@ internal sealed class OtherShardWrites
         // Each waiter needs a task of its own. Those of a shared task would continue on threads that nobody has handed in.
         await ((Task)asking.WaitAsync(time.Timeout, router.Time, gone)).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         bool isInTime = asking.IsCompleted && !gone.IsCancellationRequested;
-        NodeReply position = isInTime ? await asking.ConfigureAwait(false) : new(peer.ApiAddress, default, "it timed out");
+        NodeReply position = isInTime ? await asking.ConfigureAwait(false) : new(peer.ApiAddress, default, "the call timed out");
         if (position.IsTooOld) return (await send(null, gone).ConfigureAwait(false), default);
         if (!TryReadPosition(position.Body.Span, out ShardId owner, out ulong term, out ulong index))
         {
             if (asking.IsCompleted) Forget(peer, asking);
-            string why = $"could not ask {peer.ApiAddress}, the leader of the shard: {position.Fault ?? "it does not lead any more"}";
+            string why = $"could not forward the request to {peer.ApiAddress}, the leader of the shard: "
+                + (position.Fault ?? "that node is no longer the leader");
             return ([ShardResult.Refused(new(RefusalCode.NotLeader, why))], new Receipt(ReceiptKind.NotExecuted));
         }
 

@@ -12,7 +12,7 @@ namespace Gache.Node.Requests;
 internal sealed class ReadsInFlight(
     TimeProvider time, TimeSpan interval, Func<(NodeId Own, SlotMap? Others)> knownLeaders, Func<NodeId, int, bool> isReplaced)
 {
-    private static readonly CallResult Replaced = new(CallOutcome.Unknown, default, "another node now leads its shard");
+    private static readonly CallResult Replaced = new(CallOutcome.Unknown, default, "the shard has a new leader");
 
     private readonly Lock gate = new();
     private readonly LinkedList<Read> calls = []; // the oldest first

@@ -218,16 +218,16 @@ internal sealed class Router
     public Declined WhyNowhere(int slot, SlotRoute route) => route.Kind switch
     {
         RouteKind.Unassigned when Cluster!.View.Cluster.IsNone => new Declined(ProblemTable.SlotsUnassigned,
-            $"this node has not joined its cluster yet, so it does not know who owns slot {slot}. "
+            $"this node has not joined its cluster yet, so it does not know which shard owns slot {slot}. "
             + "Ask another node, or see this node's /readyz"),
         RouteKind.Unassigned => new Declined(ProblemTable.SlotsUnassigned,
-            $"slot {slot} has no known owner. Its nodes may be starting, waiting for their slots, "
-            + "or down for a long time. Or this node has just started and does not know them yet"),
+            $"slot {slot} has no known owner. The nodes of its shard may be starting, waiting for their slots, or down for a long time. "
+            + "Or this node has just started, and has not discovered that shard yet"),
         RouteKind.NoLeader when route.Shard is { } shard => new Declined(ProblemTable.NoLeader,
             $"slot {slot} belongs to shard {shard}, which has no known leader: an election is running, or its nodes cannot be reached"),
         RouteKind.NoLeader => new Declined(ProblemTable.NoLeader,
-            $"this node does not know yet who owns slot {slot}: "
-            + "it has just started, and is still learning this from its log and from other nodes"),
+            $"this node has just started, and does not know yet which shard owns slot {slot}. "
+            + "It is still reading its log and contacting other nodes"),
         _ => new Declined(ProblemTable.SlotMoving, $"slot {slot} is moving from one shard to another; try again", MovingRetry),
     };
 
@@ -346,7 +346,7 @@ internal sealed class Router
             $"{peer.ApiAddress}, the leader of a shard, runs an earlier version. Upgrade all nodes, then run gache cluster upgrade"),
         _ => new(
             result.IsOverBound ? RefusalCode.Overloaded : RefusalCode.NotLeader,
-            $"could not ask {peer.ApiAddress}, the leader of the shard: {result.Detail}"),
+            $"could not forward the request to {peer.ApiAddress}, the leader of the shard: {result.Detail}"),
     };
 
     private static string? OtherLeaderOf(ReplicaStatus status) =>

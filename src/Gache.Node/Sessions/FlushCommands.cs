@@ -19,8 +19,8 @@ internal static class FlushCommands
 {
     private static readonly RespError NotAllowed = new(
         ErrorKind.Flush,
-        "ERR refused: database 0 also holds the keys of HTTP clients. Start all nodes with --redis-flush "
-        + "to allow this, or use FLUSHDB in another database");
+        "ERR refused: database 0 also holds the keys of HTTP clients. To allow flushing it, start all nodes with --redis-flush. "
+        + "Or use FLUSHDB in another database");
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
@@ -72,7 +72,7 @@ internal static class FlushCommands
         if (slots.Refusal is { } refusal) return OfError(RedisErrors.Of(Declined.Of(refusal)));
         if (!session.Deadline.MayStart()) return OfError(RedisErrors.Late); // the client may have written new keys
         if (!await host.Flushes.WaitAsync(session.Deadline.LeftToStart).ConfigureAwait(false))
-            return OfError(new(ErrorKind.Overloaded, "TRYAGAIN too many flushes are running at this node; nothing was changed"));
+            return OfError(new(ErrorKind.Overloaded, "TRYAGAIN too many flushes are running on this node; nothing was changed"));
 
         try
         {

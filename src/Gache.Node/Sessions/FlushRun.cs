@@ -79,6 +79,6 @@ internal sealed class FlushRun(RedisSession session, Permit permit, ManyWork wor
 
     /// <summary>Returns the outcome of a flush that stopped. Other errors than "outcome unknown" promise that nothing changed.</summary>
     private CommandOutcome Failed(RespError error, string detail, bool isUnknown) => hasDeleted
-        ? CommandOutcome.OfError(RedisErrors.UnknownBecause($"only some keys are removed, because {detail}"), isUnknown: true)
+        ? CommandOutcome.OfError(RedisErrors.UnknownBecause($"only some keys were removed, because {detail}"), isUnknown: true)
         : CommandOutcome.OfError(error, isUnknown);
 }

@@ -17,7 +17,7 @@ internal static class FunctionCommand
 
     /// <summary>The row of the table.</summary>
     public static RedisCommand Row { get; } = new(
-        "FUNCTION", CommandGroup.Scripts, Syntax, -2, "changes or shows the cluster's [libraries of functions](scripts.md#functions)")
+        "FUNCTION", CommandGroup.Scripts, Syntax, -2, "manages the cluster's [function libraries](scripts.md#functions)")
     {
         Access = KeyAccess.Write,
         AccessOf = static args => IsChange(args) ? KeyAccess.Write : KeyAccess.None,
@@ -61,8 +61,8 @@ internal static class FunctionCommand
         session.Login.Identify(out Grant grant);
         if (!grant.HasEnded && grant.KeyRights.Allows(toAllKeys, [])) return true;
         reply.Error(toAllKeys == KeyAccess.Read
-            ? "NOPERM the code of libraries needs --admin, or --read for all keys"
-            : "NOPERM a change of libraries needs --admin, or --read and --write for all keys");
+            ? "NOPERM reading the code of libraries requires the permission --admin, or --read for all keys"
+            : "NOPERM changing libraries requires the permission --admin, or both --read and --write for all keys");
         return false;
     }
 
@@ -169,7 +169,7 @@ internal static class FunctionCommand
 
         if (patternAt == args.Count) return FailAsync(reply, "ERR library name argument was not given");
         return args[patternAt].Length > LibraryHead.MaxNameBytes
-            ? FailAsync(reply, $"ERR a pattern for libraries has at most {LibraryHead.MaxNameBytes} bytes")
+            ? FailAsync(reply, $"ERR a library name pattern must not be longer than {LibraryHead.MaxNameBytes} bytes")
             : ListAsync(session, patternAt > 0 ? args[patternAt] : "*"u8.ToArray(), withCode, reply);
     }
 

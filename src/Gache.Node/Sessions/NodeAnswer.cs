@@ -85,7 +85,7 @@ internal static class NodeAnswer
     {
         int most = session.Host.Settings.MaxReplyBytes / BytesOfChannel;
         return count > most
-            ? new(ErrorKind.CommandTooLarge, $"ERR a command has at most {most} channels {RedisErrors.ByMemory}")
+            ? new(ErrorKind.CommandTooLarge, $"ERR too many channels in one command: the limit is {most} {RedisErrors.ByMemory}")
             : session.ReserveReply((long)count * BytesOfChannel);
     }
 

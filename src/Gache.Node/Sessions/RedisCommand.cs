@@ -101,7 +101,8 @@ internal sealed record RedisCommand : CommandRow
     {
         bool isInRedis = !args.Is(1, "MAINT_NOTIFICATIONS"u8); // libraries probe for it, and Redis 7 lacks it, too
         return new RespError(
-            isInRedis ? ErrorKind.Unsupported : ErrorKind.Ordinary, $"ERR unknown subcommand '{args.Text(1)}': {Name} has {PlainSyntax}");
+            isInRedis ? ErrorKind.Unsupported : ErrorKind.Ordinary,
+            $"ERR unknown subcommand '{args.Text(1)}': {Name} supports {PlainSyntax}");
     }
 
     /// <summary>Returns the rights that the command needs with these arguments.</summary>

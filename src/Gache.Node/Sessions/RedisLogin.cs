@@ -26,7 +26,7 @@ internal sealed class RedisLogin(
 
     /// <summary>The error of a node that has no copy of the users yet.</summary>
     public const string RightsUnknown =
-        "LOADING this node has started, and the shard that stores the permissions has not answered yet: try again";
+        "LOADING this node has just started, and is waiting for the shard that stores the permissions. Try again";
 
     private Grant? login;
     private Grant? accepted; // the result of the last login; for a password of the node it differs from `login`
@@ -113,7 +113,7 @@ internal sealed class RedisLogin(
     public async ValueTask<RespError?> LogInAsync(string? name, string secret)
     {
         if (trust?.Refusal is not null)
-            return trust.IsEncrypted ? Identify(out _) : $"{OnlyTls}. Others may have read the token or password in transit: replace it";
+            return trust.IsEncrypted ? Identify(out _) : $"{OnlyTls}. Your token or password was sent unencrypted, so replace it";
         bool isNeedless = name is null && logins?.Anyone?.Name == Passwords.DefaultUser && logins.Keeper.Rules!.Find(secret) is null;
         if (logins is null || logins.Keeper.IsDormant || isNeedless)
         {
@@ -154,7 +154,8 @@ internal sealed class RedisLogin(
         bool isTooLong = args.Count > MaxUnmeteredArguments
             && (command.Run is null ? !command.IsSubscription : command.Blocking?.TimeoutOf(args) is not null);
         error = isTooLong
-            ? new(ErrorKind.CommandTooLarge, $"ERR a command has at most {MaxUnmeteredArguments} arguments if it blocks, or takes no keys")
+            ? new(ErrorKind.CommandTooLarge,
+                $"ERR a blocking command, or a command without keys, can have at most {MaxUnmeteredArguments} arguments")
             : null;
         if (isTooLong) return null;
         Permit present = grant.Present; // it ends if the user gets other rules during the checks
@@ -220,6 +221,8 @@ internal sealed class RedisLogin(
     {
         RespError? error = CommandErrors.OfKey(command.Database, length, takesLongKeys: !levels.IsAnyBelowFifth);
         if (error is null || command.Row.Script == ScriptArgument.None) return error;
-        return levels.IsAnyBelow(FeatureLevels.Sixth) ? error.FollowedBy(". Longer data in KEYS needs 'gache cluster upgrade'") : null;
+        return levels.IsAnyBelow(FeatureLevels.Sixth)
+            ? error.FollowedBy(". To pass longer strings in KEYS, run 'gache cluster upgrade'")
+            : null;
     }
 }

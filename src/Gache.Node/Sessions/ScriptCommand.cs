@@ -13,7 +13,7 @@ internal static class ScriptCommand
     /// <summary>The row of the table.</summary>
     public static RedisCommand Row { get; } = new(
         "SCRIPT", CommandGroup.Scripts, "LOAD script \\| EXISTS sha1… \\| FLUSH \\| KILL", -2,
-        "stores a script for all nodes, checks for scripts, or kills a running one; FLUSH and KILL need `--admin`")
+        "loads a script on all nodes, checks whether scripts exist, or kills a running script; FLUSH and KILL need `--admin`")
     {
         Later = AnswerAsync,
     };

@@ -9,7 +9,7 @@ internal static class SessionCommands
 {
     /// <summary>The row of SELECT.</summary>
     public static RedisCommand Select { get; } = new(
-        "SELECT", CommandGroup.Connection, "database", 2, "chooses one of the databases 0 to 15")
+        "SELECT", CommandGroup.Connection, "database", 2, "selects a database, from 0 to 15")
     {
         Traits = Fast | SelectsDatabase,
         Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
@@ -27,7 +27,8 @@ internal static class SessionCommands
 
     /// <summary>The row of READONLY.</summary>
     public static RedisCommand ReadOnly { get; } =
-        Switch("READONLY", isReadOnly: true, "lets a follower answer reads without `MOVED`; without a leader, they may be stale");
+        Switch("READONLY", isReadOnly: true,
+            "lets a follower answer reads instead of sending `MOVED`; reads may be stale while there is no leader");
 
     /// <summary>The row of READWRITE.</summary>
     public static RedisCommand ReadWrite { get; } = Switch("READWRITE", isReadOnly: false, "ends READONLY");
@@ -37,7 +38,7 @@ internal static class SessionCommands
         "CLIENT", CommandGroup.Connection,
         "TRACKING (ON \\| OFF) [REDIRECT id] [BCAST] [PREFIX prefix…] [OPTIN] [OPTOUT] [NOLOOP] \\| CACHING (YES \\| NO) "
             + "\\| GETREDIR \\| TRACKINGINFO \\| STANDALONE",
-        -2, "sets up the session")
+        -2, "configures the connection")
     {
         Answer = AnswerClient, WaitsIf = static args => args.Is(1, "TRACKING"u8), Later = TrackingCommands.SwitchAsync,
     };

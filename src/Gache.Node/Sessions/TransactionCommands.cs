@@ -17,12 +17,13 @@ internal static class TransactionCommands
     /// <summary>A transaction with more commands and watched keys, or more KiB, does not begin on the socket's thread.</summary>
     private const int SmallCount = 1_024;
 
-    private static readonly RespError LeftOut = new(ErrorKind.ReplyTooLarge, "ERR the replies are too long; this command was skipped");
+    private static readonly RespError LeftOut =
+        new(ErrorKind.ReplyTooLarge, "ERR the transaction's replies are too long, so this command was skipped");
 
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("MULTI", "", 1, "begins a transaction: the next commands wait for EXEC", Fast) with
+        Of("MULTI", "", 1, "begins a transaction: the following commands are queued until EXEC", Fast) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
@@ -40,7 +41,7 @@ internal static class TransactionCommands
         {
             Later = ExecuteAsync, HasCondition = static _ => true,
         },
-        Of("DISCARD", "", 1, "drops the transaction", Fast | EndsTransaction) with
+        Of("DISCARD", "", 1, "discards the queued commands of the transaction", Fast | EndsTransaction) with
         {
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
             {
@@ -55,7 +56,7 @@ internal static class TransactionCommands
             },
         },
         new RedisCommand(WatchCommand.Row) { IsNeverQueued = true, Later = WatchAsync },
-        Of("UNWATCH", "", 1, "forgets the watched keys", Fast) with
+        Of("UNWATCH", "", 1, "stops watching all keys", Fast) with
         {
             IsNeverQueued = false,
             Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
@@ -259,11 +260,12 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
         {
             return new(
                 ErrorKind.TransactionTooLarge,
-                $"ERR a transaction has at most {maxBytes} bytes, fewer in short commands, {RedisErrors.ByMemory}");
+                "ERR the transaction is too large. "
+                + $"The limit is {maxBytes} bytes (less if it has many short commands) {RedisErrors.ByMemory}");
         }
 
         if (heldBytes > SmallBytes && !share.TryGrow(heldBytes - share.Bytes))
-            return new(ErrorKind.Overloaded, "TRYAGAIN too many large transactions wait for their EXEC at this node");
+            return new(ErrorKind.Overloaded, "TRYAGAIN too many large transactions are waiting for EXEC on this node");
 
         calls.Add(invocation with { Args = args.Keep() });
         if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;

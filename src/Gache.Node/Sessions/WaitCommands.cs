@@ -9,8 +9,10 @@ internal static class WaitCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Of("WAIT", "replicas ms", 3, "waits until that many followers have the connection's writes on disk, and returns their number"),
-        Of("WAITAOF", "local replicas ms", 4, "is like `WAIT`, but returns 1 for the leader's disk, and then the number of followers"),
+        Of("WAIT", "replicas ms", 3,
+            "waits until `replicas` followers have this connection's writes on disk, and returns how many have them"),
+        Of("WAITAOF", "local replicas ms", 4,
+            "works like `WAIT`, but returns two numbers: 1 for the leader's disk, and the number of followers"),
     ];
 
     private static RedisCommand Of(string name, string syntax, int arity, string summary) =>

@@ -31,7 +31,8 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
     public RespError? ErrorOf(in RespArgs watch) => BytesWith(watch) <= budget.LimitBytes / ShareOfBudget ? null
         : new(
             ErrorKind.TooManyWatchedKeys,
-            $"ERR watched keys have at most {budget.LimitBytes / ShareOfBudget} bytes, counting {BytesOfKey} more for each, "
+            "ERR too many watched keys. "
+            + $"Each key uses its length plus {BytesOfKey} bytes, and the limit is {budget.LimitBytes / ShareOfBudget} bytes "
             + RedisErrors.ByMemory);
 
     /// <summary>Returns the keys of a command that were missing when the client began to watch them; null if there are none.</summary>
@@ -54,7 +55,7 @@ internal sealed class WatchedKeys(ByteBudget budget) : IDisposable
         RespArgs args = watch.Args;
         long needed = BytesWith(args);
         if (needed > CommandQueue.SmallBytes && needed > share.Bytes && !share.TryGrow(needed - share.Bytes))
-            return new(ErrorKind.Overloaded, "TRYAGAIN too many long keys are watched at this node");
+            return new(ErrorKind.Overloaded, "TRYAGAIN clients are watching too many long keys on this node");
 
         for (int i = 1; i < args.Count; i++)
         {

@@ -85,7 +85,7 @@ internal static class TrackingCommands
 
         return await session.BeginTracking().TurnOnAsync(options.Mode, options.IsNoLoop, options.Prefixes, target).ConfigureAwait(false)
             ? null
-            : $"OOM this node tracks too many prefixes {RedisErrors.ByMemory}";
+            : $"OOM too many prefixes to track {RedisErrors.ByMemory}";
     }
 
     /// <summary>Returns true if any shard is known to be below level 4. Waits up to a timeout while this node learns its level.</summary>
@@ -153,7 +153,7 @@ internal static class TrackingCommands
             List<byte[]> known = present?.Prefixes ?? [];
             if (isBroadcast && Prefixes.Count == 0 && known is not [[]]) Prefixes.Add([]);
             if (known.Count + Prefixes.Count > MaxPrefixes || Prefixes.Exists(static prefix => prefix.Length > StoreLimits.MaxKeyBytes))
-                return $"ERR a client tracks at most {MaxPrefixes} prefixes of {StoreLimits.MaxKeyBytes} bytes";
+                return $"ERR a client can track at most {MaxPrefixes} prefixes, each up to {StoreLimits.MaxKeyBytes} bytes long";
 
             return Prefixes
                 .Select((prefix, i) => OverlapOf(prefix, known, "an existing")

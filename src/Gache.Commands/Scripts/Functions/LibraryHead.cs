@@ -51,7 +51,7 @@ public static class LibraryHead
     /// <summary>Returns the error for a wrong name of a library or a function; else null.</summary>
     internal static RespError? ErrorOfName(string name) =>
         name.Length > MaxNameBytes
-            ? new RespError(ErrorKind.NameLength, $"ERR the name of a library or a function has at most {MaxNameBytes} bytes")
+            ? new RespError(ErrorKind.NameLength, $"ERR a library or function name must not be longer than {MaxNameBytes} bytes")
         : name.Length > 0 && name.All(static letter => char.IsAsciiLetterOrDigit(letter) || letter == '_') ? null
         : "ERR Library names can only contain letters, numbers, or underscores(_) and must be at least one character long";
 }

@@ -44,7 +44,7 @@ public sealed class Registration
         {
             return limit.Limit == LuaLimit.Work
                 ? $"{Failure} ERR FUNCTION LOAD timeout"
-                : $"{Failure} ERR the code outside of the functions needs more than {MaxMemoryBytes} bytes";
+                : $"{Failure} ERR the library's top-level code needs more than {MaxMemoryBytes} bytes of memory";
         }
     }
 

@@ -53,8 +53,8 @@ public static class StoredLibraries
     /// <summary>The error for libraries beyond the bounds.</summary>
     public static RespError TooMany { get; } = new(
         ErrorKind.ScriptTooLarge,
-        $"ERR all libraries together have at most {MaxBytes} bytes of code, {MaxFunctions} functions, "
-        + $"and {MaxIndexBytes} bytes of names and descriptions; remove some with FUNCTION DELETE");
+        $"ERR all libraries together are limited to {MaxBytes} bytes of code, {MaxFunctions} functions, "
+        + $"and {MaxIndexBytes} bytes of names and descriptions. Remove a library with FUNCTION DELETE");
 
     /// <summary>The rows.</summary>
     internal static IEnumerable<CommandRow> All => [Keep, Drop, Find, Read];

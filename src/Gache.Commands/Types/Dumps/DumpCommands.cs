@@ -14,7 +14,7 @@ internal static class DumpCommands
     /// <summary>The rows of the table. Their reach keeps them at a leader, because only that has items.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("DUMP", "key", 2, "returns the value in the format of Redis", KeyAccess.Read, Dump) with
+        Row("DUMP", "key", 2, "returns the value, serialized in Redis's format", KeyAccess.Read, Dump) with
         {
             ReachOf = static _ => Reach.FirstSlot,
         },

@@ -15,15 +15,17 @@ internal static class GeoCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("GEOADD", "key [NX \\| XX] [CH] longitude latitude member…", -5, "adds members with positions as scores", ReadWrite, Add) with
+        Row("GEOADD", "key [NX \\| XX] [CH] longitude latitude member…", -5,
+            "adds members with their coordinates to a sorted set", ReadWrite, Add) with
         {
             HasCondition = static args => args.HasFrom(2, "NX"u8),
         },
         Row("GEOPOS", "key [member…]", -2, "returns the positions of members", Read, GetPositions),
-        Row("GEOHASH", "key [member…]", -2, "returns them as geohashes", Read, GetHashes),
+        Row("GEOHASH", "key [member…]", -2, "returns the positions of members as geohashes", Read, GetHashes),
         Row("GEODIST", "key member member [M \\| KM \\| FT \\| MI]", -4, "returns the distance between two members", Read, Measure),
         Search("GEOSEARCH", $"key {Area} {Choice} {Details}", -7, "returns the members in a circle or a box", GeoForm.Keywords, Read),
-        Search("GEOSEARCHSTORE", $"target source {Area} {Choice} [STOREDIST]", -8, "stores them", GeoForm.Keywords, ReadWrite) with
+        Search("GEOSEARCHSTORE", $"target source {Area} {Choice} [STOREDIST]", -8,
+            "stores the members in a circle or a box", GeoForm.Keywords, ReadWrite) with
         {
             Keys = KeyPositions.Two, AccessByPlace = (Write, Read),
         },
@@ -59,7 +61,8 @@ internal static class GeoCommands
         string syntax = $"key {center} radius unit {Choice} {Details}";
         return
         [
-            Search(name, $"{syntax} [STORE target \\| STOREDIST target]", -optionsAt, "returns or stores a circle", form, ReadWrite) with
+            Search(name, $"{syntax} [STORE target \\| STOREDIST target]", -optionsAt,
+                "returns or stores the members within a radius", form, ReadWrite) with
             {
                 Keys = KeyPositions.One with { Find = args => GeoQuery.KeysOf(args, optionsAt) }, AccessByPlace = (Read, Write),
                 AccessOf = args => GeoQuery.KeysOf(args, optionsAt).Count > 1 ? ReadWrite : Read,

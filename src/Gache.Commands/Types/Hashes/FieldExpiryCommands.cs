@@ -17,14 +17,16 @@ internal static class FieldExpiryCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Expiring("HEXPIRE", "s", "sets the time to live of fields in seconds", ExpiryUnit.Seconds),
-        Expiring("HPEXPIRE", "ms", "the same in milliseconds", ExpiryUnit.Milliseconds),
+        Expiring("HEXPIRE", "s", "sets the TTL of fields in seconds", ExpiryUnit.Seconds),
+        Expiring("HPEXPIRE", "ms", "sets the TTL of fields in milliseconds", ExpiryUnit.Milliseconds),
         Expiring("HEXPIREAT", "time", "sets the time at which fields expire, in seconds since 1970", ExpiryUnit.AtSecond),
-        Expiring("HPEXPIREAT", "ms", "the same in milliseconds", ExpiryUnit.AtMillisecond),
-        Telling("HTTL", "returns the seconds until each field expires, or -1 or -2", ExpiryUnit.Seconds),
-        Telling("HPTTL", "the same in milliseconds", ExpiryUnit.Milliseconds),
-        Telling("HEXPIRETIME", "returns the time at which each field expires, in seconds since 1970, or -1 or -2", ExpiryUnit.AtSecond),
-        Telling("HPEXPIRETIME", "the same in milliseconds", ExpiryUnit.AtMillisecond),
+        Expiring("HPEXPIREAT", "ms", "sets the time at which fields expire, in milliseconds since 1970", ExpiryUnit.AtMillisecond),
+        Telling("HTTL", "returns each field's TTL in seconds (-1: no expiry, -2: no such field)", ExpiryUnit.Seconds),
+        Telling("HPTTL", "returns each field's TTL in milliseconds (-1: no expiry, -2: no such field)", ExpiryUnit.Milliseconds),
+        Telling("HEXPIRETIME",
+            "returns each field's expiry as Unix time in seconds (-1: no expiry, -2: no such field)", ExpiryUnit.AtSecond),
+        Telling("HPEXPIRETIME",
+            "returns each field's expiry as Unix time in milliseconds (-1: no expiry, -2: no such field)", ExpiryUnit.AtMillisecond),
         Row("HPERSIST", $"key {Fields}", -5, "removes the expiry of fields", ReadWrite, Persist, Fast | SetsExpiry),
         Row("HSETEX", $"key [FNX \\| FXX] [{Times} \\| KEEPTTL] FIELDS count field value…", -6, "sets fields with their expiry",
             ReadWrite, SetWithExpiry, Fast) with { HasCondition = static args => args.HasFrom(2, "FNX"u8) },

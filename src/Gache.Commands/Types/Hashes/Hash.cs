@@ -32,7 +32,8 @@ internal readonly ref struct Hash
         // A leader of an earlier version hands an unknown command back, and cannot send a large hash as one value.
         bool isUnread = !context.Stored.HoldsItems && context.Keys.Find(key).Head is { Kind: ValueKind.Hash };
         return context.Fail(isUnread
-            ? new RespError(ErrorKind.FeatureLevel, "ERR this command needs gache cluster upgrade for so large a hash")
+            ? new RespError(ErrorKind.FeatureLevel,
+                "ERR the hash is too large for this command at the current feature level. Run gache cluster upgrade")
             : CommandErrors.WrongType);
     }
 
@@ -212,8 +213,8 @@ internal readonly ref struct Hash
         else context.Keys.Spend(2L * changed.Length); // the value was copied all the same
         return fits || context.Fail(new(
             ErrorKind.ValueTooLarge,
-            $"ERR this hash is one value of at most {StoreLimits.ReleasedMaxValueBytes} bytes, because it is too large to be converted: "
-            + "remove fields first"));
+            $"ERR this hash is one value, limited to {StoreLimits.ReleasedMaxValueBytes} bytes. "
+            + "It is too large to convert to the format for large hashes. Remove some fields first"));
     }
 }
 

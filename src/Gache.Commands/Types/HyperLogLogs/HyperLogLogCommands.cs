@@ -24,9 +24,9 @@ internal static class HyperLogLogCommands
         {
             Keys = KeyPositions.One, Traits = Fast | Cardinality,
         },
-        Row("PFCOUNT", "key…", "estimates the number of different elements in all keys", Read, Count),
+        Row("PFCOUNT", "key…", "estimates the number of distinct elements in the given HyperLogLogs", Read, Count),
         Row("PFMERGE", "target [source…]",
-            "merges other HyperLogLogs into this one", ReadWrite, Merge) with { AccessByPlace = (ReadWrite, Read) },
+            "merges HyperLogLogs into the target key", ReadWrite, Merge) with { AccessByPlace = (ReadWrite, Read) },
     ];
 
     private static CommandRow Row(string name, string syntax, string summary, KeyAccess access, CommandFunction run) =>

@@ -17,14 +17,14 @@ internal static class PopCommands
     [
         Popping("LPOP", "removes and returns elements at the left end", Left),
         Popping("RPOP", "removes and returns elements at the right end", Right),
-        PoppingMany("LMPOP", ManySyntax, "pops from the first list that has elements", countAt: 1),
-        Moving("LMOVE", MoveSyntax, 5, "moves an element from an end of one list to an end of another"),
-        Moving("RPOPLPUSH", "source target", 3, "is `LMOVE` with `RIGHT LEFT`"),
+        PoppingMany("LMPOP", ManySyntax, "pops elements from the first non-empty list", countAt: 1),
+        Moving("LMOVE", MoveSyntax, 5, "pops an element from one list, and pushes it to another list"),
+        Moving("RPOPLPUSH", "source target", 3, "works like `LMOVE` with `RIGHT LEFT`"),
         Waiting("BLPOP", "waits until one of the lists has an element, and pops at the left end", Left),
         Waiting("BRPOP", "waits until one of the lists has an element, and pops at the right end", Right),
-        PoppingMany("BLMPOP", $"seconds {ManySyntax}", "is `LMPOP`, and waits for an element", countAt: 2),
-        Moving("BLMOVE", $"{MoveSyntax} seconds", 6, "is `LMOVE`, and waits for an element"),
-        Moving("BRPOPLPUSH", "source target seconds", 4, "is `RPOPLPUSH`, and waits for an element"),
+        PoppingMany("BLMPOP", $"seconds {ManySyntax}", "works like `LMPOP`, but waits for an element", countAt: 2),
+        Moving("BLMOVE", $"{MoveSyntax} seconds", 6, "works like `LMOVE`, but waits for an element"),
+        Moving("BRPOPLPUSH", "source target seconds", 4, "works like `RPOPLPUSH`, but waits for an element"),
     ];
 
     private static CommandRow Popping(string name, string summary, ListEnd end) =>

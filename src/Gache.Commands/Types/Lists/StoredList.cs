@@ -255,11 +255,12 @@ internal readonly ref struct StoredList
         else context.Keys.Spend(2L * bytes); // the value was copied all the same
         if (fits) return true;
         if (!context.Stored.HoldsItems)
-            return context.Fail(CommandErrors.ValueTooLarge(maxBytes).FollowedBy("; a hash or a list is one value"));
+            return context.Fail(CommandErrors.ValueTooLarge(maxBytes).FollowedBy(". A whole hash or list counts as one value"));
 
         return context.Fail(new(
             ErrorKind.ValueTooLarge,
-            $"ERR this list is one value of at most {maxBytes} bytes, because it is too long to be converted: remove elements first"));
+            $"ERR this list is one value, limited to {maxBytes} bytes. It is too long to convert to the format for large lists. "
+            + "Remove some elements first"));
     }
 
     /// <summary>A small list never becomes a large packed one. A large one stays packed if converting it would be refused.</summary>

@@ -13,12 +13,12 @@ internal static class SetAlgebra
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Listing("SINTER", "returns the members that all sets have", Intersect),
-        Listing("SUNION", "returns the members that any set has", Unite),
-        Listing("SDIFF", "returns the members that only the first set has", Subtract),
-        Storing("SINTERSTORE", "stores the members that all sets have", Intersect),
+        Listing("SINTER", "returns the intersection of the sets", Intersect),
+        Listing("SUNION", "returns the union of the sets", Unite),
+        Listing("SDIFF", "returns the members that are in the first set and in no other set", Subtract),
+        Storing("SINTERSTORE", "stores the intersection of the sets", Intersect),
         Storing("SUNIONSTORE", "stores the union of the sets", Unite, isUnion: true),
-        Storing("SDIFFSTORE", "stores the members that only the first set has", Subtract),
+        Storing("SDIFFSTORE", "stores the members that are in the first set and in no other set", Subtract),
         SetCommands.Row("SINTERCARD", "count key… [LIMIT most]", -3,
             "counts the members of the intersection of the sets", Read, CountCommon) with
         {

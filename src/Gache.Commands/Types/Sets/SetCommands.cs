@@ -16,8 +16,8 @@ internal static class SetCommands
     [
         Row("SADD", "key member…", -3, "adds members and returns how many are new", ReadWrite, Add, Fast),
         Row("SREM", "key member…", -3, "removes members", ReadWrite, Remove, Fast | Removes),
-        Row("SISMEMBER", "key member", 3, "returns 1 if there is such a member", Read, Test, Fast),
-        Row("SMISMEMBER", "key member…", -3, "returns 1 or 0 for each member", Read, Test, Fast),
+        Row("SISMEMBER", "key member", 3, "returns 1 if the member is in the set", Read, Test, Fast),
+        Row("SMISMEMBER", "key member…", -3, "returns 1 for each given member that is in the set, and 0 otherwise", Read, Test, Fast),
         Row("SCARD", "key", 2, "counts the members", Read, Count, Fast),
         Row("SMEMBERS", "key", 2, "returns all members", Read, GetAll),
         Row("SSCAN", ItemScan.Syntax, -3, "returns members, page by page", Read, Scan),

@@ -21,14 +21,14 @@ internal static class CombineCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("ZUNION", $"{Weighted} [WITHSCORES]", "returns the members of any key", Combining.Union, Output.Reply),
-        Row("ZUNIONSTORE", $"target {Weighted}", "stores them", Combining.Union, Output.Target),
-        Row("ZINTER", $"{Weighted} [WITHSCORES]", "returns the members that are in all of the keys", Combining.Intersection, Output.Reply),
-        Row("ZINTERSTORE", $"target {Weighted}", "stores them", Combining.Intersection, Output.Target),
-        Row("ZINTERCARD", $"{Keys} [LIMIT n]", "counts them", Combining.Intersection, Output.Count),
+        Row("ZUNION", $"{Weighted} [WITHSCORES]", "returns the union of the sorted sets", Combining.Union, Output.Reply),
+        Row("ZUNIONSTORE", $"target {Weighted}", "stores the union of the sorted sets", Combining.Union, Output.Target),
+        Row("ZINTER", $"{Weighted} [WITHSCORES]", "returns the intersection of the sorted sets", Combining.Intersection, Output.Reply),
+        Row("ZINTERSTORE", $"target {Weighted}", "stores the intersection of the sorted sets", Combining.Intersection, Output.Target),
+        Row("ZINTERCARD", $"{Keys} [LIMIT n]", "counts the members of the intersection", Combining.Intersection, Output.Count),
         Row("ZDIFF", $"{Keys} [WITHSCORES]",
-            "returns the members that are in the first key and in no other", Combining.Difference, Output.Reply),
-        Row("ZDIFFSTORE", $"target {Keys}", "stores them", Combining.Difference, Output.Target),
+            "returns the members that are in the first sorted set and in no other", Combining.Difference, Output.Reply),
+        Row("ZDIFFSTORE", $"target {Keys}", "stores the difference of the sorted sets", Combining.Difference, Output.Target),
     ];
 
     private static CommandRow Row(string name, string syntax, string summary, Combining operation, Output output)

@@ -15,11 +15,11 @@ internal static class MemberPopCommands
     [
         Row("ZPOPMIN", "key [count]", -2, "removes and returns the members with the lowest scores", ReadWrite, Pop, Fast | Removes),
         Row("ZPOPMAX", "key [count]", -2, "removes and returns the members with the highest scores", ReadWrite, Pop, Fast | Removes),
-        Row("ZMPOP", Several, -4, "pops from the first key with members", ReadWrite, PopSeveral, Removes)
+        Row("ZMPOP", Several, -4, "pops members from the first non-empty sorted set", ReadWrite, PopSeveral, Removes)
             with { Keys = KeyPositions.Counted(1) },
-        Waiting("BZPOPMIN", "pops the member with the lowest score, and waits if there is none"),
-        Waiting("BZPOPMAX", "pops the member with the highest score, and waits if there is none"),
-        Row("BZMPOP", $"seconds {Several}", -5, "is `ZMPOP`, and waits if there is no member", ReadWrite, PopSeveral, Removes) with
+        Waiting("BZPOPMIN", "pops the member with the lowest score; waits if the sets are empty"),
+        Waiting("BZPOPMAX", "pops the member with the highest score; waits if the sets are empty"),
+        Row("BZMPOP", $"seconds {Several}", -5, "works like `ZMPOP`, but waits for a member", ReadWrite, PopSeveral, Removes) with
         {
             Keys = KeyPositions.Counted(2),
             Blocking = Blocking.Popping(ValueKind.SortedSet, timeoutAt: 1),

@@ -74,8 +74,8 @@ internal readonly record struct MemberRange(SortedSetItems Set, long First, long
             ? Between(set, first, end)
             : Fail(context, new(
                 ErrorKind.Unsupported,
-                $"ERR this bound lies between members that begin with the same {ItemName.KeptBytes} bytes, "
-                + "and that are too long to be in the order of their bytes"));
+                $"ERR this bound lies between long members that share their first {ItemName.KeptBytes} bytes. "
+                + "gache does not keep such members in lexicographic order"));
     }
 
     private static bool IsNameBound(ReadOnlySpan<byte> text) => text is [(byte)'(' or (byte)'[', ..] or [(byte)'-' or (byte)'+'];

@@ -15,9 +15,10 @@ internal static class MemberRangeCommands
     public static IEnumerable<CommandRow> All =>
     [
         Row("ZCOUNT", "key min max", 4, "counts the members between two scores", Read, Counting(RangeKind.Scores), Fast),
-        Row("ZLEXCOUNT", "key min max", 4, "counts the members between two names", Read, Counting(RangeKind.Names), Fast),
-        Row("ZRANGE", $"key {Choice} [WITHSCORES]", -4, "returns the members between two ranks, scores or names", Read, Listing(default)),
-        Row("ZRANGESTORE", $"target source {Choice}", -5, "stores such a range", ReadWrite, Store) with
+        Row("ZLEXCOUNT", "key min max", 4, "counts the members in a lexicographic range", Read, Counting(RangeKind.Names), Fast),
+        Row("ZRANGE", $"key {Choice} [WITHSCORES]", -4,
+            "returns a range of members by rank, score or lexicographic order", Read, Listing(default)),
+        Row("ZRANGESTORE", $"target source {Choice}", -5, "stores a range of members in the target key", ReadWrite, Store) with
         {
             Keys = KeyPositions.Two, AccessByPlace = (Write, Read),
         },
@@ -28,11 +29,12 @@ internal static class MemberRangeCommands
         Older("ZREVRANGEBYLEX", $"key max min {Limit}", RangeKind.Names, isBackwards: true, "BYLEX REV"),
         Row("ZREMRANGEBYRANK", "key start stop", 4, "removes the members between two ranks", ReadWrite, Removing(RangeKind.Ranks), Removes),
         Row("ZREMRANGEBYSCORE", "key min max", 4, "removes the members between two scores", ReadWrite, Removing(RangeKind.Scores), Removes),
-        Row("ZREMRANGEBYLEX", "key min max", 4, "removes the members between two names", ReadWrite, Removing(RangeKind.Names), Removes),
+        Row("ZREMRANGEBYLEX", "key min max", 4,
+            "removes the members in a lexicographic range", ReadWrite, Removing(RangeKind.Names), Removes),
     ];
 
     private static CommandRow Older(string name, string syntax, RangeKind kind, bool isBackwards, string options) =>
-        Row(name, syntax, -4, $"is `ZRANGE` with `{options}`", Read, Listing(new Query { Kind = kind, IsBackwards = isBackwards }));
+        Row(name, syntax, -4, $"works like `ZRANGE` with `{options}`", Read, Listing(new Query { Kind = kind, IsBackwards = isBackwards }));
 
     private static CommandFunction Counting(RangeKind kind) => (context, in args) =>
     {

@@ -24,12 +24,13 @@ internal static class SortCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("SORT", $"{Syntax} [STORE target]", "returns or stores a list, a set or a sorted set in order", mayStore: true) with
+        Row("SORT", $"{Syntax} [STORE target]",
+            "sorts a list, a set or a sorted set, and returns or stores the result", mayStore: true) with
         {
             Keys = KeyPositions.One with { Find = KeysOf }, Access = ReadWrite, AccessByPlace = (Read, Write),
             AccessOf = static args => KeysOf(args).Count > 1 ? ReadWrite : Read,
         },
-        Row("SORT_RO", Syntax, "is `SORT` without `STORE`", mayStore: false),
+        Row("SORT_RO", Syntax, "works like `SORT` without `STORE`", mayStore: false),
     ];
 
     private static CommandRow Row(string name, string syntax, string summary, bool mayStore) =>

@@ -12,7 +12,8 @@ internal static class DeleteCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("XDELEX", $"key {Options}", -5, "removes entries, with regard to the groups", KeyAccess.Write, Delete, Fast | Removes),
+        Row("XDELEX", $"key {Options}", -5,
+            "removes entries; the mode decides how consumer groups are affected", KeyAccess.Write, Delete, Fast | Removes),
         Row("XACKDEL", $"key group {Options}", -6, "acknowledges entries and removes them", KeyAccess.Write, Delete, Fast | Removes),
     ];
 

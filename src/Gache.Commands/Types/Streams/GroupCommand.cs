@@ -10,7 +10,7 @@ internal static class GroupCommand
 
     /// <summary>The row of the table.</summary>
     public static CommandRow Row => SubcommandTable.RowOf(
-        "XGROUP", "adds, moves and removes groups and their consumers", KeyAccess.Write,
+        "XGROUP", "creates and removes consumer groups and consumers, or sets a group's last id", KeyAccess.Write,
         new("CREATE", "key group id [MKSTREAM] [ENTRIESREAD count]", -5, Create),
         new("SETID", "key group id [ENTRIESREAD count]", -5, SetId),
         new("DESTROY", "key group", 4, Destroy),

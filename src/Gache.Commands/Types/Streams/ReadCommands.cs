@@ -21,14 +21,15 @@ internal static class ReadCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("XREAD", $"{Options} {Streams}", -4, "returns the entries behind ids or `$`, or the last for `+`", KeyAccess.Read, Read) with
+        Row("XREAD", $"{Options} {Streams}", -4,
+            "returns the entries after the given ids; `$` means only new entries, and `+` the last entry", KeyAccess.Read, Read) with
         {
             Keys = AfterKeyword,
             Blocking = new Blocking(TimeoutOf, EntriesBehindIds) { PinnedBy = PinnedBy },
         },
         Row(
             "XREADGROUP", $"GROUP group consumer {Options} [CLAIM min-idle-milliseconds] [NOACK] {Streams}", -7,
-            "delivers new entries for the id `>`, and otherwise the consumer's pending entries", KeyAccess.ReadWrite, Read) with
+            "reads as a group's consumer: new entries for the id `>`, or pending entries for any other id", KeyAccess.ReadWrite, Read) with
         {
             Keys = AfterKeyword,
             Blocking = new Blocking(TimeoutOf, EntriesOfGroup) { PollIntervalOf = PollIntervalOf },
@@ -36,7 +37,8 @@ internal static class ReadCommands
     ];
 
     /// <summary>The hidden command that gets the arguments of <c>XREAD</c>, and replies with that command without a <c>$</c>.</summary>
-    public static CommandRow PinRow { get; } = Row("XREAD.PIN", Streams, -4, "replaces `$` by the last id", KeyAccess.Read, Pin) with
+    public static CommandRow PinRow { get; } = Row("XREAD.PIN", Streams, -4,
+        "replaces `$` with the stream's last id", KeyAccess.Read, Pin) with
     {
         Keys = AfterKeyword,
     };

@@ -12,14 +12,14 @@ internal static class StreamCommands
     /// <summary>The rows of all commands on streams.</summary>
     public static IEnumerable<CommandRow> All =>
     [
-        Row("XADD", $"key [NOMKSTREAM] [{TrimSyntax}] id (field value)…", -5, "appends an entry; the id `*` takes the date",
+        Row("XADD", $"key [NOMKSTREAM] [{TrimSyntax}] id (field value)…", -5, "appends an entry; `*` generates an id from the current time",
             Write, Add, Fast),
         Row("XLEN", "key", 2, "returns the number of entries", Read, Length, Fast),
         Row("XRANGE", "key start end [COUNT count]", -4, "returns the entries between two ids", Read, Forwards),
         Row("XREVRANGE", "key end start [COUNT count]", -4, "returns the entries between two ids, newest first", Read, Backwards),
         Row("XDEL", "key id…", -3, "removes entries", Write, Delete, Fast | Removes),
         Row("XTRIM", $"key {TrimSyntax}", -4, "removes the oldest entries", Write, Trim, Removes),
-        Row("XSETID", "key id [ENTRIESADDED count] [MAXDELETEDID id]", -3, "sets the last id and the counters", Write, SetId, Fast),
+        Row("XSETID", "key id [ENTRIESADDED count] [MAXDELETEDID id]", -3, "sets a stream's last id and counters", Write, SetId, Fast),
         .. DeleteCommands.All, .. ReadCommands.All, GroupCommand.Row, .. PendingCommands.All, .. ClaimCommands.All, DescribeCommand.Row,
     ];
 
