@@ -7,22 +7,23 @@ internal static class RestoreForms
 {
     public static readonly Parameter Cluster = Id("cluster", "the id of the new cluster");
     public static readonly Parameter Shard = Id("shard", "the id of the new shard");
-    public static readonly Parameter Node = Id("node", "the id that this node gets");
-    public static readonly Parameter Attempt = Number("attempt", "a number above that of each earlier attempt");
+    public static readonly Parameter Node = Id("node", "the new id of this node");
+    public static readonly Parameter Attempt = Number("attempt",
+        "the number of this restore attempt. It must be higher than all earlier attempt numbers");
     public static readonly Parameter Index = Number("index", "the log index of the snapshot");
-    public static readonly Parameter Bytes = Number("bytes", "the length of the snapshot");
+    public static readonly Parameter Bytes = Number("bytes", "the size of the snapshot");
 
-    public static readonly Parameter Source = new("source", Place.Query, "string", "the backup or the archive, for messages")
+    public static readonly Parameter Source = new("source", Place.Query, "string", "the name of the backup or archive, used in messages")
     {
         IsRequired = true, Example = "nightly.gache",
     };
 
-    public static readonly Parameter Backup = new("backup", Place.Query, "string", "the cluster and the time of that backup, as text")
+    public static readonly Parameter Backup = new("backup", Place.Query, "string", "a description of the backup: its cluster and its time")
     {
         IsRequired = true, Example = "monday",
     };
 
-    public static readonly Parameter Downtime = new("downtime", Place.Query, "boolean", "whether the restore has --count-downtime")
+    public static readonly Parameter Downtime = new("downtime", Place.Query, "boolean", "whether the restore uses --count-downtime")
     {
         IsRequired = true, Example = "true",
     };
@@ -38,23 +39,23 @@ internal static class RestoreForms
     [
         new("id", "string", "the node's id") { IsRequired = true },
         new("api", "string", "its API address") { IsRequired = true },
-        new("listed", "array", "the addresses of its --raft-join") { IsRequired = true },
-        new("first", "string", "the API address of the first node of its shard"),
-        new("createsShard", "boolean", "whether this node is the first node of its shard, which creates the shard"),
-        new("createsCluster", "boolean", "whether its shard is also the first one of the cluster"),
-        new("slots", "string", "the slots with which its options create a shard; missing if there are none"),
-        new("clusterSlot", "string", "the slots of its --cluster-slot; missing if there are none"),
-        new("spare", "boolean", "whether it runs with --spare"),
-        new("open", "boolean", "whether it serves clients without a login"),
-        new("featureLevel", "integer", "the highest feature level that it knows"),
-        new("maxStoreBytes", "integer", "the limit of its memory for keys"),
-        new("freeDiskBytes", "integer", "the disk space that it has for snapshots"),
-        new("cluster", "string", "its cluster, if it belongs to one"),
-        new("obstacle", "string", "why no restore may use it"),
-        new("attempt", "integer", "the number of the restore that has begun here"),
-        new("source", "string", "the source of that restore"),
-        new("backup", "string", "the cluster and the time of its backup"),
-        new("downtime", "boolean", "whether it has --count-downtime"),
+        new("listed", "array", "the addresses in the node's --raft-join") { IsRequired = true },
+        new("first", "string", "the API address of the first node of this node's shard"),
+        new("createsShard", "boolean", "whether this node creates the shard. The first node of each shard does so"),
+        new("createsCluster", "boolean", "whether this node's shard is also the first shard of the cluster"),
+        new("slots", "string", "the initial slots of the shard, according to the node's options. Absent if the shard starts without slots"),
+        new("clusterSlot", "string", "the slots in the node's --cluster-slot, if any"),
+        new("spare", "boolean", "whether the node runs with --spare"),
+        new("open", "boolean", "whether the node serves clients without a login"),
+        new("featureLevel", "integer", "the highest feature level that the node supports"),
+        new("maxStoreBytes", "integer", "the node's memory limit for data"),
+        new("freeDiskBytes", "integer", "the disk space that is available for snapshots"),
+        new("cluster", "string", "the id of the node's cluster, if it belongs to one"),
+        new("obstacle", "string", "why the node cannot be used for a restore"),
+        new("attempt", "integer", "the attempt number of the restore in progress on this node"),
+        new("source", "string", "the source of the restore in progress"),
+        new("backup", "string", "the cluster and the time of the backup that is being restored"),
+        new("downtime", "boolean", "whether the restore in progress uses --count-downtime"),
     ];
 
     private static Parameter Id(string name, string meaning) =>

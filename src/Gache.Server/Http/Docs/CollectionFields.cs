@@ -8,23 +8,23 @@ internal static class CollectionFields
     private const string Bytes = "string|object";
 
     private static readonly string[] Types = ["hash", "list", "set", "zset", "stream", "string"];
-    private static readonly Field Name = new("field", Bytes, "hash: the field");
-    private static readonly Field Value = new("value", Bytes, "hash, list, string: the value");
+    private static readonly Field Name = new("field", Bytes, "for a hash: the field name");
+    private static readonly Field Value = new("value", Bytes, "for a hash, list or string: the value");
 
     /// <summary>The fields that a key with a collection has in addition.</summary>
     public static IReadOnlyList<Field> Size { get; } =
     [
-        new("type", "string", "the type of a collection; \"string\" only if a large string lacks its value") { Choices = Types },
-        new("count", "integer", "the number of a collection's items, or of that string's bytes"),
+        new("type", "string", "the type of the collection, or \"string\" for a string that is too large to include") { Choices = Types },
+        new("count", "integer", "the number of items in the collection, or the length of a large string in bytes"),
     ];
 
     /// <summary>The answer to <c>format=json</c>.</summary>
     public static Content Page { get; } = new(
         Headers.Json.ToString(),
-        "with format=json: a page of items; bytes that are not UTF-8 are {\"base64\":\"…\"}",
+        "with format=json: a page of items. Bytes that are not UTF-8 are encoded as {\"base64\":\"…\"}",
         new("key", Bytes, "the key") { IsRequired = true },
-        new("type", "string", "its type; a string has one item") { IsRequired = true, Choices = Types },
-        new("count", "integer", "the number of all its items") { IsRequired = true },
+        new("type", "string", "the key's type. A string is returned as a single item") { IsRequired = true, Choices = Types },
+        new("count", "integer", "the total number of items in the key") { IsRequired = true },
         new("items", "array", "the items of this page")
         {
             IsRequired = true,
@@ -32,12 +32,13 @@ internal static class CollectionFields
             {
                 Fields =
                 [
-                    Name, Value, new("member", Bytes, "set, zset: the member"),
-                    new("score", "number|integer|string", "zset: the score, or \"inf\" or \"-inf\""),
-                    new("id", "string", "stream: the id of the entry"),
-                    new("fields", "array", "stream: its fields") { Item = new("", "object", "a field") { Fields = [Name, Value] } },
+                    Name, Value, new("member", Bytes, "for a set or sorted set: the member"),
+                    new("score", "number|integer|string", "for a sorted set: the score, or \"inf\" or \"-inf\""),
+                    new("id", "string", "for a stream: the entry's id"),
+                    new("fields", "array",
+                        "for a stream: the entry's fields") { Item = new("", "object", "a field") { Fields = [Name, Value] } },
                 ],
             },
         },
-        new("next", "string", "the cursor of the next page; absent on the last"));
+        new("next", "string", "the cursor for the next page; absent on the last page"));
 }

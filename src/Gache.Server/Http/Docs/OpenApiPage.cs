@@ -17,19 +17,21 @@ internal sealed class OpenApiPage(ApiSettings settings)
     private const string ProblemSchema = "#/components/schemas/Problem";
 
     private static (string Scheme, string Words)[] Logins =>
-        [("bearer", "a token from gache access add"), ("basic", "the user's name or default, and its token or password")];
+        [("bearer", "a token from gache access add"), ("basic", "a user name (or 'default'), with that user's token or password")];
 
     private static Field[] ProblemFields =>
     [
-        new("type", "string", "urn:gache:problem: and the code") { IsRequired = true }, new("title", "string", "a short title, the same for every occurrence") { IsRequired = true },
+        new("type", "string", "the error code with the prefix urn:gache:problem:") { IsRequired = true },
+        new("title", "string", "a short title, the same for all errors with this code") { IsRequired = true },
         new("status", "integer", "the HTTP status") { IsRequired = true }, new("detail", "string", "what happened, and what to do") { IsRequired = true },
         new("code", "string", "the error code") { IsRequired = true, Choices = [.. ProblemTable.All.Select(problem => problem.Code)] },
         new("outcome", "string", "whether this request had an effect") { IsRequired = true, Choices = [Outcomes.NotApplied, Outcomes.Unknown] },
         new("retryable", "boolean", "whether a retry of the same request is safe and may succeed") { IsRequired = true },
-        new("error", "string", "at /redis and below: a copy of detail, for Upstash clients"),
-        new("cursor", "string", "for a scan that was stopped: where to continue"),
-        new("skip", "string", "for a listing that was stopped: a cursor that leaves out the keys which no node serves now"),
-        new("collection", "object", "for key-is-collection: what the key holds") { Fields = CollectionFields.Size },
+        new("error", "string", "a copy of 'detail' for Upstash clients. Present only for the /redis endpoints"),
+        new("cursor", "string", "for an interrupted scan: the cursor to continue from"),
+        new("skip", "string", "for an interrupted listing: a cursor that skips the unavailable keys"),
+        new("collection", "object",
+            "for the error key-is-collection: the type and size of the collection") { Fields = CollectionFields.Size },
     ];
 
     /// <summary>Sends the document.</summary>
@@ -47,8 +49,11 @@ internal sealed class OpenApiPage(ApiSettings settings)
             json.WriteString("title", "gache");
             json.WriteString("version", settings.Version);
             json.WriteString("summary", "A replicated key-value database over plain HTTP");
-            json.WriteString("description", "Errors are application/problem+json (RFC 9457) with code, outcome and retryable. not-applied is a promise: the request had no effect and will have none. "
-                + "An unknown path gets 404 path-unknown, and a wrong method 405 method-not-allowed with Allow. {key} stands for the whole rest of the target, slashes included.");
+            json.WriteString("description",
+                "Errors are application/problem+json (RFC 9457) with the fields 'code', 'outcome' and 'retryable'. "
+                + "The outcome 'not-applied' guarantees that the request had no effect and will have none. "
+                + "An unknown path returns 404 path-unknown. A wrong method returns 405 method-not-allowed with an Allow header. "
+                + "In a path, {key} is the whole rest of the path, including slashes.");
             json.WriteStartObject("license");
             json.WriteString("name", "Apache-2.0");
             json.WriteString("identifier", "Apache-2.0");

@@ -40,30 +40,44 @@ internal static class Operations
     ];
 
     private static readonly Parameter Key = new("key", Place.Path, "string",
-        $"1 to {StoreLimits.MaxKeyBytes} bytes, percent-decoded once. '/', '//' and '%2F' are ordinary; byte 0 and the segments '.' and '..' are not possible")
+        $"the key: 1 to {StoreLimits.MaxKeyBytes} bytes, percent-decoded once. It can contain '/', '//' and '%2F'. "
+        + "It cannot contain byte 0, or the path segments '.' and '..'")
     {
         IsRequired = true, Example = "greeting",
     };
 
     private static readonly Parameter IdempotencyKey = new(Headers.IdempotencyKey, Place.Header, "string",
-        $"1 to {IdempotencyKeyHeader.MaxLength} printable characters: a retry within ten minutes changes nothing and gets the first answer")
+        $"a unique id of this write, 1 to {IdempotencyKeyHeader.MaxLength} printable characters. "
+        + "For ten minutes, a retry with the same id changes nothing and returns the original response")
     {
         Example = "order-17",
     };
 
-    private static readonly Parameter LastEventId = new("Last-Event-ID", Place.Header, "string", "the same as from; if both are given, this one is used") { Needs = (QueryParameters.WatchedPrefix, "") };
-    private static readonly Parameter Scope = new("scope", Place.Query, "string", "node (default), or cluster: every slot must have an owner that can be reached") { Choices = ["node", "cluster"], Example = "cluster" };
+    private static readonly Parameter LastEventId = new("Last-Event-ID", Place.Header, "string",
+        "the id of the last event received. The watch resumes after that event. This header overrides the parameter 'from'")
+    {
+        Needs = (QueryParameters.WatchedPrefix, ""),
+    };
+
+    private static readonly Parameter Scope = new("scope", Place.Query, "string",
+        "'node' (default) checks this node. 'cluster' also checks that every slot belongs to a reachable shard")
+    {
+        Choices = ["node", "cluster"], Example = "cluster",
+    };
+
     private static readonly Parameter JoinerAddress = new("addr", Place.Query, "string", "the raft address of the new member") { IsRequired = true, Example = "127.0.0.1:7004" };
 
     private static readonly Parameter UiFile = new("file", Place.Path, "string", "the name of the file") { IsRequired = true, Example = "main.js" };
 
     private static readonly (string, string) Tag = (HeaderNames.ETag, "the revision in quotes");
     private static readonly (string, string) Revision = (Headers.Revision, "the revision");
-    private static readonly (string, string) FailedLines = (BatchEndpoint.FailedLines, "how many results have an error; absent if the response is streamed before all lines have run");
+    private static readonly (string, string) FailedLines = (BatchEndpoint.FailedLines,
+        "the number of failed commands. Absent if the response starts streaming before all commands have run");
     private static readonly (string, string) ExpiresIn = (Headers.ExpiresIn, "the remaining TTL in milliseconds, if the key expires");
 
     private static readonly ApiAnswer Elsewhere = new(
-        307, "nothing was done: ask the other node that Location names (curl -L does this)", new Content(Plain, "the redirect as plain text"), (HeaderNames.Location, "the same URL at the other node"));
+        307, "the request was not executed. Send it to the URL in the Location header, as curl -L does",
+        new Content(Plain, "the redirect as plain text"), (HeaderNames.Location, "the same URL at the other node"));
 
     private static readonly Problem[] OfKeys =
     [
@@ -119,84 +133,106 @@ internal static class Operations
     private const string JsonValue = "string|object";
     private const string Base64 = "a string, or {\"base64\":\"…\"} for bytes that are not UTF-8";
 
-    private static readonly Field Error = new("error", Field.Problem, "the error, if it failed");
+    private static readonly Field Error = new("error", Field.Problem, "the error, if the command failed");
 
     private static readonly Field[] Results =
     [
-        new("status", "integer", "the HTTP status that this command would get as a request of its own") { IsRequired = true },
-        new("revision", "integer", "the revision of the key"), new("value", JsonValue, $"the value of a get, or the sum of an add: {Base64}"),
+        new("status", "integer", "the HTTP status that this command would get as a separate request") { IsRequired = true },
+        new("revision", "integer", "the revision of the key"),
+        new("value", JsonValue, $"the value that 'get' read, or the sum after 'add'. It is {Base64}"),
         .. CollectionFields.Size, Error,
     ];
 
-    private static readonly Field TimeLeft = new("expiresInMs", "integer", "the remaining TTL in milliseconds, for a get; absent if it does not expire, or if a node of an earlier version read it");
+    private static readonly Field TimeLeft = new("expiresInMs", "integer",
+        "for 'get': the remaining TTL in milliseconds. "
+        + "Absent if the key has no TTL, or if the node that read the key runs an older version");
 
     private static readonly Field[] Commands =
     [
         new("op", "string", "the operation") { IsRequired = true, Choices = ["set", "get", "delete", "add", "touch"] },
         new("key", JsonValue, $"the key: {Base64}") { IsRequired = true },
-        new("value", JsonValue + "|integer", $"set: the value, {Base64}; add: the number to add"), new("ttl", "string|integer", "the TTL, as in ?ttl=. It is optional for set and add, and required for touch"),
-        new("min", "integer|string", "add: the smallest sum that is allowed"), new("max", "integer|string", "add: the largest sum that is allowed"),
+        new("value", JsonValue + "|integer", $"for 'add': the number to add. For 'set': the value, as {Base64}"),
+        new("ttl", "string|integer",
+            "the TTL, in the same format as the query parameter 'ttl'. Optional for 'set' and 'add', required for 'touch'"),
+        new("min", "integer|string", "for 'add': the smallest allowed sum"),
+        new("max", "integer|string", "for 'add': the largest allowed sum"),
     ];
 
     private static readonly Field[] Lined =
     [
-        .. Commands, new("if_match", "string|integer|array", "as If-Match: \"*\", a revision, or a list"), new("if_none_match", "string|integer|array", "as If-None-Match"),
-        new("idempotency_key", "string", "as Idempotency-Key"),
+        .. Commands, new("if_match", "string|integer|array", "works like the If-Match header: \"*\", a revision, or a list of revisions"),
+        new("if_none_match", "string|integer|array", "works like the If-None-Match header"),
+        new("idempotency_key", "string", "works like the Idempotency-Key header"),
     ];
 
     private static readonly Field[] Members =
     [
         new("id", "string", "its id") { IsRequired = true }, new("addr", "string", "its raft address") { IsRequired = true }, new("apiAddr", "string", "its API address") { IsRequired = true },
-        new("clusterAddr", "string", "its cluster address, if it has one"), new("role", "string", "its role") { IsRequired = true, Choices = ["leader", "voter", "learner"] },
-        new("lag", "integer|null", "its replication lag in entries; null if this node does not know") { IsRequired = true },
-        new("reachable", "boolean|null", "whether it has responded recently; null if this node does not know") { IsRequired = true },
-        new("zone", "string", "its zone: the name that it was given, or else its host"),
-        new("spare", "boolean", "true for a spare, which votes only after it has replaced a voter; otherwise absent"),
-        new("priority", "integer", "its --priority; missing if that is 1, and for members of other shards"),
-        new("missing", "boolean", "true if the leader has had no response from it for a minute"),
-        new("hidesMoves", "boolean", "true if it has a cluster port and presents itself as a Redis Cluster, but never answers "
-            + "MOVED; otherwise absent"),
-        new("keys", "integer", "the number of keys in its store, if this node knows it"), new("storeBytes", "integer", "the memory of its store, if this node knows it"),
-        new("maxStoreBytes", "integer", "the limit of that memory; this field and all below are given only for the node that you ask"), new("freeDiskBytes", "integer", "the free space where its data directory is"),
-        new("earliestMoment", "string", "its oldest restore point for --as-of; missing if there is none"),
-        new("importing", "boolean", "true while its shard has an unfinished import; otherwise absent"),
-        new("late", "boolean", "true if it has not yet applied what was committed a second ago"), new("version", "string", "the version of its program"),
-        new("trustedKeys", "array", "the first digits of the cluster keys that it trusts"),
-        new("oldKeyConnections", "integer", "its connections to members that still use an older key"),
-        new("accessRevision", "integer", "the revision of its list of users"),
-        new("featureLevel", "integer", "the highest feature level that its version supports, if this node knows it"),
+        new("clusterAddr", "string", "the address of the member's cluster port, if it has one"),
+        new("role", "string", "its role") { IsRequired = true, Choices = ["leader", "voter", "learner"] },
+        new("lag", "integer|null", "the member's replication lag in log entries; null if unknown") { IsRequired = true },
+        new("reachable", "boolean|null", "whether the member has responded recently; null if unknown") { IsRequired = true },
+        new("zone", "string", "the member's configured zone; by default, its host"),
+        new("spare", "boolean", "true if the member is a spare (a non-voting member that can replace a voter); otherwise absent"),
+        new("priority", "integer", "the member's --priority. Absent if the priority is 1, or if the member belongs to another shard"),
+        new("missing", "boolean", "true if the member has not responded to the leader for a minute"),
+        new("hidesMoves", "boolean",
+            "true if the member has a cluster port and acts as a Redis Cluster node that never sends MOVED redirects; otherwise absent"),
+        new("keys", "integer", "the number of keys that the member stores, if known"),
+        new("storeBytes", "integer", "the memory that the member's data uses, if known"),
+        new("maxStoreBytes", "integer",
+            "the memory limit for the member's data. This field and the following fields appear only for the responding node"),
+        new("freeDiskBytes", "integer", "the free space on the disk of the member's data directory"),
+        new("earliestMoment", "string", "the member's oldest restore point for --as-of, if it has one"),
+        new("importing", "boolean", "true while the member's shard has an unfinished import; otherwise absent"),
+        new("late", "boolean", "true if the member is more than a second behind in applying committed writes"),
+        new("version", "string", "the member's gache version"),
+        new("trustedKeys", "array", "the first digits of each cluster key that the member trusts"),
+        new("oldKeyConnections", "integer", "the number of connections to other members that still use an older cluster key"),
+        new("accessRevision", "integer", "the revision of the member's user list"),
+        new("featureLevel", "integer", "the highest feature level that the member's version supports, if known"),
     ];
 
-    private static readonly Parameter UserName = new("name", Place.Path, "string", "the user's name: 1 to 256 characters without spaces; anyone is everybody without a login") { IsRequired = true, Example = "shop" };
+    private static readonly Parameter UserName = new("name", Place.Path, "string",
+        "the user's name: 1 to 256 characters without spaces. The special user 'anyone' stands for all clients that do not log in")
+    {
+        IsRequired = true, Example = "shop",
+    };
+
     private static readonly Parameter TokenId = new("id", Place.Path, "string", "the id of the token") { IsRequired = true, Example = "3f9ac1d2" };
-    private static readonly (string, string) AccessRevision = (Headers.Revision, "the revision of the list of users: the change is in effect at each node that has it or a later one");
+    private static readonly (string, string) AccessRevision = (Headers.Revision,
+        "the revision of the user list. The change takes effect on a node when the node reaches this revision");
     private static readonly Field TokenEnds = new("ends", "string", "when the token expires, if it does");
 
-    private static readonly Field TokenMade = new("made", "string", "when the token was created; absent if that is not known");
+    private static readonly Field TokenMade = new("made", "string", "when the token was created, if known");
 
     private static readonly Field TokenHost = new(
-        "host", "string", "the name in the node's own certificate (--api-certificate); absent if the cluster key signs its certificates");
+        "host", "string",
+        "the host name in the node's --api-certificate. Absent if the node uses certificates that are signed with the cluster key");
 
     private static readonly Field[] RightFields =
     [
-        new("read", "array", "the prefixes of the keys that it may read; an empty string stands for all keys") { Item = new("", JsonValue, Base64) },
-        new("write", "array", "the prefixes of the keys that it may write") { Item = new("", JsonValue, Base64) },
-        new("observe", "boolean", "true if it may view the cluster, its health and its metrics"), new("operate", "boolean", "true if it may change the cluster"),
-        new("admin", "boolean", "true if it may do everything, and grant permissions to others"),
+        new("read", "array",
+            "the key prefixes that the user can read. An empty string means all keys") { Item = new("", JsonValue, Base64) },
+        new("write", "array", "the key prefixes that the user can write") { Item = new("", JsonValue, Base64) },
+        new("observe", "boolean", "true if the user can view the cluster, its health and its metrics"),
+        new("operate", "boolean", "true if the user can change the cluster"),
+        new("admin", "boolean", "true if the user has all permissions and can grant permissions to other users"),
     ];
 
     private static readonly Field[] RuleFields =
     [
-        new("rules", "string", "its ACL rules for keys, channels and commands, if ACL SETUSER has given it some"),
-        new("off", "boolean", "true if it cannot log in"),
-        new("nopass", "boolean", "true if it logs in with any password"),
+        new("rules", "string", "the user's ACL rules for keys, channels and commands, if they were set with ACL SETUSER"),
+        new("off", "boolean", "true if the user is disabled and cannot log in"),
+        new("nopass", "boolean", "true if the user can log in with any password"),
     ];
 
     private static readonly Field Keyless = new("keyless", "boolean", "true if the node runs without the cluster key");
 
-    private static readonly Field Unsigned = new("unsigned", "string", "a digest of the users, if the cluster key has not signed them");
+    private static readonly Field Unsigned = new("unsigned", "string",
+        "a digest of the user list, if the list is not signed with the cluster key");
 
-    private static readonly Field TokenIsPassword = new("password", "boolean", "true if it is a password, not a random token");
+    private static readonly Field TokenIsPassword = new("password", "boolean", "true for a password, as opposed to a random token");
 
     private static readonly Field[] UserFields =
     [
@@ -213,12 +249,21 @@ internal static class Operations
     [
         new("GET", "/key/{key}", Rights.Read, Keys, "Read a key")
         {
-            Parameters = [Key, .. QueryParameters.OfKey("GET"), QueryParameters.IfNoneMatch with { Words = "\"REVISION\" or a list: 304 if the key still has it" }, QueryParameters.IfMatch],
+            Parameters =
+            [
+                Key, .. QueryParameters.OfKey("GET"),
+                QueryParameters.IfNoneMatch with
+                {
+                    Words = "a quoted revision, or a list of revisions. The response is 304 if the key still has one of these revisions",
+                },
+                QueryParameters.IfMatch,
+            ],
             Answers =
             [
-                new(200, "the value, byte for byte; with format=json a page of its items, without these headers",
+                new(200, "the value, byte for byte. "
+                    + "With format=json, the body is a page of the key's items, and the headers listed here are absent",
                     new Content(Bytes, "the value"), Tag, Revision, ExpiresIn) { OtherBody = CollectionFields.Page },
-                new(304, "the key has a revision that the client named", null, Tag, Revision), Elsewhere,
+                new(304, "the key's revision matches If-None-Match", null, Tag, Revision), Elsewhere,
             ],
             Problems = OfReads,
             Curl = "-L -i ADDRESS/key/greeting",
@@ -226,42 +271,63 @@ internal static class Operations
         new("HEAD", "/key/{key}", Rights.Read, Keys, "Read a key's headers, without its value")
         {
             Parameters = [Key, .. QueryParameters.OfKey("HEAD"), QueryParameters.IfNoneMatch, QueryParameters.IfMatch],
-            Answers = [new(200, "the key exists", null, Tag, Revision, ExpiresIn), new(304, "the key has a revision that the client named", null, Tag, Revision), Elsewhere with { Body = null }],
+            Answers =
+            [
+                new(200, "the key exists", null, Tag, Revision, ExpiresIn),
+                new(304, "the key's revision matches If-None-Match", null, Tag, Revision), Elsewhere with { Body = null },
+            ],
             Problems = OfReads,
             Curl = "-L -I ADDRESS/key/greeting",
         },
-        new("POST", "/key/{key}", Rights.Write, Keys, "Set a key, add to a number, or set the TTL")
+        new("POST", "/key/{key}", Rights.Write, Keys, "Set a key, increment a counter, or set a TTL")
         {
-            Words = "The body is the value; without a body the value is empty. With add the body is empty and the answer is the sum. With touch the body is empty and only the TTL changes; with value=true the answer is the value.",
+            Words = "The request body is the new value, and can be empty. To increment a counter, use ?add= without a body. "
+                + "The response is the sum. To change only the TTL, use ?touch= without a body. "
+                + "Add value=true to get the value in the response.",
             Parameters = [Key, .. QueryParameters.OfKey("POST"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
-            Body = new Content("*/*", "the value, whatever Content-Type says. With add or touch, send no body") { IsRequired = false, Examples = ["some value"] },
-            Answers = [new(200, "the write is on the disks of a majority. With add, the body is the sum", new Content(Bytes, "empty, the sum, or the value of the touched key"), Tag, Revision), Elsewhere],
+            Body = new Content("*/*", "the value. Content-Type is ignored. With ?add= or ?touch=, send no body")
+            {
+                IsRequired = false, Examples = ["some value"],
+            },
+            Answers =
+            [
+                new(200, "a majority of the voters has the write on disk. With ?add=, the response body is the sum",
+                    new Content(Bytes, "the sum with ?add=, or the key's value with ?touch= and value=true; otherwise empty"),
+                    Tag, Revision),
+                Elsewhere,
+            ],
             Problems = [.. OfPuts, KeyNotFound, NotANumber, OutOfRange, KeyIsCollection, AnswerTooLarge],
             Curl = "-L -d 'some value' ADDRESS/key/greeting",
         },
-        new("PUT", "/key/{key}", Rights.Write, Keys, "Set a key, and learn whether it is new")
+        new("PUT", "/key/{key}", Rights.Write, Keys, "Create or replace a key")
         {
             Parameters = [Key, .. QueryParameters.OfKey("PUT"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
-            Body = new Content("*/*", "the value, whatever Content-Type says") { IsRequired = false, Examples = ["some value"] },
-            Answers = [new(200, "the key had a value before", null, Tag, Revision), new(201, "the key is new", null, Tag, Revision), Elsewhere],
+            Body = new Content("*/*", "the value. Content-Type is ignored") { IsRequired = false, Examples = ["some value"] },
+            Answers =
+            [
+                new(200, "an existing value was replaced", null, Tag, Revision), new(201, "the key was created", null, Tag, Revision),
+                Elsewhere,
+            ],
             Problems = OfPuts,
             Curl = "-L -X PUT -H 'If-None-Match: *' -d me 'ADDRESS/key/lock?ttl=30s&wait=1m'",
         },
         new("DELETE", "/key/{key}", Rights.Write, Keys, "Remove a key")
         {
-            Words = "The answer is the same if there was no such key, so that a retry does not fail.",
+            Words = "The request also succeeds if the key does not exist, so a retry does not fail.",
             Parameters = [Key, .. QueryParameters.OfKey("DELETE"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
-            Answers = [new(204, "the key does not exist any more", null, Revision), Elsewhere],
+            Answers = [new(204, "the key was deleted, or did not exist", null, Revision), Elsewhere],
             Problems = OfWrites,
             Curl = "-L -X DELETE ADDRESS/key/greeting",
         },
-        new("GET", "/watch", Rights.Read, Keys, "Watch one key, or all with a prefix")
+        new("GET", "/watch", Rights.Read, Keys, "Watch one key, or all keys with a prefix")
         {
-            Words = "The answer is a stream of Server-Sent Events: first ready, then put, delete and expire in order for each key,"
-                + " and progress from time to time. close says why the stream ends."
-                + " The put of a collection has type and count. It has a value only for a hash or list that fits into one.",
+            Words = "The response is a stream of Server-Sent Events. The first event is 'ready'. "
+                + "The events 'put', 'delete' and 'expire' report the changes of each key in order. "
+                + "A 'progress' event is sent periodically. A 'close' event says why the stream ends. "
+                + "For a collection, a 'put' event has the fields 'type' and 'count'. "
+                + "It includes 'value' only for a hash or list that is small enough to be sent as one value.",
             Parameters = [.. QueryParameters.OfWatch, LastEventId],
-            Answers = [new(200, "the events; a later watch can continue from the id of each", new Content(Events, "events")), Elsewhere],
+            Answers = [new(200, "the event stream. A later watch can resume from any event id", new Content(Events, "events")), Elsewhere],
             Problems =
             [
                 WatchCompacted, HistoryUnreachable, KeyEmpty, KeyTooLong, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, NotServing, NoLeader, NoQuorum, ShuttingDown,
@@ -272,7 +338,8 @@ internal static class Operations
         .. Read("/keys", Rights.Read, Keys, "List keys, page by page",
             QueryParameters.OfScan,
             [
-                new(200, "a page; it may be short or empty, and every page but the last has a cursor", new Content(Json, "the keys, in the requested order",
+                new(200, "a page of keys, which can be short or empty. Every page except the last has a cursor", new Content(
+                    Json, "the keys, in the requested order",
                     new("keys", "array", "the keys")
                     {
                         IsRequired = true,
@@ -281,33 +348,41 @@ internal static class Operations
                             Fields =
                             [
                                 new("key", JsonValue, Base64) { IsRequired = true }, new("revision", "integer", "its revision") { IsRequired = true },
-                                new("value", JsonValue, $"with values=true, unless a GET would answer 409: {Base64}"),
+                                new("value", JsonValue,
+                                    $"with values=true: the value, as {Base64}. Absent if a GET of this key would return 409"),
                                 new("expiresInMs", "integer", "with ttl=true: the remaining TTL in milliseconds, if the key expires"),
                                 .. CollectionFields.Size,
                             ],
                         },
                     },
-                    new("cursor", "string", "where the next page begins"),
-                    new("watch", "string", "on the first page: pass it as from= to a watch, which then misses no change "
-                        + "since the scan began"))), Elsewhere,
+                    new("cursor", "string", "the cursor for the next page"),
+                    new("watch", "string",
+                        "a watch position, returned on the first page. "
+                        + "Pass it to /watch as from= to receive every change since the listing began"))), Elsewhere,
             ],
             [.. OfPages, MemberTooOld], "'ADDRESS/keys?prefix=user:&limit=10&values=true'"),
         new("DELETE", "/keys", Rights.Write, Keys, "Remove the keys that begin with a prefix")
         {
-            Words = "It removes them in parts, so it is not atomic as a whole. If it must stop early, the answer says how many keys are gone.",
+            Words = "The keys are deleted in batches, so the request is not atomic. "
+                + "If the deletion stops early, the response says how many keys were deleted.",
             Parameters = QueryParameters.OfDeletion,
             Answers =
             [
-                new(200, "the keys are gone; if there is a cursor, there may be more", new Content(Json, "the progress of the deletion", new("deleted", "integer", "the number of keys") { IsRequired = true },
-                    new("dry_run", "boolean", "true if they were only counted"), new("cursor", "string", "where to continue"), Error with { Words = "the error that stopped it" })), Elsewhere,
+                new(200, "the keys were deleted. If the response has a cursor, more keys may remain", new Content(
+                    Json, "the progress of the deletion",
+                    new("deleted", "integer", "the number of deleted keys") { IsRequired = true },
+                    new("dry_run", "boolean", "true if the keys were only counted, not deleted"),
+                    new("cursor", "string", "the cursor for continuing the deletion"),
+                    Error with { Words = "the error that stopped the deletion" })), Elsewhere,
             ],
             Problems = [.. OfPages, PrefixRequired, HeaderUnsupported, Superseded, ProblemTable.Timeout, LeadershipLost],
             Curl = "-X DELETE 'ADDRESS/keys?prefix=tmp:&dry-run=true'",
         },
         new("POST", "/batch", Rights.Read | Rights.Write, Keys, "Run a batch of independent commands")
         {
-            Words = $"One command per line; at most {ManyLimits.MaxLines} lines or {ManyLimits.MaxBatchBytes >> 20} MiB. The commands for one key are executed in order. One that fails does not stop the others.",
-            Body = new Content(Lines, "one such object per line", Lined)
+            Words = $"Send one command per line, up to {ManyLimits.MaxLines} lines or {ManyLimits.MaxBatchBytes >> 20} MiB. "
+                + "Commands for the same key run in order. A failed command does not stop the other commands.",
+            Body = new Content(Lines, "one JSON object per line", Lined)
             {
                 Examples =
                 [
@@ -319,29 +394,36 @@ internal static class Operations
             [
                 new(
                     200, "one result per line, in the order of the commands",
-                    new Content(Lines, "one such object per line", [.. Results, TimeLeft]), FailedLines),
+                    new Content(Lines, "one JSON object per line", [.. Results, TimeLeft]), FailedLines),
                 Elsewhere,
             ],
             Problems = [ParameterUnknown, HeaderUnsupported, BodyMalformed, BodyIncomplete, BodyTooSlow, LengthRequired, BatchTooLarge, Overloaded, NotServing],
             Curl = "-L -d '{\"op\":\"add\",\"key\":\"visits\",\"value\":1}' ADDRESS/batch",
         },
-        new("POST", "/txn", Rights.Read | Rights.Write, Keys, "Compare keys of one shard and change them, all or nothing")
+        new("POST", "/txn", Rights.Read | Rights.Write, Keys, "Compare and change keys of one shard atomically")
         {
-            Words = "All keys must be in one shard; keys with the same {tag} always are. "
-                + $"If every comparison holds, the operations in 'then' are executed, otherwise those in 'else'. "
-                + $"If one operation cannot be done, none is. At most {TxnCommand.MaxOperations} operations, "
-                + $"{TxnCommand.MaxBytes >> 20} MiB.",
+            Words = "All keys must be in one shard. Keys with the same {tag} are always in the same shard. "
+                + "If all comparisons are true, the operations in 'then' run. Otherwise the operations in 'else' run. "
+                + "If one operation fails, no operation is applied. "
+                + $"A transaction is limited to {TxnCommand.MaxOperations} operations and {TxnCommand.MaxBytes >> 20} MiB.",
             Parameters = [IdempotencyKey],
             Body = new Content(Json, "the comparisons and the operations",
                 new("compare", "array", "the comparisons")
                 {
-                    Item = new("", "object", "a comparison: key, and revision or exists")
+                    Item = new("", "object", "a comparison, with 'key' and either 'revision' or 'exists'")
                     {
-                        Fields = [new("key", JsonValue, Base64) { IsRequired = true }, new("revision", "integer", "the key has this revision"), new("exists", "boolean", "whether the key exists")],
+                        Fields =
+                        [
+                            new("key", JsonValue, Base64) { IsRequired = true },
+                            new("revision", "integer", "the revision that the key must have"),
+                            new("exists", "boolean", "true if the key must exist, false if it must not exist"),
+                        ],
                     },
                 },
-                new("then", "array", "the operations if every comparison holds") { Item = new("", "object", "an operation") { Fields = Commands } },
-                new("else", "array", "the operations if one does not hold") { Item = new("", "object", "an operation") { Fields = Commands } })
+                new("then", "array",
+                    "the operations to run if all comparisons are true") { Item = new("", "object", "an operation") { Fields = Commands } },
+                new("else", "array",
+                    "the operations to run if any comparison is false") { Item = new("", "object", "an operation") { Fields = Commands } })
             {
                 Examples =
                 [
@@ -351,7 +433,8 @@ internal static class Operations
             },
             Answers =
             [
-                new(200, "it was executed", new Content(Json, "the results", new("succeeded", "boolean", "whether every comparison held") { IsRequired = true },
+                new(200, "the transaction was executed", new Content(Json, "the results",
+                    new("succeeded", "boolean", "whether all comparisons were true") { IsRequired = true },
                     new("results", "array", "one result per operation") { IsRequired = true, Item = new("", "object", "a result") { Fields = Results } })), Elsewhere,
             ],
             Problems = OfTransactions,
@@ -360,29 +443,39 @@ internal static class Operations
         .. Read("/cluster", Rights.Observe, Cluster, "List the shards with their slots, leaders and members",
             QueryParameters.OfCluster,
             [new(200, "one object per shard, sorted by first slot", new Content(Json, "a shard",
-                new("apiAddr", "string", "the API address of the leader, or of this node") { IsRequired = true }, new("addr", "string", "its raft address") { IsRequired = true },
-                new("slotBegin", "integer", "the first slot, or -1") { IsRequired = true }, new("slotEnd", "integer", "the last slot of the first range, or -1") { IsRequired = true },
-                new("leader", "string", "the leader's API address, or empty") { IsRequired = true }, new("shard", "string", "the shard's id") { IsRequired = true },
-                new("cluster", "string", "the cluster's id") { IsRequired = true }, new("epoch", "integer", "the highest epoch of its slots") { IsRequired = true },
-                new("term", "integer", "its term") { IsRequired = true },
-                new("size", "integer", "the number of voters that it maintains automatically; missing below feature level 5"),
-                new("failuresTolerated", "integer", "how many more machines may fail before it stops"),
+                new("apiAddr", "string",
+                    "the leader's API address, or this node's API address if no leader is known") { IsRequired = true },
+                new("addr", "string", "its raft address") { IsRequired = true },
+                new("slotBegin", "integer", "the shard's first slot, or -1 if it has no slots") { IsRequired = true },
+                new("slotEnd", "integer", "the last slot of the shard's first slot range, or -1 if it has no slots") { IsRequired = true },
+                new("leader", "string", "the leader's API address; empty if no leader is known") { IsRequired = true },
+                new("shard", "string", "the shard's id") { IsRequired = true },
+                new("cluster", "string", "the cluster's id") { IsRequired = true },
+                new("epoch", "integer", "the highest epoch (ownership version) among the shard's slots") { IsRequired = true },
+                new("term", "integer", "the shard's Raft term") { IsRequired = true },
+                new("size", "integer",
+                    "the target number of voters, which the shard maintains automatically. Absent below feature level 5"),
+                new("failuresTolerated", "integer", "the number of further machine failures that the shard can tolerate"),
                 new("archivedUntil", "string",
-                    "the newest restore point of its archive that lags most; missing if no archive has slots of the shard"),
-                new("archives", "array", "the archives that have slots of the shard")
+                    "the newest restore point of the shard's archive. With several archives, the one that lags most is used. "
+                    + "Absent if no archive covers the shard's slots"),
+                new("archives", "array", "the archives (continuous backups) that cover slots of this shard")
                 {
                     Item = new("", "object", "an archive")
                     {
                         Fields =
                         [
-                            new("address", "string", "its bucket and path, or its directory; empty for an archiver of version 0.4.0"),
-                            new("until", "string", "its newest restore point"),
-                            new("snapshot", "string", "the time of the oldest snapshot that a restore of that point begins with"),
+                            new("address", "string",
+                                "the archive's bucket and path, or its directory. Empty if gache 0.4.0 writes the archive"),
+                            new("until", "string", "the archive's newest restore point"),
+                            new("snapshot", "string", "the time of the oldest snapshot that a restore to that point needs"),
                         ],
                     },
                 },
-                new("founding", "boolean", "true if it is the cluster's first shard, which admits new shards"),
-                new("featureLevel", "integer", "its feature level, given only for the shard of the node that you ask; POST /cluster/upgrade raises it"), OperatorForms.SlotsOf("its slots") with { IsRequired = true },
+                new("founding", "boolean", "true for the cluster's first shard, which admits new shards to the cluster"),
+                new("featureLevel", "integer",
+                    "the shard's feature level, which POST /cluster/upgrade raises. Present only for the shard of the responding node"),
+                OperatorForms.SlotsOf("its slots") with { IsRequired = true },
                 new("members", "array", "its members") { IsRequired = true, Item = new("", "object", "a member") { Fields = Members } })
             {
                 IsArray = true,
@@ -391,23 +484,24 @@ internal static class Operations
         .. Read("/backup", AccessGate.ToBackUp, Cluster, "Copy the slots of this node's shard, for a backup",
             QueryParameters.OfBackup,
             [
-                new(200, "the slots that the shard serves, as a consistent snapshot; a response without the end marker is truncated",
-                    new Content(Bytes, "the data that gache backup combines into one file; with as-of, the data that it replays"),
-                    (Headers.Settings, "from feature level 5 on: the settings of the cluster, encoded"),
-                    (Headers.Index, "a log index that the copy is sure to include"),
-                    (Headers.Ownership, "from feature level 3 on: a number that changes whenever the shard gains or loses a slot")),
+                new(200, "a consistent snapshot of the shard's slots. If the end marker is missing, the response was truncated",
+                    new Content(Bytes,
+                        "the shard's data, which gache backup writes into the backup file. With as-of: the snapshot and the log to replay"),
+                    (Headers.Settings, "the encoded cluster settings (feature level 5 or higher)"),
+                    (Headers.Index, "the copy includes at least all log entries up to this index"),
+                    (Headers.Ownership, "a number that changes whenever the shard gains or loses a slot (feature level 3 or higher)")),
                 Elsewhere,
             ],
             [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, RevisionNotReached, NoLeader, NoQuorum,
                 ShuttingDown, QueueTimeout, Overloaded, NodeUnknown, NodeSilent], "-L -o part.gache ADDRESS/backup"),
         new("POST", "/backup/done", AccessGate.ToBackUp, Cluster, "Report a completed backup")
         {
-            Words = "gache backup sends this. LASTSAVE and a metric of each node then show the time of the backup.",
+            Words = "gache backup sends this request. Each node then reports the time of the backup in LASTSAVE and in a metric.",
             Answers = [new(204, "the time is recorded")],
         },
         new("POST", "/backup/archive", AccessGate.ToBackUp, Cluster, "Report the archive's newest restore point")
         {
-            Words = "gache backup --follow sends this. The nodes raise an alarm when it stops.",
+            Words = "gache backup --follow sends this request regularly. The nodes raise an alarm when the reports stop.",
             Parameters = QueryParameters.OfArchive,
             Answers = [new(204, "the report is recorded")],
             Problems = [ParameterUnknown, ParameterAmbiguous, ParameterMalformed],
@@ -415,18 +509,23 @@ internal static class Operations
         new("POST", "/cluster/move", Rights.Operate, Cluster, "Move slots to a shard, without downtime")
         {
             Body = OperatorForms.ToMove,
-            Answers = [new(202, "the moves have begun", new Content(Json, "how many", OperatorForms.Moving)), Elsewhere],
+            Answers = [new(202, "the moves have begun", new Content(Json, "the number of slots", OperatorForms.Moving)), Elsewhere],
             Problems = [.. OfOperators, ShardUnknown, SlotsUnassigned, OptionsDiffer, SlotsThere, SlotsBusy, SlotMoving, MemberTooOld],
         },
-        new("DELETE", "/cluster/move", Rights.Operate, Cluster, "Stop moving slots that have not changed their owner yet")
+        new("DELETE", "/cluster/move", Rights.Operate, Cluster, "Cancel the moves of slots that still belong to their source shard")
         {
             Body = OperatorForms.ToKeep,
-            Answers = [new(200, "the moves are stopped, or the copies are deleted", new Content(Json, "how many", OperatorForms.Kept, OperatorForms.Dropped)), Elsewhere],
+            Answers =
+            [
+                new(200, "the moves were cancelled. With dropCopiesAt: the leftover copies were deleted",
+                    new Content(Json, "the number of slots", OperatorForms.Kept, OperatorForms.Dropped)),
+                Elsewhere,
+            ],
             Problems = [.. OfOperators, ShardUnknown, SlotsUnassigned, SlotMoving],
         },
         .. Read("/cluster/moves", Rights.Observe, Cluster, "List the slots that are moving between shards",
             QueryParameters.OfMoves,
-            [new(200, "the moves, as the leader of each shard knows them", new Content(
+            [new(200, "the slot moves, as reported by the leader of each shard", new Content(
                 Json, "the moves", OperatorForms.Moves, OperatorForms.Importing, OperatorForms.Left, OperatorForms.CommandsAcrossSlots,
                 OperatorForms.Unreachable, SlotReportText.Report)), Elsewhere],
             [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, NoLeader, NoQuorum, ShuttingDown, QueueTimeout, Overloaded, RoutingLoop], "ADDRESS/cluster/moves"),
@@ -435,8 +534,8 @@ internal static class Operations
             Body = OperatorForms.ToChangeMembers,
             Answers =
             [
-                new(200, "it is no longer a member", new Content(Json, "the former member", OperatorForms.Removed)),
-                new(202, "it is a member, and votes when it has caught up", Joined), Elsewhere,
+                new(200, "the member was removed", new Content(Json, "the former member", OperatorForms.Removed)),
+                new(202, "the node was added. It becomes a voter when it has caught up", Joined), Elsewhere,
             ],
             Problems = [.. OfOperators, ShardUnknown, NodeUnknown, LastVoter, NoVoter, ChangeUnderWay, AddressInUse, NotReachable, WrongShard],
         },
@@ -448,57 +547,63 @@ internal static class Operations
         },
         new("POST", "/cluster/upgrade", Rights.Operate, Cluster, "Complete a shard's rolling upgrade")
         {
-            Words = "Send this after you have upgraded all nodes of the shard. From then on they cannot be downgraded.",
+            Words = "Send this request after you have upgraded all nodes of the shard. Afterwards, the nodes cannot be downgraded.",
             Body = OperatorForms.ToUpgrade,
             Answers = [new(200, "the shard runs at the new feature level", new Content(Json, "the shard and its feature level", OperatorForms.LedShard, OperatorForms.LevelBefore, OperatorForms.LevelAfter)), Elsewhere],
             Problems = [.. OfOperators, ShardUnknown, MemberTooOld, SlotsBusy],
         },
-        new("POST", "/cluster/init", Rights.Operate, Cluster, "Let nodes with --bootstrap manual create their cluster")
+        new("POST", "/cluster/init", Rights.Operate, Cluster, "Create a cluster from nodes that run with --bootstrap manual")
         {
-            Words = "The request stays in effect for ten seconds, so repeat the request until the answer is 200. "
-                + "An existing cluster stays as it is.",
+            Words = "Each request is valid for ten seconds. Repeat the request until it returns 200. An existing cluster is not changed.",
             Answers =
             [
                 new(200, "this node belongs to a cluster", new Content(
                     Json, "the cluster", new Field("cluster", "string", "its id") { IsRequired = true })),
-                new(202, "this node belongs to no cluster yet", new Content(
-                    Json, "the reason", new Field("waiting", "string", "what the nodes wait for") { IsRequired = true })),
+                new(202, "this node is not in a cluster yet", new Content(
+                    Json, "the reason", new Field("waiting", "string", "why the cluster has not been created yet") { IsRequired = true })),
             ],
             Problems = [NotServing, RestoreConflict],
         },
-        new("GET", RestoreEndpoint.Path, Rights.Admin, Cluster, "Ask whether this node can take a restored shard")
+        new("GET", RestoreEndpoint.Path, Rights.Admin, Cluster, "Check whether a shard can be restored to this node")
         {
-            Words = "gache cluster init --from asks all nodes. It sends the other requests at this path to the first node of each shard.",
+            Words = "gache cluster init --from sends this request to all nodes. "
+                + "It sends the other restore requests only to the first node of each shard.",
             Answers = [new(200, "the report", new Content(Json,
                 "the node's position in the cluster, its limits and its state", RestoreForms.OfReport))],
             Problems = [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed],
         },
-        RestoreStep("POST", RestoreEndpoint.Path, "Begin a restore at a waiting node", "the node waits for the snapshot") with
+        RestoreStep("POST", RestoreEndpoint.Path, "Begin a restore on a node that has not joined a cluster",
+            "the node is ready to receive the snapshot") with
         {
             Parameters = RestoreForms.OfBegin,
         },
-        RestoreStep("PUT", RestoreEndpoint.Path, "Upload the snapshot of a restored shard", "the snapshot is checked and synced") with
+        RestoreStep("PUT", RestoreEndpoint.Path, "Upload the snapshot of a restored shard",
+            "the snapshot was verified and synced to disk") with
         {
             Body = new Content(Bytes, "the whole snapshot") { Examples = ["GACHESNP"] },
             Problems = [.. RestoreProblems, BodyIncomplete, BodyTooSlow, BodyMalformed],
         },
-        RestoreStep("POST", RestoreEndpoint.CommitPath, "Make this node the first member of the restored shard", "the node is that member"),
-        RestoreStep("DELETE", RestoreEndpoint.Path, "End a restore whose shards all serve", "the node has forgotten the attempt"),
+        RestoreStep("POST", RestoreEndpoint.CommitPath, "Make this node the first member of the restored shard",
+            "the node is the first member of the shard"),
+        RestoreStep("DELETE", RestoreEndpoint.Path, "Finish a restore after all restored shards are serving",
+            "the node has cleared its record of the restore"),
         new("POST", "/cluster/maintenance", Rights.Operate, Cluster, "Pause a shard's automatic repairs")
         {
-            Words = "Meanwhile the shard drops no member, and no --spare gets a vote. A later request replaces the duration.",
+            Words = "During the pause, the shard does not remove members or promote a --spare to voter. "
+                + "A later request replaces the duration of the pause.",
             Body = OperatorForms.ToHoldRepairs,
             Answers =
             [
-                new(200, "the repairs "
-                    + "are paused or resumed", new Content(Json, "the shard and the time", OperatorForms.LedShard, OperatorForms.HeldSeconds)),
+                new(200, "the repairs are paused or resumed",
+                    new Content(Json, "the shard and the duration of the pause", OperatorForms.LedShard, OperatorForms.HeldSeconds)),
                 Elsewhere,
             ],
             Problems = [.. OfOperators, ShardUnknown, ChangeUnderWay, MemberTooOld],
         },
         new("POST", "/cluster/voters", Rights.Operate, Cluster, "Set the number of voters of a shard")
         {
-            Words = "Further members wait without a vote. The shard promotes or demotes members after this response.",
+            Words = "Any additional members become non-voting members. "
+                + "The shard promotes or demotes members in the background, after the response.",
             Body = OperatorForms.ToStateSize,
             Answers =
             [
@@ -507,31 +612,38 @@ internal static class Operations
             ],
             Problems = [.. OfOperators, ShardUnknown, ChangeUnderWay, MemberTooOld],
         },
-        new("POST", "/cluster/adopt", Rights.Operate, Cluster, "Give the slots of a shard that is lost for good to other shards")
+        new("POST", "/cluster/adopt", Rights.Operate, Cluster, "Reassign the slots of a permanently lost shard to other shards")
         {
-            Words = "Slots that were moving to the lost shard are served again by the shard that they came from. All its other slots begin empty. If its nodes come back, they neither vote nor serve.",
+            Words = "Slots that were moving to the lost shard return to their source shard. All other slots of the lost shard start empty. "
+                + "If nodes of the lost shard come back, they do not vote or serve requests.",
             Body = OperatorForms.ToAdopt,
-            Answers = [new(200, "other shards have its slots", new Content(Json, "how many", OperatorForms.Restored, OperatorForms.Begun)), Elsewhere],
+            Answers =
+            [
+                new(200, "the slots were reassigned",
+                    new Content(Json, "the number of slots", OperatorForms.Restored, OperatorForms.Begun)),
+                Elsewhere,
+            ],
             Problems = [.. OfOperators, ShardUnknown, NodeAlive, SlotMoving, MemberTooOld],
         },
-        new("POST", "/cluster/forget", Rights.Operate, Cluster, "Forget a node that is gone for good")
+        new("POST", "/cluster/forget", Rights.Operate, Cluster, "Remove a permanently lost node from the list of known nodes")
         {
             Body = OperatorForms.ToForget,
-            Answers = [new(200, "every node forgets it", new Content(Json, "the node", OperatorForms.Forgotten))],
+            Answers = [new(200, "all nodes remove the lost node from their lists", new Content(Json, "the node", OperatorForms.Forgotten))],
             Problems = [.. OfOperators, NodeUnknown, NodeAlive],
         },
         .. Read("/access", Rights.Admin, Access, "List the users with their permissions",
             [],
-            [new(200, "the users, as this node knows them", new Content(Json, "the users",
+            [new(200, "this node's copy of the user list", new Content(Json, "the users",
                 new("revision", "integer", "the revision of the list; equal revisions mean equal lists") { IsRequired = true },
-                new("warning", "string", "why this list may differ from the stored one"),
+                new("warning", "string", "why this node's copy may differ from the user list that the cluster stores"),
                 Unsigned,
-                new("users", "array", "the users, by name") { IsRequired = true, Item = new("", "object", "a user") { Fields = UserFields } }))],
+                new("users", "array",
+                    "the users, sorted by name") { IsRequired = true, Item = new("", "object", "a user") { Fields = UserFields } }))],
             [ParameterUnknown], "-K op.curl ADDRESS/access"),
         new("POST", "/access", Rights.Admin, Access, "Sign the users that were created without the cluster key")
         {
             Words = "The client must log in with the cluster key, as gache access sign does.",
-            Body = new Content(Json, "the users that you have checked", Unsigned with { IsRequired = true })
+            Body = new Content(Json, "the digest of the user list that you have reviewed", Unsigned with { IsRequired = true })
             {
                 Examples = ["""{"unsigned":"9f86d081"}"""],
             },
@@ -541,11 +653,14 @@ internal static class Operations
         },
         .. Read("/access/me", Rights.None, Access, "Show your user and its permissions",
             [],
-            [new(200, "the user", new Content(Json, "the user", [new("name", "string", "the name; anyone without a login") { IsRequired = true }, new("token", "string", "the id of the token"), TokenEnds, .. RightFields, .. RuleFields]))],
+            [new(200, "the user", new Content(Json, "the user",
+                [new("name", "string", "the user's name, or 'anyone' if the client has not logged in") { IsRequired = true },
+                    new("token", "string", "the id of the token"), TokenEnds, .. RightFields, .. RuleFields]))],
             [ParameterUnknown], "-K ann.curl ADDRESS/access/me"),
         new("PUT", "/access/{name}", Rights.Admin, Access, "Create a user, or replace its permissions")
         {
-            Words = "The user keeps its tokens. Permissions that are left out are revoked, which cancels the requests that use them.",
+            Words = "The user's tokens stay valid. Permissions that you leave out are revoked. "
+                + "Running requests that need a revoked permission are cancelled.",
             Parameters = [UserName],
             Body = new Content(Json, "the permissions", RightFields) { Examples = ["""{"read":["shop/"],"write":["shop/",{"base64":"/w=="}],"observe":true,"operate":true,"admin":true}"""] },
             Answers = [new(200, "the user has these permissions", new Content(Json, "the user", UserFields), AccessRevision)],
@@ -555,43 +670,50 @@ internal static class Operations
         new("DELETE", "/access/{name}", Rights.Admin, Access, "Remove a user with its tokens")
         {
             Parameters = [UserName],
-            Answers = [new(204, "there is no such user any more", null, AccessRevision)],
+            Answers = [new(204, "the user was removed, or did not exist", null, AccessRevision)],
             Problems = OfAccess,
             Curl = "-K op.curl -X DELETE ADDRESS/access/nobody",
         },
         new("POST", "/access/{name}/tokens", Rights.Admin, Access, "Create a login token for a user")
         {
-            Words = "The token is shown only in this answer. The cluster stores only its hash.",
+            Words = "The token is shown only in this response. The cluster stores only a hash of the token.",
             Parameters = [UserName],
             Body = new Content(
-                Json, "its options",
-                new Field("ttl", "string", "the time after which it expires, as in 90d"),
-                new Field("password", "string", "a chosen password, in place of a random token; a user has at most two"))
+                Json, "the token's options",
+                new Field("ttl", "string", "the token's lifetime, such as 90d"),
+                new Field("password", "string", "a password to use instead of a random token. A user can have at most two passwords"))
             {
                 IsRequired = false, Examples = ["""{"ttl":"90d"}""", """{"password":"a long phrase of your own"}"""],
             },
-            Answers = [new(201, "the token", new Content(Json, "the token", new("id", "string", "its id, with which it can be revoked") { IsRequired = true }, new("token", "string", "the token, a secret; missing only for a chosen password"), TokenEnds, TokenHost, Keyless), AccessRevision)],
+            Answers =
+            [
+                new(201, "the token", new Content(Json, "the token",
+                    new("id", "string", "the token's id, used to revoke the token") { IsRequired = true },
+                    new("token", "string", "the secret token. Absent if the request set a password"), TokenEnds, TokenHost, Keyless),
+                    AccessRevision),
+            ],
             Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X POST ADDRESS/access/shop/tokens",
         },
         new("DELETE", "/access/{name}/tokens", Rights.Admin, Access, "Revoke all tokens of a user")
         {
             Parameters = [UserName],
-            Answers = [new(204, "they are not valid any more", null, AccessRevision)],
+            Answers = [new(204, "the tokens were revoked", null, AccessRevision)],
             Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X DELETE ADDRESS/access/shop/tokens",
         },
         new("DELETE", "/access/{name}/tokens/{id}", Rights.Admin, Access, "Revoke a token")
         {
             Parameters = [UserName, TokenId],
-            Answers = [new(204, "it is not valid any more", null, AccessRevision)],
+            Answers = [new(204, "the token was revoked", null, AccessRevision)],
             Problems = [.. OfAccess, UserUnknown],
             Curl = "-K op.curl -X DELETE ADDRESS/access/shop/tokens/3f9ac1d2",
         },
         .. Read("/nodes", Rights.None, Cluster, "List the addresses of all nodes, for clients", [],
             [new(200, "the nodes", new Content(Json, "the nodes",
                 new("cluster", "string", "the cluster's id") { IsRequired = true },
-                new("nodes", "array", "their API addresses; absent unless the user has --observe or a permission for some key")
+                new("nodes", "array",
+                    "the API addresses of the nodes. Present only if the user has the permission --observe, or access to at least one key")
                 {
                     Item = new("", "string", "an address"),
                 }))],
@@ -600,27 +722,49 @@ internal static class Operations
         .. Read("/readyz", Rights.None, Health, "Readiness check: this node can serve requests",
             [Scope],
             [new(200, "ready, perhaps with warnings", new Content(
-                    Plain, "one line per alarm; with scope=cluster also how many machines may fail; without --observe only a count")),
+                    Plain,
+                    "one line per alarm. With scope=cluster, a line says how many machines can fail. "
+                    + "Users without the permission --observe see only the number of alarms")),
                 new(503, "not ready", new Content(Plain, "one line per reason"))],
             [ParameterUnknown], "'ADDRESS/readyz?scope=cluster'"),
         .. Read(AlarmsPage.Path, Rights.Observe, Health, "List the alarms of all nodes", [],
-            [new(200, "the alarms, each listed once. An unresponsive node delays the answer by a second", AlarmsPage.Report)],
+            [new(200, "the alarms, each listed once. An unresponsive node delays the response by one second", AlarmsPage.Report)],
             [ParameterUnknown], "ADDRESS/cluster/alarms"),
-        .. Read("/metrics", Rights.Observe, Health, "Read the metrics for Prometheus", [], [new(200, "docs/observing.md lists them", new Content("text/plain; version=0.0.4", "Prometheus text, or OpenMetrics if Accept asks for it"))], [], "ADDRESS/metrics"),
+        .. Read("/metrics", Rights.Observe, Health, "Read the metrics for Prometheus", [],
+            [new(200, "the metrics, which docs/observing.md describes",
+                new Content("text/plain; version=0.0.4", "the Prometheus text format, or OpenMetrics if the Accept header requests it"))],
+            [], "ADDRESS/metrics"),
         .. Read("/top", Rights.Observe, Health, "Find hot and large keys, slow commands and clients", QueryParameters.OfTop,
-            [new(200, "the figures of all nodes. The first request takes a second, to collect samples", TopFields.Report)],
+            [new(200, "the statistics of all nodes. The first request takes one second, because it collects samples", TopFields.Report)],
             [ParameterUnknown, ParameterAmbiguous, ParameterMalformed], "ADDRESS/top"),
-        .. Read("/", Rights.None, Documents, "Show short usage examples for curl", [], [new(200, "a page", new Content(Plain, "words"))], [], "ADDRESS/"),
-        .. Read("/openapi.json", Rights.None, Documents, "Get this API description as OpenAPI JSON", [], [new(200, "OpenAPI 3.1", new Content(Json, "the document", new("openapi", "string", "3.1.x") { IsRequired = true }, new("paths", "object", "all operations") { IsRequired = true }, new("info", "object", "name and version"), new("servers", "array", "this node"), new("components", "object", "shared schemas, and the ways to log in")))], [], "ADDRESS/openapi.json"),
-        .. Read("/docs", Rights.None, Documents, "Show this API description as a web page", [], [new(200, "a page", new Content("text/html; charset=utf-8", "a page that works without JavaScript; with JavaScript, Scalar renders it"))], [], "ADDRESS/docs"),
-        .. Read(ScalarScript.Path, Rights.None, Documents, "Load the script of that page", [], [new(200, "Scalar's script, from this server", new Content("text/javascript; charset=utf-8", "a script"))], [], $"--compressed ADDRESS{ScalarScript.Path}"),
-        .. Read(UiPage.Path, Rights.None, Documents, "View the cluster and its keys in a browser", [], [new(200, "a web page. Loading it needs no login, but the data that it shows does", new Content("text/html; charset=utf-8", "a page"))], [], $"ADDRESS{UiPage.Path}"),
-        .. Read(UiPage.FilePath, Rights.None, Documents, "Load a file of that page", [UiFile], [new(200, "the file", new Content("text/javascript; charset=utf-8", "a script, a style sheet or a picture"))], [PathUnknown], $"--compressed ADDRESS{UiPage.Path}/main.js"),
+        .. Read("/", Rights.None, Documents, "Show short usage examples for curl", [],
+            [new(200, "a page", new Content(Plain, "the examples"))], [], "ADDRESS/"),
+        .. Read("/openapi.json", Rights.None, Documents, "Get this API description as OpenAPI JSON", [],
+            [new(200, "OpenAPI 3.1", new Content(Json, "the document",
+                new("openapi", "string", "3.1.x") { IsRequired = true }, new("paths", "object", "all operations") { IsRequired = true },
+                new("info", "object", "name and version"), new("servers", "array", "this node"),
+                new("components", "object", "shared schemas and authentication schemes")))],
+            [], "ADDRESS/openapi.json"),
+        .. Read("/docs", Rights.None, Documents, "Show this API description as a web page", [],
+            [new(200, "a page", new Content("text/html; charset=utf-8",
+                "the API reference. It uses the Scalar viewer if JavaScript is enabled, and plain HTML otherwise"))],
+            [], "ADDRESS/docs"),
+        .. Read(ScalarScript.Path, Rights.None, Documents, "Load the script of the /docs page", [],
+            [new(200, "the script of the Scalar viewer, served by this node", new Content("text/javascript; charset=utf-8", "a script"))],
+            [], $"--compressed ADDRESS{ScalarScript.Path}"),
+        .. Read(UiPage.Path, Rights.None, Documents, "View the cluster and its keys in a browser", [],
+            [new(200, "a web page. The page itself needs no login, but its data requests do",
+                new Content("text/html; charset=utf-8", "a page"))],
+            [], $"ADDRESS{UiPage.Path}"),
+        .. Read(UiPage.FilePath, Rights.None, Documents, "Load a file of the /ui page", [UiFile],
+            [new(200, "the file", new Content("text/javascript; charset=utf-8", "a script, a style sheet or a picture"))],
+            [PathUnknown], $"--compressed ADDRESS{UiPage.Path}/main.js"),
         new("POST", "/join", Rights.Operate, ForNodes, "Join this node's shard")
         {
             Words = "A node with --raft-join sends this request automatically.",
             Body = new Content(Json, "the new member", new("addr", "string", "its raft address") { IsRequired = true }, new("id", "string", "its id"), new("api", "string", "its API address"),
-                new("cluster", "string", "its cluster, if it has one"), new("shard", "string", "its shard, if it has one"), OperatorForms.SlotsOf("the slots that it expects"))
+                new("cluster", "string", "its cluster, if it has one"), new("shard", "string", "its shard, if it has one"),
+                OperatorForms.SlotsOf("the slots that the new member expects the shard to own"))
             {
                 Examples =
                 [
@@ -628,24 +772,26 @@ internal static class Operations
                     $$"""{"addr":"127.0.0.1:7004","id":"{{OperatorForms.ExampleNode}}","api":"127.0.0.1:8004","cluster":"{{OperatorForms.ExampleNode}}","shard":"{{QueryParameters.ExampleShard}}","slots":[[0,16383]]}""",
                 ],
             },
-            Answers = [new(202, "it is a learner, and votes when it has caught up", Joined)],
+            Answers = [new(202, "the node has joined as a learner. It becomes a voter when it has caught up", Joined)],
             Problems = OfJoins,
         },
-        new("GET", "/join", Rights.Operate, ForNodes, "Join this node's shard, in the form that old programs use")
+        new("GET", "/join", Rights.Operate, ForNodes, "Join this node's shard (legacy form)")
         {
             Parameters = [JoinerAddress],
-            Answers = [new(202, "as POST", Joined)],
+            Answers = [new(202, "the same response as for POST /join", Joined)],
             Problems = OfJoins,
         },
-        new("HEAD", "/join", Rights.Operate, ForNodes, "Check that the page is there") { Answers = [new(200, "nothing was done")] },
+        new("HEAD", "/join", Rights.Operate, ForNodes, "Check that the /join endpoint exists") { Answers = [new(200, "nothing was done")] },
         .. Read("/join/folder", Rights.Operate, ForNodes, "Ask whether this node has ever belonged to or seen a shard", [], [new(200, "the state of this node's data directory", Folder)], [NotServing], ""),
-        new("POST", "/join/folder", Rights.Operate, ForNodes, "Allow only the given node to bootstrap a shard")
+        new("POST", "/join/folder", Rights.Operate, ForNodes, "Ask this node to agree that only the given node bootstraps a shard")
         {
-            Body = new Content(Json, "the founding", new("shard", "string", "the shard's id") { IsRequired = true }, new("id", "string", "the id of the node that creates the shard") { IsRequired = true }, new("api", "string", "its API address") { IsRequired = true })
+            Body = new Content(Json, "the proposed bootstrap", new("shard", "string", "the shard's id") { IsRequired = true },
+                new("id", "string", "the id of the node that creates the shard") { IsRequired = true },
+                new("api", "string", "its API address") { IsRequired = true })
             {
                 Examples = [$$"""{"shard":"{{QueryParameters.ExampleShard}}","id":"{{OperatorForms.ExampleNode}}","api":"127.0.0.1:8004"}"""],
             },
-            Answers = [new(200, "the state of this node's data directory, and which node it allows to bootstrap", Folder)],
+            Answers = [new(200, "the state of this node's data directory, and the bootstrap that this node has agreed to", Folder)],
             Problems = [NotServing, BodyMalformed, BodyIncomplete, BodyTooSlow, ValueTooLarge, Overloaded],
         },
         .. RedisOperations.All,
@@ -708,30 +854,48 @@ internal static class Operations
         return !given.MoveNext();
     }
 
-    private static Content Folder => new(Json, "the report on a node's directory",
+    private static Content Folder => new(Json, "the state of a node's data directory",
         new("id", "string", "the node's id") { IsRequired = true }, new("api", "string", "its API address") { IsRequired = true },
-        new("empty", "boolean", "true if it has never belonged to or seen a shard") { IsRequired = true },
+        new("empty", "boolean",
+            "true if the node has never belonged to a shard, and has never been contacted by one") { IsRequired = true },
         new("shard", "string", "its shard"),
-        new("first", "string", "the node that is first in its --raft-join"), new("objection", "string", "why no new shard may be created"), new("consent", "object", "the bootstrap that it agreed to"),
-        new("process", "string", "a random number of its process; two processes with the same node id run from copies of one directory"), new("up", "integer", "the uptime of that process in milliseconds"), new("leader", "boolean", "whether it is in contact with a leader of its shard"),
-        new("lastTerm", "integer", "the term of the last entry of its log"), new("lastIndex", "integer", "the index of the last entry of its log"),
-        new("featureLevel", "integer", "the feature level of its shard"),
-        new("size", "integer", "the number of voters that its shard keeps"),
-        new("stopping", "boolean", "true if it was told to stop; otherwise absent"),
-        new("spare", "boolean", "true if it runs with --spare and has no vote; otherwise absent"),
-        new("succeeds", "array", "the shards that its own shard was recovered from"), new("recovers", "object", "the shard that it is about to recover"),
-        new("succeededBy", "object", "the shard that replaced its own: it neither votes nor serves"), new("leaderTimes", "array", "the periods in which it had a leader, each with since and last"),
-        new("clock", "string", "its time"), new("silent", "boolean", "true if it lost data, and takes no part until it is replaced"),
-        new("conflict", "string", "acknowledged writes that it has and its shard lacks"), new("stopped", "string", "why its shard accepts no more writes"),
-        new("stoppedFor", "string", "the shard that has superseded its own"), new("outlived", "array", "the shards that were recovered from its own while that one served"),
-        new("plan", "string", "its --shards or --add-to, with a checksum of its list"),
-        new("manual", "boolean", "whether it waits with --bootstrap manual"), new("init", "boolean", "whether it has just received gache cluster init"),
-        new("calls", "string", "its address for calls of other shards"), new("gossips", "boolean", "whether it gossips there"),
-        new("otherShards", "array", "with --shards: the API addresses of some live nodes of each other shard"),
+        new("first", "string", "the first address in the node's --raft-join"),
+        new("objection", "string", "why the node refuses the bootstrap of a new shard"),
+        new("consent", "object", "the bootstrap that the node has agreed to"),
+        new("process", "string",
+            "a random id of the node's process. If two processes report the same node id, the data directory was copied"),
+        new("up", "integer", "the uptime of the process in milliseconds"),
+        new("leader", "boolean", "whether the node is in contact with its shard's leader"),
+        new("lastTerm", "integer", "the term of the node's last log entry"),
+        new("lastIndex", "integer", "the index of the node's last log entry"),
+        new("featureLevel", "integer", "the feature level of the node's shard"),
+        new("size", "integer", "the target number of voters of the node's shard"),
+        new("stopping", "boolean", "true if the node is shutting down; otherwise absent"),
+        new("spare", "boolean", "true if the node runs with --spare and is not a voter; otherwise absent"),
+        new("succeeds", "array", "the earlier shards from which the node's shard was recovered"),
+        new("recovers", "object", "the shard that the node is about to recover"),
+        new("succeededBy", "object",
+            "the shard that replaced the node's shard. If this field is present, the node does not vote or serve requests"),
+        new("leaderTimes", "array",
+            "the periods in which the node was in contact with a leader. Each has a start ('since') and an end ('last')"),
+        new("clock", "string", "the time on the node's clock"),
+        new("silent", "boolean", "true if the node has lost data. Such a node does not vote until it is replaced"),
+        new("conflict", "string", "a description of acknowledged writes that exist on this node but are missing from its shard"),
+        new("stopped", "string", "why the node's shard has stopped accepting writes"),
+        new("stoppedFor", "string", "the shard that has superseded the node's shard"),
+        new("outlived", "array",
+            "the shards that were created by a recovery of the node's shard while the original shard was still serving"),
+        new("plan", "string", "the node's --shards or --add-to option, with a checksum of its address list"),
+        new("manual", "boolean", "whether the node runs with --bootstrap manual and has no shard yet"),
+        new("init", "boolean", "whether the node has received gache cluster init in the last few seconds"),
+        new("calls", "string", "the address at which the node accepts calls from other shards"),
+        new("gossips", "boolean", "whether the node also uses the address in 'calls' for gossip"),
+        new("otherShards", "array", "with --shards: the API addresses of some live nodes in each of the other shards"),
         new("cluster", "string", "the id of the node's cluster"),
-        new("shortPast", "integer", "the start of a new member's history, in milliseconds since 1970, if it is shorter than --keep-log"),
-        new("settings", "string", "the settings of its cluster, in base64"),
-        new("members", "object", "the API address of each member of its shard, by id"));
+        new("shortPast", "integer",
+            "when the history of a new member begins, in milliseconds since 1970. Present only if that history is shorter than --keep-log"),
+        new("settings", "string", "the cluster settings, in base64"),
+        new("members", "object", "the API address of each member of the node's shard, by member id"));
 
     /// <summary>Describes a page that is only read: GET, and HEAD without the body.</summary>
     private static ApiOperation[] Read(string path, Rights needs, string group, string summary, IReadOnlyList<Parameter> parameters, ApiAnswer[] answers, Problem[] problems, string curl) =>

@@ -11,21 +11,23 @@ internal static class RedisOperations
     private const string Group = "Redis commands";
 
     private static readonly string Json = Headers.Json.ToString();
-    private static readonly Field Result = new("result", "string|integer|array|null", "the reply, as in version 2 of the Redis protocol");
-    private static readonly Field Error = new("error", "string", "the error; its first word is the code");
-    private static readonly Field Argument = new("", "string|number|integer|boolean|object", """an argument; bytes as {"base64":"…"}""");
+    private static readonly Field Result = new("result", "string|integer|array|null", "the reply, with the same structure as in RESP2");
+    private static readonly Field Error = new("error", "string", "the error message. Its first word is the error code");
+    private static readonly Field Argument = new("", "string|number|integer|boolean|object",
+        """an argument. Send binary data as {"base64":"…"}""");
 
-    private static readonly Parameter Encoding = new(Headers.ReplyEncoding, Place.Header, "string", "encodes all strings but the reply OK")
+    private static readonly Parameter Encoding = new(Headers.ReplyEncoding, Place.Header, "string",
+        "returns all strings in base64, except the reply OK")
     {
         Choices = ["base64"], Example = "base64",
     };
 
-    private static readonly Parameter Command = new("command", Place.Path, "string", "the name and the arguments, with / between them")
+    private static readonly Parameter Command = new("command", Place.Path, "string", "the command name and its arguments, separated by /")
     {
         IsRequired = true, Example = "ping",
     };
 
-    private static readonly ApiAnswer Failed = new(400, "the command or transaction got an error", new Content(Json, "the error", Error));
+    private static readonly ApiAnswer Failed = new(400, "the command or transaction failed", new Content(Json, "the error", Error));
 
     private static readonly ApiAnswer Replied = new(200, "the reply", new Content(Json, "the reply", Result))
     {
@@ -41,21 +43,22 @@ internal static class RedisOperations
     [
         Of("POST", RedisPath.Root, "Run a Redis command") with
         {
-            Words = "These requests have the form of Upstash's REST API. Each command needs the same permissions as in the Redis protocol.",
-            Body = new Content(Json, "the name and the arguments") { Item = Argument, Examples = ["""["INCRBY","visits",2]"""] },
+            Words = "The /redis endpoints use the format of Upstash's REST API. "
+                + "Each command needs the same permissions as in the Redis protocol.",
+            Body = new Content(Json, "the command name and its arguments") { Item = Argument, Examples = ["""["INCRBY","visits",2]"""] },
             Curl = """-d '["ZADD","board",7,"ann"]' ADDRESS/redis""",
         },
-        OfMany(RedisPath.Pipeline, "Run Redis commands in order, each on its own"),
+        OfMany(RedisPath.Pipeline, "Run Redis commands in order, without a transaction"),
         OfMany(RedisPath.Transaction, "Run Redis commands as one transaction"),
-        Of("GET", RedisPath.Spelled, "Run a Redis command that only reads") with { Curl = "ADDRESS/redis/zrange/board/0/-1" },
-        Of("HEAD", RedisPath.Spelled, "Run a Redis command that only reads, without the body") with
+        Of("GET", RedisPath.Spelled, "Run a read-only Redis command") with { Curl = "ADDRESS/redis/zrange/board/0/-1" },
+        Of("HEAD", RedisPath.Spelled, "Run a read-only Redis command, without the response body") with
         {
             Answers = [Replied with { Body = null }, Failed with { Body = null }],
         },
         Of("POST", RedisPath.Spelled, "Run the Redis command given in the path") with
         {
-            Words = "The command's arguments are the path segments, then the body, then the names and values of the query.",
-            Body = new Content("*/*", "an argument of any bytes") { IsRequired = false, Examples = ["hello"] },
+            Words = "The arguments are taken in this order: the path segments, the body, and the names and values of the query parameters.",
+            Body = new Content("*/*", "one argument, which can be binary data") { IsRequired = false, Examples = ["hello"] },
             Curl = "-d hello 'ADDRESS/redis/set/note?EX=60'",
         },
     ];
@@ -71,7 +74,7 @@ internal static class RedisOperations
     {
         Body = new Content(Json, "the commands")
         {
-            Item = new("", "array", "the name and the arguments") { Item = Argument },
+            Item = new("", "array", "the command name and its arguments") { Item = Argument },
             Examples = ["""[["SET","name","ann"],["INCR","name"]]"""],
         },
         Answers = [new(200, "a result or an error for each command", new(Json, "the replies", Result, Error) { IsArray = true }), Failed],

@@ -19,17 +19,17 @@ internal static class AlarmsPage
     public const string Path = "/cluster/alarms";
 
     /// <summary>Describes the field <c>alarms</c>.</summary>
-    public static Field Alarms { get; } = new("alarms", "array", "the alarms of all nodes, each once")
+    public static Field Alarms { get; } = new("alarms", "array", "the alarms of all nodes, without duplicates")
     {
         IsRequired = true,
         Item = new("", "object", "an alarm")
         {
             Fields =
             [
-                new("code", "string", "its kind, such as memory-full"),
+                new("code", "string", "the alarm's code, such as memory-full"),
                 new("text", "string", "what happened, and what to do"),
-                new("nodes", "array", "the API addresses of the nodes that raise it"),
-                new("notice", "boolean", "true if an operator has chosen this state, so that no action is needed; otherwise absent"),
+                new("nodes", "array", "the API addresses of the nodes that raise the alarm"),
+                new("notice", "boolean", "true if an operator caused this state on purpose and no action is needed; otherwise absent"),
             ],
         },
     };
@@ -40,14 +40,14 @@ internal static class AlarmsPage
         "the alarms",
         Alarms,
         new("missing", "array", "the API addresses of nodes that did not answer"),
-        new("verdict", "object", "the health of the cluster, as gache cluster show --check judges it")
+        new("verdict", "object", "the health of the cluster, as reported by gache cluster show --check")
         {
             Fields =
             [
                 new("finding", "string", "the worst finding") { Choices = [.. Enum.GetValues<Finding>().Select(NameOf)] },
-                new("needsAction", "boolean", "true if somebody must act"),
-                new("slots", "integer", "the number of slots that are not served, or may not be"),
-                new("shard", "string", "the id of a shard that has some of these; otherwise empty"),
+                new("needsAction", "boolean", "true if an operator must take action"),
+                new("slots", "integer", "the number of slots that are unavailable or possibly unavailable"),
+                new("shard", "string", "the id of a shard with unavailable slots; empty if there is no such shard"),
                 new("silent", "array", "the API addresses of members that do not answer"),
             ],
         });

@@ -33,85 +33,106 @@ internal static class QueryParameters
     private const string Linearizable = "linearizable";
 
     public static readonly Parameter Level = new("level", Place.Query, "string",
-        $"{Linearizable} (default): sees every acknowledged write; {Stale}: an earlier state, from the node that you ask")
+        $"the read consistency. '{Linearizable}' (default) sees every acknowledged write. "
+        + $"'{Stale}' reads the responding node's copy, which can be out of date")
     {
         Choices = [Linearizable, Stale], Example = Stale,
     };
 
     public static readonly Parameter MinRevision = new("min-revision", Place.Query, "integer",
-        "with level=stale: the read sees at least the write with this revision, of any key in the same slot")
+        "with level=stale: the result includes all writes up to this revision. Use the revision of a write to any key in the same slot")
     {
         Minimum = 0, Maximum = ulong.MaxValue, Example = "1", Needs = (Level, Stale),
     };
 
-    public static readonly Parameter IfMatch = new("If-Match", Place.Header, "string", "\"REVISION\", a list of them, or *: the key must exist, and have one of these revisions") { Example = "*" };
+    public static readonly Parameter IfMatch = new("If-Match", Place.Header, "string",
+        "a quoted revision, or a list of revisions. The key must exist and have one of these revisions. * matches any existing key")
+    {
+        Example = "*",
+    };
 
-    public static readonly Parameter IfNoneMatch = new("If-None-Match", Place.Header, "string", "* : the key must not exist; \"REVISION\" or a list: it must have another revision") { Example = "\"1\"" };
+    public static readonly Parameter IfNoneMatch = new("If-None-Match", Place.Header, "string",
+        "a quoted revision, or a list of revisions. The key must not have any of these revisions. * means that the key must not exist")
+    {
+        Example = "\"1\"",
+    };
 
-    public static readonly Parameter WaitForChange = new("wait", Place.Query, "string", "with If-None-Match: waits at most this long for another revision, then answers 304; 1ms to 5m")
+    public static readonly Parameter WaitForChange = new("wait", Place.Query, "string",
+        "with If-None-Match: how long to wait for the key to change, from 1ms to 5m. On timeout, the response is 304")
     {
         Pattern = Parameters.Ttl.Pattern, Example = "100ms", Needs = (IfNoneMatch, "\"1\""),
     };
 
-    public static readonly Parameter WaitForTurn = new("wait", Place.Query, "string", "with a condition: waits at most this long until it holds, in order of arrival, then answers 412; 1ms to 5m")
+    public static readonly Parameter WaitForTurn = new("wait", Place.Query, "string",
+        "with If-Match or If-None-Match: how long to wait for the condition to become true, from 1ms to 5m. "
+        + "Waiting writes run in order of arrival. On timeout, the response is 412")
     {
         Pattern = Parameters.Ttl.Pattern, Example = "100ms", Needs = (IfNoneMatch, "*"),
     };
 
-    public static readonly Parameter Ttl = new("ttl", Place.Query, "string", $"the TTL: 1500ms, 30s, 5m, 2h, 7d, or a number of seconds; {Parameters.Ttl.Keep} keeps the remaining TTL")
+    public static readonly Parameter Ttl = new("ttl", Place.Query, "string",
+        "the TTL, as a number of seconds or a duration such as 1500ms, 30s, 5m, 2h or 7d. "
+        + $"Use '{Parameters.Ttl.Keep}' to leave the remaining TTL unchanged")
     {
         Pattern = Parameters.Ttl.PatternOrKeep, Example = "30s", Malformed = ProblemTable.TtlMalformed,
     };
 
-    public static readonly Parameter Touch = new("touch", Place.Query, "string", "sets the TTL and leaves the value; 404 if there is no such key")
+    public static readonly Parameter Touch = new("touch", Place.Query, "string",
+        "sets the TTL without changing the value. Returns 404 if the key does not exist")
     {
         Pattern = Parameters.Ttl.Pattern, Example = "30s", Malformed = ProblemTable.TtlMalformed,
     };
 
     public static readonly Parameter Value = new("value", Place.Query, "boolean", "with touch: also returns the value, as a GET does") { Example = True, Needs = (Touch, "30s") };
 
-    public static readonly Parameter Add = new("add", Place.Query, "integer", "adds this number; a missing key counts as 0") { Example = "1" };
+    public static readonly Parameter Add = new("add", Place.Query, "integer",
+        "adds this number to the value. A missing key is treated as 0") { Example = "1" };
 
-    public static readonly Parameter Min = new("min", Place.Query, "integer", "with add: the smallest sum that is allowed") { Example = "0", Needs = (Add, "1") };
+    public static readonly Parameter Min = new("min", Place.Query, "integer",
+        "with add: the smallest allowed sum") { Example = "0", Needs = (Add, "1") };
 
-    public static readonly Parameter Max = new("max", Place.Query, "integer", "with add: the largest sum that is allowed") { Example = "1000", Needs = (Add, "1") };
+    public static readonly Parameter Max = new("max", Place.Query, "integer",
+        "with add: the largest allowed sum") { Example = "1000", Needs = (Add, "1") };
 
     public static readonly Parameter Prefix = new("prefix", Place.Query, "string",
-        "the key prefix, percent-encoded; with a whole {tag} in it only one slot is searched")
+        "the key prefix, percent-encoded. If the prefix contains a complete {tag}, only that tag's slot is searched")
     {
         Example = "user:",
     };
 
     public static readonly Parameter RequiredPrefix = Prefix with { IsRequired = true };
 
-    public static readonly Parameter Cursor = new("cursor", Place.Query, "string", "the cursor of the previous answer: continues from there");
+    public static readonly Parameter Cursor = new("cursor", Place.Query, "string",
+        "the cursor from the previous response, to continue where that response ended");
 
-    public static readonly Parameter Limit = new("limit", Place.Query, "integer", $"the largest number of keys in a page; the default is {DefaultLimit}")
+    public static readonly Parameter Limit = new("limit", Place.Query, "integer",
+        $"the maximum number of keys in a page; the default is {DefaultLimit}")
     {
         Minimum = 1, Maximum = ScanQuery.MaxKeysOfPage, Example = "10",
     };
 
-    public static readonly Parameter Format = new("format", Place.Query, "string", "json: answers with a page of the key's items")
+    public static readonly Parameter Format = new("format", Place.Query, "string", "'json' returns a page of the key's items")
     {
         Choices = ["json"], Example = "json",
     };
 
     public static readonly Parameter ItemLimit = Limit with
     {
-        Words = $"with format=json: the largest number of items in a page; the default is {DefaultLimit}",
+        Words = $"with format=json: the maximum number of items in a page; the default is {DefaultLimit}",
         Needs = (Format, "json"),
     };
 
     public static readonly Parameter ItemCursor = Cursor with
     {
-        Words = "with format=json: the \"next\" of the previous page",
+        Words = "with format=json: the field \"next\" from the previous page",
         Needs = (Format, "json"),
     };
 
     public static readonly Parameter Values = new("values", Place.Query, "boolean", "also lists the values") { Example = True };
 
     public static readonly Parameter Order = new("order", Place.Query, "string",
-        $"slot (default): slot by slot, which is cheaper; {ByKey}: in byte order over all shards")
+        "the order of the keys. 'slot' (default) lists them slot by slot, which is cheaper. "
+        + $"'{ByKey}' lists them in byte order across all shards")
     {
         Choices = ["slot", ByKey], Example = ByKey,
     };
@@ -119,107 +140,125 @@ internal static class QueryParameters
     public static readonly Parameter ListedTtl =
         new("ttl", Place.Query, "boolean", "also lists the remaining TTL of keys that expire") { Example = True };
 
-    public static readonly Parameter Database = new("db", Place.Query, "integer", "the database of Redis clients; the default is 0")
+    public static readonly Parameter Database = new("db", Place.Query, "integer", "the Redis database number; the default is 0")
     {
         Minimum = 0, Maximum = Databases.Count - 1, Example = "2",
     };
 
-    public static readonly Parameter DryRun = new("dry-run", Place.Query, "boolean", "true: only counts the keys") { Example = True };
+    public static readonly Parameter DryRun = new("dry-run", Place.Query, "boolean",
+        "if true, counts the keys without deleting them") { Example = True };
 
-    public static readonly Parameter WatchedKey = new("key", Place.Query, "string", "the key to watch; give this or prefix") { Example = "greeting" };
+    public static readonly Parameter WatchedKey = new("key", Place.Query, "string",
+        "the key to watch. Set either 'key' or 'prefix'") { Example = "greeting" };
 
     public static readonly Parameter WatchedPrefix = new("prefix", Place.Query, "string", "the key prefix to watch; empty for all keys") { Example = "user:" };
 
-    public static readonly Parameter From = new("from", Place.Query, "string", "the id of an event: continues after it") { Needs = (WatchedPrefix, "") };
+    public static readonly Parameter From = new("from", Place.Query, "string",
+        "an event id. The watch resumes after that event") { Needs = (WatchedPrefix, "") };
 
-    public static readonly Parameter WatchedValues = new("values", Place.Query, "boolean", "false: the events have no values")
+    public static readonly Parameter WatchedValues = new("values", Place.Query, "boolean", "if false, the events do not include values")
     {
         Example = "false", Needs = (WatchedPrefix, ""),
     };
 
     public static readonly Parameter WatchedDatabase = Database with { Needs = (WatchedPrefix, "") };
 
-    public static readonly Parameter BackedUpSlots = new("slots", Place.Query, "string", "the slots to copy, as in 0-5000,7000; all if it is not given") { Pattern = @"^(none|\d+(-\d+)?(,\d+(-\d+)?)*)$", Example = "0-5000,7000" };
+    public static readonly Parameter BackedUpSlots = new("slots", Place.Query, "string",
+        "the slots to copy, such as 0-5000,7000. The default is all slots")
+    {
+        Pattern = @"^(none|\d+(-\d+)?(,\d+(-\d+)?)*)$", Example = "0-5000,7000",
+    };
 
     public static readonly Parameter BackedUpShard = new("shard", Place.Query, "string", "the id of the expected shard; a node of another shard refuses the request") { Pattern = IdPattern, Example = ExampleShard };
 
-    public static readonly Parameter MinIndex = new("min-index", Place.Query, "integer", "any member that has applied this log index may answer; without it the leader answers")
+    public static readonly Parameter MinIndex = new("min-index", Place.Query, "integer",
+        "allows any member that has applied this log index to respond. Without this parameter, only the leader responds")
     {
         Minimum = 0, Maximum = ulong.MaxValue, Example = "1",
     };
 
     public static readonly Parameter AsOfDate = new(
-        "as-of", Place.Query, "integer", "sends the snapshot and the log that lead to this date, in milliseconds since 1970")
+        "as-of", Place.Query, "integer",
+        "a point in time, in milliseconds since 1970. The response has a snapshot and the log entries up to that time")
     {
         Minimum = 0, Maximum = long.MaxValue, Example = "1800000000000",
     };
 
-    public static readonly Parameter AsOfIndex = new("as-of-index", Place.Query, "integer", "the same, up to this entry of the log")
+    public static readonly Parameter AsOfIndex = new("as-of-index", Place.Query, "integer",
+        "a log index. The response has a snapshot and the log entries up to that index")
     {
         Minimum = 0, Maximum = long.MaxValue, Example = "1",
     };
 
-    public static readonly Parameter AfterIndex = new("after-index", Place.Query, "integer", "only the entries after this one")
+    public static readonly Parameter AfterIndex = new("after-index", Place.Query, "integer",
+        "with as-of-index: returns only the log entries after this index")
     {
         Minimum = 0, Maximum = long.MaxValue, Example = "0", Needs = (AsOfIndex, "1"),
     };
 
     public static readonly Parameter Follow = new(
-        "follow", Place.Query, "boolean", "used by the archiver. Without as-of-index, the leader reports the end of its log")
+        "follow", Place.Query, "boolean",
+        "marks a request of gache backup --follow. If as-of-index is not set, the leader reports the end of its log")
     {
         Example = True,
     };
 
     public static readonly Parameter ArchivedUntil = new(
         "until", Place.Query, "integer",
-            "its newest restore point, in milliseconds since 1970; 0 or missing if there is no archive any more")
+            "the archive's newest restore point, in milliseconds since 1970. Set it to 0 or leave it out to turn the archive off")
     {
         Minimum = 0, Maximum = 99_999_999_999_999, Example = "1800000000000",
     };
 
-    public static readonly Parameter ArchivedShards = new("shards", Place.Query, "string", "the shards with slots at that restore point")
+    public static readonly Parameter ArchivedShards = new("shards", Place.Query, "string",
+        "the shards that own slots at the newest restore point")
     {
         Pattern = "^[0-9a-f]{8}(,[0-9a-f]{8})*$", Example = ExampleShard[..8],
     };
 
     public static readonly Parameter ArchiveAddress = new(
-        "address", Place.Query, "string", "identifies the archive; without it and until, all archives are turned off")
+        "address", Place.Query, "string",
+        "the address that identifies the archive. A request with neither 'address' nor 'until' turns off all archives")
     {
         Example = "/mnt/archive",
     };
 
     public static readonly Parameter ArchivedSnapshot = new(
-        "snapshot", Place.Query, "integer", "the time of the oldest snapshot that a restore begins with, in milliseconds since 1970")
+        "snapshot", Place.Query, "integer", "the time of the oldest snapshot that a restore needs, in milliseconds since 1970")
     {
         Minimum = 0, Maximum = 99_999_999_999_999, Example = "1800000000000",
     };
 
-    public static readonly Parameter SnapshotsFail = new("snapshots-fail", Place.Query, "boolean", "a due snapshot cannot be stored")
+    public static readonly Parameter SnapshotsFail = new("snapshots-fail", Place.Query, "boolean",
+        "true if a scheduled snapshot cannot be written to the archive")
     {
         Example = True,
     };
 
     public static readonly Parameter HoldMoves = new(
-        "hold-moves", Place.Query, "integer", "the node pauses slot moves for this many seconds; 0 resumes them")
+        "hold-moves", Place.Query, "integer", "pauses slot moves on this node for this many seconds. Use 0 to resume the moves")
     {
         Minimum = 0, Maximum = 60, Example = "0",
     };
 
-    public static readonly Parameter MovesOf = new("shard", Place.Query, "string", "the id of a shard: lists the moves in that shard's log") { Pattern = IdPattern, Example = ExampleShard };
+    public static readonly Parameter MovesOf = new("shard", Place.Query, "string",
+        "a shard id. The response lists the moves that are recorded in that shard's log") { Pattern = IdPattern, Example = ExampleShard };
 
     public static readonly Parameter Report = new(
-        "report", Place.Query, "boolean", "for one shard: the memory of each slot, and the slots that clients use together")
+        "report", Place.Query, "boolean",
+        "adds a report on one shard: the memory use of each slot, and the groups of slots that clients use together")
     {
         Example = True,
     };
 
     public static readonly Parameter ReportedPrefixes = new(
-        "prefixes", Place.Query, "boolean", "true: the report also has their key prefixes; needs permission to read all keys")
+        "prefixes", Place.Query, "boolean", "adds the key prefixes of each slot group to the report. Requires permission to read all keys")
     {
         Example = True,
     };
 
-    public static readonly Parameter ShownBy = new("node", Place.Query, "string", "the API address of another node: returns that node's view") { Example = "127.0.0.1:8002" };
+    public static readonly Parameter ShownBy = new("node", Place.Query, "string",
+        "the API address of another node. The response then comes from that node") { Example = "127.0.0.1:8002" };
 
     private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor, Database];
     private static readonly Parameter[] OfKeyPost = [Ttl, Add, Min, Max, Touch, Value, WaitForTurn];

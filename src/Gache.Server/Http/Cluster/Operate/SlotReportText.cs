@@ -9,10 +9,10 @@ namespace Gache.Server.Http.Cluster.Operate;
 /// <summary>Describes and writes the field <c>report</c> of <c>GET /cluster/moves</c>.</summary>
 internal static class SlotReportText
 {
-    private static readonly Field Level = new("featureLevel", "integer", "the feature level; below 5, the groups cover only the time "
-        + "since the leader started");
-    private static readonly Field StoreBytes = new("storeBytes", "integer", "the memory that the store uses");
-    private static readonly Field MaxStoreBytes = new("maxStoreBytes", "integer", "the limit of that memory");
+    private static readonly Field Level = new("featureLevel", "integer",
+        "the shard's feature level. Below level 5, 'groups' covers only the time since the leader started");
+    private static readonly Field StoreBytes = new("storeBytes", "integer", "the memory that the shard's data uses");
+    private static readonly Field MaxStoreBytes = new("maxStoreBytes", "integer", "the memory limit for the shard's data");
     private static readonly Field Evicts = new("evicts", "boolean", "true if the shard evicts keys when memory is short");
     private static readonly Field SlotBytes = new("slotBytes", "array", "the memory of each of the 16,384 slots")
     {
@@ -20,16 +20,18 @@ internal static class SlotReportText
     };
 
     private static readonly Field Slots = OperatorForms.SlotsOf("its slots");
-    private static readonly Field Required = new("required", "boolean", "true if its commands would fail across shards; false "
-        + "if they are only MSETs");
-    private static readonly Field Growing = new("growing", "boolean", "true if new commands keep adding slots");
-    private static readonly Field Commands = new("commands", "array", "some of its commands") { Item = new Field("", "string", "a name") };
-    private static readonly Field Prefixes = new("prefixes", "array", "with prefixes=true: the prefixes of some of its keys")
+    private static readonly Field Required = new("required", "boolean",
+        "true if the slots must stay in one shard, because their commands would fail across shards. "
+        + "False if only MSET uses the slots together");
+    private static readonly Field Growing = new("growing", "boolean", "true if new commands keep adding slots to the group");
+    private static readonly Field Commands = new("commands", "array",
+        "examples of commands that use the slots together") { Item = new Field("", "string", "a name") };
+    private static readonly Field Prefixes = new("prefixes", "array", "with prefixes=true: examples of key prefixes in the group")
     {
         Item = new Field("", "string", "a prefix"),
     };
 
-    private static readonly Field Groups = new("groups", "array", "the slots that clients have used together in the last month")
+    private static readonly Field Groups = new("groups", "array", "groups of slots that clients have used together in the last month")
     {
         Item = new Field("", "object", "a group of slots") { Fields = [Slots, Required, Growing, Commands, Prefixes] },
     };
