@@ -89,7 +89,9 @@ public sealed class GacheClient : IGacheClient, IDisposable
         ArgumentNullException.ThrowIfNull(transaction);
         GacheOperation[] operations = [.. transaction.Then, .. transaction.Else];
         if (operations.Any(operation => operation.Condition != default))
-            throw new ArgumentException("An operation of a transaction has a condition. Put it into If.", nameof(transaction));
+            throw new ArgumentException(
+                "An operation in a transaction cannot have its own condition. Move the condition to the transaction's If list.",
+                nameof(transaction));
 
         bool isWrite = operations.Any(operation => operation.Kind != GacheOperationKind.Get);
         GacheBytes firstKey = transaction.If.Count > 0 ? transaction.If[0].Key : operations.Length > 0 ? operations[0].Key : default;

@@ -33,8 +33,8 @@ internal sealed class GacheConfigurationProvider(GacheClientOptions options, str
         {
             int count;
             lock (gate) count = entries.Values.Count(static entry => entry.Revision == Lost);
-            return count == 0 ? null : $"gache has lost {count} of the keys with the prefix '{prefix}', and their settings keep "
-                + "the last values. Restore the cluster, or set the keys again";
+            return count == 0 ? null : $"gache has lost {count} of the keys with the prefix '{prefix}'. "
+                + "The affected settings keep their last known values. Restore the cluster, or set the keys again";
         }
     }
 

@@ -19,7 +19,8 @@ internal static class WatchCall
             .WithText("values", options.WithValues ? null : "false")
             .ToString();
         string? id = options.From;
-        if (id.AsSpan().ContainsAnyExceptInRange('!', '~')) throw new ArgumentException("From is not the id of an event.", nameof(options));
+        if (id.AsSpan().ContainsAnyExceptInRange('!', '~'))
+            throw new ArgumentException("The option From is not a valid event id.", nameof(options));
         bool isReady = false;
         var budget = new RetryBudget(sender, sender.Timeout);
         while (true)

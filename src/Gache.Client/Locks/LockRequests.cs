@@ -20,7 +20,7 @@ internal sealed class LockRequests
     public LockRequests(RequestSender sender, WriteSessions sessions, GacheBytes name, GacheLockOptions options)
     {
         if (KeyRequests.HasForbiddenPart(name))
-            throw new ArgumentException("The name of a lock cannot have byte 0, or '.' or '..' between slashes.", nameof(name));
+            throw new ArgumentException("A lock name must not contain byte 0, or the path segments '.' and '..'.", nameof(name));
         ArgumentOutOfRangeException.ThrowIfLessThan(options.Ttl, TimeSpan.FromSeconds(1));
         ArgumentOutOfRangeException.ThrowIfGreaterThan(options.Ttl, TimeSpan.FromDays(30));
         (Sender, Ttl, Margin) = (sender, options.Ttl, options.Margin ?? options.Ttl / 6);

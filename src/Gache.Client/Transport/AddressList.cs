@@ -10,7 +10,8 @@ internal static class AddressList
     public static Uri[] Parse(string? text, bool prefersTls)
     {
         string[] parts = (text ?? "").Split([',', ';', ' ', '\t', '\r', '\n', '"', '\''], StringSplitOptions.RemoveEmptyEntries);
-        if (parts.Length == 0) throw new ArgumentException("The gache client has no address. Name a node, for example 127.0.0.1:8000.");
+        if (parts.Length == 0)
+            throw new ArgumentException("The gache client has no address. Set the address of a node, for example 127.0.0.1:8000.");
         return [.. parts.Select(part => ParseOne(part, prefersTls)).Distinct()];
     }
 
@@ -21,7 +22,8 @@ internal static class AddressList
     {
         // The message must not repeat a password.
         if (text.Contains('@', StringComparison.Ordinal))
-            throw new ArgumentException("An address of the gache client contains a login. Set the option Password, Token or LoginFile.");
+            throw new ArgumentException(
+                "An address of the gache client must not contain a login. Use the option Password, Token or LoginFile instead.");
 
         bool hasScheme = text.Contains("://", StringComparison.Ordinal);
         bool hasPort = text.LastIndexOf(':') > text.LastIndexOf(']');

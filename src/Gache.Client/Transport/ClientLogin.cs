@@ -28,17 +28,19 @@ internal sealed class ClientLogin
             throw new ArgumentException("The gache client has a CertificateKeyFile but no CertificateFile.");
         token = options.Token?.Trim().Trim('\uFEFF', '"', '\'') is { Length: > 0 } trimmed ? trimmed : null;
         if (token.AsSpan().ContainsAnyExceptInRange('!', '~'))
-            throw new ArgumentException("The gache token has a blank or a special character in it. For a whole file, set LoginFile.");
+            throw new ArgumentException(
+                "The gache token contains a space or a special character. To use a login file, set LoginFile instead of Token.");
         string user = string.IsNullOrWhiteSpace(options.User) ? UserLogin.DefaultUser : options.User.Trim();
         PrefersTls = (token ?? loginFile ?? caFile ?? certificateFile) is not null || user != UserLogin.DefaultUser;
         if (UserLogin.CleanPassword(options.Password ?? "") is { Length: > 0 } password)
         {
-            if (token is not null) throw new ArgumentException("The gache client has both a Token and a Password. Set one of them.");
+            if (token is not null) throw new ArgumentException("The gache client has both a Token and a Password. Set only one of them.");
             token = $"{user}:{password}";
         }
         else if (user != UserLogin.DefaultUser)
         {
-            throw new ArgumentException("The gache client has a User but no Password. A token needs no User.");
+            throw new ArgumentException(
+                "The gache client has a User but no Password. Set Password, or remove User if you log in with a token.");
         }
 
         login = Read();
@@ -138,7 +140,8 @@ internal sealed class ClientLogin
             if (caFile is not null && loginFile is null)
             {
                 read.Authorities.ImportFromPem(File.ReadAllText(caFile));
-                if (read.Authorities.Count == 0) throw new ArgumentException($"{caFile} has no certificate. Name the file cluster.ca.");
+                if (read.Authorities.Count == 0)
+                    throw new ArgumentException($"{caFile} contains no certificate. Set CaFile to the path of the file cluster.ca.");
             }
 
             if (certificateFile is not null)

@@ -9,7 +9,7 @@ namespace Gache.Client.Transport;
 internal sealed class NodeConnections : IDisposable
 {
     /// <summary>The message for a handshake that has failed before the node showed a certificate.</summary>
-    public const string NoTls = "it does not speak TLS, or has just stopped; for a node without TLS write http:// before its address";
+    public const string NoTls = "the node does not use TLS, or has just stopped. For a node without TLS, write http:// before its address";
 
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan ConnectionLifetime = TimeSpan.FromMinutes(10); // so that a changed name in DNS is noticed

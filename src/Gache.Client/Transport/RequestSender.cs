@@ -79,7 +79,8 @@ internal sealed class RequestSender : IDisposable
         Uri target = message.RequestUri ?? throw new ArgumentException("The request has no URI.", nameof(message));
         bool isRelative = !target.IsAbsoluteUri || target.IsFile; // on Unix "/cluster" may have been read as the name of a file
         if (!isRelative && connections.HasToken)
-            throw new ArgumentException("A client with a token takes only a relative URI, so that no other host gets it.", nameof(message));
+            throw new ArgumentException(
+                "The URI must be relative when the client has a token. This prevents sending the token to another host.", nameof(message));
         if (!message.Headers.Contains(RoutingHeader)) message.Headers.Add(RoutingHeader, "proxy");
         for (int tries = 1; ; tries++)
         {
@@ -277,7 +278,7 @@ internal sealed class RequestSender : IDisposable
     private static ApiReply RedirectLoop(ApiRequest request, ApiNode node) => new(request, node.Name)
     {
         Status = 307,
-        Error = new GacheException("routing-loop", "the nodes do not agree yet who owns the key's slot", isRetryable: true)
+        Error = new GacheException("routing-loop", "the nodes do not yet agree on which shard owns the key's slot", isRetryable: true)
         {
             Status = 307,
             Address = node.Name,

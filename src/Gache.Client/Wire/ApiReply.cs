@@ -80,7 +80,8 @@ internal sealed record ApiReply(ApiRequest Request, string Address)
         bool mayBeApplied = Request.IsWrite && Status is < 300 or >= 500;
         return new GacheException(
             GacheException.UnexpectedAnswer,
-            $"{Address} answered with HTTP status {Status}, but not as a gache node does: check the address, and any proxy on the way",
+            $"{Address} answered with HTTP status {Status}, but the response is not a gache response. "
+            + "Check the address and any proxy in between",
             mayBeApplied ? GacheOutcome.Unknown : GacheOutcome.NotApplied,
             isTemporary)
         {

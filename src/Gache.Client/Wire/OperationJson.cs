@@ -82,7 +82,7 @@ internal static class OperationJson
             return new GacheResult { Error = ApiErrors.Read(problem, address), Revision = revision };
         if (status == 404)
         {
-            const string Missing = "nothing is stored under this key";
+            const string Missing = "the key does not exist";
             return new GacheResult { Error = new GacheException(ApiErrors.KeyNotFound, Missing) { Status = 404, Address = address } };
         }
 
