@@ -21,11 +21,13 @@ internal sealed class ManyHandler(Func<IShard?> shard, Router router, ByteBudget
     : ICallHandler
 {
     /// <summary>The refusal of a node that must compare its slots first. The caller tries again.</summary>
-    public static readonly Refusal Comparing = new(RefusalCode.NotServed, "the node has just started: it waits for a leader, or is comparing its slots with those of other shards");
+    public static readonly Refusal Comparing = new(RefusalCode.NotServed,
+        "the node has just started. It is waiting for a leader, or comparing its slots with other shards to verify ownership");
 
     private static readonly Refusal Starting = new(RefusalCode.NotServing, "the node is starting");
 
-    private static readonly Refusal StartedFromOldData = new(RefusalCode.NotServed, "the shard was started from old data, and no longer owns one of these slots");
+    private static readonly Refusal StartedFromOldData = new(RefusalCode.NotServed,
+        "the shard was started from old data, and no longer owns one of the requested slots");
 
     private const int BytesOfEnd = 256; // the result of a step without its value
 

@@ -17,7 +17,8 @@ namespace Gache.Node.Batches;
 internal sealed class ManyWork(Router router, TimeSpan timeout)
 {
     /// <summary>Returns the refusal of a shard that does not serve a slot.</summary>
-    public static Refusal NotServed(int slot) => new(RefusalCode.NotServed, $"slot {slot} is not served by the shard that was asked");
+    public static Refusal NotServed(int slot) =>
+        new(RefusalCode.NotServed, $"slot {slot} is not served by the shard that received the request");
 
     /// <summary>Reads the next keys. Returns a refusal if the shard does not serve the first slot.</summary>
     public async Task<Inspected<ScanPage>> ScanAsync(Permit permit, IShard own, ClusterPeer? peer, ScanQuery query)

@@ -9,7 +9,8 @@ namespace Gache.Node.Batches;
 internal static class ReleasedForms
 {
     private static readonly Refusal CannotRead = new(
-        RefusalCode.MemberTooOld, "a key holds a collection that the version of this node cannot read: upgrade this node, or ask another");
+        RefusalCode.MemberTooOld,
+        "this node's version is too old to read a collection in one of the keys. Upgrade this node, or use another node");
 
     /// <summary>Returns the result of a step without the size of a collection.</summary>
     public static ShardResult Of(ShardResult end) => end.IsUnpacked ? ShardResult.Refused(CannotRead) : end with { Collection = null };

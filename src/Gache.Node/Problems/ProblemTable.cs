@@ -14,12 +14,13 @@ internal static class ProblemTable
     public static readonly Problem ParameterAmbiguous =
         new("parameter-ambiguous", 400, "A parameter has an unencoded +", NotApplied, false);
     public static readonly Problem ParameterMalformed = new("parameter-malformed", 400, "A parameter is malformed", NotApplied, false);
-    public static readonly Problem PrefixRequired = new("prefix-required", 400, "A deletion needs a prefix", NotApplied, false);
+    public static readonly Problem PrefixRequired = new("prefix-required", 400, "Deleting many keys requires a prefix", NotApplied, false);
     public static readonly Problem TtlMalformed = new("ttl-malformed", 400, "A TTL is malformed", NotApplied, false);
     public static readonly Problem ConditionMalformed = new("condition-malformed", 400, "A condition is malformed", NotApplied, false);
     public static readonly Problem IdempotencyKeyMalformed =
         new("idempotency-key-malformed", 400, "The Idempotency-Key is malformed", NotApplied, false);
-    public static readonly Problem HeaderUnsupported = new("header-unsupported", 400, "A header is not supported here", NotApplied, false);
+    public static readonly Problem HeaderUnsupported =
+        new("header-unsupported", 400, "A header is not supported for this request", NotApplied, false);
     public static readonly Problem TxnCrossSlot = new("txn-cross-slot", 400, "The keys are not in one shard", NotApplied, false);
     public static readonly Problem BodyMalformed = new("body-malformed", 400, "The body is malformed", NotApplied, false);
     public static readonly Problem BodyIncomplete = new("body-incomplete", 400, "The body is truncated", NotApplied, true);
@@ -30,14 +31,15 @@ internal static class ProblemTable
     public static readonly Problem CertificateRequired =
         new("certificate-required", 403, "A valid client certificate is needed", NotApplied, false);
     public static readonly Problem CrossOrigin =
-        new("cross-origin", 403, "Pages of other origins may not send this request", NotApplied, false);
+        new("cross-origin", 403, "This cross-origin request is not allowed", NotApplied, false);
     public static readonly Problem KeyNotFound = new("key-not-found", 404, "There is no such key", NotApplied, false);
     public static readonly Problem PathUnknown = new("path-unknown", 404, "There is nothing at this path", NotApplied, false);
     public static readonly Problem ShardUnknown = new("shard-unknown", 404, "No such shard is known", NotApplied, false);
     public static readonly Problem NodeUnknown = new("node-unknown", 404, "No such node is known", NotApplied, false);
     public static readonly Problem UserUnknown = new("user-unknown", 404, "There is no such user", NotApplied, false);
-    public static readonly Problem MethodNotAllowed = new("method-not-allowed", 405, "The method is not allowed here", NotApplied, false);
-    public static readonly Problem BodyTooSlow = new("body-too-slow", 408, "The body came too slowly", NotApplied, true);
+    public static readonly Problem MethodNotAllowed =
+        new("method-not-allowed", 405, "The method is not allowed for this path", NotApplied, false);
+    public static readonly Problem BodyTooSlow = new("body-too-slow", 408, "The request body arrived too slowly", NotApplied, true);
     public static readonly Problem AddressInUse = new("address-in-use", 409, "The address belongs to a live member", NotApplied, true);
     public static readonly Problem NotReachable = new("not-reachable", 409, "The joining node does not "
         + "answer at its address", NotApplied, true);
@@ -48,7 +50,7 @@ internal static class ProblemTable
     public static readonly Problem SlotsBusy = new("slots-busy", 409, "The slots are moving to another shard", NotApplied, true);
     public static readonly Problem NodeAlive = new("node-alive", 409, "The node is alive", NotApplied, false);
     public static readonly Problem RestoreConflict =
-        new("restore-conflict", 409, "The request conflicts with a restore or with data", NotApplied, false);
+        new("restore-conflict", 409, "The request conflicts with a restore or with existing data", NotApplied, false);
     public static readonly Problem LastVoter = new("last-voter", 409, "The shard has no other voter", NotApplied, false);
     public static readonly Problem NotANumber = new("not-a-number", 409, "The key's value is not a number", NotApplied, false);
     public static readonly Problem OutOfRange = new("out-of-range", 409, "The sum is out of range", NotApplied, false);
@@ -56,7 +58,7 @@ internal static class ProblemTable
     public static readonly Problem KeyIsCollection = new("key-is-collection", 409, "The key holds a collection", NotApplied, false);
     public static readonly Problem NoVoter = new("no-voter", 409, "The node is not a voter of the shard", NotApplied, false);
     public static readonly Problem WatchCompacted =
-        new("watch-compacted", 410, "The history does not reach back that far", NotApplied, false);
+        new("watch-compacted", 410, "The requested changes are older than the retained history", NotApplied, false);
     public static readonly Problem LengthRequired = new("length-required", 411, "The body needs a Content-Length", NotApplied, false);
     public static readonly Problem PreconditionFailed = new("precondition-failed", 412, "The condition does not hold", NotApplied, false);
     public static readonly Problem ValueTooLarge = new("value-too-large", 413, "The value is too large", NotApplied, false);
@@ -69,7 +71,7 @@ internal static class ProblemTable
     // A limit is reached.
     public static readonly Problem Overloaded = new("overloaded", 429, "The node is overloaded", NotApplied, true);
     public static readonly Problem IdempotencyFull =
-        new("idempotency-full", 429, "The limit of idempotency records is reached", NotApplied, true);
+        new("idempotency-full", 429, "There are too many idempotency records", NotApplied, true);
     public static readonly Problem DiskFull = new("disk-full", 507, "A disk is nearly full", NotApplied, true);
     public static readonly Problem MemoryFull = new("memory-full", 507, "The memory limit is reached", NotApplied, true);
 
@@ -79,9 +81,9 @@ internal static class ProblemTable
     public static readonly Problem QueueTimeout = new("queue-timeout", 503, "The request waited too long in a queue", NotApplied, true);
     public static readonly Problem Superseded = new("superseded", 503, "A new leader discarded the write", NotApplied, true);
     public static readonly Problem RevisionNotReached =
-        new("revision-not-reached", 503, "This replica has not reached the revision", NotApplied, true);
+        new("revision-not-reached", 503, "This node has not yet applied the requested revision", NotApplied, true);
     public static readonly Problem HistoryUnreachable =
-        new("history-unreachable", 503, "A member that may have the history does not answer", NotApplied, true);
+        new("history-unreachable", 503, "The requested history may be on a member that is not responding", NotApplied, true);
     public static readonly Problem NodeSilent = new("node-silent", 503, "The other node does not answer", NotApplied, true);
     public static readonly Problem NotServing = new("not-serving", 503, "This node cannot serve requests now", NotApplied, true);
     public static readonly Problem SlotMoving = new("slot-moving", 503, "The key's slot is moving between two shards", NotApplied, true);
@@ -96,7 +98,8 @@ internal static class ProblemTable
 
     public static readonly Problem AccessChanged = new("access-changed", 503, "The user's permissions have just changed", NotApplied, true);
 
-    public static readonly Problem RoutingLoop = new("routing-loop", 508, "The nodes do not agree yet who owns the slot", NotApplied, true);
+    public static readonly Problem RoutingLoop =
+        new("routing-loop", 508, "The nodes do not yet agree on which shard owns the slot", NotApplied, true);
 
     // The command was handed to the log and is not known to be committed. A repeat could do harm, unless the request itself prevents a
     // second execution (see ProblemAnswer.SendUnknownAsync).
@@ -108,7 +111,7 @@ internal static class ProblemTable
     /// Some shards accepted an operator's request and others did not. If the client asks again, the request continues with the others.
     /// </summary>
     public static readonly Problem PartlyDone =
-        new("partly-done", 504, "The request failed on some shards, or its outcome there is unknown", Unknown, true);
+        new("partly-done", 504, "On some shards, the request failed or its outcome is unknown", Unknown, true);
 
     /// <summary>A fault of this program. Nobody should ever see it.</summary>
     public static readonly Problem Fault = new("fault", 500, "Internal server error", Unknown, false);

@@ -31,13 +31,13 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
 
     private const int FewerItems = 8; // the next try after a reply that was too large asks for this part
 
-    private static readonly Declined NotFound = new(ProblemTable.KeyNotFound, "nothing is stored under this key");
-    private static readonly Declined NoAnswer = new(ProblemTable.NoLeader, "no leader of the key's shard has answered");
+    private static readonly Declined NotFound = new(ProblemTable.KeyNotFound, "the key does not exist");
+    private static readonly Declined NoAnswer = new(ProblemTable.NoLeader, "the leader of the key's shard did not respond");
     private static readonly Declined OtherType =
         new(ProblemTable.ParameterMalformed, "the key's type does not match the cursor: start again without a cursor");
 
     private static readonly Declined LongString =
-        new(ProblemTable.AnswerTooLarge, "the key holds a string above 14 MiB: read it with a Redis client, by GET or GETRANGE");
+        new(ProblemTable.AnswerTooLarge, "the value is a string larger than 14 MiB. Read it with GET or GETRANGE from a Redis client");
 
     private readonly CommandRunner runner = new(router, settings.ForwardTimeout, replies, parts);
 
@@ -79,7 +79,8 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
             from = new ItemCursor(kind);
         }
 
-        return (null, new Declined(ProblemTable.Overloaded, "other clients keep changing the type of the key"));
+        return (null,
+            new Declined(ProblemTable.Overloaded, "cannot read the key, because other clients keep changing its type. Try again"));
     }
 
     /// <summary>Takes the head of the transaction's reply, and the reply to <c>TYPE</c>. Returns null for a missing key.</summary>

@@ -85,5 +85,5 @@ internal static class ScanCursor
     }
 
     /// <summary>The error text for a malformed cursor.</summary>
-    public const string Words = "a cursor must be copied from an earlier answer, whole and unchanged";
+    public const string Words = "the cursor is not valid. Copy the complete cursor from the previous response, without changes";
 }

@@ -229,7 +229,8 @@ internal sealed partial class Dispatcher
             case "/docs": return docs.AnswerAsync(context);
             case UiPage.Path: return UiPage.AnswerAsync(context);
             case "/docs/scalar.js": return ScalarScript.AnswerAsync(context);
-            case "/key": return ProblemAnswer.SendAsync(context, ProblemTable.KeyEmpty, "a key has at least one byte: /key/{key}");
+            case "/key":
+                return ProblemAnswer.SendAsync(context, ProblemTable.KeyEmpty, "the key is empty. Put the key in the path: /key/{key}");
             case "/keys" or "/batch" or "/txn": return many.AnswerAsync(context, grant, node.Shard, target.Path, target.Query);
             case "/backup": return backups.AnswerAsync(context, Judged(permit), node.Shard, target.Query);
             case "/backup/done": return BackupEndpoint.NoteDoneAsync(context, node.Live);
@@ -240,20 +241,22 @@ internal sealed partial class Dispatcher
             case "/cluster/transfer" or "/cluster/upgrade" or "/cluster/maintenance" or "/cluster/voters":
                 return operators.AnswerAsync(context, grant, Judged(permit), node.Shard, target.Path, target.Query);
             case "/access/me" when node.Access is null:
-                return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "this node has no users, no password and no key");
+                return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown,
+                    "authentication is off: this node has no users, no password and no cluster key");
             case "/access" or "/access/me": return AnswerAccess(context, target, grant);
             default:
                 if (RedisPath.Of(target.Path) is not null && ForwardedHop.CountOf(context) == 0) // nodes forward commands, not these
                     return OriginRule.CheckCommands(context) ?? AnswerCommands(context, grant);
                 if (target.Path.StartsWith("/access/", StringComparison.Ordinal)) return AnswerAccess(context, target, grant);
                 if (target.Path.StartsWith(UiPage.FilePrefix, StringComparison.Ordinal)) return UiPage.AnswerFileAsync(context, target.Path[UiPage.FilePrefix.Length..]);
-                return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "keys are at /key/{key}; see / for the rest");
+                return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown,
+                    "unknown path. Use /key/{key} for keys, or GET / for an overview of the API");
         }
     }
 
     private Task AnswerAccess(HttpContext context, Target target, Grant grant) => ForwardedHop.CountOf(context) == 0
         ? access.AnswerAsync(context, grant, target.Path, target.Query)
-        : ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "nodes do not forward requests for users");
+        : ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "/access requests cannot be forwarded between nodes");
 
     /// <summary>Returns the permit of a request whose row in the table names all rights that it needs.</summary>
     private static Permit Judged(Permit? permit) => permit ?? throw new InvariantBrokenException("the permissions of a request were not checked, because its row in Operations names no role");
@@ -313,7 +316,8 @@ internal sealed partial class Dispatcher
         }
 
         LogFault(log, fault);
-        await ProblemAnswer.SendAsync(context, ProblemTable.Fault, "the server's log has the reason; please report this bug").ConfigureAwait(false);
+        await ProblemAnswer.SendAsync(context, ProblemTable.Fault,
+            "an internal error occurred. See the node's log for the cause, and please report this bug").ConfigureAwait(false);
     }
 
     [LoggerMessage(EventId = 402, Level = LogLevel.Error, Message = "a request failed because of a bug in gache")]

@@ -35,12 +35,16 @@ internal sealed class OriginRule(ApiSettings settings)
         if (!IsOurs(host) && BrowserSigns.AreIn(headers))
         {
             return Refuse(
-                context, $"a browser sent the Host '{host}', which this node does not know. To allow that name, start the node with --allowed-hosts");
+                context,
+                $"a browser sent the Host '{host}', which is not an allowed name for this node. "
+                + "To allow that name, start the node with --allowed-hosts");
         }
 
         if (origin is not null) return isSameOrigin ? null : Refuse(context, WordsOf(origin));
         return headers.TryGetValue(BrowserSigns.SecFetchSite, out var site) && site == "cross-site" && !IsFollowedLink(context.Request)
-            ? Refuse(context, "the request comes from a page of another site (Sec-Fetch-Site: cross-site); --allow-origin allows an origin")
+            ? Refuse(context,
+                "the request comes from a page of another site (Sec-Fetch-Site: cross-site). "
+                + "To allow that site, start the node with --allow-origin")
             : null;
     }
 
@@ -49,12 +53,15 @@ internal sealed class OriginRule(ApiSettings settings)
     /// <remarks>Over plain HTTP beyond loopback, browsers leave out <c>Sec-Fetch-Site</c>. A page can also make them leave out <c>Referer</c>.</remarks>
     /// <returns>Null if the request may continue.</returns>
     public static Task? CheckChangingGet(HttpContext context) =>
-        CheckWithoutOrigin(context, "this GET changes something, and a browser sent it, perhaps for a page of another origin: use POST");
+        CheckWithoutOrigin(context,
+            "a browser sent this GET request, which changes state and could come from a page of another origin. Use POST");
 
     /// <summary>Refuses Redis commands in the same way, also those that only read: they may take long, or wait for ever.</summary>
     /// <returns>Null if the request may continue.</returns>
     public static Task? CheckCommands(HttpContext context) =>
-        CheckWithoutOrigin(context, "a browser sent this command, perhaps for a page of another origin: use curl, or --allow-origin");
+        CheckWithoutOrigin(context,
+            "a browser sent this command, and it could come from a page of another origin. "
+            + "Use curl, or start the node with --allow-origin");
 
     private static Task? CheckWithoutOrigin(HttpContext context, string refusal)
     {
@@ -76,8 +83,9 @@ internal sealed class OriginRule(ApiSettings settings)
         origin.StartsWith("http", StringComparison.Ordinal) && (origin == "http://" + host || origin == "https://" + host);
 
     private static string WordsOf(string origin) => origin == "null"
-        ? "the request comes from a page without an origin: it is in a sandboxed frame, or another node redirected its request to this one; ask this node's address directly"
-        : $"the request comes from a page of the origin '{origin}'; --allow-origin {origin} allows it";
+        ? "the request has the origin 'null'. Either the page is in a sandboxed frame, or another node redirected the request. "
+            + "Send the request directly to this node's address"
+        : $"the request comes from a page of the origin '{origin}'. To allow that origin, start the node with --allow-origin {origin}";
 
     /// <summary>Returns true for a link that opens as a page of its own. The page that has the link can neither read the new page nor draw over it.</summary>
     private static bool IsFollowedLink(HttpRequest request) =>

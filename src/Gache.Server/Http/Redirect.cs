@@ -16,7 +16,8 @@ internal static class Redirect
             context.Response.Headers.Connection = "close"; // do not wait for the rest of the body
             return ProblemAnswer.SendAsync(
                 context, ProblemTable.LengthRequired,
-                $"the shard's leader is at {request.Scheme}://{leaderApi}, but a client cannot send a body without Content-Length again: add that header, or ask the leader directly");
+                "a request without Content-Length cannot be redirected, because the client cannot resend its body. "
+                + $"Add that header, or send the request directly to the shard's leader at {request.Scheme}://{leaderApi}");
         }
 
         string location = string.Concat(request.Scheme, "://", leaderApi, Target.OriginForm(RawTarget.Of(context)));
@@ -25,7 +26,8 @@ internal static class Redirect
         response.Headers.Location = location;
         response.Headers.ContentType = Headers.PlainText;
         byte[] words = Encoding.UTF8.GetBytes(
-            $"Nothing was done: this node does not lead the key's shard. Ask its leader: {location}\n(curl -L does so by itself.)\n");
+            "Nothing was done: this node is not the leader of the key's shard. "
+            + $"Send the request to the leader: {location}\n(curl -L does this automatically.)\n");
         response.ContentLength = words.Length;
         return request.Method == HttpMethods.Head ? Task.CompletedTask : response.Body.WriteAsync(words).AsTask();
     }

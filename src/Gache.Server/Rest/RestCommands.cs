@@ -55,13 +55,14 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     private bool ConcernsOthers => row is { Group: CommandGroup.Transactions } or { IsForAll: true } or { Name: "SELECT" };
 
     private Declined TooLarge =>
-        new(ProblemTable.BatchTooLarge, $"the commands have at most {maxBytes} bytes in the Redis protocol; nothing was done");
+        new(ProblemTable.BatchTooLarge,
+            $"the commands exceed the limit of {maxBytes} bytes when encoded in the Redis protocol; nothing was done");
 
     private Declined WrongShape => Malformed(Shape);
 
     private string Shape => TakesMany
         ? """the body must be a JSON array of commands, such as [["SET","a",1],["GET","a"]]"""
-        : $"""the body must be one command as a JSON array, such as ["SET","a",1]; {RedisPath.Pipeline} takes several""";
+        : $"""the body must be one command as a JSON array, such as ["SET","a",1]. Send several commands to {RedisPath.Pipeline}""";
 
     /// <summary>Takes the commands of a JSON body. Returns null if all may run.</summary>
     public Declined? ReadJson(ReadOnlySpan<byte> body)
@@ -92,7 +93,9 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
         foreach (string encoded in path.Concat(query))
         {
             int length = PercentDecoding.Length(encoded);
-            if (length < 0) return new(ProblemTable.ParameterMalformed, "percent-encode each argument: % is %25, and é is %C3%A9");
+            if (length < 0)
+                return new(ProblemTable.ParameterMalformed,
+                    "an argument is not correctly percent-encoded. For example, write %25 for %, and %C3%A9 for é");
             byte[] decoded = new byte[length];
             PercentDecoding.Decode(encoded, decoded);
             args.Add(decoded);
@@ -141,7 +144,8 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     {
         if (json.TokenType != JsonTokenType.StartArray) return WrongShape;
         if (route == RedisPath.Transaction && (Renamed?.RealNameOf("MULTI"u8) ?? Renamed?.RealNameOf("EXEC"u8)) is not null)
-            return Malformed("rename-command has changed MULTI or EXEC: use a script");
+            return Malformed("transactions are not available over HTTP, because rename-command has changed MULTI or EXEC. "
+                + "Use a script instead");
 
         if (route == RedisPath.Transaction) writer.Raw("*1\r\n$5\r\nMULTI\r\n"u8);
         while (json.Read() && json.TokenType != JsonTokenType.EndArray)
@@ -189,7 +193,7 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
         }
         catch (InvalidOperationException)
         {
-            return $"argument {count} of command {Count} has an escape that is not a character, such as half of a surrogate pair";
+            return $"argument {count} of command {Count} contains an invalid Unicode escape, such as half of a surrogate pair";
         }
     }
 
@@ -197,7 +201,8 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     {
         if (index > 1) return null;
         if (index == 0) row = Find(argument);
-        if (index == 0 && argument.Contains((byte)' ')) return """give each argument on its own, as in ["SET","a",1]""";
+        if (index == 0 && argument.Contains((byte)' '))
+            return """the command name contains a space. Send each argument as a separate element, as in ["SET","a",1]""";
         return RemedyFor(index == 1 ? argument : default) is { } remedy ? $"{row!.Name} is not supported over HTTP: {remedy}" : null;
     }
 
@@ -217,14 +222,17 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     /// <summary>Returns what to do in place of a command that changes the login, or the number or form of replies; else null.</summary>
     private string? RemedyFor(ReadOnlySpan<byte> subcommand) => row switch
     {
-        { Group: CommandGroup.Transactions } => $"send only the commands of a transaction to {RedisPath.Transaction}, or use a script",
+        { Group: CommandGroup.Transactions } =>
+            $"send the commands of a transaction to {RedisPath.Transaction} without MULTI and EXEC, or use a script",
         { IsForAll: true } => "each HTTP request is a separate connection. Log in with the Authorization header",
-        _ when Subscribes => TakesMany ? $"send it alone to {RedisPath.Root}" : null,
-        { IsSubscription: true } => "a subscription ends with its request",
+        _ when Subscribes => TakesMany
+            ? $"a subscription cannot be part of a pipeline or transaction. Send it alone to {RedisPath.Root}"
+            : null,
+        { IsSubscription: true } => "to end a subscription, close its HTTP request",
         { Name: "SYNC" or "REPLCONF" } => "use GET /backup, or redis-cli --rdb",
-        { Name: "SHUTDOWN" } => "it has no reply: use redis-cli, or stop the process",
+        { Name: "SHUTDOWN" } => "the command sends no reply. Use redis-cli, or stop the process",
         { Name: "CLIENT" } when Ascii.EqualsIgnoreCase(subcommand, "REPLY"u8) || Ascii.EqualsIgnoreCase(subcommand, "TRACKING"u8) =>
-            "REPLY and TRACKING need a client of the Redis protocol",
+            "the subcommands REPLY and TRACKING need a Redis client",
         _ => null,
     };
 }

@@ -24,7 +24,7 @@ internal sealed class RestEndpoint(RedisServer server)
     private const int SmallBodyBytes = 64 * 1024;
 
     private static readonly ReadOnlyMemory<byte> Unanswered =
-        Replies.Error(RedisErrors.UnknownBecause("the node ended the request before the reply").Text);
+        Replies.Error(RedisErrors.UnknownBecause("the node ended the request before the command replied").Text);
 
     private readonly ByteBudget bodies = server.Settings.Memory.Part(server.Settings.BatchBodiesBytes);
 
@@ -79,8 +79,10 @@ internal sealed class RestEndpoint(RedisServer server)
 
         ReadOnlySpan<char> query = Target.Parse(RawTarget.Of(context)).Query;
         if ($"&{query}".Contains("&_token=", StringComparison.Ordinal))
-            return new(ProblemTable.ParameterUnknown, "proxies log URLs, so send the token as Authorization: Bearer TOKEN");
-        if (!isSpelled && !query.IsEmpty) return new(ProblemTable.ParameterUnknown, $"{route} takes a JSON body and no parameters");
+            return new(ProblemTable.ParameterUnknown,
+                "the parameter _token is not supported, because proxies log URLs. "
+                + "Send the token in the header Authorization: Bearer TOKEN");
+        if (!isSpelled && !query.IsEmpty) return new(ProblemTable.ParameterUnknown, $"{route} takes a JSON body and no query parameters");
 
         IHeaderDictionary headers = context.Request.Headers;
         if (!IsRead(context) && ManyEndpoints.HeaderOfOneKey(headers, takesIdempotencyKey: false) is { } header)
@@ -89,7 +91,8 @@ internal sealed class RestEndpoint(RedisServer server)
             && (!headers.ContainsKey(FormatHeader) || Has(context, FormatHeader, "json"));
         return isKnownForm
             ? null
-            : new(ProblemTable.HeaderUnsupported, $"{FormatHeader} can only be json, and {Headers.ReplyEncoding} only base64");
+            : new(ProblemTable.HeaderUnsupported,
+                $"the header {FormatHeader} must be 'json', and the header {Headers.ReplyEncoding} must be 'base64'");
     }
 
     private static Declined WrongMethod(HttpContext context, string allowed, string detail)
@@ -116,7 +119,8 @@ internal sealed class RestEndpoint(RedisServer server)
             .ConfigureAwait(false) is not { } body) return false;
         if (body.Length > SmallBodyBytes) await server.Router.Yield();
         Declined? declined = isJson ? commands.ReadJson(body.Span) : commands.ReadTarget(Target.Parse(RawTarget.Of(context)), body);
-        if (IsRead(context) && !commands.OnlyReads) declined ??= WrongMethod(context, "POST", "a GET request may only read: use POST");
+        if (IsRead(context) && !commands.OnlyReads)
+            declined ??= WrongMethod(context, "POST", "a GET request can run only read-only commands. Use POST");
         share.Become(0);
         var memory = new BudgetShare(bodies);
         if (declined is null && !memory.TryGrow(commands.Bytes))

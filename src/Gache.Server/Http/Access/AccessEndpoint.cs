@@ -23,7 +23,7 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
     private const string Me = "me";
 
     private static readonly Declined UnknownUser =
-        new(ProblemTable.UserUnknown, "there is no user with this name; gache access list shows them all");
+        new(ProblemTable.UserUnknown, "there is no user with this name. Run gache access list to see all users");
 
     /// <summary>Answers the request. The gate has already checked its rights.</summary>
     /// <param name="context">The request.</param>
@@ -127,9 +127,11 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
         if (await JsonBody.TakeAsync(context).ConfigureAwait(false) is not { } body) return;
         string? listed = JsonText.Read(body, otherwise: null, static root => root.GetProperty("unsigned"u8).GetString());
         var changed = new Declined(ProblemTable.PreconditionFailed, "the users have changed since they were listed: list them again");
-        Declined? declined = listed is null ? new(ProblemTable.BodyMalformed, """the body must be {"unsigned":"…"}, as in GET /access""")
+        Declined? declined = listed is null
+            ? new(ProblemTable.BodyMalformed, """the body must be {"unsigned":"…"}, with the digest from GET /access""")
             : !keeper.IsUnsigned ? new(ProblemTable.PreconditionFailed, "this node has no unsigned users")
-            : !ConnectionLogin.Of(context).Trust.HasClusterKey ? new(ProblemTable.Forbidden, "this needs the cluster key: use --as")
+            : !ConnectionLogin.Of(context).Trust.HasClusterKey
+                ? new(ProblemTable.Forbidden, "signing users requires the cluster key. Log in with --as")
             : await ChangeAsync(
                 context, document => DigestOf(document) == listed ? (document.WithLeastNumber(document.Number + 1), null) : (null, changed),
                 signs: true).ConfigureAwait(false);
@@ -154,8 +156,8 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
             {
                 return (null, new Declined(
                     ProblemTable.BodyMalformed,
-                    $"'{name}' has ACL rules, which these permissions would replace: change it with ACL SETUSER, or "
-                        + "remove the user first"));
+                    $"the user '{name}' has ACL rules, which these permissions would replace. "
+                    + "Change the user with ACL SETUSER, or remove the user first"));
             }
 
             user = present with { Read = rights.Read, Write = rights.Write, Roles = rights.Roles };
@@ -175,7 +177,7 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
         {
             await ProblemAnswer.SendAsync(
                 context, ProblemTable.BodyMalformed,
-                """the body must be empty, or {"ttl":"90d","password":"…"}, each of them optional""").ConfigureAwait(false);
+                """the body must be empty, or {"ttl":"90d","password":"…"}. Both fields are optional""").ConfigureAwait(false);
             return;
         }
 
@@ -197,17 +199,20 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
         Declined? declined = await ChangeAsync(context, document =>
         {
             if (name == AccessDocument.Anyone)
-                return (null, new Declined(ProblemTable.BodyMalformed, "everybody without a login is 'anyone', who needs no token"));
+                return (null, new Declined(ProblemTable.BodyMalformed,
+                    "the user 'anyone' cannot have a token, because it stands for all clients that do not log in"));
             if (!document.Users.TryGetValue(name, out AccessUser? user)) return (null, UnknownUser);
             bool isNew = !user.Tokens.ContainsKey(id);
             if (isNew && user.Tokens.Count >= AccessDocument.MaxTokens)
             {
                 return (null, new Declined(
-                    ProblemTable.ValueTooLarge, $"'{name}' has {AccessDocument.MaxTokens} tokens already: revoke one"));
+                    ProblemTable.ValueTooLarge,
+                    $"'{name}' already has the maximum of {AccessDocument.MaxTokens} tokens. Revoke a token first"));
             }
 
             if (isNew && made.IsPassword && user.Tokens.Values.Count(one => one.IsPassword) >= Passwords.MaxCount)
-                return (null, new Declined(ProblemTable.ValueTooLarge, $"'{name}' has {Passwords.MaxCount} passwords already: revoke one"));
+                return (null, new Declined(ProblemTable.ValueTooLarge,
+                    $"'{name}' already has the maximum of {Passwords.MaxCount} passwords. Revoke a password first"));
 
             var tokens = new SortedDictionary<string, AccessToken>(user.Tokens.ToDictionary(), StringComparer.Ordinal) { [id] = made };
             user = user with { Tokens = tokens, TakesAnyPassword = user.TakesAnyPassword && !made.IsPassword };

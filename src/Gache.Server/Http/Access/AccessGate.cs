@@ -27,8 +27,8 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
 
     private static readonly Declined Unknown = new(
         ProblemTable.AccessUnknown,
-        "this node has just started, and the shard that stores the permissions has not answered yet: try again, "
-        + "or log in with the cluster key (--as), which works already");
+        "this node has just started, and has not yet loaded the permissions from the shard that stores them. "
+        + "Try again, or log in with the cluster key (--as)");
 
     /// <summary>Checks the rights of a request.</summary>
     /// <param name="context">The request.</param>
@@ -50,7 +50,8 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         bool isJoin = (login.Trust.HasClusterKey || !logins.Keeper.HasKey) && path.StartsWith("/join", StringComparison.Ordinal);
         login.IsAudited = needed is { } all && (all == ToBackUp || (all & (Rights.Operate | Rights.Admin)) != 0) && !isJoin;
         if (needed is not { } needs)
-            return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown, "keys are at /key/{key}; see / for the rest");
+            return ProblemAnswer.SendAsync(context, ProblemTable.PathUnknown,
+                "unknown path. Use /key/{key} for keys, or GET / for an overview of the API");
         bool isForAll = needs == Rights.None && path is not "/access/me";
         if (fault is null && grant.IsAnonymous && needs != Rights.None) log()?.CountAnonymous(); // probes never log in
         logins.Required?.CountUse(grant);

@@ -14,7 +14,7 @@ internal static class UntrustedRequest
         if (!isKey && path is not "/access/me" && Operations.NeedsOf(context.Request.Method, path) == Rights.None) return null;
         context.Response.Headers.Connection = "close"; // only a new connection can bring a renewed certificate
         string also = why.Problem == ProblemTable.ClearText && context.Request.Headers.Authorization.Count > 0
-            ? ". The request had a token or a password, which others may have read in transit: replace it"
+            ? ". The request sent a token or password unencrypted, so others may have read it. Replace that token or password"
             : "";
         return ProblemAnswer.SendAsync(context, why.Problem, why.Detail + also);
     }

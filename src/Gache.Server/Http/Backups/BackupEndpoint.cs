@@ -72,11 +72,12 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
             else if (parameters.Parameter == QueryParameters.ArchiveAddress)
                 report = report with { Address = Encoding.UTF8.GetString(parameters.Bytes) };
             else if (Array.TrueForAll(text.Split(','), IsShard)) report = report with { Shards = text };
-            else parameters.RefuseValue("shards must list the first eight digits of each shard's id, separated by commas");
+            else parameters.RefuseValue("the parameter 'shards' must list the first eight digits of each shard's id, separated by commas");
         }
 
         if (report.Address.Length > ArchiveReport.MaxAddressLength || report.Address.Any(char.IsControl))
-            parameters.Refuse(ProblemTable.ParameterMalformed, "address has at most 512 characters, and no control character");
+            parameters.Refuse(ProblemTable.ParameterMalformed,
+                "the parameter 'address' must have at most 512 characters and no control characters");
         if (parameters.Wrong is { } wrong) return ProblemAnswer.SendAsync(context, wrong, parameters.Detail);
         if (report.Date != 0) AuditOnlyFirst(context);
         live.NoteArchive(report, settings.Time.GetUtcNow());
@@ -146,7 +147,8 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
     {
         if (!TryBegin(context, follows))
         {
-            string detail = $"{(follows ? MostForArchives : MostAtOnce)} backups are read from this node already: ask another member";
+            string detail = $"this node is already serving {(follows ? MostForArchives : MostAtOnce)} backups. "
+                + "Use another member of the shard";
             await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, detail, TimeSpan.FromSeconds(1)).ConfigureAwait(false);
             return;
         }
@@ -218,7 +220,8 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
             if (waited >= LongestWaitForIndex)
             {
                 string detail =
-                    $"this member has applied entry {applied.Seen.Index} of the log, and did not reach {index} in time; ask another one";
+                    $"this member did not reach log index {index} in time. It has applied only up to index {applied.Seen.Index}. "
+                    + "Use another member of the shard";
                 return new(default, new Refusal(RefusalCode.RevisionNotReached, detail, RetryAfter: TimeSpan.FromSeconds(1)));
             }
 

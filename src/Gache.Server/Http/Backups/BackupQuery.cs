@@ -53,10 +53,12 @@ internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong?
             else if (parameters.Parameter == QueryParameters.BackedUpShard)
             {
                 if (ShardId.TryParse(parameters.Text.ToString(), out ShardId shard)) query = query with { Shard = shard };
-                else parameters.RefuseValue("shard is a shard's id, 32 hexadecimal digits; GET /cluster lists the shards");
+                else parameters.RefuseValue(
+                    "the parameter 'shard' must be a shard id of 32 hexadecimal digits. GET /cluster lists the shards");
             }
             else if (SlotSet.TryParse(parameters.Text.ToString(), out SlotSet slots)) query = query with { Slots = slots };
-            else parameters.RefuseValue($"slots are numbers and ranges from 0 to {Slot.Count - 1}, as in slots=0-5000,7000");
+            else parameters.RefuseValue(
+                $"the parameter 'slots' must list numbers or ranges from 0 to {Slot.Count - 1}, such as slots=0-5000,7000");
         }
 
         if (query.AsOf is { IsIndex: true } place) query = query with { AsOf = place with { After = after } };

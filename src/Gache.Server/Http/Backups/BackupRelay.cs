@@ -17,7 +17,8 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
     {
         if (router.Leaders.NodeAt(query.Node!) is not { ApiAddress: var node })
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, "no known node has this API address; see GET /cluster")
+            await ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown,
+                "no known node has this API address. GET /cluster lists the nodes")
                 .ConfigureAwait(false);
             return;
         }
@@ -38,7 +39,8 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
         {
             string why = failure is HttpRequestException refused ? ConnectFaults.Describe(refused) : "the connection broke or timed out";
             if (context.Response.HasStarted || context.RequestAborted.IsCancellationRequested) context.Abort();
-            else await ProblemAnswer.SendAsync(context, ProblemTable.NodeSilent, $"{node} could not be asked: {why}").ConfigureAwait(false);
+            else await ProblemAnswer.SendAsync(context, ProblemTable.NodeSilent,
+                $"the request to {node} failed: {why}").ConfigureAwait(false);
         }
     }
 
@@ -47,7 +49,7 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
         string? index = answer.Headers.TryGetValues(Headers.Index, out IEnumerable<string>? values) ? values.First() : null;
         if (index is null && answer.Content.Headers.ContentType?.MediaType != ProblemAnswer.ContentType)
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, $"{node} does not lead its shard").ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, $"{node} is not the leader of its shard").ConfigureAwait(false);
             return;
         }
 

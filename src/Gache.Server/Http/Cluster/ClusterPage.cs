@@ -41,7 +41,8 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access, Li
     {
         if (router.Forwarding is not { } forwarding || router.Leaders.NodeAt(node) is not { } peer)
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, "no node with this API address is known; GET /cluster lists them").ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown,
+                "no known node has this API address. GET /cluster lists the nodes").ConfigureAwait(false);
             return;
         }
 
@@ -50,7 +51,8 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access, Li
         (ForwardedAnswer? answer, CallResult result) = await forwarding.AskAsync(permit, peer, request).ConfigureAwait(false);
         await (answer is not null
             ? forwarding.PassBackAsync(context, answer)
-            : ProblemAnswer.SendAsync(context, ProblemTable.NodeSilent, $"{peer.ApiAddress} could not be asked: {result.Detail}")).ConfigureAwait(false);
+            : ProblemAnswer.SendAsync(context, ProblemTable.NodeSilent,
+                $"the request to {peer.ApiAddress} failed: {result.Detail}")).ConfigureAwait(false);
     }
 
     /// <summary>Sends the page. The array is empty while the node is in no shard and knows none.</summary>

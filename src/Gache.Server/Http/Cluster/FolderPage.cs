@@ -32,7 +32,8 @@ internal static class FolderPage
         if (await JsonBody.TakeAsync(context).ConfigureAwait(false) is not { } body) return;
         if (FolderText.ReadConsent(body) is not { } wanted)
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, "the body must have 'shard' and 'id', 32 hexadecimal digits each, and 'api', host:port")
+            await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed,
+                "the body must have the fields 'shard' and 'id' (32 hexadecimal digits each) and 'api' (host:port)")
                 .ConfigureAwait(false);
             return;
         }

@@ -147,12 +147,14 @@ internal sealed partial class JoinClient(HttpClient client, ILogger? log = null)
     }
 
     private static string? TlsFaultOf(byte[] body) => JsonText.Read<string?>(body, otherwise: null, root =>
-        Text(root, "code") == ProblemTable.ClearText.Code ? "it answers only over TLS: give this node --cluster-key or --api-certificate"
+        Text(root, "code") == ProblemTable.ClearText.Code
+            ? "the other node requires TLS. Start this node with --cluster-key or --api-certificate"
         : Text(root, "code") == ProblemTable.CertificateRequired.Code
-            ? "it needs a client certificate: --api-ca of both nodes must have signed this node's certificate, with the usage clientAuth"
+            ? "the other node requires a client certificate. "
+                + "This node's certificate must have the usage clientAuth, and must be signed by a CA in the --api-ca of both nodes"
         : null);
 
-    [LoggerMessage(EventId = 584, Level = LogLevel.Warning, Message = "this node cannot ask the node at {Address}: {Fault}")]
+    [LoggerMessage(EventId = 584, Level = LogLevel.Warning, Message = "this node cannot send requests to the node at {Address}: {Fault}")]
     private static partial void LogTlsFault(ILogger log, string address, string fault);
 
     /// <summary>A node with a key refuses in other words. They do not count, because <c>recover</c> may lack the key.</summary>

@@ -22,7 +22,7 @@ internal sealed class JoinEndpoint(JoinHop hop)
         {
             return query.IsEmpty
                 ? ReadAndJoinAsync(context, shard)
-                : ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, "POST /join takes a JSON body and no parameters");
+                : ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, "POST /join takes a JSON body and no query parameters");
         }
 
         // HEAD must not change anything. It only shows that the page exists.
@@ -35,7 +35,8 @@ internal sealed class JoinEndpoint(JoinHop hop)
 
         int length = query.StartsWith(AddressParameter) && !query.Contains('&') ? PercentDecoding.Length(query[AddressParameter.Length..]) : -1;
         if (length <= 0)
-            return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, "GET /join takes addr=RAFT and nothing else");
+            return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown,
+                "GET /join takes exactly one parameter: addr, the raft address of the joining node");
 
         byte[] address = new byte[length];
         PercentDecoding.Decode(query[AddressParameter.Length..], address);

@@ -37,7 +37,9 @@ internal sealed class JoinHop(HttpClient client)
         catch (Exception silent) when (silent is HttpRequestException or OperationCanceledException && !context.RequestAborted.IsCancellationRequested)
         {
             // The join was sent, so the leader may have carried it out (P11).
-            await ProblemAnswer.SendAsync(context, ProblemTable.Timeout, $"the join was forwarded to http://{leaderApi}, which did not answer. GET /cluster shows whether the node is a member. It is safe to retry")
+            await ProblemAnswer.SendAsync(context, ProblemTable.Timeout,
+                $"the join request was forwarded to http://{leaderApi}, which did not answer. "
+                + "GET /cluster shows whether the node is a member. It is safe to retry")
                 .ConfigureAwait(false);
         }
     }

@@ -101,7 +101,7 @@ internal static class JoinText
     /// <summary>Reads slots from a list of pairs of first and last slot. Returns the error text, or null.</summary>
     internal static string? ReadSlots(JsonElement json, out SlotSet? slots)
     {
-        const string Form = "'slots' must be a list of pairs, [[first,last],…], from 0 to 16383";
+        const string Form = "'slots' must be a list of ranges, [[first,last],…], with slot numbers from 0 to 16383";
         slots = null;
         if (json.ValueKind != JsonValueKind.Array) return Form;
         var read = new SlotSet();

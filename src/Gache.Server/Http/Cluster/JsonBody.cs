@@ -39,8 +39,9 @@ internal static class JsonBody
         if (end == ValueBody.End.Complete) return body.WrittenMemory;
         context.Response.Headers.Connection = "close"; // do not wait for the rest
         await (end == ValueBody.End.TooLarge
-            ? ProblemAnswer.SendAsync(context, ProblemTable.ValueTooLarge, $"this request has at most {MaxBytes} bytes")
-            : ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is receiving too many such requests at once")).ConfigureAwait(false);
+            ? ProblemAnswer.SendAsync(context, ProblemTable.ValueTooLarge, $"the request body exceeds the limit of {MaxBytes} bytes")
+            : ProblemAnswer.SendAsync(context, ProblemTable.Overloaded,
+                "this node is receiving too many administrative requests at once")).ConfigureAwait(false);
         return null;
     }
 }

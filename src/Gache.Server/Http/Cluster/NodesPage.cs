@@ -25,7 +25,7 @@ internal static class NodesPage
         bool isInTouch = cluster is { RoutesOnly: true } ? cluster.Map.HasLeader : status is { IsLeaderHeard: true };
         ShardView[] shards = isInTouch ? [.. ShardView.All(status, cluster, settings)] : [];
         if (Array.Find(shards, static shard => !shard.Cluster.IsNone) is not { } first)
-            return ProblemAnswer.SendAsync(context, ProblemTable.NotServing, "this node has no leader: ask another node");
+            return ProblemAnswer.SendAsync(context, ProblemTable.NotServing, "this node is not in contact with a leader. Try another node");
 
         var body = new ArrayBufferWriter<byte>();
         using (var json = new Utf8JsonWriter(body))

@@ -104,7 +104,8 @@ internal sealed class RestoreEndpoint(ApiSettings settings)
     private static string ReadLine(ref QueryReader query)
     {
         string line = Encoding.UTF8.GetString(query.Bytes);
-        if (line.Length == 0 || line.Any(char.IsControl)) query.RefuseValue($"{query.Parameter.Name} is one line of text");
+        if (line.Length == 0 || line.Any(char.IsControl))
+            query.RefuseValue($"the parameter '{query.Parameter.Name}' must be one line of text");
         return line;
     }
 

@@ -10,7 +10,7 @@ namespace Gache.Server.Http.Health;
 internal static class HealthPages
 {
     private static readonly byte[] Alive = "ok\n"u8.ToArray();
-    private static readonly byte[] Blocked = "one command holds the store and cannot be stopped; restart this node\n"u8.ToArray();
+    private static readonly byte[] Blocked = "a command is blocking the store and cannot be stopped. Restart this node\n"u8.ToArray();
 
     /// <summary>Returns true for an <c>OPTIONS</c> that is not a browser's preflight. HAProxy and Apache check health with it by default.</summary>
     public static bool IsProbe(HttpContext context)

@@ -36,7 +36,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
     {
         get
         {
-            const string LogIn = "log in with the password or the permission --observe to see why";
+            const string LogIn = "to see why, log in with the password, or as a user with the permission --observe";
             yield return IsReady ? "ready" : $"not ready; {LogIn}";
             if (Alarms.Count == 0) yield break;
             string count = Alarms.Count == 1 ? "1 alarm" : string.Create(CultureInfo.InvariantCulture, $"{Alarms.Count} alarms");
@@ -61,15 +61,17 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
         if (!status.Shard.IsNone && LagWords(status) is { } lag) reasons.Add(lag);
         if (isOfCluster && cluster?.Unassigned() is { Count: > 0 } unassigned) reasons.Add($"slots without owner: {unassigned}");
         else if (isOfCluster && cluster?.Unreachable() is { Count: > 0 } unreachable) reasons.Add($"slots whose owner has no leader: {unreachable}");
-        if (status.Role == ReplicaRole.Leader && cluster is { HasCompared: false }) reasons.Add("comparing its slots with those of other shards");
+        if (status.Role == ReplicaRole.Leader && cluster is { HasCompared: false })
+            reasons.Add("comparing its slots with other shards to verify ownership");
         bool onlyRoutes = cluster is { RoutesOnly: true };
         if (onlyRoutes && cluster!.Map.Shards.Count == 0)
-            reasons.Add("no node of the cluster was reached yet" + (cluster.MembersText is { Length: > 0 } words ? $": {words}" : ""));
-        else if (onlyRoutes && !cluster!.Map.HasLeader) reasons.Add("no live leader of any shard is known");
+            reasons.Add("this node has not reached any node of the cluster yet"
+                + (cluster.MembersText is { Length: > 0 } words ? $": {words}" : ""));
+        else if (onlyRoutes && !cluster!.Map.HasLeader) reasons.Add("this node has not found a live leader in any shard");
         if (!status.MayServe && !onlyRoutes)
         {
             if (status.Alarms.Count > 0) reasons.AddRange(status.Alarms.Select(alarm => alarm.Text));
-            else if (reasons.Count == 0) reasons.Add("in no shard yet");
+            else if (reasons.Count == 0) reasons.Add("not a member of a shard yet");
         }
 
         if (reasons.Count == 0 && status.Unplaced is { } unplaced) reasons.Add(unplaced);
@@ -95,13 +97,13 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
         bool isSecondAgoApplied = status.AppliedIndex >= status.ShardCommitIndexSecondAgo; // false while that index is unknown
         if (behind > MaxLagEntries && !isSecondAgoApplied) return string.Create(CultureInfo.InvariantCulture, $"behind by {behind} entries");
         if (!status.HasCaughtUp)
-            return string.Create(CultureInfo.InvariantCulture, $"catching up since its start: behind by {behind} entries");
+            return string.Create(CultureInfo.InvariantCulture, $"catching up after startup: behind by {behind} entries");
         if (!status.IsStalled || status.Role == ReplicaRole.Leader) return null;
         return string.Create(CultureInfo.InvariantCulture, $"behind by {behind} entries, and has applied none for 2 s. ")
-            + "Check the disk, and the network from the leader, also with large packets (MTU)";
+            + "Check this node's disk and the network path from the leader. Test the network with large packets, too (MTU)";
     }
 
     private static string DescribeLeader(ReplicaStatus status) => status.Role == ReplicaRole.Leader
-        ? $"this node leads, but {status.LeaderCondition.Describe()}"
+        ? $"this node is the leader, but {status.LeaderCondition.Describe()}"
         : $"the leader at {status.LeaderApi} {status.LeaderCondition.Describe()}";
 }

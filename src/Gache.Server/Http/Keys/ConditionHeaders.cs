@@ -8,7 +8,8 @@ internal static class ConditionHeaders
 {
     /// <summary>The error text for a malformed condition.</summary>
     public static readonly string Words =
-        $"If-Match and If-None-Match must be * or a list of \"revision\", at most {Condition.MaxRevisions}; a revision is the ETag of an earlier answer";
+        $"If-Match and If-None-Match must be * or a list of at most {Condition.MaxRevisions} revisions, such as \"17\". "
+        + "A revision is the ETag of an earlier response";
 
     /// <summary>Reads the conditions of a write.</summary>
     /// <param name="headers">The request's headers.</param>

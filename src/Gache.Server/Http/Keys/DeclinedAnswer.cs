@@ -25,14 +25,18 @@ internal static class DeclinedAnswer
             ProblemTable.NotANumber, "the key holds a collection, not a number"),
         ApplyStatus.NotANumber => (
             ProblemTable.NotANumber,
-            "the key's value is not a decimal 64-bit number: an optional minus and digits, nothing else. Often there is a line end after the number (echo writes one, printf does not), or a byte order mark before it"),
-        ApplyStatus.OutOfRange => (ProblemTable.OutOfRange, "the sum is beyond min, max or 64 bits; the key was not changed"),
-        ApplyStatus.KeyNotFound => (ProblemTable.KeyNotFound, "nothing is stored under this key, so touch cannot change it"),
+            "the key's value is not a decimal 64-bit number. Only digits and an optional minus sign are allowed. "
+            + "Check for a byte order mark before the number, or a line end after it (echo adds one, printf does not)"),
+        ApplyStatus.OutOfRange => (ProblemTable.OutOfRange,
+            "the sum would be below min, above max, or outside the 64-bit range. The key was not changed"),
+        ApplyStatus.KeyNotFound => (ProblemTable.KeyNotFound, "cannot set the TTL: the key does not exist"),
         ApplyStatus.IdempotencyKeyReused => (
             ProblemTable.IdempotencyKeyReused,
-            "this Idempotency-Key was used before with another method, condition, query or body: use a new one for each command. "
-            + "If it is numbered, the write with this number may have been applied, and must not be sent again"),
-        ApplyStatus.AnswerTooLarge => (ProblemTable.AnswerTooLarge, $"the transaction reads more than {TxnCommand.MaxAnswerBytes} bytes. Nothing was changed: read less at once"),
+            "this Idempotency-Key was already used with a different method, condition, query or body. "
+            + "Use a new Idempotency-Key for each write. If the Idempotency-Key contains a sequence number, the write with that number may "
+            + "already have been applied. Do not send that write again"),
+        ApplyStatus.AnswerTooLarge => (ProblemTable.AnswerTooLarge,
+            $"the transaction reads more than {TxnCommand.MaxAnswerBytes} bytes. Nothing was changed. Read less data in one transaction"),
         _ => (ProblemTable.Fault, $"apply answered {answer.Status}"),
     };
 
@@ -44,6 +48,6 @@ internal static class DeclinedAnswer
     }
 
     private static string WordsOfCondition(bool exists, ulong revision) => exists
-        ? $"the key has revision {revision}: read it, and decide again"
+        ? $"the key has revision {revision}. Read the key again before you retry"
         : "there is no such key";
 }

@@ -10,7 +10,7 @@ internal static class IdempotencyKeyHeader
     public const int MaxLength = 64;
 
     /// <summary>The error text for a malformed key.</summary>
-    public const string Words = "Idempotency-Key must have 1 to 64 printable ASCII characters, in quotes or without";
+    public const string Words = "Idempotency-Key must have 1 to 64 printable ASCII characters. Quotes around the value are optional";
 
     /// <summary>Reads the header.</summary>
     /// <param name="headers">The request's headers.</param>

@@ -71,7 +71,9 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
         return Write(context, shard, new KeyWrite(permit, kind, slot, options, WaitOf(context, query), query.ReadsValue), key);
     }
 
-    private const string WaitWords = "wait needs a condition: If-None-Match on a read, If-Match or If-None-Match on a write (some caches remove these headers)";
+    private const string WaitWords =
+        "the parameter 'wait' needs a condition. Send If-None-Match with a read, or If-Match or If-None-Match with a write. "
+        + "If you sent such a header, a cache may have removed it";
 
     private static WaitTime? WaitOf(HttpContext context, in KeyQuery query) =>
         query.Wait == TimeSpan.Zero ? null : WaitTime.Begin(context, query.Wait, isForwarded: ForwardedHop.CountOf(context) > 0);
@@ -81,7 +83,7 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
         if (query.Database > 0)
         {
             if (Databases.MaxNameBytes(query.Database) is var most && key.Length > most)
-                return ProblemAnswer.SendAsync(context, ProblemTable.KeyTooLong, $"a key of this database has at most {most} bytes");
+                return ProblemAnswer.SendAsync(context, ProblemTable.KeyTooLong, $"the key exceeds this database's limit of {most} bytes");
             key = Databases.KeyOf(query.Database, key).ToArray();
         }
 
@@ -155,8 +157,9 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
     }
 
     private static string WordsOf(Problem problem) => problem == ProblemTable.KeyEmpty
-        ? "a key has at least one byte: /key/{key}"
+        ? "the key is empty. Put the key in the path: /key/{key}"
         : problem == ProblemTable.KeyTooLong
-            ? $"a key has at most {KeyPath.MaxKeyBytes} bytes after percent-decoding"
-            : "a key must be percent-encoded ASCII without byte 0 and without a segment that is '.' or '..' (HTTP clients rewrite such paths)";
+            ? $"the key exceeds the limit of {KeyPath.MaxKeyBytes} bytes after percent-decoding"
+            : "a key must be percent-encoded ASCII. "
+                + "It must not contain byte 0, or the path segments '.' and '..', because HTTP clients rewrite such paths";
 }

@@ -64,7 +64,7 @@ internal readonly record struct KeyQuery(
     private static ItemCursor? TakeCursor(ref QueryReader parameters)
     {
         ItemCursor? cursor = ItemCursor.Parse(parameters.Text.ToString());
-        if (cursor is null) parameters.RefuseValue("cursor must be the \"next\" of the previous page");
+        if (cursor is null) parameters.RefuseValue("the cursor must be the value of \"next\" from the previous page");
         return cursor;
     }
 
@@ -83,7 +83,8 @@ internal readonly record struct KeyQuery(
         }
         else
         {
-            parameters.RefuseValue("wait must be a time as in 1500ms, 30s or 5m, or a number of seconds; 1 ms to 5 minutes");
+            parameters.RefuseValue("the parameter 'wait' must be from 1 ms to 5 minutes. "
+                + "Write a number of seconds, or a duration such as 1500ms, 30s or 5m");
         }
     }
 
@@ -93,16 +94,21 @@ internal readonly record struct KeyQuery(
         bool isAddition = parameters.Has(QueryParameters.Add);
         bool isPage = parameters.Has(QueryParameters.Format);
         if (!isPage && (parameters.Has(QueryParameters.ItemLimit) || parameters.Has(QueryParameters.ItemCursor)))
-            parameters.Refuse(ProblemTable.ParameterMalformed, "limit and cursor need format=json");
+            parameters.Refuse(ProblemTable.ParameterMalformed, "the parameters 'limit' and 'cursor' need format=json");
         else if (isPage && (parameters.Has(QueryParameters.MinRevision) || parameters.Has(QueryParameters.WaitForChange)))
-            parameters.Refuse(ProblemTable.ParameterMalformed, "format=json does not wait: leave out wait and min-revision");
+            parameters.Refuse(ProblemTable.ParameterMalformed,
+                "format=json cannot be combined with the parameters 'wait' and 'min-revision'");
         else if (parameters.Has(QueryParameters.MinRevision) && query.Level != ReadLevel.Stale)
-            parameters.Refuse(ProblemTable.ParameterMalformed, "min-revision needs level=stale; a linearizable read always sees every write that was acknowledged before it");
+            parameters.Refuse(ProblemTable.ParameterMalformed,
+                "min-revision needs level=stale. A linearizable read already sees all acknowledged writes");
         else if ((parameters.Has(QueryParameters.Min) || parameters.Has(QueryParameters.Max)) && (!isAddition || counter.Min > counter.Max))
-            parameters.Refuse(ProblemTable.ParameterMalformed, "min and max need add, and min must not be above max");
+            parameters.Refuse(ProblemTable.ParameterMalformed,
+                "the parameters 'min' and 'max' can be used only with 'add', and 'min' must not be greater than 'max'");
         else if (parameters.Has(QueryParameters.Touch) && (isAddition || parameters.Has(QueryParameters.Ttl)))
-            parameters.Refuse(ProblemTable.ParameterMalformed, "touch already gives the TTL, so leave out the parameters ttl and add");
+            parameters.Refuse(ProblemTable.ParameterMalformed,
+                "the parameter 'touch' cannot be combined with 'ttl' or 'add'. Give the new TTL as the value of 'touch'");
         else if (parameters.Has(QueryParameters.Value) && !query.IsTouch)
-            parameters.Refuse(ProblemTable.ParameterMalformed, "value=true needs touch, and answers with the key's value. To set a key, send its value as the body");
+            parameters.Refuse(ProblemTable.ParameterMalformed,
+                "value=true can be used only with 'touch', to return the key's value. To set a key, send the value as the body");
     }
 }

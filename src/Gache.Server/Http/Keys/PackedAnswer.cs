@@ -26,9 +26,10 @@ internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, Slo
 
     /// <summary>Returns the text of that problem.</summary>
     public static string WordsOf(CollectionSize size) => size.IsString
-        ? $"the key holds a string of {size.Count} bytes, which is above --max-value: read it with a Redis client, by GET or GETRANGE"
-        : $"the key holds a {Encoding.ASCII.GetString(size.Kind.Name())}{(size.HasPackedForm ? " that is too large for one value" : "")}: "
-            + "read it page by page with GET /key/{key}?format=json";
+        ? $"the key holds a string of {size.Count} bytes, which exceeds --max-value. Read it with GET or GETRANGE from a Redis client"
+        : $"the key holds a {Encoding.ASCII.GetString(size.Kind.Name())}"
+            + (size.HasPackedForm ? " that is too large to return as one value" : "")
+            + ". Read it page by page with GET /key/{key}?format=json";
 
     /// <summary>Returns an empty share of the budget. Dispose it when the answer is sent.</summary>
     public BudgetShare NewShare() => new(answers);

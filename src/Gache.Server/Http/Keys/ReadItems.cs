@@ -18,9 +18,10 @@ namespace Gache.Server.Http.Keys;
 /// <param name="clients">Cuts off slow readers if the budget is used up.</param>
 internal sealed class ReadItems(ItemPages pages, ByteBudget answers, SlowClients clients)
 {
-    private static readonly Declined NoRoom = new(ProblemTable.Overloaded, "this node is sending too many pages at once");
+    private static readonly Declined NoRoom = new(ProblemTable.Overloaded, "this node is sending too many pages of results at once");
     private static readonly Declined NoConditions =
-        new(ProblemTable.HeaderUnsupported, "a page of items has no revision: send If-Match and If-None-Match without format=json");
+        new(ProblemTable.HeaderUnsupported,
+            "If-Match and If-None-Match cannot be used with format=json, because a page of items has no revision");
 
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Permit permit, IShard shard, byte[] key, ItemQuery query)

@@ -81,7 +81,7 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
         if (!answer.IsFound)
         {
             answer.Dispose();
-            return ProblemAnswer.SendAsync(context, ProblemTable.KeyNotFound, "nothing is stored under this key");
+            return ProblemAnswer.SendAsync(context, ProblemTable.KeyNotFound, "the key does not exist");
         }
 
         if (context.Request.Headers.IfNoneMatch is { Count: > 0 } known
@@ -99,7 +99,8 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
             && (answer.Collection?.Kind ?? new PackedValue(answer.Value.Span).Kind) != ValueKind.String)
         {
             answer.Dispose();
-            return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden, "the key holds no string: the user needs +hgetall and +lrange");
+            return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden,
+                "the key is not a string. To read it, the user needs the ACL permissions +hgetall and +lrange");
         }
 
         if (answer.Collection is not { } size) return ValueAnswer.SendAsync(context, answer, settings.BufferBytes);

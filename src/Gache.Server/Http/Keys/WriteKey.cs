@@ -23,7 +23,7 @@ namespace Gache.Server.Http.Keys;
 /// <summary>Answers POST, PUT and DELETE on a key.</summary>
 internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestRouter router, PackedAnswer packed)
 {
-    private const string ValueLost = "the TTL was set, but the leader failed before it sent the value: read the key";
+    private const string ValueLost = "the TTL was set, but the leader failed before it sent the value. Read the key to get the value";
 
     /// <summary>Reads the body, proposes the command and answers. It does not await if body and answer are there at once.</summary>
     public Task AnswerAsync(HttpContext context, IShard shard, KeyWrite write, KeyPath key)
@@ -234,8 +234,8 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
 
         answer.Dispose();
         string why = answer.IsFound ? ReadsValue.RightEnded : answer.Refusal is null
-            ? "the TTL was set, but the key was gone before it could be read: it expired, or another client deleted it"
-            : "the TTL was set, but this node could not read the value: read the key";
+            ? "the TTL was set, but the key expired or was deleted by another client before its value could be read"
+            : "the TTL was set, but this node could not read the value. Read the key to get the value";
         await ProblemAnswer.SendUnknownAsync(context, ProblemTable.Timeout, why).ConfigureAwait(false);
     }
 
@@ -248,7 +248,7 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
     }
 
     private static Task RefuseBody(HttpContext context) =>
-        ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, "a request with add or touch must have no body: use only the query");
+        ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, "a request with ?add= or ?touch= must have no body");
 
     private Task RefuseTooLarge(HttpContext context) => ProblemAnswer.SendAsync(
         context, ProblemTable.ValueTooLarge, settings.ValueTooLargeDetail);

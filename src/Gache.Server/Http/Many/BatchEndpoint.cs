@@ -43,7 +43,8 @@ internal sealed class BatchEndpoint(
         if (lines > ManyLimits.MaxLines || !isAny)
         {
             await (isAny
-                ? ProblemAnswer.SendAsync(context, ProblemTable.BatchTooLarge, $"a batch has at most {ManyLimits.MaxLines} lines; nothing was done")
+                ? ProblemAnswer.SendAsync(context, ProblemTable.BatchTooLarge,
+                    $"the batch exceeds the limit of {ManyLimits.MaxLines} lines; nothing was done")
                 : ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, "the body must have one JSON command per line: {\"op\":\"set\",\"key\":\"…\",\"value\":\"…\"}")).ConfigureAwait(false);
             return;
         }

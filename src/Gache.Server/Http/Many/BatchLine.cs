@@ -77,7 +77,7 @@ internal sealed class BatchLine : ShardOperation
 
         if (Result.Kind == ShardResultKind.Read && !answer.Existed)
         {
-            ResultText.Write(json, ProblemTable.KeyNotFound, "nothing is stored under this key", 0);
+            ResultText.Write(json, ProblemTable.KeyNotFound, "the key does not exist", 0);
         }
         else if (answer.Status != ApplyStatus.Done)
         {

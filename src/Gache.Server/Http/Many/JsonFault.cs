@@ -10,10 +10,12 @@ namespace Gache.Server.Http.Many;
 internal static class JsonFault
 {
     /// <summary>The error text for lines that were joined. People and programs search it for the name of the curl option.</summary>
-    private const string Joined = "another command follows on the same line, and each needs a line of its own: curl -d @FILE joins lines, curl --data-binary @FILE keeps them";
+    private const string Joined =
+        "a second command follows on the same line. Put each command on its own line. "
+        + "Use curl --data-binary @FILE, because curl -d @FILE removes line breaks";
 
     /// <summary>The error text for an array of commands.</summary>
-    public const string NoArray = "a batch is not a JSON array: leave out its brackets, and the commas between the commands";
+    public const string NoArray = "a batch is not a JSON array. Remove the outer brackets and the commas between the commands";
     private const int MaxDepth = 64; // the parser's default
     private const string UseFile = "if a shell removed the quotes, put the text into a file and send it with curl --data-binary @FILE";
 
@@ -40,7 +42,7 @@ internal static class JsonFault
         if (Utf8.IsValid(text)) return null;
         int at = 0;
         while (Rune.DecodeFromUtf8(text[at..], out _, out int length) == System.Buffers.OperationStatus.Done) at += length;
-        return $"the text is not UTF-8 (byte 0x{text[at]:X2}): convert it, or give bytes as {{\"base64\":\"…\"}}";
+        return $"the text is not UTF-8 (byte 0x{text[at]:X2}): convert it to UTF-8, or send binary data as {{\"base64\":\"…\"}}";
     }
 
     private static (int At, string Cause) Find(ReadOnlySpan<byte> text, bool isBatch)
@@ -59,7 +61,7 @@ internal static class JsonFault
             return (at, Cause(text, at, reader.TokenType, reader.CurrentDepth, isBatch));
         }
 
-        return (0, "a name has an escape that is not a character, such as half of a surrogate pair");
+        return (0, "a field name contains an invalid Unicode escape, such as half of a surrogate pair");
     }
 
     private static string Cause(ReadOnlySpan<byte> text, int at, JsonTokenType last, int depth, bool isBatch)
@@ -67,8 +69,11 @@ internal static class JsonFault
         ReadOnlySpan<byte> before = text[..at].TrimEnd(" \t\r\n"u8);
         ReadOnlySpan<byte> all = text.Trim(" \t\r\n"u8);
         if (isBatch && (all.SequenceEqual("["u8) || all.SequenceEqual("]"u8))) return NoArray;
-        if (at == text.Length) return isBatch ? "the line ends in the middle of a command: write each command on one line" : "the text ends before the object does";
-        if (depth >= MaxDepth - 1) return "it is nested too deeply";
+        if (at == text.Length)
+            return isBatch
+                ? "the line ends in the middle of a command: write each command on one line"
+                : "the text ends in the middle of the JSON object";
+        if (depth >= MaxDepth - 1) return "the JSON is nested too deeply";
 
         _ = Rune.DecodeFromUtf8(text[at..], out Rune here, out _);
         bool isComplete = depth == 0 && last is not (JsonTokenType.None or JsonTokenType.StartObject or JsonTokenType.StartArray or JsonTokenType.PropertyName);
@@ -76,11 +81,11 @@ internal static class JsonFault
         if (last == JsonTokenType.None && NotJson(all) is { } other) return other;
         return here.Value switch
         {
-            '}' or ']' when before.EndsWith(","u8) => $"there is a comma before '{here}': leave it out",
+            '}' or ']' when before.EndsWith(","u8) => $"there is a comma before '{here}': remove the comma",
             '\'' => $"strings need double quotes, not single ones; {UseFile}",
             '/' or '#' => "JSON has no comments",
-            0x2018 or 0x2019 or 0x201C or 0x201D or 0x201E => $"{here} is a typographic quote: use the plain one, \"",
-            < ' ' => "a line end, tab or other control character in a string is written as \\n, \\t or \\u00XX",
+            0x2018 or 0x2019 or 0x201C or 0x201D or 0x201E => $"{here} is a typographic quote: use the plain double quote (\") instead",
+            < ' ' => "a line break, tab or other control character in a string must be escaped as \\n, \\t or \\u00XX",
             _ when Rune.IsLetter(here) => $"names and strings need double quotes; {UseFile}",
             _ => OfEncoding(text) ?? $"'{here}' is not allowed there",
         };
@@ -92,17 +97,18 @@ internal static class JsonFault
         ('{', false) => "a second object follows, but a transaction is one object; send separate commands to /batch",
         (',', true) => "a comma follows the command: remove it, because line ends separate the commands",
         ('/' or '#', _) => "JSON has no comments",
-        (_, true) => $"'{here}' follows; a line must be exactly one command",
-        _ => $"'{here}' follows where the body should end",
+        (_, true) => $"unexpected '{here}' after the command. Each line must contain exactly one command",
+        _ => $"unexpected '{here}' after the end of the JSON object",
     };
 
     /// <summary>Recognises other formats by how the text begins.</summary>
     private static string? NotJson(ReadOnlySpan<byte> text) =>
         text.StartsWith("%7B"u8) || text.StartsWith("%7b"u8) ? "the text is percent-encoded: send it with curl --data-binary, not --data-urlencode"
-        : text.StartsWith("--"u8) ? "this is a multipart form, as curl -F sends it: use curl --data-binary @FILE"
-        : text.StartsWith("@"u8) ? "this is the name of a file, not its text: curl takes @FILE with -d and --data-binary, not with --data-raw"
-        : text.StartsWith((ReadOnlySpan<byte>)[0x1F, 0x8B]) ? "the body is compressed: send it as it is"
-        : text.StartsWith("'"u8) ? $"there are quotes around the text, as the Windows command prompt passes them on: {UseFile}"
+        : text.StartsWith("--"u8) ? "the body is a multipart form, which curl -F sends. Use curl --data-binary @FILE"
+        : text.StartsWith("@"u8) ? "the body is the name of a file instead of its content. "
+            + "curl reads @FILE with -d or --data-binary, but not with --data-raw"
+        : text.StartsWith((ReadOnlySpan<byte>)[0x1F, 0x8B]) ? "the body is compressed: send it uncompressed"
+        : text.StartsWith("'"u8) ? $"the text is enclosed in single quotes, which the Windows command prompt does not remove; {UseFile}"
         : null;
 
     private static int Offset(ReadOnlySpan<byte> text, JsonException broken)

@@ -34,7 +34,7 @@ internal static class ManyBody
         if (end == ValueBody.End.OverBudget) clients.MakeRoom(share.Budget);
         context.Response.Headers.Connection = "close"; // do not wait for the rest
         await (end == ValueBody.End.TooLarge
-            ? ProblemAnswer.SendAsync(context, tooLarge, $"the body has at most {limit} bytes; nothing was done")
+            ? ProblemAnswer.SendAsync(context, tooLarge, $"the body exceeds the limit of {limit} bytes; nothing was done")
             : ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is receiving too many large bodies at once")).ConfigureAwait(false);
         return null;
     }
@@ -44,7 +44,8 @@ internal static class ManyBody
     {
         if (body.Span.StartsWith("\uFEFF"u8)) return body[3..];
         if (body.Span is not ([0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] or [not 0, 0, not 0, 0, ..] or [0, not 0, 0, not 0, ..])) return body;
-        await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, "the body is UTF-16, the default of Windows PowerShell: send it as UTF-8; nothing was done").ConfigureAwait(false);
+        await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed,
+            "the body is UTF-16 (the default in Windows PowerShell), so nothing was done. Send the body as UTF-8").ConfigureAwait(false);
         return null;
     }
 }

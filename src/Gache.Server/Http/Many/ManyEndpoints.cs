@@ -47,12 +47,14 @@ internal sealed class ManyEndpoints
         if (shard is null) return ProblemAnswer.SendAsync(context, ProblemTable.NotServing, "the node is starting");
         if (path is "/keys") return AnswerKeysAsync(context, grant, shard, query);
         if (context.Request.Method != HttpMethods.Post) return RefuseMethod(context, "POST", path.ToString());
-        if (!query.IsEmpty) return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, $"{path} takes a JSON body and no parameters");
+        if (!query.IsEmpty)
+            return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, $"{path} takes a JSON body and no query parameters");
         if (HeaderOfOneKey(context.Request.Headers, takesIdempotencyKey: path is "/txn") is { } header)
         {
             return ProblemAnswer.SendAsync(context, ProblemTable.HeaderUnsupported, path is "/txn"
-                ? $"{header} is for one key: use 'compare' instead"
-                : $"{header} is for one key: each line can have its own \"if_match\", \"if_none_match\" and \"idempotency_key\"");
+                ? $"the header {header} is not supported for a transaction. Use 'compare' instead"
+                : $"the header {header} is not supported for a batch. "
+                    + "Instead, each line can have its own \"if_match\", \"if_none_match\" and \"idempotency_key\"");
         }
 
         if (LeaderToAsk(context, shard) is { } leader) return Redirect.SendAsync(context, leader);
@@ -66,7 +68,8 @@ internal sealed class ManyEndpoints
         if (!isDelete && method != HttpMethods.Get && method != HttpMethods.Head)
             return RefuseMethod(context, "GET, HEAD, DELETE", "/keys");
         if (isDelete && HeaderOfOneKey(context.Request.Headers, takesIdempotencyKey: false) is { } header)
-            return ProblemAnswer.SendAsync(context, ProblemTable.HeaderUnsupported, $"{header} is for one key, but a deletion by prefix is for many; it is safe to retry it");
+            return ProblemAnswer.SendAsync(context, ProblemTable.HeaderUnsupported,
+                $"the header {header} is not supported for a deletion by prefix. Such a deletion is safe to retry without the header");
         if (ManyQuery.Parse(rawQuery, isDelete, out ManyQuery query, out string detail) is { } wrong) return ProblemAnswer.SendAsync(context, wrong, detail);
         Rights rights = isDelete ? Rights.Write : Rights.Read;
         if (grant.ForAll(rights, query.Prefix) is not { } permit) return Refused.OfKeys(grant, rights).SendAsync(context);

@@ -47,16 +47,19 @@ internal sealed record ManyQuery(byte[]? Prefix, ScanPosition? From, int Limit, 
         }
 
         if (query.Prefix?.Length > Databases.MaxNameBytes(query.Database))
-            parameters.Refuse(ProblemTable.ParameterMalformed, $"a prefix has at most {Databases.MaxNameBytes(query.Database)} bytes");
+            parameters.Refuse(ProblemTable.ParameterMalformed,
+                $"the prefix exceeds the limit of {Databases.MaxNameBytes(query.Database)} bytes");
 
         if (parameters.Wrong is null && query.From is not null && isCursorInKeyOrder != query.IsInKeyOrder)
         {
             string origin = isCursorInKeyOrder ? "a listing with order=key" : "a request without order=key";
-            parameters.Refuse(ProblemTable.ParameterMalformed, $"this cursor is from {origin}: repeat that request with it");
+            parameters.Refuse(ProblemTable.ParameterMalformed,
+                $"this cursor is from {origin}. Use the cursor with the same parameters as in that request");
         }
 
         if (parameters.Wrong is null && isDelete && query.Prefix is null or { Length: 0 })
-            parameters.Refuse(ProblemTable.PrefixRequired, "name the keys to delete: ?prefix= with at least one byte; ?dry-run=true only counts them");
+            parameters.Refuse(ProblemTable.PrefixRequired,
+                "specify the keys to delete with a non-empty ?prefix=. To count the keys without deleting them, add dry-run=true");
         detail = parameters.Detail;
         return parameters.Wrong;
     }

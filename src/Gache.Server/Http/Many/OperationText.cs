@@ -44,7 +44,9 @@ internal sealed record OperationText(
     /// <returns>The operation, or the problem with its text.</returns>
     public static (OperationText? Operation, Problem? Wrong, string Detail) Read(JsonElement json, int maxValueBytes, bool isAlone)
     {
-        if (json.ValueKind == JsonValueKind.Array && isAlone) return Malformed("a batch is not a JSON array: leave out its brackets, and the commas between the commands; write each on its own line");
+        if (json.ValueKind == JsonValueKind.Array && isAlone)
+            return Malformed("a batch is not a JSON array. Remove the outer brackets and the commas between the commands. "
+                + "Put each command on its own line");
         if (json.ValueKind != JsonValueKind.Object) return Malformed("an operation must be a JSON object: {\"op\":\"set\",\"key\":\"…\",\"value\":\"…\"}");
         var fields = new Dictionary<string, JsonElement>();
         foreach (JsonProperty field in json.EnumerateObject())
@@ -52,11 +54,13 @@ internal sealed record OperationText(
             if (!fields.TryAdd(field.Name, field.Value)) return Malformed($"'{Shorten(field.Name)}' appears twice");
         }
 
-        if (isAlone && (fields.ContainsKey("then") || fields.ContainsKey("compare"))) return Malformed("this is a transaction: send it to /txn, by itself");
+        if (isAlone && (fields.ContainsKey("then") || fields.ContainsKey("compare")))
+            return Malformed("this line is a transaction. Send it to /txn as a separate request");
         if (!fields.Remove("op", out JsonElement op) || KindOf(op) is not { } kind) return Malformed("'op' must be set, get, delete, add or touch");
         if (!fields.Remove("key", out JsonElement keyField) || JsonBytes.Read(keyField) is not { } key) return Malformed($"'key' {JsonBytes.Words}");
-        if (key.Length == 0) return (null, ProblemTable.KeyEmpty, "a key has at least one byte");
-        if (key.Length > StoreLimits.MaxKeyBytes) return (null, ProblemTable.KeyTooLong, $"a key has at most {StoreLimits.MaxKeyBytes} bytes");
+        if (key.Length == 0) return (null, ProblemTable.KeyEmpty, "the key must not be empty");
+        if (key.Length > StoreLimits.MaxKeyBytes)
+            return (null, ProblemTable.KeyTooLong, $"the key exceeds the limit of {StoreLimits.MaxKeyBytes} bytes");
 
         byte[] value = [];
         CounterTerms counter = new(0);
@@ -66,20 +70,23 @@ internal sealed record OperationText(
         if (kind == TxnOperationKind.Set)
         {
             if (JsonBytes.Read(valueField) is not { } bytes) return Malformed($"'value' {JsonBytes.Words}");
-            if (bytes.Length > maxValueBytes) return (null, ProblemTable.ValueTooLarge, $"a value has at most {maxValueBytes} bytes here (--max-value)");
+            if (bytes.Length > maxValueBytes)
+                return (null, ProblemTable.ValueTooLarge, $"the value exceeds the limit of {maxValueBytes} bytes (--max-value)");
             value = bytes;
         }
         else if (kind == TxnOperationKind.Add)
         {
             if (!TryNumber(valueField, out long delta) || !TryTakeNumber(fields, "min", long.MinValue, out long min) || !TryTakeNumber(fields, "max", long.MaxValue, out long max) || min > max)
-                return Malformed("'value', 'min' and 'max' of an addition must be decimal 64-bit numbers, and min must not be above max");
+                return Malformed("in an 'add' operation, 'value', 'min' and 'max' must be decimal 64-bit numbers, and 'min' must not be "
+                    + "greater than 'max'");
             counter = new CounterTerms(delta, min, max);
         }
 
         Ttl ttl = default;
         JsonElement ttlField = default;
         bool hasTtl = (mayLive || kind == TxnOperationKind.Touch) && fields.Remove("ttl", out ttlField);
-        if (kind == TxnOperationKind.Touch && !hasTtl) return Malformed("a touch needs the TTL: {\"op\":\"touch\",\"key\":\"…\",\"ttl\":\"30m\"}");
+        if (kind == TxnOperationKind.Touch && !hasTtl)
+            return Malformed("a 'touch' operation needs a TTL: {\"op\":\"touch\",\"key\":\"…\",\"ttl\":\"30m\"}");
         if (hasTtl && !Ttl.TryParse(TextOf(ttlField), mayKeep: kind == TxnOperationKind.Set, out ttl)) return (null, ProblemTable.TtlMalformed, Ttl.Words);
 
         Condition? condition = null;

@@ -26,7 +26,8 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     private const string UseTags = "give the keys the same {tag}, as in {user7}balance and {user7}name";
 
     private static readonly Declined NotUpgraded = new(
-        ProblemTable.TxnCrossSlot, $"all keys of a transaction must be in one slot until you run gache cluster upgrade. Or {UseTags}");
+        ProblemTable.TxnCrossSlot,
+        $"all keys of a transaction must be in one slot until you run gache cluster upgrade. Run that command, or {UseTags}");
 
     private static readonly SemaphoreSlim LargeAnswers = new(ManyLimits.MaxLargeAnswers);
 
@@ -57,7 +58,9 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     {
         if (under.Reads is null || await under.Reads.HoldsAsync().ConfigureAwait(false)) return true;
         if (!under.MayChange) await Refused.OfEnded(under.Reads).SendAsync(context).ConfigureAwait(false);
-        else await ProblemAnswer.SendUnknownAsync(context, ProblemTable.Timeout, "the transaction was executed, but the permissions of this user changed before the answer was sent: read the keys").ConfigureAwait(false);
+        else await ProblemAnswer.SendUnknownAsync(context, ProblemTable.Timeout,
+            "the transaction was executed, but the permissions of this user changed before the response was sent. "
+            + "Read the keys to see the result").ConfigureAwait(false);
         return false;
     }
 
@@ -83,7 +86,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         if (txn.Reads
             && !await clients.TakeAnswerShareAsync(place, TxnCommand.MaxAnswerBytes, context.RequestAborted).ConfigureAwait(false))
         {
-            const string busy = "too many transactions that read are already running at this node";
+            const string busy = "this node is running too many transactions with 'get' operations at once";
             await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, busy).ConfigureAwait(false);
             return;
         }
@@ -176,7 +179,9 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         {
             (Problem problem, string detail) = DeclinedAnswer.Of(answer);
             bool isOfOne = answer.Status is ApplyStatus.NotANumber or ApplyStatus.OutOfRange or ApplyStatus.AnswerTooLarge;
-            await ProblemAnswer.SendAsync(context, problem, isOfOne ? $"{(answer.Existed ? "then" : "else")}[{answer.Number}]: {detail}; nothing of the transaction was done" : detail).ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(context, problem, isOfOne
+                ? $"{(answer.Existed ? "then" : "else")}[{answer.Number}]: {detail}; no part of the transaction was applied"
+                : detail).ConfigureAwait(false);
             return;
         }
 
@@ -205,7 +210,8 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     }
 
     private static Declined OfTwoShards(int first, int other) => new(
-        ProblemTable.TxnCrossSlot, $"all keys of a transaction must be in one shard, but slots {first} and {other} are not: {UseTags}");
+        ProblemTable.TxnCrossSlot,
+        $"all keys of a transaction must be in one shard, but slots {first} and {other} are in different shards. To fix this, {UseTags}");
 
     private static Declined Moving(int slot) =>
         new(ProblemTable.SlotMoving, $"slot {slot} is moving from one shard to another; try again", TimeSpan.FromMilliseconds(50));

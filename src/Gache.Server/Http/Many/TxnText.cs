@@ -39,7 +39,9 @@ internal static class TxnText
     private static (TxnCommand?, Problem?, string) Read(JsonElement root, int maxValueBytes, ReadOnlyMemory<byte> idempotencyKey)
     {
         if (root.ValueKind != JsonValueKind.Object) return Malformed($"the body must be one JSON object: {Form}");
-        if (root.TryGetProperty("op"u8, out _)) return Malformed($"send separate commands to /batch; a transaction is {Form}");
+        if (root.TryGetProperty("op"u8, out _))
+            return Malformed("the body is a command, not a transaction. Send independent commands to /batch. "
+                + $"A transaction looks like {Form}");
         var compare = new List<TxnCompare>();
         var branches = new Dictionary<string, List<TxnOperation>>();
         bool hasCompare = false;
@@ -95,14 +97,16 @@ internal static class TxnText
         }
 
         if (fields != 2 || key is null || revision is null == exists is null) return (null, ProblemTable.BodyMalformed, Words);
-        if (key.Length == 0) return (null, ProblemTable.KeyEmpty, "a key has at least one byte");
+        if (key.Length == 0) return (null, ProblemTable.KeyEmpty, "the key must not be empty");
         return key.Length > StoreLimits.MaxKeyBytes
-            ? (null, ProblemTable.KeyTooLong, $"a key has at most {StoreLimits.MaxKeyBytes} bytes")
+            ? (null, ProblemTable.KeyTooLong, $"the key exceeds the limit of {StoreLimits.MaxKeyBytes} bytes")
             : (new TxnCompare(key, revision, exists ?? true), null, "");
     }
 
     private static (TxnCommand?, Problem?, string) TooMany() =>
-        (null, ProblemTable.TxnTooLarge, $"a transaction has at most {TxnCommand.MaxOperations} operations in 'then' and 'else' together, and at most as many comparisons");
+        (null, ProblemTable.TxnTooLarge,
+            $"a transaction can have at most {TxnCommand.MaxOperations} comparisons, and at most {TxnCommand.MaxOperations} operations in "
+            + "'then' and 'else' together");
 
     private static (TxnCommand?, Problem?, string) Malformed(string words) => (null, ProblemTable.BodyMalformed, words);
 }

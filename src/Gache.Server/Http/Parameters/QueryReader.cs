@@ -42,7 +42,8 @@ internal ref struct QueryReader(ReadOnlySpan<char> raw, string method, string pa
     public bool Read()
     {
         if (rest.Length == whole.Length && whole.Contains('+'))
-            return Refuse(ProblemTable.ParameterAmbiguous, "+ can mean a space or a plus: write %20 or %2B; a positive number needs no sign");
+            return Refuse(ProblemTable.ParameterAmbiguous,
+                "a + in the query is ambiguous. Write %20 for a space, or %2B for a plus sign. A positive number needs no sign");
 
         while (Wrong is null && !rest.IsEmpty)
         {
@@ -77,9 +78,9 @@ internal ref struct QueryReader(ReadOnlySpan<char> raw, string method, string pa
     /// <returns>False.</returns>
     public bool RefuseValue(string good)
     {
-        string cause = Text.IsEmpty ? $"; {Parameter.Name} has no value here"
+        string cause = Text.IsEmpty ? $"; {Parameter.Name} has no value in this request"
             : Text.Contains(';') ? "; parameters are separated by &, not by ;"
-            : Text.Contains('&') ? "; the & before the next parameter is not written as %26"
+            : Text.Contains('&') ? "; separate parameters with a plain &, not with %26"
             : "";
         return Refuse(Parameter.Malformed, good + cause);
     }

@@ -9,7 +9,9 @@ namespace Gache.Server.Http.Parameters;
 internal readonly record struct Ttl(ulong Milliseconds, bool Keeps)
 {
     /// <summary>The error text for a malformed time to live.</summary>
-    public const string Words = $"a TTL must be as in 1500ms, 30s, 5m, 2h or 7d, or a number of seconds; 1 ms to 10 years; ttl may be '{Keep}'";
+    public const string Words =
+        "a TTL must be from 1 ms to 10 years. Write a number of seconds, or a duration such as 1500ms, 30s, 5m, 2h or 7d. "
+        + $"The parameter 'ttl' also accepts '{Keep}'";
 
     /// <summary>The value that keeps the time that the key has left.</summary>
     public const string Keep = "keep";

@@ -20,7 +20,9 @@ internal static class UnknownParameter
 
         string[] names = [.. known.Select(parameter => parameter.Name)];
         string all = string.Join(", ", names);
-        return Nearest(name, names) is { } meant ? $"{start}: did you mean '{meant}'? It takes {all}" : $"{start}: it takes {all}";
+        return Nearest(name, names) is { } meant
+            ? $"{start}: did you mean '{meant}'? Valid parameters: {all}"
+            : $"{start}. Valid parameters: {all}";
     }
 
     /// <summary>Finds the name that was probably meant by a misspelt one.</summary>

@@ -4,5 +4,6 @@ namespace Gache.Server.Http.Requests;
 internal sealed class ReadsValue
 {
     /// <summary>The answer to a client that has lost the right to the value meanwhile.</summary>
-    public const string RightEnded = "the TTL was set, but the permissions of this user changed before the value was sent: read the key";
+    public const string RightEnded =
+        "the TTL was set, but the permissions of this user changed before the value was sent. Read the key to get the value";
 }

@@ -63,8 +63,8 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         // The sender looks for this write in one log and in one term. Anywhere else it would have an effect that the sender cannot see.
         if (ForwardedHop.TicketOf(context) != default)
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, "the key's leader has changed; try again", Router.MovingRetry)
-                .ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, "the leader of the key's shard has changed; try again",
+                Router.MovingRetry).ConfigureAwait(false);
             return;
         }
 
@@ -73,7 +73,8 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         {
             await ProblemAnswer.SendAsync(
                 context, ProblemTable.RoutingLoop,
-                "the nodes that forwarded this request do not agree yet who owns the key's slot; try again").ConfigureAwait(false);
+                "the nodes that forwarded this request do not yet agree on which shard owns the key's slot. Try again")
+                    .ConfigureAwait(false);
             return;
         }
 
@@ -169,7 +170,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
                 + $"which did not answer ({(hasEnded ? "the permission was revoked" : result.Detail)}). {Refusal.AdviceIfUnknown}")
             : ProblemAnswer.SendAsync(
                 context, result.IsOverBound ? ProblemTable.Overloaded : ProblemTable.NoLeader,
-                $"could not ask {peer.ApiAddress}, which owns the key's slot: {result.Detail}")).ConfigureAwait(false);
+                $"could not forward the request to {peer.ApiAddress}, which owns the key's slot: {result.Detail}")).ConfigureAwait(false);
     }
 
     /// <summary>Asks the peer.</summary>

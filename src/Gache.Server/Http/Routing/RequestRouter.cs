@@ -37,7 +37,8 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
         if (!leaders.CanCall || !MustPassOn(context)) return Redirect.SendAsync(context, leaderApi);
         return leaders.NodeAt(leaderApi) is { } leader
             ? forwarding.SendAsync(context, permit, leader, body, txn, repeat)
-            : ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, $"this node cannot forward to {leaderApi} yet", Router.MovingRetry);
+            : ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, $"this node cannot forward requests to the leader at {leaderApi} yet",
+                Router.MovingRetry);
     }
 
     /// <summary>Sends the request to the owner of its slot. If no owner or leader is known, waits for one.</summary>
@@ -55,7 +56,8 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
         if (Cluster is null)
         {
             const string Unknown =
-                "another shard owns the key's slot, and without --cluster-port this node does not know which one; ask another node";
+                "another shard owns the key's slot. This node cannot find that shard, because it runs without --cluster-port. "
+                + "Try another node";
             await ProblemAnswer.SendAsync(context, ProblemTable.SlotsUnassigned, Unknown).ConfigureAwait(false);
             return;
         }

@@ -201,11 +201,18 @@ internal sealed class EventSink(
         if (why == WatchEnd.Compacted) counters.CutOffOne();
         (string code, string detail) = why switch
         {
-            WatchEnd.Compacted => ("watch-compacted", "no node still has the changes after the last id: read the keys again, and watch from there"),
-            WatchEnd.AccessChanged => ("access-changed", "the permissions of this user have changed, or the login has expired: continue with the last id as Last-Event-ID, and log in again if that is refused"),
-            WatchEnd.Scattered => ("overloaded", "the slots of these keys are scattered over too many shards and moves to fit into an event id. Run gache cluster rebalance --tidy, then continue with the last id as Last-Event-ID"),
-            WatchEnd.Unheard => ("no-leader", "this node gets no changes from a shard that has some of these keys: continue, preferably at another node, with the last id as Last-Event-ID"),
-            _ => ("shutting-down", "this node is stopping: continue at another node, with the last id as Last-Event-ID"),
+            WatchEnd.Compacted => ("watch-compacted",
+                "the changes after the last event id are no longer available on any node. Read the keys again, and start a new watch"),
+            WatchEnd.AccessChanged => ("access-changed",
+                "the permissions of this user have changed, or the login has expired. Reconnect with the last event id in Last-Event-ID. "
+                + "If that request is refused, log in again"),
+            WatchEnd.Scattered => ("overloaded",
+                "the watch position does not fit into an event id, because the watched slots are too fragmented across shards and moves. "
+                + "Run gache cluster rebalance --tidy, then reconnect with the last event id in Last-Event-ID"),
+            WatchEnd.Unheard => ("no-leader",
+                "this node is not receiving changes from one of the watched shards. "
+                + "Reconnect, preferably to another node, with the last event id in Last-Event-ID"),
+            _ => ("shutting-down", "this node is stopping. Reconnect to another node, with the last event id in Last-Event-ID"),
         };
         Head(cursor, "close"u8);
         Write("data: "u8);

@@ -115,18 +115,27 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
     {
         WatchRefusal.TooMany => RetryStream.RefuseAsync(context, ProblemTable.Overloaded, $"this node already has {WatchBounds.MaxWatchers} watches: ask another node"),
         WatchRefusal.Scattered => RetryStream.RefuseAsync(
-            context, ProblemTable.Overloaded, "the slots of these keys are scattered over too many shards and moves to fit into an event id. Run gache cluster rebalance --tidy, or watch a single key, which always works"),
+            context, ProblemTable.Overloaded,
+            "the watch position does not fit into an event id, because the watched slots are too fragmented across shards and moves. "
+            + "Run gache cluster rebalance --tidy, or watch a single key, which always works"),
         WatchRefusal.CursorMalformed => ProblemAnswer.SendAsync(
-            context, ProblemTable.ParameterMalformed, "from= or Last-Event-ID is not an id from a watch of the same key or prefix in this cluster, or is incomplete"),
+            context, ProblemTable.ParameterMalformed,
+            "the event id in from= or Last-Event-ID is not valid. "
+            + "Use a complete id from a watch of the same key or prefix in this cluster"),
         WatchRefusal.Compacted => ProblemAnswer.SendAsync(
-            context, ProblemTable.WatchCompacted, "no node still has the changes after this id: read the keys again, and watch without it"),
+            context, ProblemTable.WatchCompacted,
+            "the changes after this event id are no longer available on any node. "
+            + "Read the keys again, and start a new watch without the id"),
         WatchRefusal.HistoryUnreachable => RetryStream.RefuseAsync(
-            context, ProblemTable.HistoryUnreachable, "a member that may have the changes after this id does not answer, and the others do not have them: ask again, preferably at another node"),
+            context, ProblemTable.HistoryUnreachable,
+            "no reachable member has the changes after this event id. A member that is not responding may have them. "
+            + "Try again, preferably on another node"),
         WatchRefusal.Refused when start.Refusal is { Code: RefusalCode.NotLeader, LeaderApi: { } leader } && MayBeSentOn(context) => Redirect.SendAsync(context, leader),
         WatchRefusal.Refused =>
             RetryStream.RefuseAsync(context, ProblemTable.Of(start.Refusal!.Code), start.Refusal.Detail, start.Refusal.RetryAfter),
         WatchRefusal.ShuttingDown => RetryStream.RefuseAsync(context, ProblemTable.ShuttingDown, "this node is stopping: ask another node"),
-        _ => RetryStream.RefuseAsync(context, ProblemTable.NoLeader, "some slot of these keys has no owner at the moment, or the leader of its shard does not answer"),
+        _ => RetryStream.RefuseAsync(context, ProblemTable.NoLeader,
+            "one of the watched slots is unavailable. Either no shard owns the slot, or the shard's leader is not responding"),
     };
 }
 
@@ -169,9 +178,9 @@ internal readonly record struct WatchQuery(WatchFilter Filter, string? From, boo
         if (key is null == prefix is null)
             parameters.Refuse(ProblemTable.ParameterMalformed, "a watch needs key=… or prefix=… (an empty prefix= watches all keys)");
         else if (key is { Length: 0 })
-            parameters.Refuse(ProblemTable.KeyEmpty, "a key has at least one byte");
+            parameters.Refuse(ProblemTable.KeyEmpty, "the key must not be empty");
         else if ((key ?? prefix)!.Length > maxBytes)
-            parameters.Refuse(ProblemTable.KeyTooLong, $"a key has at most {maxBytes} bytes after percent-decoding");
+            parameters.Refuse(ProblemTable.KeyTooLong, $"the key or prefix exceeds the limit of {maxBytes} bytes after percent-decoding");
     }
 }
 

@@ -15,7 +15,7 @@ internal sealed class AdoptEndpoint(OperatorForwarding forwarding, Router router
 {
     private const string Path = "/cluster/adopt";
     private const string BodyForm = """the body must be {"lost":"SHARD","to":"SHARD"}. """
-        + "Each id has 32 hexadecimal digits; several lost shards are separated by commas";
+        + "Each id has 32 hexadecimal digits. Separate the ids of several lost shards with commas";
 
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Permit permit, IShard shard)
@@ -72,7 +72,8 @@ internal sealed class AdoptEndpoint(OperatorForwarding forwarding, Router router
             || (kind != PartKind.Look && body.Fields.Slots is null)
             || (kind is PartKind.Leave or PartKind.Take && !hasEpoch))
         {
-            const string Form = "'part' must be look, leave, take or restore; all but look need 'slots', and leave and take an 'epoch'";
+            const string Form = "'part' must be 'look', 'leave', 'take' or 'restore'. Every part except 'look' needs 'slots'. "
+                + "The parts 'leave' and 'take' also need 'epoch'";
             await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, Form).ConfigureAwait(false);
             return;
         }

@@ -28,8 +28,10 @@ internal sealed class ForgetEndpoint(Router router)
         await (router.Cluster.Forget(node) switch
         {
             ForgetOutcome.Forgotten => Page.SendAsync(context, Headers.Json, OperatorText.One(OperatorForms.Forgotten, node.ToString())),
-            ForgetOutcome.IsAlive => ProblemAnswer.SendAsync(context, ProblemTable.NodeAlive, $"node {node} is alive, so the cluster would learn of it again. Stop it, wait until GET /cluster shows it as unreachable, and retry"),
-            _ => ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, $"this node knows no node {node}; GET /cluster lists the nodes"),
+            ForgetOutcome.IsAlive => ProblemAnswer.SendAsync(context, ProblemTable.NodeAlive,
+                $"node {node} is still running, so the cluster would rediscover it. "
+                + "Stop the node, wait until GET /cluster shows it as unreachable, and retry"),
+            _ => ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, $"unknown node {node}; GET /cluster lists the nodes"),
         }).ConfigureAwait(false);
     }
 }

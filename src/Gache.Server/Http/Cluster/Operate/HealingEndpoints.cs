@@ -13,10 +13,11 @@ internal sealed class HealingEndpoints(OperatorForwarding forwarding)
     public static readonly TimeSpan Longest = TimeSpan.FromDays(7);
 
     private const string Form =
-        """the body is {"for":"30m"}, with a time from 1s to 7d, or "0" to end it. It may add "shard", an id of 32 hexadecimal digits""";
+        """the body must look like {"for":"30m"}. Use a duration from 1s to 7d, or "0" to end the maintenance. """
+        + """The optional field "shard" is an id of 32 hexadecimal digits""";
 
     private const string VotersForm =
-        $$"""the body is {"voters":3}, with {{ShardSize.Form}}. It may add "shard", an id of 32 hexadecimal digits""";
+        $$"""the body must look like {"voters":3}, with {{ShardSize.Form}}. The optional field "shard" is an id of 32 hexadecimal digits""";
 
     /// <summary>Reads the time of a maintenance. Returns false if it is not valid. Zero ends the maintenance.</summary>
     public static bool TryParse(string text, out TimeSpan time) =>
@@ -63,7 +64,8 @@ internal sealed class HealingEndpoints(OperatorForwarding forwarding)
         ShardId concerned = named.IsNone ? shard.Status.Shard : named;
         if (concerned.IsNone)
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.ShardUnknown, "this node belongs to no shard: name one, as \"shard\"")
+            await ProblemAnswer.SendAsync(context, ProblemTable.ShardUnknown,
+                "this node does not belong to a shard. Specify the shard in the field \"shard\"")
                 .ConfigureAwait(false);
             return null;
         }

@@ -27,7 +27,7 @@ internal sealed class MembersEndpoint(OperatorForwarding forwarding, Router rout
 
         if (!body.Fields.TryNode(OperatorForms.With, out NodeId successor) || (add is not null && !successor.IsNone))
         {
-            const string Words = "'with' needs 'remove', and is an id of 32 hexadecimal digits";
+            const string Words = "the field 'with' must be a node id of 32 hexadecimal digits, and can be used only together with 'remove'";
             await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, Words).ConfigureAwait(false);
             return;
         }
@@ -43,8 +43,11 @@ internal sealed class MembersEndpoint(OperatorForwarding forwarding, Router rout
         if (concerned.IsNone)
         {
             await (add is not null
-                ? ProblemAnswer.SendAsync(context, ProblemTable.ShardUnknown, "this node belongs to no shard: name the shard that the new node joins, as \"shard\"")
-                : ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, $"this node knows no node {node}. If that node has been down for a long time, also name its shard, as \"shard\"")).ConfigureAwait(false);
+                ? ProblemAnswer.SendAsync(context, ProblemTable.ShardUnknown,
+                    "this node does not belong to a shard. Specify the new node's shard in the field \"shard\"")
+                : ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown,
+                    $"unknown node {node}. If that node has been down for a long time, also specify its shard in the field \"shard\""))
+                        .ConfigureAwait(false);
             return;
         }
 

@@ -30,12 +30,14 @@ internal sealed class MovesPage(OperatorForwarding forwarding, Router router)
             else if (parameters.Parameter == QueryParameters.ReportedPrefixes) showsPrefixes = parameters.IsTrue;
             else if (ShardId.TryParse(parameters.Text.ToString(), out ShardId named)) one = named;
             else parameters.Refuse(
-                ProblemTable.ParameterUnknown, "shard must be a shard's id, 32 hexadecimal digits; GET /cluster lists the shards");
+                ProblemTable.ParameterUnknown,
+                "the parameter 'shard' must be a shard id of 32 hexadecimal digits. GET /cluster lists the shards");
         }
 
         if (parameters.Wrong is { } wrong) return ProblemAnswer.SendAsync(context, wrong, parameters.Detail);
         if (showsPrefixes && grant.ForAll(Rights.Read, []) is null)
-            return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden, "prefixes=true needs permission to read all keys: --read ''");
+            return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden,
+                "prefixes=true needs permission to read all keys (granted with --read '')");
 
         if (one is not null || reports || showsPrefixes)
             return OfOneAsync(context, permit, shard, one ?? shard.Status.Shard, isInner: true, reports || showsPrefixes, showsPrefixes);

@@ -24,7 +24,8 @@ internal sealed class OperatorEndpoints(OperatorForwarding forwarding, Router ro
     {
         if (shard is null) return ProblemAnswer.SendAsync(context, ProblemTable.NotServing, "the node is starting");
         if (path is "/cluster/moves") return moves.AnswerAsync(context, grant, permit, shard, query);
-        if (!query.IsEmpty) return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, $"{path} takes a JSON body and no parameters");
+        if (!query.IsEmpty)
+            return ProblemAnswer.SendAsync(context, ProblemTable.ParameterUnknown, $"{path} takes a JSON body and no query parameters");
         if (path is "/cluster/move") return move.AnswerAsync(context, permit, shard);
         if (context.Request.Method != HttpMethods.Post)
         {

@@ -49,14 +49,15 @@ internal sealed class OperatorForwarding(RequestRouter router)
         {
             return (null, new Declined(
                 ProblemTable.NoLeader,
-                $"no live leader of shard {shard} is known: an election is running, or its nodes cannot be reached"));
+                $"shard {shard} has no known leader. Either an election is in progress, or the shard's nodes are unreachable"));
         }
 
         int hops = ForwardedHop.CountOf(context) + 1;
         if (hops > ForwardedHop.Most)
         {
             return (null, new Declined(
-                ProblemTable.RoutingLoop, $"the nodes that forwarded this request do not agree yet who leads shard {shard}; try again"));
+                ProblemTable.RoutingLoop,
+                $"the nodes that forwarded this request do not yet agree on the leader of shard {shard}. Try again"));
         }
 
         if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, Refused.OfEnded(permit));
@@ -67,10 +68,10 @@ internal sealed class OperatorForwarding(RequestRouter router)
         return (null, mayHaveArrived
             ? new Declined(
                 ProblemTable.PartlyDone,
-                $"the request was forwarded to {peer.ApiAddress}, the leader of shard {shard}, which did not answer ({result.Detail}). "
-                + "GET /cluster and GET /cluster/moves show what was done")
+                $"the request was forwarded to the leader of shard {shard} at {peer.ApiAddress}, but the leader did not answer "
+                + $"({result.Detail}). Check GET /cluster and GET /cluster/moves to see whether the request took effect")
             : new Declined(
                 result.IsOverBound ? ProblemTable.Overloaded : ProblemTable.NoLeader,
-                $"could not ask {peer.ApiAddress}, the leader of shard {shard}: {result.Detail}"));
+                $"could not forward the request to the leader of shard {shard} at {peer.ApiAddress}: {result.Detail}"));
     }
 }

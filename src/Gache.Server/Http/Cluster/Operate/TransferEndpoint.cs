@@ -25,8 +25,10 @@ internal sealed class TransferEndpoint(OperatorForwarding forwarding, Router rou
         if (concerned.IsNone)
         {
             await (to.IsNone
-                ? ProblemAnswer.SendAsync(context, ProblemTable.ShardUnknown, "this node belongs to no shard: name the shard, as \"shard\"")
-                : ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown, $"this node knows no node {to}; GET /cluster lists the nodes")).ConfigureAwait(false);
+                ? ProblemAnswer.SendAsync(context, ProblemTable.ShardUnknown,
+                    "this node does not belong to a shard. Specify the shard in the field \"shard\"")
+                : ProblemAnswer.SendAsync(context, ProblemTable.NodeUnknown,
+                    $"unknown node {to}; GET /cluster lists the nodes")).ConfigureAwait(false);
             return;
         }
 

@@ -21,7 +21,8 @@ internal sealed class UpgradeEndpoint(OperatorForwarding forwarding, Router rout
         if (await OperatorBody.TakeAsync(context, OperatorForms.ToUpgrade).ConfigureAwait(false) is not { } body) return;
         if (!body.Fields.TryShard(OperatorForms.Shard, out ShardId named))
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, """the body is {} or {"shard":"SHARD"}; an id has 32 hexadecimal digits""").ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed,
+                """the body must be {} or {"shard":"SHARD"}; an id has 32 hexadecimal digits""").ConfigureAwait(false);
             return;
         }
 
@@ -29,7 +30,8 @@ internal sealed class UpgradeEndpoint(OperatorForwarding forwarding, Router rout
         ShardId concerned = named.IsNone ? status.Shard : named;
         if (concerned.IsNone)
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.ShardUnknown, "this node belongs to no shard: name one, as \"shard\"").ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(context, ProblemTable.ShardUnknown,
+                "this node does not belong to a shard. Specify the shard in the field \"shard\"").ConfigureAwait(false);
             return;
         }
 
@@ -38,7 +40,9 @@ internal sealed class UpgradeEndpoint(OperatorForwarding forwarding, Router rout
         {
             // A leader of an earlier version does not know this request, so do not send it there.
             await (concerned == status.Shard && status.Members.FirstOrDefault(member => member.Node == status.Leader) is { FeatureLevel: < FeatureLevels.Latest } old
-                ? ProblemAnswer.SendAsync(context, ProblemTable.MemberTooOld, $"node {old.Node} at {old.ApiAddress}, which leads this shard, runs an earlier version. Upgrade it first, then run gache cluster upgrade")
+                ? ProblemAnswer.SendAsync(context, ProblemTable.MemberTooOld,
+                    $"the shard's leader (node {old.Node} at {old.ApiAddress}) runs an older version. "
+                    + "Upgrade that node first, then run gache cluster upgrade")
                 : forwarding.PassOnAsync(context, permit, place, concerned, body.Bytes)).ConfigureAwait(false);
             return;
         }
