@@ -135,7 +135,7 @@ public sealed class LoadTests
         LoadResult result = await RunUntilAsync(() => Volatile.Read(ref lies) > 0, Part.Mix(0.5), 4, acknowledged, server);
 
         Assert.True(result.Wrong > 0);
-        Assert.Contains("GET of key 13: 200, the value has the expected 100 bytes, but other content", result.WrongReasons);
+        Assert.Contains("GET of key 13: 200, the value has the expected 100 bytes, but different content", result.WrongReasons);
     }
 
     [Fact]

@@ -92,7 +92,7 @@ public sealed class HelpTests
         Said said = await Words.TypeAsync(typed.Split(' '));
 
         Assert.Equal(64, said.ExitCode);
-        Assert.Contains($"is not a command here, but {meant} is", said.Errors, StringComparison.Ordinal);
+        Assert.Contains($"did you mean '{meant}'?", said.Errors, StringComparison.Ordinal);
         Assert.Contains(Below(Root), command => HelpText.NameOf(command).EndsWith($" {meant}", StringComparison.Ordinal));
     }
 
@@ -102,7 +102,7 @@ public sealed class HelpTests
         Said said = await Words.TypeAsync("cluster", "shwo", "--json");
 
         JsonElement error = JsonElement.Parse(said.Errors);
-        Assert.Equal("'shwo' is not a command here, but show is", error.GetProperty("error").GetString());
+        Assert.Equal("unknown command 'shwo': did you mean 'show'?", error.GetProperty("error").GetString());
         Assert.Equal((64, 64), (said.ExitCode, error.GetProperty("exitCode").GetInt32()));
     }
 

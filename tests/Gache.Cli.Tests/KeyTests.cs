@@ -25,7 +25,7 @@ public sealed class KeyTests : IDisposable
         string before = await File.ReadAllTextAsync(KeyFile, TestContext.Current.CancellationToken);
         Said again = await Words.TypeAsync("key", "new", KeyFile);
         Assert.Equal(1, again.ExitCode);
-        Assert.Contains("exists already", again.Errors, StringComparison.Ordinal);
+        Assert.Contains("already exists", again.Errors, StringComparison.Ordinal);
         Assert.Equal(before, await File.ReadAllTextAsync(KeyFile, TestContext.Current.CancellationToken));
     }
 

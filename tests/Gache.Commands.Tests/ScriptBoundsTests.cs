@@ -47,7 +47,7 @@ public sealed class ScriptBoundsTests
         var compiling = new ByteBudget(1_000_000);
         var cache = new ScriptCache(new ByteBudget(0), compiling);
         byte[] blanks = [.. Enumerable.Repeat((byte)' ', 10_001)];
-        Assert.Equal("ERR a script has at most 10000 bytes at this node", cache.Load(blanks).Error?.Text);
+        Assert.Equal("ERR the script is too large: this node accepts at most 10000 bytes", cache.Load(blanks).Error?.Text);
         Assert.Null(cache.Load(blanks.AsSpan(1)).Error);
         compiling.Take(1);
         Assert.Equal(ScriptCache.Busy, cache.Load(blanks.AsSpan(1)).Error);

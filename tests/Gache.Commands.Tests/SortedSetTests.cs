@@ -142,7 +142,7 @@ public sealed class SortedSetTests : IDisposable
         string[] members = [.. Enumerable.Range(10, 20).Select(i => $"{start}{i}")];
         keys.Ask(["ZADD", "z", .. members.SelectMany(static member => (string[])["0", member])]);
 
-        Assert.StartsWith("-ERR this bound lies between members", keys.Ask("ZREMRANGEBYLEX", "z", "-", $"({members[10]}"));
+        Assert.StartsWith("-ERR this bound lies between long", keys.Ask("ZREMRANGEBYLEX", "z", "-", $"({members[10]}"));
 
         keys.Play($"ZLEXCOUNT z [{start} [{start}z => :20");
     }

@@ -106,7 +106,7 @@ public sealed class StringTests : IDisposable
         string almost = "\u00FE" + PackedList[1..];
         keys.Ask("MSET", "k", almost, "one", "\u0001", "list", PackedList);
         Assert.Equal("+list", keys.Ask("TYPE list"));
-        Assert.StartsWith("-ERR the new value would have the form of", keys.Ask(line), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR the new value would have the form", keys.Ask(line), StringComparison.Ordinal);
         Assert.Equal(almost, keys.Ask("GET k"));
     }
 

@@ -56,7 +56,7 @@ public sealed class StallMeterTests
 
     [Theory]
     [InlineData("-CLUSTERDOWN an election is running", true)]
-    [InlineData("-ERR outcome unknown: read the key before you repeat", true)]
+    [InlineData("-ERR outcome unknown: read the key before you retry", true)]
     [InlineData("-TRYAGAIN the node did not answer in time; nothing was changed", true)]
     [InlineData("-TRYAGAIN the slot is moving", true)]
     [InlineData("-TRYAGAIN this node is sending too many large replies at once; nothing was changed", false)]

@@ -63,7 +63,7 @@ public sealed class ClusterOptionsTests
         var released = new SharedOptions("--redis-mode=cluster\n--routing=auto\n--evict=not set\n--redis-flush=off\n--redis-notify=off");
 
         Assert.Equal(
-            "--redis-reads is quorum there and lease here; --count-downtime is off there and on here",
+            "--redis-reads is quorum at that node and lease at this node; --count-downtime is off at that node and on at this node",
             OptionTexts.Differences(own, OptionTexts.Of(new SettingValues())));
         Assert.Empty(OptionTexts.Differences(own, released));
         Assert.False(OptionTexts.AgreeOn(ClusterOption.Reads, own, released));

@@ -36,7 +36,7 @@ public sealed class RedisImportTests
             "--redis-cacert", "cert.pem",
         ];
 
-        await RunAsync(shard, 69, "no trusted authority has signed it", "p@ss", import[..^2]);
+        await RunAsync(shard, 69, "is not signed by a trusted CA", "p@ss", import[..^2]);
         await RunAsync(shard, 1, "refuses the login: WRONGPASS", "wrong", import);
         await RunAsync(shard, 0, "8 keys copied.", "p@ss", import);
         await RunAsync(shard, 0, "8 keys equal.", "p@ss", [.. import, "--verify"]);
@@ -64,7 +64,7 @@ public sealed class RedisImportTests
         await RunAsync(shard, 0, "2 keys copied.", "", "import", "--from", $"redis://127.0.0.1:{first.Port}");
         using RespClient gache = await RespClient.OpenAsync(shard.First.Port);
         Assert.Equal(["[\"high\" \"low\"]", "OK"], await gache.AskLinesAsync("MGET a b", "SET c new"));
-        await RunAsync(shard, 0, "key \"c\": it is only in the target", "", "import", $"redis://127.0.0.1:{first.Port}", "--verify");
+        await RunAsync(shard, 0, "key \"c\": the key is only in the target", "", "import", $"redis://127.0.0.1:{first.Port}", "--verify");
 
         RealRedis StartMember(int number) => new(
             shard.Folder.Path, "--cluster-enabled", "yes", "--cluster-port", $"{busPorts[number]}",

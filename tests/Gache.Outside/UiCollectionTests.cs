@@ -96,7 +96,7 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
         await AskAsync("RPUSH busy:queue first");
         await OpenAsync("busy%3A&key=busy%3Aqueue");
         await Page.ShowsAsync(".items", "first");
-        await Page.ShowsAsync("#changes", "None yet.");
+        await Page.ShowsAsync("#changes", "No changes yet.");
         await AskAsync("SET busy:calm once");
         var clock = Stopwatch.StartNew();
         await Page.RunAsync("{ const plain = fetch; window.asked = []; fetch = (path, more) => (asked.push(path), plain(path, more)); }");
@@ -179,12 +179,12 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
         await Page.PressAsync("ArrowUp");
         await Page.ShowsAsync("#hint", "INCRBY key");
         await Page.EnterAsync("#line", "SET n \"open");
-        await Page.ShowsAsync("#hint", "A quote is not closed");
+        await Page.ShowsAsync("#hint", "A closing quote is missing");
         await Page.EnterAsync("#line", "multi");
         await Page.ShowsAsync("#hint", "For a transaction, use EVAL");
         await Page.EnterAsync("#line", "BLPOP nothing 0");
         await Page.ClickAsync("#abort");
-        await Page.ShowsAsync("#replies", "may have run");
+        await Page.ShowsAsync("#replies", "may or may not have run");
 
         await Page.ClickAsync("[data-key=FLUSHDB]");
         await Page.RunAsync("location.hash = '#console&line=FLUSHDB'");

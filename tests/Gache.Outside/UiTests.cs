@@ -54,7 +54,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#value pre", "000000  7b 22 6e 61 6d 65");
 
         // A change is in the list, among the changes, and in the value that is open.
-        await page.ShowsAsync("#changes", "None yet.");
+        await page.ShowsAsync("#changes", "No changes yet.");
         await SetAsync("seen:a:3", "new");
         await page.ShowsAsync("#count", "3 keys");
         await page.ShowsAsync("#changes", "seen:a:3");
@@ -74,7 +74,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await using BrowserPage page = await OpenAsync("#prefix=job%3A&key=job%3A2");
         await page.LookAsync("light", 1366, height: 650); // what a browser leaves of 768
         await page.ShowsAsync("#count", "9 keys");
-        await page.ShowsAsync("#changes", "None yet.");
+        await page.ShowsAsync("#changes", "No changes yet.");
         await SetAsync("job:3", "v");
         await BatchAsync(new { op = "delete", key = "job:02" }, new { op = "set", key = "job:a", value = "v" });
         await page.ShowsAsync("#count", "10 keys");
@@ -188,7 +188,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await SetAsync("apart", "before");
         await using BrowserPage page = await OpenAsync("#prefix=others%2F&key=apart");
         await page.ShowsAsync("#value pre", "before");
-        await page.ShowsAsync("#changes", "None yet.");
+        await page.ShowsAsync("#changes", "No changes yet.");
         await SetAsync("apart", "after");
         await page.ShowsAsync("#value pre", "after");
         await SetAsync("apart", "after", "ttl=5s");
@@ -215,13 +215,13 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         {
             Node leader = await Cluster.LeaderAsync(0); // the browser's start may cause an election
             if (follower is null || follower == leader) await page.GoToAsync($"{(follower = Cluster.Nodes.Take(3).First(node => node != leader)).Url}/ui");
-            return (await page.TextAsync("#charts")).Contains("Only the leader of a shard measures this: ", StringComparison.Ordinal);
+            return (await page.TextAsync("#charts")).Contains("leader measures write latency. See: ", StringComparison.Ordinal);
         }, TimeSpan.FromSeconds(60));
 
         // The second sample begins before the first one has its answer, and does not change what that one shows.
         string? shown = (await page.RunAsync("import('/ui/charts.js').then(async charts => { const first = charts.sample(null); charts.sample(location.host); await first; return document.getElementById('charts').innerText; })")).GetString();
         Assert.Contains("Requests per second", shown, StringComparison.Ordinal);
-        Assert.DoesNotContain("Only the leader", shown, StringComparison.Ordinal);
+        Assert.DoesNotContain("Only the shard's leader", shown, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -267,7 +267,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         // The node that the page came from.
         await First.Process.KillAsync();
         await page.ShowsAsync("#sentence", "This node does not answer.");
-        await page.ShowsAsync("#slots", "The node last reported this at ");
+        await page.ShowsAsync("#slots", "This information is from the node's last report, at ");
         await page.ShowsAsync("#shards", "this node does not answer");
         Assert.DoesNotContain($"--at {First.Api}", await page.TextAsync("#next"), StringComparison.Ordinal); // it could not answer
         Assert.Contains("gache cluster show --at ", await page.TextAsync("#next"), StringComparison.Ordinal);
@@ -295,7 +295,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.GoToAsync($"{Cluster.Nodes[4].Url}/ui#prefix=half%3A");
         await page.ShowsAsync("#count", $"{Keys - lost} keys so far");
         await page.ShowsAsync("#slots", "have no leader, so their keys are not served.");
-        await page.ShowsAsync("#changes", "the leader of its shard does not answer"); // a watch needs all shards to begin
+        await page.ShowsAsync("#changes", "leader is not responding"); // a watch needs all shards to begin
 
         // What is written meanwhile is not forgotten.
         string meanwhile = Enumerable.Range(0, Keys).Select(i => $"half:new{i}").First(key => !IsLost(key));
@@ -464,7 +464,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
             document.getElementById('secret').value = 'wrong';
             for (const click of [1, 2]) document.querySelector('#login-form button').click(); // a double click, whose answers come together
             """);
-        await page.ShowsAsync("#token", "The cluster does not know this password or token.");
+        await page.ShowsAsync("#token", "This password or token is not valid.");
         await LogInAsync(reader); // the whole file
         await page.ClickAsync("[data-prefix='app%2F']");
         await page.ClickAsync("[data-key='app%2F1']");
@@ -478,14 +478,14 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#replies", "NOPERM");
         Assert.Equal("HTTP API", await page.TextAsync("footer"));
         await page.RunAsync("location.hash = '#prefix=other%2F'");
-        await page.ShowsAsync("#changes", "Choose a prefix that you may read.");
+        await page.ShowsAsync("#changes", "Choose a prefix that you have permission to read.");
         await page.RunAsync("history.back()");
         await page.ShowsAsync("#value pre", "shown");
 
         await page.ReloadByAsync(() => page.CallAsync("Page.reload"));
         await page.ShowsAsync("#value pre", "shown"); // without asking again
         await ToolAsync("access", "revoke", "ann", "--at", node.Api, "--as", "cluster.key");
-        await page.ShowsAsync("#token", "The cluster does not know this password or token.");
+        await page.ShowsAsync("#token", "This password or token is not valid.");
         Assert.Equal("", (await page.RunAsync("document.getElementById('value').textContent")).GetString()); // what it could see is gone, too
         Assert.Equal("", await page.TextAsync("#replies"));
         Assert.Null((await page.RunAsync("sessionStorage.getItem('gache-history')")).GetString());
@@ -525,7 +525,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.GoToAsync($"{node.Url}/ui");
         await page.ShowsAsync("#token", "This cluster needs a login.");
         await LogInAsync(user: "ann");
-        await page.ShowsAsync("#token", "The cluster does not know this password or token.");
+        await page.ShowsAsync("#token", "This password or token is not valid.");
         Assert.Equal("", await page.TextAsync("#shards"));
         await LogInAsync(user: "");
         await page.ShowsAsync("#shards", node.Api);

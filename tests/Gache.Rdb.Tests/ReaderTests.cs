@@ -75,13 +75,13 @@ public sealed class ReaderTests
     }
 
     [Theory]
-    [InlineData("REDIS0018", "at byte 9: it has version 18")]
-    [InlineData("VALKEY082", "at byte 9: it has version 82")]
-    [InlineData("VALKEY081\u00F2", "at byte 10: Valkey sent it to a replica")]
-    [InlineData("VCS\u0001\u0001\0\u0001\u0004\"", "at byte 0: Valkey has compressed it")]
+    [InlineData("REDIS0018", "at byte 9: the file has RDB version 18")]
+    [InlineData("VALKEY082", "at byte 9: the file has RDB version 82")]
+    [InlineData("VALKEY081\u00F2", "at byte 10: this is Valkey's replication format")]
+    [InlineData("VCS\u0001\u0001\0\u0001\u0004\"", "at byte 0: Valkey has compressed the whole file")]
     [InlineData("REDIS0012\u0063\u0001k", "at byte 12: the key \"k\" has the unknown type 99")]
     [InlineData("VALKEY080\u0018\u0001k", "at byte 12: the key \"k\" has the unknown type 24")]
-    [InlineData("VALKEY080\u00F3", "at byte 10: it was saved while slots moved")]
+    [InlineData("VALKEY080\u00F3", "at byte 10: the file was saved while slots were moving")]
     public void An_unknown_part_is_named(string file, string message) =>
         Assert.StartsWith(message, Assert.Throws<RdbException>(() => KeysOf(Bytes(file)).Count()).Message, StringComparison.Ordinal);
 

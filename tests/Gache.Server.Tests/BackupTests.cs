@@ -244,7 +244,7 @@ public sealed class BackupTests : IDisposable
     [InlineData("FILE", "backup")]
     [InlineData("--raft-dir", "restore", "f")]
     [InlineData("--at 'nowhere' is not valid", "backup", "f", "--at", "nowhere")]
-    [InlineData("--shards 0 is not possible", "restore", "f", "--raft-dir", "d", "--shards", "0")]
+    [InlineData("--shards 0 is not valid", "restore", "f", "--raft-dir", "d", "--shards", "0")]
     public async Task An_incomplete_command_line_names_the_missing_part(string words, params string[] line)
     {
         (int code, string told) = await RunAsync("\n", line);

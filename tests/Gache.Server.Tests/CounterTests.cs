@@ -51,7 +51,7 @@ public sealed class CounterTests
         await node.AskAsync("POST", "/key/c", body: value);
         RawAnswer answer = await node.AskAsync("POST", "/key/c?add=1");
         AssertProblem.Is(answer, 409, "not-a-number");
-        Assert.Contains("there is a line end after the number", answer.Text, StringComparison.Ordinal); // a terminal does not show it
+        Assert.Contains("a line end after it", answer.Text, StringComparison.Ordinal); // a terminal does not show it
         Assert.Equal("\"1\"", answer["ETag"]);
         Assert.Equal(Encoding.ASCII.GetBytes(value), node.Shard.Stored("c"u8));
     }

@@ -36,7 +36,8 @@ public sealed class HealthTests
     }
 
     [Theory]
-    [InlineData(ReplicaRole.Leader, LeaderCondition.WaitsForMajority, false, 503, "this node leads, but has executed no write", "MTU")]
+    [InlineData(ReplicaRole.Leader, LeaderCondition.WaitsForMajority, false, 503,
+        "this node is the leader, but has executed no write", "MTU")]
     [InlineData(ReplicaRole.Follower, LeaderCondition.WaitsForDisk, false, 503, "the leader at n1:8000 has executed no write", "disk")]
     [InlineData(ReplicaRole.Follower, LeaderCondition.RefusesWrites, false, 200, "ready\nwarning: the leader at n1:8000", "refuses writes")]
     [InlineData(ReplicaRole.Follower, LeaderCondition.Serves, true, 503, "behind by", "has applied none")]
@@ -84,9 +85,9 @@ public sealed class HealthTests
     {
         Assert.Equal((503, "loading a snapshot from the leader\n"), await ReadyAsync(status => status with { IsLoading = true }));
         Assert.Equal(
-            (503, "catching up since its start: behind by 2 entries\n"), await ReadyAsync(status => status with { HasCaughtUp = false, ShardCommitIndex = 12 }));
+            (503, "catching up after startup: behind by 2 entries\n"), await ReadyAsync(status => status with { HasCaughtUp = false, ShardCommitIndex = 12 }));
         Assert.Equal(
-            (503, "no leader\ncatching up since its start: behind by 0 entries\n"),
+            (503, "no leader\ncatching up after startup: behind by 0 entries\n"),
             await ReadyAsync(status => status with { Role = ReplicaRole.Outside, IsLeaderHeard = false, HasCaughtUp = false }));
     }
 

@@ -139,7 +139,8 @@ public sealed partial class MemoryPlanTests
 
     [Fact]
     public void A_node_below_the_least_limit_says_what_it_needs() => Assert.Equal(
-        "this node may use 64MiB of memory, and can run out of it under load; it needs 128MiB: give it that", Plan(64).Warning);
+        "this node is limited to 64MiB of memory, and can run out of memory under load; the node needs 128MiB: give it that much memory",
+        Plan(64).Warning);
 
     [Theory]
     [InlineData(1000)]

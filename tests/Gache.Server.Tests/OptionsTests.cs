@@ -49,7 +49,7 @@ public sealed class OptionsTests
     [Theory]
     [InlineData("--redis-reads=fast", "--redis-reads 'fast' is not valid: use quorum or lease")]
     [InlineData("--count-downtime=maybe", "--count-downtime 'maybe' is not valid: use true or false")]
-    [InlineData("--count-downtime never", "a switch is turned off as in --redis-flush=false")]
+    [InlineData("--count-downtime never", "To turn a switch off, write it as in --redis-flush=false")]
     [InlineData("--count-downtime=false --prot 1", "--prot is not an option of gache, but --port is")]
     public void A_wrong_value_of_a_choice_or_a_switch_is_refused_with_the_right_form(string line, string reason) =>
         Assert.Contains(reason, CommandLine.Read(line.Split(' '), new Hashtable(), "1.2.3").Text, StringComparison.Ordinal);
@@ -92,12 +92,12 @@ public sealed class OptionsTests
         [new("127.0.0.1", 8000), new("gache.test", 8000), new("127.0.0.1", 8002)], Read(["--raft-addr", "127.0.0.1:7001", .. join]).RaftJoin);
 
     [Theory]
-    [InlineData("--shards 2 --raft-join a:1,b:1,c:1", "does not divide the 3")]
+    [InlineData("--shards 2 --raft-join a:1,b:1,c:1", "cannot split the 3")]
     [InlineData("--shards 2", "--shards needs --raft-join")]
     [InlineData("--shards 0 --raft-join a:1,b:1", "from 1 to")]
-    [InlineData("--shards 2 --raft-join a:1,b:1 --add-to c:1", "only one of them")]
+    [InlineData("--shards 2 --raft-join a:1,b:1 --add-to c:1", "only one of these options")]
     [InlineData("--add-to a:1 --raft-join a:1,b:1", "the new shard itself")]
-    [InlineData("--add-to a:1 --cluster-slot none", "leave out --cluster-slot")]
+    [InlineData("--add-to a:1 --cluster-slot none", "remove --cluster-slot")]
     public void A_plan_that_cannot_work_is_refused_with_its_reason(string line, string reason)
     {
         CommandLineResult result = CommandLine.Read(["--raft-addr", "127.0.0.1:7001", .. line.Split(' ')], new Hashtable(), "1.2.3");
@@ -260,7 +260,7 @@ public sealed class OptionsTests
     {
         Assert.Equal(8000, Read("--raft-addr", "127.0.0.2:8000").RaftListen!.Value.Port);
         CommandLineResult line = CommandLine.Read(["--raft-addr", "127.0.0.1:8000"], new Hashtable(), "1.2.3");
-        Assert.Contains("--raft-addr 127.0.0.1:8000 is also the port of this node's API (-p 8000)", line.Text, StringComparison.Ordinal);
+        Assert.Contains("--raft-addr 127.0.0.1:8000 uses the same port as this node's API (-p 8000)", line.Text, StringComparison.Ordinal);
     }
 
     /// <summary>Options in another common spelling mean the same.</summary>
@@ -305,20 +305,20 @@ public sealed class OptionsTests
     [InlineData("but --raft-join is", "--raftjoin", "127.0.0.1:7001")]
     [InlineData("but --cluster-slot is", "--cluster-slots=0-99")]
     [InlineData("--no-such-thing is not an option of gache; see", "--no-such-thing")]
-    [InlineData("a list needs commas", "--raft-addr", "127.0.0.1:7001", "--raft-join", "127.0.0.1:8001", "127.0.0.1:8002")]
+    [InlineData("a list with commas", "--raft-addr", "127.0.0.1:7001", "--raft-join", "127.0.0.1:8001", "127.0.0.1:8002")]
     [InlineData("fractions are not allowed", "--max-value", "1.5MB")]
     [InlineData("its own directory", "--temporary", "--raft-dir", "/data")]
     [InlineData("cannot be combined with --raft-addr", "--temporary", "--raft-addr", "127.0.0.1:7001")]
     [InlineData("cannot be combined with --cluster-port", "--temporary", "--cluster-port", "9001")]
     [InlineData("--port 0 cannot be combined with", "-p", "0", "--unix-socket", "/s", "--raft-addr", "127.0.0.1:7001")]
     [InlineData("octal", "--unix-socket", "/s", "--unix-socket-mode", "680")]
-    [InlineData("that is for --port", "--listen", "127.0.0.1:8001")]
+    [InlineData("set the port with --port", "--listen", "127.0.0.1:8001")]
     [InlineData("0.0.0.0 and :: mean all", "--listen", "*")]
     [InlineData("with a port needs brackets, as in [::1]:7001", "--raft-addr", "::1:7001")]
     [InlineData("'8002': the host is missing", "--raft-addr", "127.0.0.1:7001", "--raft-join", "127.0.0.1:8001,8002")]
     [InlineData("brackets", "--advertise", "fd00::1:8001")]
     [InlineData("equals sign", "--raft-dir", "=/data")]
-    [InlineData("start with --cluster-key", "--raft-addr", "10.0.0.1:7001")]
+    [InlineData("Start with --cluster-key", "--raft-addr", "10.0.0.1:7001")]
     [InlineData("needs --api-certificate", "--api-certificate-key", "tls.key")]
     [InlineData("needs --api-certificate", "--api-ca", "ca.crt", "--client-certificates", "required")]
     [InlineData("needs --api-ca", "--api-certificate", "api.pem", "--client-certificates", "optional")]

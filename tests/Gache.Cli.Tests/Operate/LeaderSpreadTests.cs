@@ -92,7 +92,7 @@ public sealed class LeaderSpreadTests : IDisposable
     public async Task The_leader_of_a_shard_that_is_drained_does_not_count()
     {
         Serve("a ab");
-        Assert.DoesNotContain("its leader", (await TypeAsync("--drain", "0", "--dry-run")).Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("the leadership", (await TypeAsync("--drain", "0", "--dry-run")).Output, StringComparison.Ordinal);
     }
 
     public void Dispose() => node.Dispose();

@@ -49,8 +49,8 @@ public sealed partial class MemberTests : IDisposable
 
     [Theory]
     [InlineData("true", "true", null)]
-    [InlineData("true", "false", "2 of 3 voters are not reachable: start them again. Only if their directories are lost for good, see gache cluster recover --help")]
-    [InlineData("false", "false", "3 of 3 voters are not reachable: start them again. Only if their directories are lost for good, see gache cluster recover --help if one directory is left, or gache cluster adopt --help if none is left")]
+    [InlineData("true", "false", "2 of 3 voters are not reachable: start them again. Recover the shard only if their data directories are permanently lost: see gache cluster recover --help")]
+    [InlineData("false", "false", "3 of 3 voters are not reachable: start them again. Recover the shard only if their data directories are permanently lost: see gache cluster recover --help if one directory is left, or gache cluster adopt --help if no directory is left")]
     public async Task Show_says_what_to_do_if_a_majority_is_not_reachable(string first, string second, string? words)
     {
         node.Answers("GET /cluster", 200, $$"""
@@ -133,7 +133,7 @@ public sealed partial class MemberTests : IDisposable
     /// <summary>A follower without a cluster port knows nothing about the other members.</summary>
     [Theory]
     [InlineData(false, "not reachable")]
-    [InlineData(true, "not known to be reachable")]
+    [InlineData(true, "reachability unknown")]
     public async Task Show_asks_the_leader_which_members_it_hears(bool isLeaderSilent, string told)
     {
         using var leader = new CannedNode();
@@ -215,7 +215,7 @@ public sealed partial class MemberTests : IDisposable
         Assert.Contains("shard aaaa0000 (slots 0-5000): upgraded from feature level 1 to 2", said.Output, StringComparison.Ordinal);
         Assert.Contains("shard abbb0000 (slots 5001-10000) was not upgraded", said.Errors, StringComparison.Ordinal);
         Assert.Contains("node 4 is old", said.Errors, StringComparison.Ordinal);
-        Assert.Contains("shard cccc0000 (slots 10001-16383): was upgraded before", said.Output, StringComparison.Ordinal);
+        Assert.Contains("shard cccc0000 (slots 10001-16383): already upgraded", said.Output, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -259,7 +259,7 @@ public sealed partial class MemberTests : IDisposable
     public async Task Removing_a_voter_says_how_many_may_fail_afterwards()
     {
         Said said = await TypeAsync("remove", "13", "--dry-run");
-        Assert.Contains("2 voters remain; 0 of 2 may fail (now 1 of 3)", said.Output, StringComparison.Ordinal);
+        Assert.Contains("2 voters remain; 0 of 2 can fail without an outage (currently 1 of 3)", said.Output, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -270,7 +270,7 @@ public sealed partial class MemberTests : IDisposable
         Said said = await TypeAsync("remove", member, "--dry-run");
 
         Assert.Contains($"from shard {shard}0000", said.Output, StringComparison.Ordinal);
-        Assert.Equal(isLast, said.Output.Contains("or the shard would be lost", StringComparison.Ordinal));
+        Assert.Equal(isLast, said.Output.Contains("because the shard would be lost", StringComparison.Ordinal));
         Assert.DoesNotContain("transfers leadership", said.Output, StringComparison.Ordinal);
     }
 
@@ -288,7 +288,7 @@ public sealed partial class MemberTests : IDisposable
 
         Assert.Equal((0, ""), (said.ExitCode, said.Errors));
         Assert.Equal(Enumerable.Repeat($$"""POST /cluster/members {"remove":"11110000000000000000000000000001","shard":"{{A}}"}""", 5), node.Changes);
-        Assert.Contains("it is the leader, so it transfers leadership to another voter first", said.Output, StringComparison.Ordinal);
+        Assert.Contains("is the leader, so it first transfers leadership to another voter", said.Output, StringComparison.Ordinal);
         Assert.Contains("done: 11110000 (127.0.0.1:8101) is no longer a member", said.Output, StringComparison.Ordinal);
         foreach (string reason in (string[])["an election is under way", "Another change of members is under way", "HTTP 504"]) Assert.Contains(reason, said.Output, StringComparison.Ordinal);
     }

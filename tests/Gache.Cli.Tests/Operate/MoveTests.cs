@@ -175,7 +175,7 @@ public sealed class MoveTests : IDisposable
         Assert.Contains($$"""{"slots":[[50,99]],"to":"{{B}}"}""", said.Output, StringComparison.Ordinal);
         Assert.DoesNotContain(C, said.Output, StringComparison.Ordinal);
         Assert.Contains("shard cccc0000 (slots none) has no leader now and is left out", said.Output, StringComparison.Ordinal);
-        Assert.Contains("has no leader now, so its slots cannot leave it", (await TypeAsync("rebalance", "--drain", "cccc", "--yes")).Errors, StringComparison.Ordinal);
+        Assert.Contains("has no leader now, so its slots cannot be moved", (await TypeAsync("rebalance", "--drain", "cccc", "--yes")).Errors, StringComparison.Ordinal);
         Assert.Contains("no shard would be left", (await TypeAsync("rebalance", "--drain", "aa", "--drain", "ab", "--yes")).Errors, StringComparison.Ordinal);
         Assert.Empty(node.Changes);
     }
@@ -305,7 +305,7 @@ public sealed class MoveTests : IDisposable
         node.Answers("GET /cluster", 200, ClusterPage((A, "[[0,4999]]"), (B, "[[5000,9999]]")));
         Said even = await TypeAsync("rebalance");
         Assert.Equal(1, even.ExitCode);
-        Assert.Contains("every shard has its share of the slots that are owned", even.Errors, StringComparison.Ordinal);
+        Assert.Contains("every shard has its share of the assigned slots", even.Errors, StringComparison.Ordinal);
         Assert.Contains("slots 10000-16383 (6384) have no owner", even.Errors, StringComparison.Ordinal);
 
         Said uneven = await TypeAsync("rebalance", "--weight", "aaaa=3", "--dry-run");
@@ -322,8 +322,8 @@ public sealed class MoveTests : IDisposable
         string odd = $"[{string.Join(',', Enumerable.Range(0, 20).Select(i => $"[{(2 * i) + 1},{(2 * i) + 1}]"))}]";
         node.Answers("GET /cluster", 200, ClusterPage((A, even), (B, odd)));
         Said said = await TypeAsync("rebalance");
-        Assert.Contains("2 shards have them in 40 ranges", said.Errors, StringComparison.Ordinal);
-        Assert.Contains("rebalance --tidy gives each shard one range, and moves 20 slots", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("2 shards have 40 slot ranges", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("rebalance --tidy, which moves 20 slots", said.Errors, StringComparison.Ordinal);
 
         Said tidied = await TypeAsync("rebalance", "--tidy", "--dry-run");
         Assert.Contains("moves 10 slots", tidied.Output, StringComparison.Ordinal);

@@ -30,7 +30,7 @@ public sealed class PlanTests : IDisposable
 
         Assert.InRange(MovedTo(said, B).Length, 8_190, 8_192);
         Assert.DoesNotContain(MovedTo(said, B), static slot => slot is 9_000 or 16_383);
-        AssertHas(said.Output, "leaves 2 slots", "commands: EVAL", "key prefixes: \"jobs:\"", "{tag}", "--split");
+        AssertHas(said.Output, "does not move 2 slots", "commands: EVAL", "key prefixes: \"jobs:\"", "{tag}", "--split");
     }
 
     [Theory]

@@ -43,7 +43,7 @@ public sealed class ReplaceTests : IDisposable
         Assert.Equal([Adds, Removes], node.Changes);
         Assert.Equal(["joining", "catching-up", "catching-up", "replaced"], States(said));
         Assert.Contains($$"""{"state":"catching-up","member":"{{NewId}}","lag":70,"reachable":true}""", said.Output, StringComparison.Ordinal);
-        foreach (string words in (string[])["adds the node at 127.0.0.1:7010", "when the new member votes, removes 13330000", "3 voters remain; 1 of 3 may fail (now 1 of 3)", "needs: a node that waits at this address"])
+        foreach (string words in (string[])["adds the node at 127.0.0.1:7010", "once the new member is a voter, removes 13330000", "3 voters remain; 1 of 3 can fail without an outage (currently 1 of 3)", "needs: a new node running at this address"])
             Assert.Contains(words, said.Output, StringComparison.Ordinal);
     }
 
@@ -66,8 +66,8 @@ public sealed class ReplaceTests : IDisposable
 
         Assert.Equal(0, said.ExitCode);
         Assert.Equal([Removes], node.Changes);
-        Assert.Contains("is 15550000 (127.0.0.1:8010) already, a learner of shard aaaa0000", said.Output, StringComparison.Ordinal);
-        Assert.DoesNotContain("a node that waits there", said.Output, StringComparison.Ordinal);
+        Assert.Contains("is 15550000 (127.0.0.1:8010), already a learner of shard aaaa0000", said.Output, StringComparison.Ordinal);
+        Assert.DoesNotContain("a new node running at this address", said.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -78,8 +78,8 @@ public sealed class ReplaceTests : IDisposable
         Said said = await Words.TypeAsync("cluster", "replace", "1333", "--with", "127.0.0.1:7002", "--at", node.At, "--dry-run");
 
         Assert.Equal(0, said.ExitCode);
-        Assert.Contains("127.0.0.1:7002 is 11120000 (127.0.0.1:8102) already, which votes", said.Output, StringComparison.Ordinal);
-        Assert.Contains("2 voters remain; 0 of 2 may fail (now 1 of 3)", said.Output, StringComparison.Ordinal);
+        Assert.Contains("127.0.0.1:7002 is 11120000 (127.0.0.1:8102), already a voter", said.Output, StringComparison.Ordinal);
+        Assert.Contains("2 voters remain; 0 of 2 can fail without an outage (currently 1 of 3)", said.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -89,13 +89,13 @@ public sealed class ReplaceTests : IDisposable
         node.Answers("GET /cluster", 200, With("learner", 3), With("learner", 3), With("voter", 0));
         Said done = await Words.TypeAsync("y", line, isScreen: true);
         Assert.Equal((0, ""), (done.ExitCode, done.Errors));
-        Assert.Contains("done: 127.0.0.1:7010 votes, and 13330000 (127.0.0.1:8103) is no longer a member", done.Output, StringComparison.Ordinal);
+        Assert.Contains("done: 127.0.0.1:7010 is a voter, and 13330000 (127.0.0.1:8103) is no longer a member", done.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("\"state\"", done.Output, StringComparison.Ordinal);
 
         node.Answers("GET /cluster", 200, Before);
         Said not = await Words.TypeAsync("y", line, isScreen: true);
         Assert.Equal(1, not.ExitCode);
-        Assert.Contains("no new member at 127.0.0.1:7010", not.Errors, StringComparison.Ordinal);
+        Assert.Contains("does not list a new member at 127.0.0.1:7010", not.Errors, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -108,7 +108,7 @@ public sealed class ReplaceTests : IDisposable
         Assert.Equal(0, said.ExitCode);
         Assert.Empty(node.Changes);
         Assert.Contains($$"""would send: curl -L -X POST {{node.At}}/cluster/members -d '{"add":"127.0.0.1:7010","shard":"{{A}}"}'""", said.Output, StringComparison.Ordinal);
-        Assert.Contains($$"""would send, when the new member votes: curl -L -X POST {{node.At}}/cluster/members -d '{"remove":"{{OldId}}","shard":"{{A}}"}'""", said.Output, StringComparison.Ordinal);
+        Assert.Contains($$"""would send, once the new member is a voter: curl -L -X POST {{node.At}}/cluster/members -d '{"remove":"{{OldId}}","shard":"{{A}}"}'""", said.Output, StringComparison.Ordinal);
     }
 
     [Theory]
@@ -121,7 +121,7 @@ public sealed class ReplaceTests : IDisposable
         Said said = await Words.TypeAsync(answer, ["cluster", "replace", "1333", "--with", "127.0.0.1:7010", "--at", node.At]);
 
         Assert.Equal(code, said.ExitCode);
-        Assert.Contains("when the new member votes, removes", said.Output, StringComparison.Ordinal);
+        Assert.Contains("once the new member is a voter, removes", said.Output, StringComparison.Ordinal);
         Assert.Empty(node.Changes);
     }
 
@@ -190,7 +190,7 @@ public sealed class ReplaceTests : IDisposable
 
         Assert.Equal(1, said.ExitCode);
         Assert.Equal([Adds], node.Changes);
-        Assert.Contains("no new member at 127.0.0.1:7010", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("does not list a new member at 127.0.0.1:7010", said.Errors, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -216,7 +216,7 @@ public sealed class ReplaceTests : IDisposable
 
     [Theory]
     [InlineData("there is no member 'x'", "x", "127.0.0.1:7010")]
-    [InlineData("name a member of its own shard with --at", "x", "127.0.0.1:7010")]
+    [InlineData("Use --at with a member of that node's own shard", "x", "127.0.0.1:7010")]
     [InlineData("'11' matches 2 members", "11", "127.0.0.1:7001")]
     [InlineData("127.0.0.1:7004 is 44440000", "1333", "127.0.0.1:7004")]
     [InlineData("127.0.0.1:7002 is the address of 11120000 (127.0.0.1:8102) itself, which is running", "1112", "127.0.0.1:7002")]

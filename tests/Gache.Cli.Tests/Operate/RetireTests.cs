@@ -17,12 +17,12 @@ public sealed class RetireTests : IDisposable
 
     public static TheoryData<string, string, string> Refusals => new()
     {
-        { Page(Shard(A, "[[0,16383]]")), A, "is the last one" },
+        { Page(Shard(A, "[[0,16383]]")), A, "is the only shard" },
         { Full, A, "no new shard can join without it" },
-        { ThreeShards, B, "earlier version" },
+        { ThreeShards, B, "older version" },
         { Full, "dddd", "there is no shard 'dddd'" },
         { Page(Shard(A, "[[0,9]]", isUp: false), Shard(C, "[[10,16383]]")), C, "no other shard has a leader" },
-        { Page(Shard(A, "[[0,9]]"), Shard(C, "[[10,16383]]", isUp: false)), C, "its slots cannot leave it" },
+        { Page(Shard(A, "[[0,9]]"), Shard(C, "[[10,16383]]", isUp: false)), C, "its slots cannot be moved" },
         { Page(Shard(A, "[[0,9]]"), Shard(C, "[]", isUp: false)), C, "slots 10-16383 have no known owner" },
         { Emptied, C, NextSteps },
     };

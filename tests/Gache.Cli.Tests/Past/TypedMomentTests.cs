@@ -46,10 +46,10 @@ public sealed class TypedMomentTests
 
     [Theory]
     [InlineData("", "give a time")]
-    [InlineData("1402", "needs its unit")]
+    [InlineData("1402", "needs a unit")]
     [InlineData("15:01", "in the future")]
-    [InlineData("25:00", "no time 25:00")]
-    [InlineData("2027-02-30 10:00", "no day")]
+    [InlineData("25:00", "25:00 is not a valid time")]
+    [InlineData("2027-02-30 10:00", "is not a valid date")]
     [InlineData("01/02/2027 10:00", "give a time")]
     [InlineData("10:00 IST", "not a known time zone")]
     [InlineData("10:00,11:00", "only one time")]

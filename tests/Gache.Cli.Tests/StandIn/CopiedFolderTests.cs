@@ -55,13 +55,13 @@ public sealed class CopiedFolderTests : IDisposable
 
         Assert.Equal([folder.Dump], loaded);
         string old = Assert.Single(Directory.GetFiles(Path.Combine(folder.Home, "aside"), "identity", SearchOption.AllDirectories));
-        string warning = $"{Path.GetDirectoryName(old)}. Writes after the time of the dump are not loaded";
+        string warning = $"{Path.GetDirectoryName(old)}. Writes made after the dump are not loaded";
         Assert.Contains(warnings, line => line.Contains(warning, StringComparison.Ordinal));
     }
 
     [Theory]
     [InlineData("appendonly yes")]
-    [InlineData("lacks its users")]
+    [InlineData("does not contain the server's users")]
     [InlineData("has changed")]
     [InlineData("did not write")]
     public async Task A_torn_copy_stops_the_start_if_its_dump_is_no_substitute(string reason)
@@ -69,7 +69,7 @@ public sealed class CopiedFolderTests : IDisposable
         folder = folder with { IsAppendOnly = reason == "appendonly yes" };
         await RunAndCopyAsync(writer: reason == "did not write" ? new ShardId(9) : null);
         Tear();
-        if (reason == "lacks its users") Node.Replace("access", [1]);
+        if (reason == "does not contain the server's users") Node.Replace("access", [1]);
         if (reason == "has changed") WriteDump(new ShardId(9), revision: 0);
 
         Assert.Contains(reason, (await Assert.ThrowsAsync<StartException>(StartAsync)).Message, StringComparison.Ordinal);

@@ -85,7 +85,7 @@ public sealed class RedisConfTests : IDisposable
     }
 
     [Theory]
-    [InlineData("user default on >secret ~* (+get)", "no selectors")]
+    [InlineData("user default on >secret ~* (+get)", "does not support selectors")]
     [InlineData("aclfile users.acl", "cannot be read")]
     [InlineData("rename-command FLUSHAL secret", "no such command")]
     [InlineData("rename-command FLUSHALL get", "in use")]
@@ -93,11 +93,11 @@ public sealed class RedisConfTests : IDisposable
     [InlineData("dir ''", "empty")]
     [InlineData("tls-port 6380", "needs tls-cert-file")]
     [InlineData("tls-port 6379", "add port 0")]
-    [InlineData("tls-prot 6380", "knows tls-port")]
+    [InlineData("tls-prot 6380", "Did you mean tls-port")]
     [InlineData("replicaof old 6379", "--follow")]
     [InlineData("min-replicas-to-write 1", "--raft-join")]
     [InlineData("cluster-enabled yes", "playground")]
-    [InlineData("requirepas secret", "knows requirepass")]
+    [InlineData("requirepas secret", "Did you mean requirepass")]
     [InlineData("requirepass=secret", "a space")]
     [InlineData("requirepass my secret", "quotes")]
     [InlineData("requirepass \"secret", "not closed")]
@@ -106,7 +106,7 @@ public sealed class RedisConfTests : IDisposable
     [InlineData("save 60", "pairs")]
     [InlineData("databases 100000", "from 1 to")]
     [InlineData("maxmemory-policy all-lfu", "allkeys-lru")]
-    [InlineData("dir missing", "create it")]
+    [InlineData("dir missing", "Create it")]
     [InlineData("dbfilename ../dump.rdb", "without a directory")]
     [InlineData("logfile missing/log", "another file")]
     [InlineData("include missing.conf", "cannot be read")]
@@ -171,11 +171,11 @@ public sealed class RedisConfTests : IDisposable
     }
 
     [Theory]
-    [InlineData("maxmemory-policy volatile-ttl", "becomes volatile-lru")]
-    [InlineData("maxmemory-policy ALLKEYS-RANDOM", "becomes allkeys-lru")]
+    [InlineData("maxmemory-policy volatile-ttl", "is treated as volatile-lru")]
+    [InlineData("maxmemory-policy ALLKEYS-RANDOM", "is treated as allkeys-lru")]
     [InlineData("maxmemory-policy volatile-lru", "evicts nothing")]
-    [InlineData("slowlog-max-len 10000", "becomes 1024")]
-    [InlineData("lua-time-limit 0", "becomes 300000")]
+    [InlineData("slowlog-max-len 10000", "is changed to 1024")]
+    [InlineData("lua-time-limit 0", "is changed to 300000")]
     [InlineData("latency-monitor-threshold 100", "no effect")]
     [InlineData("aclfile empty\nlocale-collate C\nrename-command DEBUG ''\nrename-command SAVE a\nrename-command a b", "protected mode")]
     public void A_usual_line_starts_and_the_log_says_what_differs(string lines, string warning)
@@ -259,7 +259,7 @@ public sealed class RedisConfTests : IDisposable
 
     [Theory]
     [InlineData("--tls-auth-clients optional", "needs tls-ca-cert-file")]
-    [InlineData("--tls-key-file-pass secret", "without a passphrase")]
+    [InlineData("--tls-key-file-pass secret", "cannot read a key with a passphrase")]
     [InlineData("--tls-ca-cert-dir certs", "into one file")]
     [InlineData("--tls-auth-clients-user URI", "use cn or off")]
     public void A_setting_of_tls_that_cannot_be_kept_stops_the_start_only_beside_the_tls_port(string setting, string words)

@@ -178,7 +178,7 @@ public sealed class OutcomeTests
 
         CallResult waited = await behind;
         Assert.Equal(CallOutcome.NotSent, waited.Outcome);
-        Assert.Contains("does not read", waited.Detail);
+        Assert.Contains("is not reading", waited.Detail);
         time.Advance(TimeSpan.FromMilliseconds(1500));
         Assert.Equal(CallOutcome.Unknown, (await begun).Outcome);
         Assert.Equal(CallOutcome.Unknown, (await arrived).Outcome);

@@ -16,15 +16,15 @@ public sealed class MoveTroublesTests
         for (long tick = 1; tick <= 2_000; tick++)
         {
             troubles.Begin();
-            troubles.Add(Target, 3, 1, tick, "no live leader of that shard is known");
+            troubles.Add(Target, 3, 1, tick, "the target shard has no known live leader");
             troubles.End();
             Assert.Equal(tick >= 100, troubles.Alarms.Count == 1);
         }
 
         Assert.Equal(Target.ToString(), Assert.Single(troubles.Alarms).Subject);
         Assert.Equal(
-            $"3 slots that move to shard {Target} have made no progress for 100 s, and no shard serves 1 of them: "
-                + "no live leader of that shard is known",
+            $"3 slots that are moving to shard {Target} have made no progress for 100 s, and no shard serves 1 of them: "
+                + "the target shard has no known live leader",
             troubles.Alarms[0].Text);
         troubles.Begin();
         troubles.End();

@@ -17,7 +17,7 @@ public sealed class DeletedFilesTests
         Answer? refused = null;
         await Wait.UntilAsync("writes are refused", async () => (refused = await shard.Client.SendAsync(HttpMethod.Post, shard.First.Key("later"), "1"u8.ToArray())).Status != 200);
         Assert.Equal((503, "not-serving", RequestOutcome.NotApplied), (refused!.Status, refused.Code, refused.Outcome));
-        Assert.Contains("was deleted while the node runs", refused.Text, StringComparison.Ordinal);
+        Assert.Contains("was deleted while the node was running", refused.Text, StringComparison.Ordinal);
         Assert.Equal("value", await shard.ReadAsync(shard.First, "key"));
         Assert.True(await shard.First.HasAlarmAsync("file-deleted"));
     }
@@ -31,7 +31,7 @@ public sealed class DeletedFilesTests
         Empty(emptied.Folder);
 
         Assert.Equal(74, await emptied.Process.ExitAsync());
-        Assert.Contains("was deleted while the node runs", emptied.Process.Log.ToString(), StringComparison.Ordinal);
+        Assert.Contains("was deleted while the node was running", emptied.Process.Log.ToString(), StringComparison.Ordinal);
         Node other = shard.Running.First();
         Assert.Equal("value", await shard.ReadAsync(other, "key"));
         await shard.WriteAsync(other, "key", "goes on");

@@ -80,7 +80,7 @@ public sealed class JoinListTests
 
         Assert.All(three.Nodes.Take(2), node => Assert.False(node.Process.Log.Contains("created shard"), node.Process.Log.ToString()));
         await Wait.UntilAsync("the second says whom it waits for", () =>
-            three.Nodes[1].Process.Log.Contains($"waiting for {three.Nodes[0].Api}, the first address in --raft-join"));
+            three.Nodes[1].Process.Log.Contains($"waiting for {three.Nodes[0].Api} (the first address in --raft-join)"));
 
         three.Nodes[2].Start();
         foreach (Node node in three.Nodes) await node.ReadyAsync();

@@ -27,7 +27,7 @@ public sealed class PasswordChangeTests
 
         await SetAsync(third, "wrong");
         third.Start();
-        await Wait.UntilAsync("the node says why it cannot join", () => third.Process.Log.Contains("another password"));
+        await Wait.UntilAsync("the node says why it cannot join", () => third.Process.Log.Contains("a different password"));
         await third.StopAsync();
         await SetAsync(third, New);
         await third.StartReadyAsync();

@@ -37,7 +37,7 @@ public sealed class RecoverTests
         Assert.Equal((64, 0, 64, 64), (wrong.Code, dry.Code, part.Code, unasked.Code));
         foreach (string text in new[] { wrong.Text, part.Text }) Assert.Contains($"is not the shard's id. Type the whole id: {id}", text, StringComparison.Ordinal);
         Assert.Contains($"nothing was done: recover needs --yes-lose {id}, because there is no terminal for the confirmation", unasked.Text, StringComparison.Ordinal);
-        foreach (string text in new[] { wrong.Text, dry.Text }) Assert.Contains("are lost for good", text, StringComparison.Ordinal);
+        foreach (string text in new[] { wrong.Text, dry.Text }) Assert.Contains("are permanently lost", text, StringComparison.Ordinal);
         Assert.Contains($"gache cluster recover --raft-dir {kept.Folder} --yes-lose {id}", dry.Text, StringComparison.Ordinal);
         (int Code, string Text) done = await RecoverAsync(kept, "--yes-lose", id);
         Assert.True(done.Code == 0, done.Text);
@@ -100,7 +100,7 @@ public sealed class RecoverTests
         (int Code, string Text) told = await RecoverOfLiveShardAsync(copied, id);
         Assert.Equal(73, told.Code);
         Assert.Contains($"shard {id} is alive and needs no recovery", told.Text, StringComparison.Ordinal);
-        Assert.DoesNotContain("stop it", told.Text, StringComparison.Ordinal); // healthy nodes continue
+        Assert.DoesNotContain("To lose fewer writes", told.Text, StringComparison.Ordinal); // healthy nodes continue
 
         // The command was typed while no node could be reached. The first start checks again.
         foreach (Node node in shard.Nodes.Take(2)) await node.Process.KillAsync();
@@ -160,7 +160,7 @@ public sealed class RecoverTests
         await recovered.StopAsync();
         (int Code, string Text) own = await RecoverAsync(recovered, "--yes-lose", shard);
         Assert.Equal(64, own.Code);
-        Assert.Contains("so start this member instead of recovering it. If", own.Text, StringComparison.Ordinal);
+        Assert.Contains("Start this member instead of recovering the shard. If", own.Text, StringComparison.Ordinal);
         (int Code, string Text) done = await RecoverAsync(recovered, "--copy", "--yes-lose", shard);
         Assert.True(done.Code == 0, done.Text);
 
@@ -436,7 +436,7 @@ public sealed class RecoverTests
 
     /// <summary>Waits until <c>/readyz</c> contains a text.</summary>
     private static async Task AdvisesToJoinAsync(Node old, Node recovered, string shard) => Assert.Contains(
-        $"{shard} at {recovered.Api}. To join it, move {old.Folder} away",
+        $"{shard} at {recovered.Api}. To join shard {shard}, move {old.Folder} away",
         await old.RaisesAsync("shard-replaced"),
         StringComparison.Ordinal);
 

@@ -19,17 +19,20 @@ public sealed class SharedOptionsTests
         foreach (Node node in shard.Nodes)
         {
             Assert.Contains(
-                $"warning: the member at {odd.Api} has different options: --max-value is 2MiB there and 1MiB here; "
-                + "--max-command-time is 9000ms there and 5000ms here; --redis-mode is standalone there and cluster here; "
-                + "--redis-flush is on there and off here; --redis-notify is xE there and off here; "
-                + "--sentinel-name is jobs there and none (no --sentinel-port) here; --requirepass is set there and not set here. ",
+                $"warning: the member at {odd.Api} has different options: --max-value is 2MiB at that node and 1MiB at this node; "
+                + "--max-command-time is 9000ms at that node and 5000ms at this node; "
+                + "--redis-mode is standalone at that node and cluster at this node; "
+                + "--redis-flush is on at that node and off at this node; --redis-notify is xE at that node and off at this node; "
+                + "--sentinel-name is jobs at that node and none (no --sentinel-port) at this node; "
+                + "--requirepass is set at that node and not set at this node. ",
                 await node.RaisesAsync(Code), StringComparison.Ordinal);
             await node.ReadyAsync();
         }
 
         using var admin = new Client(token: "secret");
         await Wait.UntilAsync("the odd node warns, too", async () =>
-            (await admin.SendAsync(HttpMethod.Get, $"{odd.Url}/readyz")).Text.Contains("1MiB there and 2MiB", StringComparison.Ordinal));
+            (await admin.SendAsync(HttpMethod.Get, $"{odd.Url}/readyz")).Text
+                .Contains("1MiB at that node and 2MiB", StringComparison.Ordinal));
 
         await odd.StopAsync();
         odd.More = ["--max-value", "1024KiB", "--redis-mode", "cluster", "--access-log"];

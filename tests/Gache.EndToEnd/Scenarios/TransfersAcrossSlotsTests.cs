@@ -114,7 +114,7 @@ public sealed class TransfersAcrossSlotsTests
     {
         await using var process = new ChildProcess(arguments[0], ServerBinary.Path, arguments, folder.Path);
         Assert.True(await process.ExitAsync(LongWait) == 0, process.Log.ToString());
-        Assert.DoesNotMatch("warning(?!: the backup is of 3 shards)", process.Log.ToString()); // one node gets all keys on purpose
+        Assert.DoesNotMatch("warning(?!: the backup has 3 shards)", process.Log.ToString()); // one node gets all keys on purpose
     }
 
     /// <summary>The clients that transfer until this is disposed.</summary>

@@ -25,7 +25,7 @@ public sealed class ArchiveTests
         Directory.Delete(node.Folder, recursive: true);
         await node.StartReadyAsync();
         await Wait.UntilAsync("the new cluster has its own archive", async () => await IsArchivedAsync(node));
-        Assert.True(archiver.Log.Contains("belongs to another cluster, and stays as it is"));
+        Assert.True(archiver.Log.Contains("belongs to another cluster. It is kept until you delete it"));
 
         string choices = await RunAsync(folder, 64, "restore", "archive", "--raft-dir", "restored");
         string old = choices.Split('\n').Skip(1).First(static line => !line.Contains("has 0 keys", StringComparison.Ordinal)).Split(' ')[0];
@@ -72,7 +72,7 @@ public sealed class ArchiveTests
         await archiver.KillAsync();
 
         string told = await ImportAsync("2");
-        Assert.Contains($"shard {shards[1][..8]} could not be copied", told, StringComparison.Ordinal);
+        Assert.Contains($"shard {shards[1][..8]} could not be archived", told, StringComparison.Ordinal);
         await ImportAsync("3", "--as-of", told.Split("add --as-of ")[1].Split('\n')[0]);
         await ImportAsync("1", "--as-of", $"{before:O}");
         Assert.Contains("is intact", await RunAsync(folder, 0, "backup", "--verify", "archive"), StringComparison.Ordinal);

@@ -154,7 +154,7 @@ public sealed class BackupTests
         await using var backup = new ChildProcess("backup", "/usr/bin/unshare", [.. unshare, "sh", "-c", Script, disk, ServerBinary.Path, "backup", "f", "--at", node.Api], folder.Path);
 
         Assert.True(await backup.ExitAsync(LongWait) == DiskFailed, backup.Log.ToString());
-        Assert.Contains("a node on this disk needs", backup.Log.ToString(), StringComparison.Ordinal);
+        Assert.Contains("a node on this disk would need", backup.Log.ToString(), StringComparison.Ordinal);
         Assert.Equal(["f", "old"], backup.Output.Lines);
     }
 

@@ -23,12 +23,12 @@ public sealed class AnnouncementTests
         (ShardId shard, ShardId strange) = (world.ShardOf(2), world.ShardOf(3));
 
         world.Start(2, "n3:8000", "n1:8000", "n2:8000");
-        world.Until("it is logged", () => world.Said.Count($"ignores: n3:8000 belongs to shard {strange}") > 0);
+        world.Until("it is logged", () => world.Said.Count($"ignores them: n3:8000 belongs to shard {strange}") > 0);
         world.Pass(Long);
 
         Assert.False(world.Node(2).Ended.IsCompleted);
         Assert.Equal(shard, world.ShardOf(2));
-        Assert.Equal(1, world.Said.Count($"ignores: n3:8000 belongs to shard {strange}"));
+        Assert.Equal(1, world.Said.Count($"ignores them: n3:8000 belongs to shard {strange}"));
     }
 
     /// <summary>Somebody put a backup of n3 on n1's new disk, and started it while n3 was down. n1 is the first in the list.</summary>
@@ -174,7 +174,9 @@ public sealed class AnnouncementTests
         NodeEnd end = await world.Node(2).Ended;
         Assert.Equal(NodeEndReason.FolderNotUsable, end.Reason);
         Assert.Contains(
-            "already runs at n1:8000, and /data is a copy of its data directory. Move /data away", end.Detail, StringComparison.Ordinal);
+            "already runs at n1:8000, and /data is a copy of its data directory. To join as a new member, move /data away",
+            end.Detail,
+            StringComparison.Ordinal);
         Assert.False(world.Node(1).Ended.IsCompleted);
     }
 
@@ -196,7 +198,7 @@ public sealed class AnnouncementTests
         world.Start(2, list);
         world.Start(3, list);
         world.Until(
-            "they wait", () => world.Words(2).Contains("--raft-join is n1:8000, which does not answer yet", StringComparison.Ordinal));
+            "they wait", () => world.Words(2).Contains("waits for an answer from n1:8000 (--raft-join)", StringComparison.Ordinal));
         world.Pass(Long);
         Assert.All([2, 3], copy => Assert.False(world.Node(copy).Status.MayServe));
 

@@ -71,7 +71,7 @@ public sealed class NewAddressTests
             first ??= world.Node(4).Replica?.ReadAsync("key"u8.ToArray(), ReadLevel.Stale).AsTask();
         };
         world.Until("the read is answered", () => first is { IsCompleted: true });
-        Assert.Contains("looks for another member here", (await first!).Refusal?.Detail, StringComparison.Ordinal);
+        Assert.Contains("expects another member of that shard", (await first!).Refusal?.Detail, StringComparison.Ordinal);
         Assert.False(mayServe);
     }
 
@@ -93,7 +93,7 @@ public sealed class NewAddressTests
 
         world.Put(2, OldMember.Disk(2, 2, configuration: OldMember.LedByTwo));
         world.Start(2);
-        world.UntilSays(2, "To join it");
+        world.UntilSays(2, "To join shard");
         world.Pass(TimeSpan.FromSeconds(120));
         Assert.Equal("new: , old: NotServing", $"new: {world.Write(at)}, old: {world.Write(2)}");
     }
@@ -170,7 +170,7 @@ public sealed class NewAddressTests
         world.Pass(TimeSpan.FromSeconds(80));
         world.Put(3, OldMember.Disk(3, 3, configuration: OldMember.LedByTwo));
         world.Start(3);
-        world.UntilSays(3, "To join it");
+        world.UntilSays(3, "To join shard");
         await world.CrashAsync(1);
         world.Cut.UnionWith([(3, 4), (4, 3)]);
         world.Put(4, OldMember.DiskToRecover(configuration: OldMember.LedByTwo));

@@ -108,9 +108,9 @@ public sealed class RestoreTargetTests
         if (isDamaged) bytes[^100] ^= 1;
         Assert.Null(whole.Begin(world));
 
-        Assert.Contains(isDamaged ? "checksum" : "only a part", (whole with { Bytes = bytes }).Send(world), StringComparison.Ordinal);
+        Assert.Contains(isDamaged ? "checksum" : "only part", (whole with { Bytes = bytes }).Send(world), StringComparison.Ordinal);
 
-        Assert.Contains("only a part", world.Node(1).Restore.Commit(whole.Cluster), StringComparison.Ordinal);
+        Assert.Contains("only part", world.Node(1).Restore.Commit(whole.Cluster), StringComparison.Ordinal);
         Assert.Equal(NodeState.Restoring, world.Node(1).State);
     }
 
@@ -126,7 +126,7 @@ public sealed class RestoreTargetTests
         world.Node(1).Judge(member, new NodeId(8));
 
         foreach (string? refusal in new[] { world.Node(1).Restore.Commit(upload.Cluster), Upload.Of(2).Begin(world) })
-            Assert.Contains("looks for another member", refusal, StringComparison.Ordinal);
+            Assert.Contains("expects another member", refusal, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -30,7 +30,8 @@ public sealed class SuccessorWatchTests
         world.Put(2, OldMember.Disk(2, 2));
         world.Start(2);
         world.Until("n2 says what to type", () => world.Words(2).Contains(
-            $"continues as shard {world.ShardOf(1)} at n1:8000. To join it, move /data away and start this node with --raft-join n1:8000",
+            $"continues as shard {world.ShardOf(1)} at n1:8000. To join shard {world.ShardOf(1)}, "
+            + "move /data away and start this node with --raft-join n1:8000",
             StringComparison.Ordinal));
         Assert.Null(world.Node(2).Replica);
 
@@ -44,7 +45,7 @@ public sealed class SuccessorWatchTests
         await world.CrashAsync(2);
         await world.CrashAsync(3);
         world.Start(3);
-        Assert.Contains("at n1:8000. To join it", world.Words(3), StringComparison.Ordinal);
+        Assert.Contains("at n1:8000. To join shard", world.Words(3), StringComparison.Ordinal);
     }
 
     /// <summary>
@@ -102,7 +103,7 @@ public sealed class SuccessorWatchTests
         world.Cut.Clear();
         world.Until("n1 takes no more writes", () => world.Node(1).State == NodeState.ReadOnly);
         Assert.Contains(
-            $"shard {OldMember.Old.Shard}, which was still serving and is at n2:8000", world.Words(1), StringComparison.Ordinal);
+            $"shard {OldMember.Old.Shard}, but that shard was still serving. It runs at n2:8000", world.Words(1), StringComparison.Ordinal);
         Assert.Equal((RefusalCode.NotServing, null), (world.Write(1), world.Write(2)));
         Assert.Empty(world.Node(1).Succeeds);
 
@@ -143,7 +144,7 @@ public sealed class SuccessorWatchTests
         world.Node(1)
             .Judge(
                 new PeerIdentity(new NodeId(2), OldMember.Old.Shard, OldMember.Old.Cluster, 7, "n4:7000", "n4:8000"), OldMember.Old.Node);
-        world.UntilSays(4, "takes no more writes");
+        world.UntilSays(4, "accepts no more writes");
         world.Until("n1 gives way", () => world.Node(1).HasGivenWay);
     }
 

@@ -38,7 +38,7 @@ public sealed class FollowTrialTests(ITestOutputHelper output)
         Assert.NotEqual(":0", await source.AskLineAsync("CLIENT KILL TYPE replica"));
         await CheckAsync(second, "the lost connection");
         ChildProcess third = move.Follow();
-        await EndsAsync(second, 1, "has taken the import over");
+        await EndsAsync(second, 1, "has taken over this import");
         await CheckAsync(third, "the second tool");
         Assert.Contains("sync_full:1\r", await source.AskLineAsync("INFO stats"), StringComparison.Ordinal);
 

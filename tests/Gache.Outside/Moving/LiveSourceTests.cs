@@ -42,7 +42,7 @@ public sealed class LiveSourceTests
         await EndsAsync(tool, 1, "SWAPDB \"0\" cannot be applied");
         Assert.Equal(["[\"1\" \"1\"]", ":3"], await gache.AskLinesAsync("MGET own p:after", "DBSIZE"));
         await move.ImportAsync(0, "is aborted", "--abort");
-        await move.ImportAsync(1, "no import is unfinished", "--finish");
+        await move.ImportAsync(1, "no import is in progress", "--finish");
     }
 
     [Fact]

@@ -103,7 +103,7 @@ public sealed class RedisMeaningTests : IAsyncDisposable
     public async Task A_copy_of_a_live_folder_runs_beside_its_original_with_its_users_and_its_TTLs()
     {
         await server.StartAsync(isGache: true, "--appendonly", "yes");
-        await Wait.UntilAsync("the log warns", () => server.Process.Log.Contains("a copy of them is no backup"));
+        await Wait.UntilAsync("the log warns", () => server.Process.Log.Contains("cannot use them as a backup"));
         await server.ExpectAsync("ACL SETUSER shop on >secret ~* +@all", "OK");
         await server.ExpectAsync("SAVE", "OK");
         await server.ExpectAsync("SET order paid EX 1000", "OK");

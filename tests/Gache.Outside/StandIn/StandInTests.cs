@@ -46,7 +46,7 @@ public sealed class StandInTests : IDisposable
         Assert.Equal("600", await RunAsync(0, "stat", "-c", "%a", "s"));
         await RunAsync(0, gache, "ready", "--at", $"127.0.0.1:{port}");
 
-        Assert.Contains("it is in use", await RunAsync(69, gache, [.. onSocket, "-p", "0"]), StringComparison.Ordinal);
+        Assert.Contains("the socket is in use", await RunAsync(69, gache, [.. onSocket, "-p", "0"]), StringComparison.Ordinal);
         Assert.Equal([own], TemporaryFolders);
         Assert.Equal("1", await RunAsync(0, "curl", "-s", "--noproxy", "*", "--unix-socket", "s", "http://localhost/key/a"));
 

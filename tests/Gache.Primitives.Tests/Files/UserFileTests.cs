@@ -112,7 +112,7 @@ public sealed class UserFileTests : IDisposable
     [InlineData("/dev/zero", "too large")]
     [InlineData("/", "a directory")]
     [InlineData("", "empty")]
-    [InlineData("/dev/fd/999999", "no such descriptor")]
+    [InlineData("/dev/fd/999999", "no such file descriptor")]
     public void The_reason_why_a_file_cannot_be_read_is_named(string path, string reason) =>
         Assert.Contains(reason, Assert.Throws<IOException>(() => UserFile.ReadText(path, 1024)).Message, StringComparison.Ordinal);
 

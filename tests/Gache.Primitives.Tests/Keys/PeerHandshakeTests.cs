@@ -33,7 +33,7 @@ public sealed class PeerHandshakeTests
     public async Task Nodes_with_different_keys_refuse_each_other_and_name_both_keys()
     {
         (string? ofDialler, string? ofAcceptor) = await MeetAsync(Old, New);
-        Assert.Equal($"it has another cluster's key: {New.Digits[0]}, and this one has {Old.Digits[0]}", ofDialler);
+        Assert.Equal($"the peer has another cluster's key: its key is {New.Digits[0]}, and the local key is {Old.Digits[0]}", ofDialler);
         Assert.NotNull(ofAcceptor);
     }
 

@@ -158,7 +158,7 @@ public sealed class DamagedFilesTests
 
         Refusal? refusal = room.Answered(seat.Replica.WriteAsync(Command.EncodeSet("b"u8, "1"u8)).AsTask()).Refusal;
         Assert.Equal(RefusalCode.NotServing, refusal?.Code);
-        Assert.Contains(".log was deleted while the node runs", refusal!.Detail, StringComparison.Ordinal);
+        Assert.Contains(".log was deleted while the node was running", refusal!.Detail, StringComparison.Ordinal);
         Assert.True(room.Answered(seat.Replica.ReadAsync("a"u8.ToArray(), ReadLevel.Linearizable).AsTask()).IsFound);
 
         // A read that names a revision uses other code. It also succeeds.

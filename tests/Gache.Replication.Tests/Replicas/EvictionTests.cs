@@ -183,7 +183,7 @@ public sealed class EvictionTests
     [InlineData("db16", "db0 to db15")]
     [InlineData("*", "write db0")]
     [InlineData("2", "write db2")]
-    [InlineData("allkeys-LRU", "name the keys")]
+    [InlineData("allkeys-LRU", "list the prefixes")]
     [InlineData("volatile-ttl", "write volatile-lru")]
     [InlineData("volatilelru", "write volatile-lru")]
     [InlineData("volatile-lur", "write volatile-lru")]

@@ -137,7 +137,7 @@ public sealed class FeatureLevelTests
         JoinAnswer answer = room.Answered(old.AskToJoin(room.Leader));
         Assert.Equal(RefusalCode.MemberTooOld, answer.Refusal?.Code);
         PeerIdentity leader = room.Leader.Identity;
-        Assert.Contains("Start a newer version there", room.Leader.Replica.Judge(leader with { Node = old.Node, FeatureLevel = FeatureLevels.First }, leader.Node), StringComparison.Ordinal);
+        Assert.Contains("Upgrade that node", room.Leader.Replica.Judge(leader with { Node = old.Node, FeatureLevel = FeatureLevels.First }, leader.Node), StringComparison.Ordinal);
 
         old.KnownLevel = FeatureLevels.Latest;
         room.Join(old);
@@ -171,7 +171,11 @@ public sealed class FeatureLevelTests
     {
         string before = Describe(seat.Disk, Seat.Folder);
         var refused = Assert.Throws<LogFormatException>(() => ReplicaStart.OpenOrStaySilent(seat.Disk, seat.Data, who, Room.LogSizes, Room.CoreSizes, new Random(1)));
-        Assert.EndsWith($"has feature level {Later}, but this program knows only {FeatureLevels.Latest}: start the version that wrote the file, or a newer one", refused.Message, StringComparison.Ordinal);
+        Assert.EndsWith(
+            $"has feature level {Later}, but this version of gache supports only {FeatureLevels.Latest}. "
+            + "Start the version that wrote the file, or a newer one",
+            refused.Message,
+            StringComparison.Ordinal);
         Assert.DoesNotContain('\n', refused.Message);
         Assert.Equal(before, Describe(seat.Disk, Seat.Folder));
     }

@@ -17,7 +17,7 @@ public sealed class FullShardTests
         JoinAnswer answer = room.Answered(room.AddSeat().AskToJoin(leader));
 
         Assert.Equal(RefusalCode.Overloaded, answer.Refusal?.Code);
-        Assert.Contains("Remove one first", answer.Detail, StringComparison.Ordinal);
+        Assert.Contains("Remove a member first", answer.Detail, StringComparison.Ordinal);
         room.Write("after");
         Assert.Null(leader.End);
     }

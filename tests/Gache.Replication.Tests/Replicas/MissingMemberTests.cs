@@ -27,7 +27,7 @@ public sealed class MissingMemberTests
         using Room room = Room.With(3, Room.ReplicaSizes with { ReplaceAfter = TimeSpan.FromMinutes(2) });
         room.Seats.First(seat => !seat.Leads).Kill();
         room.Tick(6_200);
-        Assert.Contains("start a successor", Text(), StringComparison.Ordinal);
+        Assert.Contains("start a replacement node", Text(), StringComparison.Ordinal);
 
         Seat successor = room.AddSeat();
         successor.IsSpare = isSpare;

@@ -30,7 +30,7 @@ public sealed class EarlierAddressTests
         a.Transport.SetPeers([new PeerAddress(expected.Id, $"db:{expected.Port}"), gone]);
 
         Peer.Until(() => a.Replica.IsConnected(expected.Id), "the expected peer is connected");
-        Peer.Until(() => $"{a.Transport.FaultOf(gone.Node)}".Contains("last known one", StringComparison.Ordinal), "the other is met");
+        Peer.Until(() => $"{a.Transport.FaultOf(gone.Node)}".Contains("last known IP", StringComparison.Ordinal), "the other is met");
         Assert.Empty(other.Replica.Judged);
     }
 }

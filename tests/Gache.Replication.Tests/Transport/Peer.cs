@@ -55,7 +55,7 @@ internal sealed class Peer : IDisposable
     public int Port => Transport.ListenEndPoint.Port;
 
     /// <summary>True if this peer has closed a connection for its silence. Messages may get lost then.</summary>
-    private bool HasTimedOut => Log.Lines.Any(static log => log.Line.Contains("it sent nothing for", StringComparison.Ordinal));
+    private bool HasTimedOut => Log.Lines.Any(static log => log.Line.Contains("the peer sent nothing for", StringComparison.Ordinal));
 
     /// <summary>Returns two peers that are connected in both directions. Both have accepted the other's connections, so no message gets lost.</summary>
     public static (Peer A, Peer B) Pair(bool keepsMessages = true, ClusterKey? key = null)

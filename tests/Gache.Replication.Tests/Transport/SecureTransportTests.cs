@@ -61,7 +61,7 @@ public sealed class SecureTransportTests
         ClusterKey other = ClusterKey.Create();
         using Peer a = new(1, key: Key), b = new(2, key: other);
         a.Transport.SetPeers([b.Address]);
-        string words = $"it has another cluster's key: {other.Digits[0]}, and this one has {Key.Digits[0]}";
+        string words = $"the peer has another cluster's key: its key is {other.Digits[0]}, and the local key is {Key.Digits[0]}";
         Peer.Until(() => a.Log.Lines.Any(log => log.Line.Contains(words, StringComparison.Ordinal)), "the dialler says why");
         Peer.Until(() => b.Log.Lines.Any(log => log.Line.Contains("refused a connection", StringComparison.Ordinal)), "the other end says so, too");
         Assert.False(b.Replica.IsConnected(a.Id));

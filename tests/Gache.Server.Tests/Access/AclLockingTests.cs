@@ -92,7 +92,7 @@ public sealed class AclLockingTests : IDisposable
     [InlineData("user default off", "--cluster-key")]
     [InlineData("user default off", "--cluster-key", "--overwrite")] // the node refuses it after it has stored the other user
     [InlineData("user root on >p ~a +get", "with more permissions")]
-    [InlineData("user odd on (+get)", "no selectors")]
+    [InlineData("user odd on (+get)", "does not support selectors")]
     public async Task An_import_that_would_leave_a_user_with_more_copies_nobody(string line, string advice, params string[] options)
     {
         await using TestNode node = await StartWithPasswordAsync(yieldsToRules: false, "root\nnopass");
@@ -134,7 +134,7 @@ public sealed class AclLockingTests : IDisposable
     [Theory]
     [InlineData("-ERR no", ":1", "a: not copied")]
     [InlineData("-MISCONF the disk is full", ":1", "a: not copied")] // this error ends the whole transfer
-    [InlineData("-ERR no", "-NOAUTH gone", "It may be stored")]
+    [InlineData("-ERR no", "-NOAUTH gone", "The user may have been stored")]
     public async Task An_import_also_undoes_a_user_whose_reply_was_lost(string retry, string removal, string outcome)
     {
         int tries = 0, removals = 0;

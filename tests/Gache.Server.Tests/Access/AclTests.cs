@@ -61,8 +61,8 @@ public sealed partial class AclTests
     }
 
     [Theory]
-    [InlineData("~", "a pattern has 1 to")]
-    [InlineData("(+get", "no selectors")]
+    [InlineData("~", "a pattern must have 1 to")]
+    [InlineData("(+get", "does not support selectors")]
     [InlineData("+config|get|port", "first-arg of a subcommand")]
     [InlineData("-select|0", "Unknown command")]
     [InlineData("-gte", "Unknown command")]
@@ -98,8 +98,8 @@ public sealed partial class AclTests
             AUTH root => OK
             ACL SETUSER a on >same ~a +get => OK
             ACL SETUSER b on #{AccessRules.HashOf("same")} ~b +get => OK
-            ACL SETUSER default -flushall => -ERR the user 'default' has the password
-            ACL SETUSER default nopass => -ERR the user 'default' has the password
+            ACL SETUSER default -flushall => -ERR the user 'default' gets its password
+            ACL SETUSER default nopass => -ERR the user 'default' gets its password
             ACL SETUSER default on >root allkeys => OK
             ACL SETUSER anyone on allkeys +@all => -ERR in gache 'anyone'
             AUTH same => -WRONGPASS
@@ -290,7 +290,8 @@ public sealed partial class AclTests
             ACL SETUSER admin +@all ~* &* => OK
             """);
         await node.AskAsync("POST", "/access/saved/tokens", PasswordTests.Basic("admin", "p"));
-        await PlayAsync(node.EndPoint.Port, "AUTH admin p => OK\nACL SAVE => -ERR There was an error trying to save the ACLs: an ACL file");
+        await PlayAsync(
+            node.EndPoint.Port, "AUTH admin p => OK\nACL SAVE => -ERR There was an error trying to save the ACLs: the permissions");
         File.Delete(users.FilePath);
     }
 

@@ -96,7 +96,7 @@ public sealed class CompanyCertificateTests : IDisposable
         await using TestNode node = await TestNode.StartAsync(security: Read(Required));
         RawAnswer careless = await node.AskAsync("GET", "/key/a", "Authorization: Bearer phrase\r\n");
         AssertProblem.Is(careless, 403, "clear-text");
-        Assert.Contains("replace it", careless.Text, StringComparison.Ordinal);
+        Assert.Contains("Replace that token or password", careless.Text, StringComparison.Ordinal);
         Assert.Equal(200, (await node.AskAsync("GET", "/livez")).Status);
 
         using HttpClient tool = NodeHttp.CreateClient(new Login("phrase"));

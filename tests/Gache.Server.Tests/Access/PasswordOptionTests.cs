@@ -38,12 +38,12 @@ public sealed class PasswordOptionTests
 
     [Theory]
     [InlineData("is empty", "--requirepass", " ")]
-    [InlineData("line end", "--requirepass", "sesame\nsesame")]
+    [InlineData("line break", "--requirepass", "sesame\nsesame")]
     [InlineData("in quotes", "--requirepass", "open", "sesame")]
     [InlineData("but --requirepass is", "--requirepas=sesame")]
     [InlineData("--requirepass", "--requirepass", "sesame", "--requirepass", "sesame2")]
-    [InlineData("keep one", "--requirepass", "sesame", "--requirepass-file", "/file")]
-    [InlineData("is not loopback", "--requirepass", "sesame", "--raft-addr", "10.0.0.1:7001")]
+    [InlineData("remove one of them", "--requirepass", "sesame", "--requirepass-file", "/file")]
+    [InlineData("is not a loopback address", "--requirepass", "sesame", "--raft-addr", "10.0.0.1:7001")]
     public void A_wrong_command_line_is_refused_without_the_password(string cause, params string[] args)
     {
         string text = CommandLine.Read(args, new Hashtable(), "1").Text;

@@ -198,7 +198,7 @@ public sealed class PasswordTests
         RawAnswer first = await AddAsync(node, "sesame");
         await InForceAsync(node, await AddAsync(node, "second"));
         Assert.Equal(first.Text, (await AddAsync(node, "sesame")).Text); // it keeps its id
-        Assert.Contains("has 2 passwords already", (await AddAsync(node, "third")).Text, StringComparison.Ordinal);
+        Assert.Contains("maximum of 2 passwords", (await AddAsync(node, "third")).Text, StringComparison.Ordinal);
 
         string[] stored = [.. node.Host.Parts.Access!.Rules!.PasswordsOf("ann").Select(one => one.Hash).Distinct()];
         Assert.Equal(2, stored.Select(hash => hash.Split('$')[2]).Distinct().Count());

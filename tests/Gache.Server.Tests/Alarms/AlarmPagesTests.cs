@@ -13,7 +13,7 @@ namespace Gache.Server.Tests.Alarms;
 /// <summary>Operators see the alarms of all nodes, and a caller without the right sees only their number (P13).</summary>
 public sealed class AlarmPagesTests
 {
-    private const string LogIn = "log in with the password or the permission --observe to see why";
+    private const string LogIn = "to see why, log in with the password, or as a user with the permission --observe";
 
     [Theory]
     [InlineData("/readyz", "")]

@@ -49,7 +49,8 @@ public sealed class GrowthTests
     [Fact]
     public async Task A_shard_with_other_options_raises_an_alarm_and_gets_no_slots_until_it_drops_them()
     {
-        const string Text = "--redis-mode is standalone there and cluster here; --evict is db0/other:* there and db0/cache:* here";
+        const string Text = "--redis-mode is standalone at that node and cluster at this node; "
+            + "--evict is db0/other:* at that node and db0/cache:* at this node";
         await using var group = new ServerGroup();
         ProcessTests.Run first = Start(group, 0, "--evict", "cache:");
         ProcessTests.Run added = Start(group, 1, "--add-to", group.Api(0), "--evict", "other:", "--redis-mode", "standalone");
@@ -111,8 +112,8 @@ public sealed class GrowthTests
         await using var group = new ServerGroup();
         string[] line = ["--raft-join", List(group, 0, 1), "--shards", "2"];
         ProcessTests.Run first = Start(group, 0, line), odd = Start(group, 1, [.. line[..^1], "1"]);
-        await UntilSaysAsync(first, $"{group.Api(1)}: it was started with --shards 1");
-        await UntilSaysAsync(odd, $"{group.Api(0)}: it was started with --shards 2");
+        await UntilSaysAsync(first, $"{group.Api(1)}: that node was started with --shards 1");
+        await UntilSaysAsync(odd, $"{group.Api(0)}: that node was started with --shards 2");
         foreach (ProcessTests.Run node in (ProcessTests.Run[])[first, odd]) Assert.Equal("[]\n", await TextAsync(node, "/cluster"));
 
         await odd.StopAsync();
@@ -156,8 +157,8 @@ public sealed class GrowthTests
 
         ProcessTests.Run added = Start(group, 1, [.. options.Split(' '), List(group, [.. nodes.Split(',').Select(int.Parse)])]);
 
-        await UntilSaysAsync(added, $"{group.Api(0)}: it needs another password");
-        Assert.DoesNotMatch($"{group.Api(0)}: it does not report|put a voter first|curl", await TextAsync(added, "/readyz"));
+        await UntilSaysAsync(added, $"{group.Api(0)}: that node requires a different password");
+        Assert.DoesNotMatch($"{group.Api(0)}: that node does not report|put a voter first|curl", await TextAsync(added, "/readyz"));
     }
 
     private static string List(ServerGroup group, params int[] nodes) => string.Join(',', nodes.Select(group.Api));

@@ -69,7 +69,7 @@ public sealed class InitFromTests : IAsyncDisposable
         string said = await InitAsync(0, $"{group.Api(0)},{group.Api(1)},{group.Api(2)}");
 
         string before = said[..said.IndexOf("uploading", StringComparison.Ordinal)];
-        Assert.Contains("refuse nodes that join with --cluster-slot 10000-16383", before, StringComparison.Ordinal);
+        Assert.Contains("join with --cluster-slot 10000-16383 will be refused", before, StringComparison.Ordinal);
         Assert.Equal(2, said.Split("warning").Length);
     }
 
@@ -127,7 +127,7 @@ public sealed class InitFromTests : IAsyncDisposable
 
         AccessDocument users = AccessDocument.Empty.With("ann", new AccessUser { Roles = Rights.Admin });
         WriteBackup(FormerSlots, (ReservedKeys.Access.ToArray(), users.Write(null)));
-        Assert.Contains("would serve everybody", await InitAsync(1), StringComparison.Ordinal);
+        Assert.Contains("would serve all clients", await InitAsync(1), StringComparison.Ordinal);
         WriteBackup(FormerSlots, (ReservedKeys.Access.ToArray(), users.Write(SecuredNode.Key)));
         Assert.Contains("log in with that file", await InitAsync(1), StringComparison.Ordinal);
 
@@ -154,7 +154,7 @@ public sealed class InitFromTests : IAsyncDisposable
         string[] line = [.. Init(group.Api(0)), "--as", key, "--timeout", "3m"];
         Assert.Contains("--retired-key", await RunAsync(64, line), StringComparison.Ordinal);
 
-        Assert.Contains("were carried over", await RunAsync(0, [.. line, "--retired-key", retired]), StringComparison.Ordinal);
+        Assert.Contains("are now signed with", await RunAsync(0, [.. line, "--retired-key", retired]), StringComparison.Ordinal);
 
         string saved = Path.Combine(group.FolderOf(0), SavedAccess.Name); // a node saves only users that count
         await Polling.UntilAsync(() => File.Exists(saved));
@@ -175,7 +175,7 @@ public sealed class InitFromTests : IAsyncDisposable
         WriteBackup(["0-16383"]);
         ProcessTests.Run[] runs = [Start(0, TwoShards), Start(1, TwoShards)];
 
-        Assert.Contains("begin without slots", await InitAsync(0), StringComparison.Ordinal);
+        Assert.Contains("start without slots", await InitAsync(0), StringComparison.Ordinal);
 
         Assert.Equal("d", await GetAsync(runs[1], "/key/d"));
         await group.MoveAsync("11298", to: 1);

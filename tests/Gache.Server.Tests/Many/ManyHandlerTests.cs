@@ -79,7 +79,7 @@ public sealed class ManyHandlerTests
 
     [Theory]
     [InlineData(1 << 20, null)]
-    [InlineData(128 << 10, "too many values are read at once")]
+    [InlineData(128 << 10, "too many values are being read at the same time")]
     public async Task Joined_reads_stop_copying_when_the_budget_is_used_up(int budgetBytes, string? refusal)
     {
         using var shard = new MemoryShard();

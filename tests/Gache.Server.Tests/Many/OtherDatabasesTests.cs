@@ -35,7 +35,7 @@ public sealed class OtherDatabasesTests
         foreach (string target in (string[])["/key/LONG?db=1", "/keys?prefix=LONG&db=1", "/watch?key=LONG&db=1"])
         {
             RawAnswer answer = await node.AskAsync("GET", target.Replace("LONG", "a:".PadRight(2_048, 'x'), StringComparison.Ordinal));
-            Assert.Contains("at most 2039 bytes", answer.Text, StringComparison.Ordinal);
+            Assert.Contains("limit of 2039 bytes", answer.Text, StringComparison.Ordinal);
         }
 
         AssertProblem.Is(await node.AskAsync("DELETE", "/key/a:1?db=1"), 400, "parameter-unknown");

@@ -67,7 +67,7 @@ public sealed class TxnTests
     [InlineData("{\"op\":\"get\",\"key\":\"a\"}", "/batch")]
     [InlineData("{\"op\":\"get\",\"key\":\"a\"}\n{\"op\":\"get\",\"key\":\"a\"}", "/batch")]
     [InlineData("{\"then\":[{\"op\":\"get\",\"key\":\"\u00E4\"}]}", "not UTF-8 (byte 0xE4)")]
-    [InlineData("{\"then\":[", "ends before")]
+    [InlineData("{\"then\":[", "ends in the middle")]
     public async Task A_broken_body_names_the_cause_and_its_place(string body, string words)
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -22,7 +22,7 @@ public sealed class ConfigTests
             ("notify-keyspace-events KEAm", "letter m"), ("appendfsync no", "only these settings"),
             ("maxmemory 1.5gb", "memory value"), ("maxmemory 9999999999gb", "memory value"), ("maxmemory 1mb", "at least 16mb"),
             ("timeout -1", "between 0"), ("evict a*b", "patterns"), ("evict \u00e4:", "UTF-8"), ("set-max-intset-entries x", "integer"),
-            ("evict a: maxmemory-policy volatile-lru", "never evicts"), ("lua-time-limit 100 busy-reply-threshold 200", "duplicate"),
+            ("evict a: maxmemory-policy volatile-lru", "evicts only"), ("lua-time-limit 100 busy-reply-threshold 200", "duplicate"),
             ("client-output-buffer-limit pubsub", "Wrong number"), ("client-output-buffer-limit normal\t1mb\t0\t0", "only the class"),
         ];
         foreach ((string more, string cause) in cases)
@@ -58,7 +58,7 @@ public sealed class ConfigTests
         var live = new LiveSettings(new()) { StoreCapacityBytes = 64 << 20 };
         await using TestNode node = await TestNode.StartRealAsync(all => all with { Live = live, Memory = new ByteBudget(100 << 20) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        Assert.Matches("nothing has changed.*at most 64mb", await client.AskLineAsync("CONFIG SET maxmemory 65mb"));
+        Assert.Matches("nothing was changed.*at most 64mb", await client.AskLineAsync("CONFIG SET maxmemory 65mb"));
         Assert.Empty(node.Host.Parts.Alarms.Read());
         Assert.Equal("OK", await client.AskAsync("CONFIG", "SET", "maxmemory", "0", "client-output-buffer-limit", "pubsub 51mb 0 0"));
 
@@ -92,7 +92,7 @@ public sealed class ConfigTests
 
         Assert.Null(node.Host.Parts.Live.Values.Evict);
         Assert.Equal("OK", await client.AskLineAsync("CONFIG SET evict db2"));
-        Assert.Contains("never evicts", await client.AskLineAsync("CONFIG SET maxmemory-policy allkeys-lru"), StringComparison.Ordinal);
+        Assert.Contains("evicts only", await client.AskLineAsync("CONFIG SET maxmemory-policy allkeys-lru"), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -119,7 +119,7 @@ public sealed class DatabaseTests
     [InlineData("-ERR syntax error", "SCAN 0 TYPE")]
     [InlineData("-ERR unknown command", "FLUSH.SHARD x")]
     [InlineData("-ERR FLUSHDB is not supported inside MULTI", "MULTI", "FLUSHDB")]
-    [InlineData("-ERR unknown command 'SWAPDB': a database is a part of its keys", "SWAPDB 0 1")]
+    [InlineData("-ERR unknown command 'SWAPDB': gache stores the database number in each key", "SWAPDB 0 1")]
     public async Task A_bad_command_is_refused_and_changes_nothing(string error, params string[] lines)
     {
         await using RedisNode node = await StartAsync(Way.Leader);

@@ -52,7 +52,7 @@ public sealed class FunctionTests
             (Head, "No functions registered"), (Head + "while true do end", "FUNCTION LOAD timeout"),
             (Head + "local s = ('x'):rep(2^25)", "needs more than"), (Head + "redis.call('SET', 'k', 1)", "global variable 'call'"),
             (Head + "for i = 0, 10000 do redis.register_function('f' .. i, redis.log) end", "10000 functions"),
-            (Library(new string('f', 1_025), ""), "at most 1024 bytes"), (Library("F", "", "second"), "Function F already exists"),
+            (Library(new string('f', 1_025), ""), "longer than 1024 bytes"), (Library("F", "", "second"), "Function F already exists"),
         ];
         foreach ((string text, string cause) in cases)
             Assert.Matches($"^-ERR .*{cause}", await client.AskAsync("FUNCTION", "LOAD", "REPLACE", text));

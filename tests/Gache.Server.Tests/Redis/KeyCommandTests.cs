@@ -55,10 +55,10 @@ public sealed class KeyCommandTests
     }
 
     [Theory]
-    [InlineData("MEMORY DOCTOR", "MEMORY has USAGE key")]
-    [InlineData("MEMORY STATS x", "MEMORY has USAGE key")]
-    [InlineData("OBJECT", "OBJECT has ENCODING")]
-    [InlineData("OBJECT HELP", "OBJECT has ENCODING")]
+    [InlineData("MEMORY DOCTOR", "MEMORY supports USAGE key")]
+    [InlineData("MEMORY STATS x", "MEMORY supports USAGE key")]
+    [InlineData("OBJECT", "OBJECT supports ENCODING")]
+    [InlineData("OBJECT HELP", "OBJECT supports ENCODING")]
     [InlineData("OBJECT IDLETIME k", "not tracked")]
     public async Task A_form_that_gache_does_not_have_gets_a_clear_error(string line, string error)
     {

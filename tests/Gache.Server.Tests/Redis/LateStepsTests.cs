@@ -77,7 +77,7 @@ public sealed class LateStepsTests
     /// <summary>A client that does not look at the answer to WATCH would repeat the transaction for ever after a null.</summary>
     [Theory]
     [InlineData("a", 1, "-CROSSSLOT")] // in the other shard
-    [InlineData("k", 20_000, "-ERR watched keys have at most")]
+    [InlineData("k", 20_000, "-ERR too many watched keys")]
     [InlineData("k", 280_000, "-ERR a command has at most")] // refused before it is read
     public async Task A_transaction_fails_if_one_of_its_watches_can_never_succeed(string key, int times, string refusal)
     {
@@ -136,7 +136,7 @@ public sealed class LateStepsTests
             return Task.Delay(20);
         };
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        Assert.Equal("-ERR KEYS takes too long for --max-command-time: use SCAN", await client.AskAsync("KEYS", "*none"));
+        Assert.Equal("-ERR KEYS takes longer than --max-command-time: use SCAN", await client.AskAsync("KEYS", "*none"));
         Assert.Equal("PONG", await client.AskAsync("PING"));
         Assert.InRange(pages, 1, Pages / 2);
     }

@@ -16,7 +16,7 @@ public sealed class ListTests
         await using RedisNode node = await RedisNode.StartRealAsync(way, static settings => settings with { MaxValueBytes = 6_000 });
         using RespClient client = await node.ConnectAsync();
         Assert.Equal(":1000", await client.AskAsync(["RPUSH", "k", .. Enumerable.Range(0, 1_000).Select(static n => $"{n % 10}")]));
-        Assert.EndsWith("a list is one value", await client.AskAsync("LPUSH", "k", new string('x', 1_000)), StringComparison.Ordinal);
+        Assert.EndsWith("list counts as one value", await client.AskAsync("LPUSH", "k", new string('x', 1_000)), StringComparison.Ordinal);
         string[] replies = await client.AskLinesAsync(
             "OBJECT ENCODING k", "LINSERT k AFTER 0 5", "RPOPLPUSH k {k}busy", "LTRIM k 0 2", "SORT k DESC STORE k",
             "BLPOP k 0", "RPOP k 9");

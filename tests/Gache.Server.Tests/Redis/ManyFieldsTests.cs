@@ -68,7 +68,7 @@ public sealed class ManyFieldsTests
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         string half = new('x', 5_000);
         Assert.Equal([":1", "\"listpack\""], await client.AskLinesAsync($"HSET h a {half}", "OBJECT ENCODING h"));
-        Assert.EndsWith("a hash or a list is one value", await client.AskLineAsync($"HSET h b {half}"), StringComparison.Ordinal);
+        Assert.EndsWith("hash or list counts as one value", await client.AskLineAsync($"HSET h b {half}"), StringComparison.Ordinal);
     }
 
     /// <summary>The replica's step also sends heartbeats, and has other clients to serve.</summary>

@@ -218,7 +218,7 @@ public sealed class OrderTests
     /// <summary>Without joined reads an answer ends after a mebibyte.</summary>
     [Theory]
     [InlineData(false, 1, "-ERR a reply has at most")]
-    [InlineData(true, 2, "-ERR the keys of a command are read together")] // the first call is refused
+    [InlineData(true, 2, "-ERR the keys and values that one command reads")] // the first call is refused
     public async Task Large_values_of_one_slot_come_in_one_answer_or_not_at_all(bool isOld, int expectedCalls, string error)
     {
         const int Bytes = 1024 * 1024;

@@ -67,7 +67,7 @@ public sealed class PlainLineTests
 
         string keys = string.Concat(Enumerable.Repeat(" b", RedisLogin.MaxUnmeteredArguments));
         await client.SendAsync(Encoding.ASCII.GetBytes($"BLPOP{keys} 0\nGET b\n"));
-        Assert.StartsWith("-ERR a command has at most", await client.ReadAsync(), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR a blocking command", await client.ReadAsync(), StringComparison.Ordinal);
         Assert.Equal("\"two words\"", await client.ReadAsync());
 
         await client.SendAsync(Encoding.ASCII.GetBytes("SET a ".PadRight(InlineCommand.MaxBytes, 'x')));

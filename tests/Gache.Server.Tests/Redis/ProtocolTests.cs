@@ -122,8 +122,9 @@ public sealed class ProtocolTests
             settings => settings with { MaxValueBytes = 1_000, Memory = new(32 << 20) });
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskAsync("SET", "k", new string('x', 1_000)));
-        Assert.Equal("-ERR a value has at most 1000 bytes here (--max-value)", await client.AskAsync("SET", "k", new string('x', 1_001)));
-        Assert.Equal("-ERR a value has at most 1000 bytes here (--max-value)", await client.AskLineAsync("APPEND k x"));
+        Assert.Equal(
+            "-ERR a value has at most 1000 bytes (the limit of --max-value)", await client.AskAsync("SET", "k", new string('x', 1_001)));
+        Assert.Equal("-ERR a value has at most 1000 bytes (the limit of --max-value)", await client.AskLineAsync("APPEND k x"));
         Assert.StartsWith("-ERR a command has at most", await client.AskAsync("SET", "k", new string('x', ManyLimits.MaxBatchBytes)), StringComparison.Ordinal);
         Assert.Equal("-ERR a key has at most 65000 bytes", await client.AskAsync("GET", new string('k', 65_001)));
         Assert.Equal(":1000", await client.AskLineAsync("STRLEN k"));
@@ -142,8 +143,8 @@ public sealed class ProtocolTests
 
     /// <summary>Clients act on the first word. They repeat a command by themselves after TRYAGAIN, CLUSTERDOWN and LOADING, so these come only if surely nothing was done.</summary>
     [Theory]
-    [InlineData(RefusalCode.Timeout, "-ERR outcome unknown: read the key before you repeat")]
-    [InlineData(RefusalCode.LeadershipLost, "-ERR outcome unknown: read the key before you repeat")]
+    [InlineData(RefusalCode.Timeout, "-ERR outcome unknown: read the key before you retry")]
+    [InlineData(RefusalCode.LeadershipLost, "-ERR outcome unknown: read the key before you retry")]
     [InlineData(RefusalCode.NoLeader, "-CLUSTERDOWN ")]
     [InlineData(RefusalCode.NoQuorum, "-TRYAGAIN ")]
     [InlineData(RefusalCode.Overloaded, "-TRYAGAIN ")]
@@ -167,7 +168,7 @@ public sealed class ProtocolTests
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskLineAsync("SET a 1"));
         node.Shard.RefusalOf = static key => key == "b" ? new Refusal(RefusalCode.NoQuorum, "the reason") : null;
-        Assert.StartsWith("-ERR outcome unknown: read the key before you repeat", await client.AskLineAsync("DEL a b"), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR outcome unknown: read the key before you retry", await client.AskLineAsync("DEL a b"), StringComparison.Ordinal);
         Assert.StartsWith("-TRYAGAIN", await client.AskLineAsync("DEL b"), StringComparison.Ordinal);
     }
 
@@ -259,7 +260,7 @@ public sealed class ProtocolTests
     [InlineData("CONFIG SET maxmemory-policy allkeys-lfu", "allkeys-lru")]
     [InlineData("PSYNC ? -1", "gache cannot be the primary")]
     [InlineData("VSIM points ELE a", "gache loads no modules")]
-    [InlineData("REPLICAOF NO ONE", "nodes find each other")]
+    [InlineData("REPLICAOF NO ONE", "manages replication and failover itself")]
     public async Task What_is_not_built_is_refused_in_words(string line, string reason)
     {
         await using TestNode node = await TestNode.StartRealAsync();
@@ -275,9 +276,9 @@ public sealed class ProtocolTests
         Assert.StartsWith("-ERR unknown command 'bgsave': use gache", await client.AskLineAsync("bgsave"), StringComparison.Ordinal);
         Assert.Equal("-ERR wrong number of arguments for 'get' command", await client.AskAsync("GET"));
         Assert.StartsWith(
-            "-ERR unknown subcommand 'X': COMMAND has COUNT | INFO [name",
+            "-ERR unknown subcommand 'X': COMMAND supports COUNT | INFO [name",
             await client.AskLineAsync("COMMAND X"), StringComparison.Ordinal);
-        Assert.Equal("-ERR unknown subcommand 'X': SLOWLOG has GET [count] | LEN | RESET", await client.AskLineAsync("SLOWLOG X"));
+        Assert.Equal("-ERR unknown subcommand 'X': SLOWLOG supports GET [count] | LEN | RESET", await client.AskLineAsync("SLOWLOG X"));
     }
 
     [Fact]

@@ -54,7 +54,8 @@ public sealed class RedisBoundsTests
     {
         await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        Assert.StartsWith("-ERR COMMAND describes at most", Short(await client.AskAsync(["COMMAND", word, .. Enumerable.Repeat("set", 2_000)])), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR COMMAND can describe at most",
+            Short(await client.AskAsync(["COMMAND", word, .. Enumerable.Repeat("set", 2_000)])), StringComparison.Ordinal);
     }
 
     /// <summary>Their replies are short, however large the values are.</summary>
@@ -407,7 +408,7 @@ public sealed class RedisBoundsTests
 
     [Theory]
     [InlineData(10, "-ERR before gache cluster upgrade a transaction has at most 128 keys and 4194304 bytes")]
-    [InlineData(30, "-ERR the keys of a command are read together")]
+    [InlineData(30, "-ERR the keys and values that one command reads")]
     public async Task A_transaction_stops_reading_when_its_values_are_too_large(int count, string error)
     {
         await using TestNode node = await TestNode.StartAsync();

@@ -51,8 +51,8 @@ public sealed class RespReaderTests
     [InlineData("SET k \"v\\\n", "unbalanced quotes in request")]
     [InlineData("SET k \0", "a zero byte in an inline request")]
     [InlineData("\u0016\u0003\u0001\n", "the name of an inline command must be ASCII text")]
-    [InlineData("host: localhost\r\n", "HTTP must begin with the connection")]
-    [InlineData("POST / HTTP/1.1\r\n", "HTTP must begin with the connection")]
+    [InlineData("host: localhost\r\n", "an HTTP request cannot follow Redis commands on the same connection")]
+    [InlineData("POST / HTTP/1.1\r\n", "an HTTP request cannot follow Redis commands on the same connection")]
     public void Other_bytes_are_not_a_command(string bytes, string why)
     {
         var reader = new RespReader(1_000, 10);

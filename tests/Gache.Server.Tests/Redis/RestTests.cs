@@ -54,11 +54,11 @@ public sealed class RestTests
         await using TestNode node = await TestNode.StartRealAsync();
         (string End, string Cause)[] ends =
         [
-            ("", "not JSON"), (",]", "comma"), ("] x", "should end"), (",['GET']]", "double quotes"), (",[]]", "array of commands"),
+            ("", "not JSON"), (",]", "comma"), ("] x", "unexpected"), (",['GET']]", "double quotes"), (",[]]", "array of commands"),
             (",`GET`]", "array of commands"), (",[`GET`,null]]", "argument 1 of command 2"), (",[`GET`,{}]]", "argument 1"),
             (",[`GET`,`\\ud800`]]", "surrogate"), (",[`exec`]]", "multi-exec"), (",[`HELLO`,3]]", "Authorization"),
-            (",[`client`,`reply`,`off`]]", "Redis protocol"), (",[`MONITOR`]]", "alone"), (",[`UNSUBSCRIBE`]]", "ends with"),
-            (",[`SYNC`]]", "redis-cli"), (",[`SET a 1`]]", "on its own"),
+            (",[`client`,`reply`,`off`]]", "Redis client"), (",[`MONITOR`]]", "alone"), (",[`UNSUBSCRIBE`]]", "close its"),
+            (",[`SYNC`]]", "redis-cli"), (",[`SET a 1`]]", "separate element"),
         ];
         foreach ((string end, string cause) in ends)
             Assert.Matches($"^400 .*`error`:.*{cause}", await PostAsync(node, "/multi-exec", "[[`INCR`,`a`]" + end));
@@ -66,7 +66,7 @@ public sealed class RestTests
         foreach (string end in (string[])["", ",[`GET`,null,]]", ",[`exec`]]", ",[`AUTH`,`x`]]", ",[`SELECT`,null]]"])
             Assert.Matches("^400 .*nothing was done", await PostAsync(node, "/pipeline", "[[`INCR`,`a`]" + end));
 
-        Assert.Matches("^400 .*pipeline takes several", await PostAsync(node, "", "[[`INCR`,`a`]]"));
+        Assert.Matches("^400 .*several commands to .*pipeline", await PostAsync(node, "", "[[`INCR`,`a`]]"));
         Assert.Matches("^400 .*as a JSON array", await PostAsync(node, "", "SET a 1"));
         Assert.Matches("^400 .*Bearer", await PostAsync(node, "/rpush/a/b?_token=secret"));
         Assert.Matches("^400 .*percent", await PostAsync(node, "/incr/100%"));

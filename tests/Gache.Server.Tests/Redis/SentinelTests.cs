@@ -42,10 +42,10 @@ public sealed class SentinelTests
     [InlineData("SENTINEL CKQUORUM jobs", "OK ")]
     [InlineData("SENTINEL HELP", "[SENTINEL <subcommand>")]
     [InlineData("SENTINEL GET-MASTER-ADDR-BY-NAME Jobs", "nil")]
-    [InlineData("SENTINEL MASTER other", "-ERR No such master with that name. The name here is jobs")]
+    [InlineData("SENTINEL MASTER other", "-ERR No such master with that name. The master name is jobs")]
     [InlineData("SENTINEL MASTER", "-ERR unknown subcommand or wrong number")]
     [InlineData("SENTINEL SET jobs quorum 1", "-ERR unknown subcommand")]
-    [InlineData("GET a", "-ERR unknown command 'GET': this is a Sentinel port; keys are at node1.test:8001")]
+    [InlineData("GET a", "-ERR unknown command 'GET': this is a Sentinel port; send data commands to node1.test:8001")]
     [InlineData("PUBLISH +switch-master x", "-ERR unknown command 'PUBLISH'")]
     public async Task The_port_answers_only_as_a_Sentinel(string line, string expected)
     {
@@ -188,7 +188,7 @@ public sealed class SentinelTests
     }
 
     [Theory]
-    [InlineData("--sentinel-port 8000", "already another port")]
+    [InlineData("--sentinel-port 8000", "conflicts with another port")]
     [InlineData("--sentinel-name jobs", "needs --sentinel-port")]
     [InlineData("--sentinel-open", "needs --sentinel-port")]
     [InlineData("--sentinel-advertise out.test", "needs --sentinel-port")]

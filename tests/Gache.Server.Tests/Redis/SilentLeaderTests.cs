@@ -23,7 +23,7 @@ public sealed class SilentLeaderTests
         TimeLimitException.ThrowIf(RespClient.IsTimeout(replies[0]), replies[0]);
         TimeLimitException.ThrowIf(calls.Count < 2 && RespClient.IsTimeout(replies[1]), replies[1]); // it was too late to begin
         Assert.Equal('"', replies[0][0]);
-        Assert.Matches("^-(CLUSTERDOWN could not ask leader|TRYAGAIN the node did not answer in time)", replies[1]);
+        Assert.Matches("^-(CLUSTERDOWN could not forward .* to leader|TRYAGAIN the node did not answer in time)", replies[1]);
         Assert.Equal(2, calls.Count);
     });
 

@@ -12,12 +12,12 @@ public sealed class RoutingNodeTests
     public void A_routing_node_is_ready_while_it_knows_a_live_leader_of_any_shard()
     {
         var nodes = new TwoNodes();
-        Assert.Equal(["no node of the cluster was reached yet"], Reasons(nodes));
+        Assert.Equal(["this node has not reached any node of the cluster yet"], Reasons(nodes));
         nodes.Until("it is ready", () => Reasons(nodes).Count == 0);
 
         nodes.MemberStatus = nodes.MemberStatus with { Role = ReplicaRole.Follower };
         nodes.Until("it is not ready", () => Reasons(nodes).Count > 0);
-        Assert.Equal(["no live leader of any shard is known"], Reasons(nodes));
+        Assert.Equal(["this node has not found a live leader in any shard"], Reasons(nodes));
     }
 
     [Fact]

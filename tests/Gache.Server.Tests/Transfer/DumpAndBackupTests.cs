@@ -35,12 +35,12 @@ public sealed class DumpAndBackupTests
         await from.Client.AskLinesAsync([.. Writes, "HEXPIRE h 9000 FIELDS 1 a"]);
         using var output = new MemoryStream();
         TransferResult export = await TransferRig.RunAsync([], output, "export", "--format", "RDB", "--at", $"127.0.0.1:{from.Port}");
-        Assert.Contains("cannot hold the expiry of fields", export.Errors, StringComparison.Ordinal);
+        Assert.Contains("cannot store the expiry of hash fields", export.Errors, StringComparison.Ordinal);
         byte[] file = output.ToArray();
 
         TransferResult cut = await to.ImportAsync(file[..^20]), longer = await to.ImportAsync([.. file, .. "*1\r\n"u8]);
-        Assert.Contains($"at byte {file.Length - 20}: it ends too early", cut.Errors, StringComparison.Ordinal);
-        Assert.Contains("as in an append-only file", longer.Errors, StringComparison.Ordinal);
+        Assert.Contains($"at byte {file.Length - 20}: the data ends too early", cut.Errors, StringComparison.Ordinal);
+        Assert.Contains("as an append-only file does", longer.Errors, StringComparison.Ordinal);
         Assert.Equal((1, 1, ":0"), (cut.ExitCode, longer.ExitCode, await to.Client.AskAsync("DBSIZE")));
 
         using var packed = new MemoryStream();
@@ -115,14 +115,14 @@ public sealed class DumpAndBackupTests
         await rig.Client.AskLinesAsync("XGROUP CREATECONSUMER x g two", "XREADGROUP GROUP g one STREAMS x 0");
         TransferResult idle = await rig.ImportAsync(file, "--verify");
         Assert.Equal((0, "equal=1"), (idle.ExitCode, idle.Counts));
-        Assert.Contains("counts of deliveries", idle.Errors, StringComparison.Ordinal);
+        Assert.Contains("delivery counts", idle.Errors, StringComparison.Ordinal);
 
         await rig.Client.AskLineAsync("XCLAIM x g two 0 1-1");
         Assert.Equal("different=1", (await rig.ImportAsync(file, "--verify")).Counts);
     }
 
     [Theory]
-    [InlineData("volatile-ttl", "--evict volatile-lru: the source evicts by volatile-ttl")]
+    [InlineData("volatile-ttl", "--evict volatile-lru, because the source evicts by volatile-ttl")]
     [InlineData("allkeys-lru", "--evict with the prefixes")]
     public async Task A_dry_run_advises_the_eviction_that_fits_the_source(string policy, string advice)
     {
@@ -178,7 +178,7 @@ public sealed class DumpAndBackupTests
 
         TransferResult plain = await rig.ImportAsync(backup);
         Assert.Equal("copied=1 skipped=154 skippedDifferent=4", plain.Counts);
-        Assert.Contains("queue\\\": skipped as existing, but it has 2500 items in the source", plain.Errors, StringComparison.Ordinal);
+        Assert.Contains("queue\\\": skipped as existing, but the key has 2500 items in the source", plain.Errors, StringComparison.Ordinal);
 
         await rig.Client.AskLineAsync("DEL gone");
         Assert.Equal("copied=1 renamed=4 skipped=150", (await rig.ImportAsync(backup, "--conflict-prefix", "old:")).Counts);
@@ -200,7 +200,7 @@ public sealed class DumpAndBackupTests
         byte[] backup = await http.GetByteArrayAsync(new Uri($"http://127.0.0.1:{rig.Port}/backup"), TestContext.Current.CancellationToken);
         await rig.Client.AskLineAsync("FUNCTION FLUSH");
 
-        Assert.Contains("functions are left out", (await rig.ImportAsync(backup, "--prefix", "a")).Errors, StringComparison.Ordinal);
+        Assert.Contains("functions are not imported", (await rig.ImportAsync(backup, "--prefix", "a")).Errors, StringComparison.Ordinal);
         Assert.Equal("[]", await rig.Client.AskLineAsync("FUNCTION LIST"));
         Assert.Equal((0, ":7"), ((await rig.ImportAsync(backup)).ExitCode, await rig.Client.AskLineAsync("FCALL f 0")));
     }

@@ -85,7 +85,7 @@ public sealed class ExportAndImportTests
         TransferResult result = await TransferRig.RunAsync([], lines, "export", "--at", $"127.0.0.1:{rig.Port}");
 
         Assert.Equal(1, result.ExitCode);
-        Assert.Contains("it has changed while it was read", result.Errors, StringComparison.Ordinal);
+        Assert.Contains("the key changed while it was being read", result.Errors, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -107,7 +107,7 @@ public sealed class ExportAndImportTests
             await rig.ImportAsync($$"""{"key":"k","type":"list","value":[{{string.Join(',', Enumerable.Repeat('1', 500_000))}}]}""");
 
         Assert.Equal("failed=1", result.Counts);
-        Assert.Contains("split it into lines", result.Output, StringComparison.Ordinal);
+        Assert.Contains("Split it into several lines", result.Output, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -184,7 +184,7 @@ public sealed class ExportAndImportTests
         Assert.Matches(":[0-9]+", await rig.Client.AskAsync("TTL", (await rig.Client.AskLineAsync("KEYS *draft*"))[2..^2]));
 
         TransferResult cut = await rig.ImportAsync(string.Concat(lines[..3]));
-        Assert.Contains("its part 4 does not follow line 3", cut.Errors, StringComparison.Ordinal);
+        Assert.Contains("part 4 of this key is missing after line 3", cut.Errors, StringComparison.Ordinal);
         Assert.Equal(":0", await rig.Client.AskAsync("DBSIZE"));
         Assert.Equal("failed=1", (await rig.ImportAsync(string.Concat(lines[1..]))).Counts);
         Assert.Equal("copied=1", (await rig.ImportAsync(string.Concat(lines))).Counts);
@@ -202,7 +202,7 @@ public sealed class ExportAndImportTests
 
         TransferResult verify = await rig.ImportAsync(AllTypes, "--verify");
         Assert.Equal((1, "equal=2 different=7 missing=1 extra=1"), (verify.ExitCode, verify.Counts));
-        Assert.Contains("it is a set in the source, and a string in the target", verify.Errors, StringComparison.Ordinal);
+        Assert.Contains("the key is a set in the source, and a string in the target", verify.Errors, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -240,10 +240,10 @@ public sealed class ExportAndImportTests
     [InlineData("give one source", "import")]
     [InlineData("--overwrit is not an option here, but --overwrite is", "import", "--overwrit")]
     [InlineData("--verify only compares", "import", "-", "--verify", "--overwrite")]
-    [InlineData("its path is not the number of a database", "import", "--from", "redis://ann:secret@127.0.0.1/x")]
+    [InlineData("the path is not a database number", "import", "--from", "redis://ann:secret@127.0.0.1/x")]
     [InlineData("begin the address with rediss://", "import", "--from", "redis://:secret@127.0.0.1", "--redis-cacert", "ca.pem")]
     [InlineData("--verify needs --to", "export", "--verify")]
-    [InlineData("to choose keys, use --prefix", "export", "app/")]
+    [InlineData("To select keys, use --prefix", "export", "app/")]
     public async Task A_wrong_command_line_is_explained_without_the_password(string message, params string[] args)
     {
         TransferResult result = await TransferRig.RunAsync([], [.. args, "--at", $"127.0.0.1:{Ports.Free()}"]);

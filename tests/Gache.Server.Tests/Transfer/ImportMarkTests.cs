@@ -19,8 +19,8 @@ public sealed class ImportMarkTests
         await client.AskLinesAsync("IMPORT APPLY 0 ann 1 first 0 2 INCR n", "IMPORT APPLY 0 ann 1 first 0 2 INCR n");
 
         await ExpectAsync("LPUSH n cannot be applied: WRONGTYPE", "APPLY 0 ann 2 second 0 2 INCR n 0 3 LPUSH n x");
-        await ExpectAsync("keeps its own data", "APPLY 0 ann 2 second 0 2 INCR n 0 2 DEL \0gache/access");
-        await ExpectAsync("no write that gache has", "APPLY 0 ann 2 second 0 3 EVAL return 0");
+        await ExpectAsync("reserved for gache's own data", "APPLY 0 ann 2 second 0 2 INCR n 0 2 DEL \0gache/access");
+        await ExpectAsync("no such write command", "APPLY 0 ann 2 second 0 3 EVAL return 0");
         await ExpectAsync("syntax error", "APPLY 0 ann 2 second 0 2 INCR n 0 3 INCR n");
         await ExpectAsync("lacks an earlier batch", "APPLY 0 ann 3 third 0 2 INCR n");
         await ExpectAsync("bob\n0\n0\nfirst", "BEGIN 0 bob ann");

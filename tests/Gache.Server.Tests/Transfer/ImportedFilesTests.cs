@@ -67,8 +67,8 @@ public sealed class ImportedFilesTests
     [InlineData("SET k v", "each line must be a JSON object")]
     [InlineData("""{"key":"k","value":"v","ttl":5}""", "is unknown")]
     [InlineData("""{"key":"k"}""", "is missing")]
-    [InlineData("""{"key":"k","value":["a"]}""", "a collection needs its")]
-    [InlineData("""{"key":"k","value":"\ud83d"}""", "half of a surrogate pair")]
+    [InlineData("""{"key":"k","value":["a"]}""", "For a collection, add the field")]
+    [InlineData("""{"key":"k","value":"\ud83d"}""", "half of a UTF-16 surrogate pair")]
     [InlineData("""{"key":"k","value":"v","expires":4070908800}""", "milliseconds since 1970")]
     [InlineData("""{"key":"k","value":"v","expires":"2099-01-01T00:00:00"}""", "with its time zone")]
     [InlineData("""{"key":"k","type":"zset","value":[["a","1,5"]]}""", "a score is not a number")]
@@ -92,8 +92,8 @@ public sealed class ImportedFilesTests
             (Encoding.Latin1.GetBytes(Lines), "line 1: the text is not UTF-8"),
             (Encoding.UTF8.GetBytes(Consul[..Consul.LastIndexOf(']')]), "line 12: the JSON is not valid: the input ends too early"),
             (Encoding.UTF8.GetBytes(Etcd.Replace("\"count\"", "\"more\":true,\"count\"", StringComparison.Ordinal)), "without --limit"),
-            (Encoding.UTF8.GetBytes(Etcd.Replace("\"count\":2", "\"count\":3", StringComparison.Ordinal)), "etcd has more keys"),
-            ("REDIS0010"u8.ToArray(), "the RDB file cannot be read at byte 9: it ends too early"),
+            (Encoding.UTF8.GetBytes(Etcd.Replace("\"count\":2", "\"count\":3", StringComparison.Ordinal)), "does not contain all keys"),
+            ("REDIS0010"u8.ToArray(), "the RDB file cannot be read at byte 9: the data ends too early"),
         ];
         foreach ((byte[] file, string cause) in cases)
         {

@@ -37,15 +37,15 @@ public sealed class WholeSourceTests
     }
 
     [Theory]
-    [InlineData("", "run_id:2", 1, "has restarted or failed over")]
-    [InlineData("", Replica, 1, "has restarted or failed over")]
+    [InlineData("", "run_id:2", 1, "restarted or failed over")]
+    [InlineData("", Replica, 1, "restarted or failed over")]
     [InlineData(Replica, "role:slave master_link_status:down", 1, "not in sync")]
     [InlineData(Replica, $"{Replica} rdb_changes_since_last_save:1", 1, "may be behind its primary")]
-    [InlineData("", "db0:keys=4,expires=0", 1, "counts 4 keys in database 0, but has listed only 2")]
-    [InlineData("", "db0:keys=4,expires=1", 1, "counts 4 keys")]
+    [InlineData("", "db0:keys=4,expires=0", 1, "reports 4 keys in database 0, but has listed only 2")]
+    [InlineData("", "db0:keys=4,expires=1", 1, "reports 4 keys")]
     [InlineData("", "db0:keys=4,expires=2", 0, "may have expired")]
-    [InlineData("", "db5:keys=1,expires=0", 1, "counts 1 keys in database 5")]
-    [InlineData("", "db0:keys=4,expires=0 rdb_changes_since_last_save:1", 1, "counts 4 keys")]
+    [InlineData("", "db5:keys=1,expires=0", 1, "reports 1 keys in database 5")]
+    [InlineData("", "db0:keys=4,expires=0 rdb_changes_since_last_save:1", 1, "reports 4 keys")]
     public async Task The_source_is_checked_again_after_the_scan(string before, string after, int exitCode, string message)
     {
         await using TransferRig rig = await TransferRig.StartAsync();
@@ -70,11 +70,11 @@ public sealed class WholeSourceTests
 
     [Theory]
     [InlineData("standalone", "master", ":2", 0, "2 keys copied")]
-    [InlineData("standalone", "master", ":3", 1, "counts 3 keys")]
+    [InlineData("standalone", "master", ":3", 1, "reports 3 keys")]
     [InlineData("standalone", "master", Denied, 1, "does not report its number of keys")]
-    [InlineData("standalone", "replica", ":2", 1, "does not say whether it is in sync")]
-    [InlineData("cluster", "master", ":2", 1, "Allow the user CLUSTER SLOTS")]
-    [InlineData("", "", ":2", 1, "does not say whether it is a part of a cluster")]
+    [InlineData("standalone", "replica", ":2", 1, "does not report whether it is in sync")]
+    [InlineData("cluster", "master", ":2", 1, "Allow the user to run CLUSTER SLOTS")]
+    [InlineData("", "", ":2", 1, "does not report whether it is part of a cluster")]
     public async Task Without_INFO_the_greeting_and_the_size_decide(string mode, string role, string size, int exitCode, string message)
     {
         await using TransferRig rig = await TransferRig.StartAsync();
@@ -102,13 +102,13 @@ public sealed class WholeSourceTests
             "SCAN" when !redis.HasScanned => "",
             _ => null,
         };
-        await ExpectAsync(rig, redis, 1, "does not say whether it has restarted");
+        await ExpectAsync(rig, redis, 1, "does not report whether it has restarted");
     }
 
     [Theory]
     [InlineData(16_383, false, 0, "2 keys copied")]
     [InlineData(16_383, true, 1, "is moving slot 77")]
-    [InlineData(16_000, false, 1, "knows no primary for 383 slots")]
+    [InlineData(16_000, false, 1, "has no primary for 383 slots")]
     public async Task A_cluster_must_serve_each_slot_at_its_owner(int lastSlot, bool isMoving, int exitCode, string message)
     {
         await using TransferRig rig = await TransferRig.StartAsync();
@@ -130,7 +130,7 @@ public sealed class WholeSourceTests
         using ScriptedRedis redis = new() { Status = static () => "redis_mode:cluster" }, other = new() { Status = redis.Status };
         string slots = ArrayOf(Range(0, 9_999, redis), Range(10_000, 16_383, other)); // each node lists a key of the other one
         redis.Replace = other.Replace = line => line == "CLUSTER SLOTS" ? slots : null;
-        await ExpectAsync(rig, redis, 1, "has keys at a node that does not own their slot");
+        await ExpectAsync(rig, redis, 1, "has keys on a node that does not own their slot");
 
         static string Range(int first, int last, ScriptedRedis at) =>
             ArrayOf($":{first}", $":{last}", ArrayOf(Bulk("127.0.0.1"), $":{at.Port}"));

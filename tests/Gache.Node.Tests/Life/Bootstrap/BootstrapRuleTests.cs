@@ -31,7 +31,7 @@ public sealed class BootstrapRuleTests
         ["n2-agreed"] = Empty(2, "n2:8000", Own) with { Consent = ToSelf },
         ["n3-agreed"] = Empty(3, "n3:8000", Own) with { Consent = ToSelf },
         ["n3-taken"] = Empty(3, "n3:8000", Own) with { Consent = ToAnother },
-        ["n3-objects"] = Empty(3, "n3:8000", Own) with { Objection = "the data directory of the node at n7:8000 may have data" },
+        ["n3-objects"] = Empty(3, "n3:8000", Own) with { Objection = "the node at n7:8000 may already have data" },
         ["N2-MEMBER"] = new(new NodeId(2), "n2:8000", false, Shard, Own),
         ["N3-MEMBER"] = new(new NodeId(3), "n3:8000", false, Shard, Own),
         ["N3-LOST"] = new(new NodeId(3), "n3:8000", false, default, Own),
@@ -48,24 +48,26 @@ public sealed class BootstrapRuleTests
     [InlineData("self n2 nowhere", "Wait", "n3:8000: the host name cannot be resolved")]
     [InlineData(
         "self n2 no-http", "Wait",
-        "n3:8000: it accepted the connection but gave no HTTP answer: the node has just stopped, or this is not its API port")]
-    [InlineData("self n2 unclear", "Ask n3:8000", "n3:8000: it does not report")]
-    [InlineData("self n2 N3-MEMBER", "Ask n3:8000", "n3:8000: it belongs to shard 0")]
+        "n3:8000: it accepted the connection but gave no HTTP answer. Either the node has just stopped, or this port is not its API port")]
+    [InlineData("self n2 unclear", "Ask n3:8000", "n3:8000: that node does not report")]
+    [InlineData("self n2 N3-MEMBER", "Ask n3:8000", "n3:8000: that node belongs to shard 0")]
     [InlineData("self N2-MEMBER silent", "Ask n2:8000", "n3:8000: nobody answers")]
     [InlineData("self N2-MEMBER N3-MEMBER", "Ask n2:8000,n3:8000", "")]
-    [InlineData("self n2 N3-LOST", "Ask n3:8000", "n3:8000: it does not report")]
-    [InlineData("self n2 N3-MET", "Ask n3:8000", "n3:8000: it does not report an empty data directory: member 4 of shard 5 looks for it")]
+    [InlineData("self n2 N3-LOST", "Ask n3:8000", "n3:8000: that node does not report")]
     [InlineData(
-        "self n2 n3-objects", "Wait", "n3:8000: its data directory is empty, but the data directory of the node at n7:8000 may have data")]
+        "self n2 N3-MET", "Ask n3:8000", "n3:8000: that node does not report an empty data directory: member 4 of shard 5 looks for it")]
+    [InlineData(
+        "self n2 n3-objects", "Wait", "n3:8000: that node's data directory is empty, but the node at n7:8000 may already have data")]
     [InlineData("self n2-agreed n3-agreed", "Create", "")] // an earlier try
     [InlineData(
         "self n2 n3-taken", "Wait",
-        "n3:8000: its data directory is empty, but it agreed earlier that node 00000000000000000000000000000008 at n1:8000 creates shard")]
+        "n3:8000: that node's data directory is empty, "
+        + "but it agreed earlier that node 00000000000000000000000000000008 at n1:8000 creates shard")]
     [InlineData("self n2-agreed n3-taken", "Wait", "empty their data directories and start them again")]
     [InlineData("self n2,n2 n3,n3", "Create", "")] // a dual stack: two addresses each
-    [InlineData("self n2,n2 n2,n2", "Wait", "the same node answers here and at n2:8000 (n3:8000/0)")]
-    [InlineData("self n2 n2,n2", "Wait", "the same node answers here and at n2:8000 (n3:8000/0)")]
-    [InlineData("self n2 self,n2", "Wait", "the same node answers here and at n2:8000 (n3:8000/1)")]
+    [InlineData("self n2,n2 n2,n2", "Wait", "the same node answers at this address and at n2:8000 (n3:8000/0)")]
+    [InlineData("self n2 n2,n2", "Wait", "the same node answers at this address and at n2:8000 (n3:8000/0)")]
+    [InlineData("self n2 self,n2", "Wait", "the same node answers at this address and at n2:8000 (n3:8000/1)")]
     [InlineData("self n2,silent n2,silent", "Wait", "nobody answers (n2:8000/1)")]
     [InlineData("self n2 n3-alone", "Wait", "started without --raft-join")]
     [InlineData("self n2 n3-for-n2", "Wait", "it waits for n2:8000 to create")]
@@ -73,13 +75,13 @@ public sealed class BootstrapRuleTests
     [InlineData("other-me n2 n3", "Wait",
         "n1:8000: this node advertises this address, but another node (00000000000000000000000000000009) answers there")]
     [InlineData("self,other-me n2 n3", "Wait", "this node advertises this address, but another node")]
-    [InlineData("silent n2 n3", "Wait", "n1:8000: this node's own address, but nobody answers there")]
-    [InlineData("unclear n2 n3", "Wait", "n1:8000: this node's own address, but nobody answers there")]
-    [InlineData("self n2 self", "Wait", "n3:8000: only this node itself answers there")] // an old answer of DNS
-    [InlineData("self n2 n2", "Wait", "n3:8000: the same node answers here and at n2:8000")] // the same
+    [InlineData("silent n2 n3", "Wait", "n1:8000: this is the node's own address, but nobody answers there")]
+    [InlineData("unclear n2 n3", "Wait", "n1:8000: this is the node's own address, but nobody answers there")]
+    [InlineData("self n2 self", "Wait", "n3:8000: that address leads only to this node itself")] // an old answer of DNS
+    [InlineData("self n2 n2", "Wait", "n3:8000: the same node answers at this address and at n2:8000")] // the same
     [InlineData("self self,n2,n3", "Create", "")] // one name for all
     [InlineData("self n2 self,n2,n3", "Create", "")]
-    [InlineData("self self", "Wait", "only this node itself answers there")] // the name gives only this one so far
+    [InlineData("self self", "Wait", "that address leads only to this node itself")] // the name gives only this one so far
     [InlineData("self self,n2,silent", "Wait", "nobody answers (n2:8000/2)")]
     [InlineData("self self,n2,N3-MEMBER", "Ask n2:8000/2", "")]
     public void The_first_founds_only_when_everybody_else_has_an_empty_folder_and_takes_it_for_the_first(
@@ -89,22 +91,24 @@ public sealed class BootstrapRuleTests
     [Theory]
     [InlineData("self n2-agreed n3-agreed", "Create", "")]
     [InlineData("self n2-agreed self,n2-agreed,n3-agreed", "Create", "")]
-    [InlineData("self n2-agreed n3", "Wait", "n3:8000: its data directory is empty, but it has not agreed yet")]
-    [InlineData("self n2-agreed self,n2-agreed,n3", "Wait", "but it has not agreed yet (n3:8000/2)")]
+    [InlineData("self n2-agreed n3", "Wait", "n3:8000: that node's data directory is empty, but it has not agreed to the bootstrap yet")]
+    [InlineData("self n2-agreed self,n2-agreed,n3", "Wait", "but it has not agreed to the bootstrap yet (n3:8000/2)")]
     [InlineData("self n2-agreed n3-taken", "Wait", "agreed earlier that node")]
     [InlineData("self n2-agreed silent", "Wait", "n3:8000: nobody answers")]
     [InlineData("self n2-agreed N3-MEMBER", "Ask n3:8000", "")]
     [InlineData(
         "self n2 n3", "Wait",
-        "n2:8000: its data directory is empty, but it has not agreed yet; n3:8000: its data directory is empty, but it has not agreed yet")]
+        "n2:8000: that node's data directory is empty, but it has not agreed to the bootstrap yet; "
+        + "n3:8000: that node's data directory is empty, but it has not agreed to the bootstrap yet")]
     public void Each_node_that_was_asked_must_have_agreed_to_this_shard(string heard, string step, string words) =>
         Is(step, words, Decide(heard, "n1:8000 n2:8000 n3:8000", isConsentAsked: true));
 
     [Theory]
     [InlineData(
         "n2 self n3", "Wait",
-        "waiting for n2:8000, the first address in --raft-join, to create a shard, or for a member to accept this node; n2:8000: "
-        + "its data directory is empty; n3:8000: its data directory is empty")]
+        "waiting for n2:8000 (the first address in --raft-join) to create a shard, "
+        + "or for a member of an existing shard to accept this node; n2:8000: "
+        + "that node's data directory is empty; n3:8000: that node's data directory is empty")]
     [InlineData("silent self n3", "Wait", "n2:8000: nobody answers")]
     [InlineData("N2-MEMBER self n3", "Ask n2:8000", "")]
     [InlineData("n2 self N3-MEMBER", "Ask n3:8000", "")]
@@ -115,7 +119,7 @@ public sealed class BootstrapRuleTests
     [Fact]
     public void A_list_with_a_single_address_never_founds()
     {
-        Is("Wait", "joining a shard; n2:8000: its data directory is empty", Decide("n2", "n2:8000"));
+        Is("Wait", "joining a shard; n2:8000: that node's data directory is empty", Decide("n2", "n2:8000"));
         Is("Wait", "joining a shard; n2:8000: nobody answers", Decide("silent", "n2:8000"));
         Is("Ask n2:8000", "joining a shard; ", Decide("N2-MEMBER", "n2:8000"));
         Is("Ask n2:8000", "joining a shard; ", Decide("unclear", "n2:8000")); // a node of an older version
@@ -127,7 +131,7 @@ public sealed class BootstrapRuleTests
     {
         BootstrapDecision decision = Decide("self n2 n3", "n1:8000 n2:8000 n3:8000", veto: "this node belonged to a shard before");
 
-        Is("Wait", "joining a shard, and not creating one: this node belonged to a shard before; ", decision);
+        Is("Wait", "waiting to join a shard. This node does not create one: this node belonged to a shard before; ", decision);
     }
 
     /// <summary>Answers heard at an earlier start, and those of other nodes, can prevent a founding but do not count as consent.</summary>
@@ -150,7 +154,7 @@ public sealed class BootstrapRuleTests
         var misnamed = new ListedEntry("10.0.0.2:8000", [new ListedAnswer("10.0.0.2:8000", Empty(2, "n2:8000", "10.0.0.2:8000"))]);
 
         Is(
-            "Wait", "its own address is n2:8000 (--advertise), not 10.0.0.2:8000",
+            "Wait", "it advertises the address n2:8000 (--advertise), not 10.0.0.2:8000",
             new BootstrapRule(Own, Self, Shard).Decide([misnamed, Entry("n1:8000", "self")], [], null));
     }
 

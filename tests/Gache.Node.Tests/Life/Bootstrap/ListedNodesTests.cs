@@ -35,7 +35,7 @@ public sealed class ListedNodesTests
 
         Assert.Empty(world.Shards);
         foreach (int node in (int[])[1, 2]) world.UntilSays(node, "n3:8000: nobody answers");
-        world.UntilSays(2, "waiting for n1:8000, the first address in --raft-join");
+        world.UntilSays(2, "waiting for n1:8000 (the first address in --raft-join)");
 
         world.Start(3, world.List);
         world.Until("all belong to a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
@@ -90,7 +90,7 @@ public sealed class ListedNodesTests
         world.Pass(Long);
 
         Assert.True(world.ShardOf(1).IsNone && world.ShardOf(2).IsNone);
-        world.UntilSays(1, "of shard 00000000000000000000000000000007 looks for another member at this address");
+        world.UntilSays(1, "of shard 00000000000000000000000000000007 expects another member at this address");
         world.UntilSays(1, "n3:8000: nobody answers");
     }
 
@@ -107,7 +107,7 @@ public sealed class ListedNodesTests
         world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        world.UntilSays(1, "n2:8000: it does not report an empty data directory");
+        world.UntilSays(1, "n2:8000: that node does not report an empty data directory");
     }
 
     /// <summary>
@@ -138,7 +138,7 @@ public sealed class ListedNodesTests
         world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        world.UntilSays(1, "its own address is n2:8000 (--advertise), not all:8000");
+        world.UntilSays(1, "it advertises the address n2:8000 (--advertise), not all:8000");
     }
 
     /// <summary>The members are n2, n3 and n4. n2 and n3 have lost their folders. n4 lives and looks for them, and not for n1.</summary>
@@ -156,7 +156,7 @@ public sealed class ListedNodesTests
 
         Assert.Empty(world.Shards);
         Assert.False(world.Node(2).Report().IsEmpty);
-        world.UntilSays(1, "n2:8000: it does not report an empty data directory: member 0000000000000000000000000000002c of shard");
+        world.UntilSays(1, "n2:8000: that node does not report an empty data directory: member 0000000000000000000000000000002c of shard");
     }
 
     [Fact]
@@ -173,7 +173,7 @@ public sealed class ListedNodesTests
         world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        world.UntilSays(1, "n2:8000: its data directory is empty, but the data directory of the node at n3:8000 may have data");
+        world.UntilSays(1, "n2:8000: that node's data directory is empty, but the node at n3:8000 may already have data");
 
         await world.CrashAsync(3); // which clears what was only heard
         world.Until("both belong to a shard", () => !world.ShardOf(1).IsNone && world.ShardOf(2) == world.ShardOf(1));
@@ -187,7 +187,7 @@ public sealed class ListedNodesTests
         world.Pass(Long);
         world.Start(2, world.List);
 
-        world.UntilSays(1, "n2:8000: its data directory is empty, but it first waits for calls from an existing shard");
+        world.UntilSays(1, "n2:8000: that node's data directory is empty, but the node is still waiting in case an existing shard");
         Assert.Empty(world.Shards);
 
         world.Node(2).Judge(new PeerIdentity(new NodeId(44), new ShardId(7), new ClusterId(3), 5, "n4:7000", ""), new NodeId(22));
@@ -214,10 +214,10 @@ public sealed class ListedNodesTests
 
         Assert.Empty(world.Shards);
         world.UntilSays(
-            1, $"n2:8000: its data directory is empty, but it agreed earlier that node {founder} at n1:8000 creates shard {shard}");
+            1, $"n2:8000: that node's data directory is empty, but it agreed earlier that node {founder} at n1:8000 creates shard {shard}");
         world.UntilSays(1, "stop the nodes that agreed, empty their data directories and start them again");
         world.UntilSays(2, $"this node agreed that node {founder} at n1:8000 creates shard {shard}");
-        Assert.Equal(1, world.Said.Count($"n2:8000: its data directory is empty, but it agreed earlier that node {founder}"));
+        Assert.Equal(1, world.Said.Count($"n2:8000: that node's data directory is empty, but it agreed earlier that node {founder}"));
 
         // An operator who knows that the first node is gone for good follows the message.
         world.Cut.Clear();
@@ -323,7 +323,7 @@ public sealed class ListedNodesTests
         world.Pass(Long);
 
         Assert.Empty(world.Shards);
-        world.UntilSays(2, "not creating one: this node agreed that node");
+        world.UntilSays(2, "does not create one: this node agreed that node");
     }
 
     /// <summary>

@@ -33,7 +33,7 @@ public sealed class PlannedClusterTests
         Assert.Empty(ObjectionsWith(Empty(6)));
         Assert.Equal("n6:8000: nobody answers; ", ObjectionsWith(null));
         Assert.Contains("use --add-to", ObjectionsWith(Member(6, shard: 1)), StringComparison.Ordinal);
-        Assert.Contains("calls itself n9:8000", ObjectionsWith(Empty(9)), StringComparison.Ordinal);
+        Assert.Contains("advertises n9:8000", ObjectionsWith(Empty(9)), StringComparison.Ordinal);
         Assert.Contains("neither --shards", ObjectionsWith(Empty(6) with { Plan = null }), StringComparison.Ordinal);
         ClusterPlan reordered = ClusterPlan.OfNewCluster([.. List.OrderDescending(StringComparer.Ordinal)], 2, Api(6));
         Assert.Contains("the same --raft-join", ObjectionsWith(Empty(6) with { Plan = reordered.Text }), StringComparison.Ordinal);

@@ -12,7 +12,7 @@ namespace Gache.Node.Tests.Life.Bootstrap;
 /// <summary>An address outlives its machine. A new node neither joins the wrong cluster, nor creates a second one (P8).</summary>
 public sealed class ReusedAddressTests
 {
-    private const string TwoClusters = "has nodes of two clusters";
+    private const string TwoClusters = "was given addresses of two clusters";
 
     [Theory]
     [InlineData("a list")]
@@ -126,7 +126,7 @@ public sealed class ReusedAddressTests
         world.Pass(2 * ListedCluster.ListTimeout);
 
         Assert.True(world.ShardOf(4).IsNone);
-        Assert.Contains($"belongs to another cluster than {Api(2)}", world.Words(4), StringComparison.Ordinal);
+        Assert.Contains($"is not in the same cluster as {Api(2)}", world.Words(4), StringComparison.Ordinal);
     }
 
     [Fact]

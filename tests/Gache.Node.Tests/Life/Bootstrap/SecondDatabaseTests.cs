@@ -42,7 +42,8 @@ public sealed class SecondDatabaseTests
         foreach (int node in world.All) world.Start(node, world.List);
         world.Pass(Long);
         Assert.Empty(world.Shards);
-        Assert.Contains($"{Api(3)}: its data directory is empty, but with --bootstrap manual", world.Words(1), StringComparison.Ordinal);
+        Assert.Contains(
+            $"{Api(3)}: that node's data directory is empty, but with --bootstrap manual", world.Words(1), StringComparison.Ordinal);
         Assert.Null(world.Node(3).Agree(new FoundingConsent(new ShardId(9), new NodeId(9), Api(1))).Consent);
 
         world.Node(asked).Init(); // only at n2 if n1 runs a version without this request
