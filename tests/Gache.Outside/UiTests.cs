@@ -294,7 +294,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await using BrowserPage page = await BrowserPage.OpenAsync(Cluster.Folder[$"browser{Guid.NewGuid():N}"]);
         await page.GoToAsync($"{Cluster.Nodes[4].Url}/ui#prefix=half%3A");
         await page.ShowsAsync("#count", $"{Keys - lost} keys so far");
-        await page.ShowsAsync("#slots", "have no leader, so their keys are not served.");
+        await page.ShowsAsync("#slots", "have no leader, so their keys are unavailable.");
         await page.ShowsAsync("#changes", "leader is not responding"); // a watch needs all shards to begin
 
         // What is written meanwhile is not forgotten.

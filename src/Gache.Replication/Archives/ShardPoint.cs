@@ -50,7 +50,7 @@ public sealed record ShardPoint(
     {
         var reader = new ByteReader(answer);
         (uint level, bool keepsPast) = (reader.ReadUInt32(), reader.ReadBoolean());
-        if (level > FeatureLevels.Latest) throw ArchiveException.TooNew($"the feature level of {leader}");
+        if (level > FeatureLevels.Latest) throw ArchiveException.TooNew($"the data of {leader}");
         ShardPoint point = ReadFrom(ref reader);
         if (!reader.IsValid) throw new ArchiveException(ArchiveFault.Unavailable, $"the answer of {leader} cannot be read");
         if (level < FeatureLevels.Fifth)

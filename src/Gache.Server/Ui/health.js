@@ -33,7 +33,7 @@ function linesToShow(lines, report) {
   const own = lines.filter(line => line !== 'ready' && !line.startsWith(TOLERANCE));
   if (!report) return own;
   const where = nodes => nodes.slice(0, NODES_SHOWN).join(', ')
-    + (nodes.length > NODES_SHOWN ? ` ${t('and-more', { n: nodes.length - NODES_SHOWN })}` : '');
+    + (nodes.length > NODES_SHOWN ? ` ${t('and-more-nodes', { n: nodes.length - NODES_SHOWN })}` : '');
   return [
     ...own.filter(line => !line.startsWith('warning: ') && !report.alarms.some(alarm => alarm.text === line)),
     ...report.alarms.map(({ code, text, nodes }) => `${code} (${where(nodes)}): ${text}`),

@@ -151,6 +151,7 @@ export default {
   "old": "以下是本节点在 {time} 提供的信息。",
   "slots": "{n} 个槽",
   "and-more": "以及另外 {n} 段",
+  "and-more-nodes": "以及另外 {n} 个节点",
   "move": "从 {from} 到 {to}",
   "moves": "{n} 个槽正在迁移",
   "label.members": "分片及其节点",

@@ -26,7 +26,7 @@ public sealed class HealingTests : IDisposable
     [Fact]
     public async Task Show_has_zones_spares_sizes_and_the_worst_shard() => Assert.Equal(
         """
-        Keys in 16384 slots may not be served: the leader of shard aaaa0000 does not answer.
+        Keys in 16384 slots might be unavailable: the leader of shard aaaa0000 does not answer.
           node      role    address  zone
         shard aaaa0000  slots 0-99 (100)  epoch 1  term 4  size 3
           11110000  leader  a:1      east  not reachable

@@ -46,9 +46,9 @@ public sealed class HealthTextTests
     [Fact]
     public void Keys_that_are_not_served_go_before_all_else()
     {
-        Assert.Equal("Keys in 1 slot are not served: no shard has them.", Sentence(null, Shard(1, 16_383, true, false, true)));
+        Assert.Equal("Keys in 1 slot are unavailable: no shard owns these slots.", Sentence(null, Shard(1, 16_383, true, false, true)));
         Assert.Equal(
-            "Keys in 10 slots are not served: shard s0 has no leader.",
+            "Keys in 10 slots are unavailable: shard s0 has no leader.",
             Sentence(NoAlarms, Shard(0, 9, true, false, false) with { Leader = "" }, Shard(10, 16_383, true)));
     }
 

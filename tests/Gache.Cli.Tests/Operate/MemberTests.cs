@@ -27,7 +27,7 @@ public sealed partial class MemberTests : IDisposable
         Assert.Equal((0, ""), (said.ExitCode, said.Errors));
         Assert.Equal(
             """
-            Keys in 6383 slots are not served: shard cccc0000 has no leader.
+            Keys in 6383 slots are unavailable: shard cccc0000 has no leader.
               node      role       version
             shard aaaa0000  slots 0-5000 (5001)  epoch 1  term 4
               11110000  leader     unknown

@@ -21,9 +21,9 @@ internal static class HealthText
         string shard = ClusterView.Short(verdict.Shard);
         return Printable.Line(verdict.Finding switch
         {
-            Finding.NoLeader => $"{keys} are not served: shard {shard} has no leader.",
-            Finding.NoOwner => $"{keys} are not served: no shard has them.",
-            Finding.LeaderSilent => $"{keys} may not be served: the leader of shard {shard} does not answer.",
+            Finding.NoLeader => $"{keys} are unavailable: shard {shard} has no leader.",
+            Finding.NoOwner => $"{keys} are unavailable: no shard owns these slots.",
+            Finding.LeaderSilent => $"{keys} might be unavailable: the leader of shard {shard} does not answer.",
             Finding.VoterSilent or Finding.LearnerSilent => verdict.Silent is [var only]
                 ? $"{Served}{only} does not answer."
                 : FormattableString.Invariant($"{Served}{verdict.Silent.Length} nodes do not answer: {AlarmText.Few(verdict.Silent)}."),

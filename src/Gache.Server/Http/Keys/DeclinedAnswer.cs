@@ -36,7 +36,7 @@ internal static class DeclinedAnswer
             + "Use a new Idempotency-Key for each write. If the Idempotency-Key contains a sequence number, the write with that number may "
             + "already have been applied. Do not send that write again"),
         ApplyStatus.AnswerTooLarge => (ProblemTable.AnswerTooLarge,
-            $"the transaction reads more than {TxnCommand.MaxAnswerBytes} bytes. Nothing was changed. Read less data in one transaction"),
+            $"the transaction reads more than {TxnCommand.MaxAnswerBytes} bytes, so split it or read less data"),
         _ => (ProblemTable.Fault, $"apply answered {answer.Status}"),
     };
 
