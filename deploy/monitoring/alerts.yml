@@ -48,8 +48,8 @@ groups:
         for: 5m
         labels: { severity: critical }
         annotations:
-          summary: "{{ $labels.instance }} reports a shard that loses its quorum if one more machine fails"
-          description: "gache cluster show tells you which shard is at risk. Restart its unresponsive member, or start a replacement node with --raft-join. To tolerate a failure, a shard needs three voters on three machines."
+          summary: "{{ $labels.instance }} reports that a shard will lose its quorum if one more machine fails"
+          description: "Run gache cluster show to see which shard is at risk. Restart its unresponsive member, or start a replacement node with --raft-join. To tolerate a failure, a shard needs three voters on three machines."
       - alert: GacheBackupOld
         expr: time() - max without (instance) (gache_backup_last_timestamp_seconds) > 26 * 3600 unless max without (instance) (gache_archive_last_timestamp_seconds) > time() - 3600
         for: 1h
@@ -111,14 +111,14 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }} answers more than 5 % of Redis commands with an error"
-          description: "INFO errorstats lists the errors, and gache top shows the clients."
+          description: "Run INFO errorstats to list the errors, and gache top to see the clients."
       - alert: GacheRedisSlow
         expr: sum by (instance) (rate(gache_redis_command_time_seconds_total[5m])) / sum by (instance) (rate(gache_redis_commands_total[5m])) > 0.1
         for: 5m
         labels: { severity: warning }
         annotations:
           summary: "{{ $labels.instance }}: Redis commands take over 100 ms on average"
-          description: "gache top shows the slow commands and the large keys. If all writes are slow, check the fsync latency."
+          description: "Run gache top to find the slow commands and the large keys. If all writes are slow, check the fsync latency."
       - alert: GacheRedisStopsShard
         expr: increase(gache_redis_stops_total[10m]) > 0
         labels: { severity: warning }

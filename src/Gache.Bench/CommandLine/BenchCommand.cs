@@ -94,7 +94,7 @@ internal static class BenchCommand
         }
 
         if (run.IsForwarded)
-            terminal.Errors.WriteLine("Some nodes are not reachable at their own addresses, so other nodes forward their requests.");
+            terminal.Errors.WriteLine("Some nodes are not reachable at their own addresses, so other nodes forward requests to them.");
         bool writes = options.IsFilling || options.Parts.Any(part => part.ReadRatio < 1);
         if (!terminal.CanAsk || options.IsAgreed || !writes) return null;
         string? danger = await new ProgressLine(terminal).WhileAsync("check", null, _ => preflight.FindOthersKeyAsync(run.Keys))

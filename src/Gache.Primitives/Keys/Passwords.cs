@@ -83,7 +83,7 @@ public sealed class Passwords
         fault = lines.Length == 0 ? "the file is empty"
             : lines.Length > MaxCount ? $"the file has {lines.Length} lines; it can have at most {MaxCount}, with one password per line"
             : lines.Any(line => IsOfConfiguration(line) || (isFile && line.StartsWith('#')))
-                ? "a line looks like a comment or a setting; write only the password. If that line is the password, put it in quotes"
+                ? "a line looks like a comment or a setting; write only the password. If that line really is the password, put it in quotes"
             : all.Select(FaultOf).FirstOrDefault(one => one is not null);
         passwords = fault is null ? new Passwords([.. all], isOptional) : null;
         return fault is null;

@@ -12,7 +12,8 @@ namespace Gache.Primitives.Keys;
 internal sealed record UserLogin(string? Secret, X509Certificate2Collection Authorities)
 {
     /// <summary>Describes the file of a user, for messages.</summary>
-    public const string FileForm = "a curl config file with a line user = \"NAME:TOKEN\", cacert = \"FILE\" or cert = \"FILE\"";
+    public const string FileForm =
+        "a curl config file with at least one of these lines: user = \"NAME:TOKEN\", cacert = \"FILE\", cert = \"FILE\"";
 
     /// <summary>The user of a password that comes without a name, as in Redis.</summary>
     public const string DefaultUser = "default";
@@ -93,7 +94,7 @@ internal sealed record UserLogin(string? Secret, X509Certificate2Collection Auth
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException or CryptographicException)
         {
-            fault = $"needs the certificates {reading}, which cannot be read: {e.Message}";
+            fault = $"refers to the certificate file {reading}, which cannot be read: {e.Message}";
             return false;
         }
 
@@ -124,7 +125,7 @@ internal sealed record UserLogin(string? Secret, X509Certificate2Collection Auth
             || Certificates.FindFaults(chain, Authorities) == X509ChainStatusFlags.NotTimeValid)
             return "it has expired, or is not valid yet; check the clocks of both machines";
         return Authorities.Count > 0
-            ? "it was not signed by the cacert in your login file; get the current CA file (cluster.ca, or your own CA)"
+            ? "it was not signed by the CA (cacert) in your login file; get the current CA file (cluster.ca, or your own CA)"
             : "it was not signed by a CA that this machine trusts; add the line cacert = \"cluster.ca\" to your login file";
     }
 

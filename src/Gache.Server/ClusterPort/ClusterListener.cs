@@ -43,7 +43,7 @@ internal sealed partial class ClusterListener : IAsyncDisposable
             throw new TransportListenException(ListenFailure.NotLoopback,
                 $"other machines can reach the cluster address {address}, and the cluster port trusts everybody who can connect. "
                 + "Use a loopback address, or start with --cluster-key FILE. "
-                + "If only members can reach that network, you can use --insecure-cluster instead");
+                + "If only the cluster's nodes can reach that network, you can use --insecure-cluster instead");
         }
 
         ILogger<ClusterListener> log = loggers.CreateLogger<ClusterListener>();

@@ -30,8 +30,8 @@ internal static class BindFailure
         {
             SocketError.AddressAlreadyInUse =>
                 $"the {name} port is in use: {where}; choose another port with {flag}, or stop the program that uses the port",
-            SocketError.AddressNotAvailable => $"this machine does not have the address {where}; see --listen",
-            SocketError.AccessDenied => $"this user may not open the port: {where}; choose a port above 1023 with {flag}",
+            SocketError.AddressNotAvailable => $"this machine does not have the address {where}; give one of its addresses with --listen",
+            SocketError.AccessDenied => $"this user has no permission to listen on {where}; choose a port above 1023 with {flag}",
             _ => $"cannot listen on {where}: {failure.GetBaseException().Message}",
         };
     }

@@ -78,7 +78,7 @@ internal sealed class FolderLock : IDisposable
             return $"the data directory {folder} does not exist: {part} is a link to {target.FullName}, which does not exist. If that directory is on another disk, mount the disk first";
         return part == folder
             ? $"the data directory {folder} is a file; choose another path with {option}"
-            : $"the data directory {folder} cannot exist, because {part} is a file; choose another path with {option}";
+            : $"the data directory {folder} cannot be created, because {part} is a file; choose another path with {option}";
     }
 
     /// <summary>Returns true if a process has the lock of a folder.</summary>

@@ -230,8 +230,8 @@ internal sealed class MemoryPlan
             long least = Boundary(4096, 0, limit => With(limit, Math.Min(maxMemoryBytes ?? limit, limit / 4)).SumBytes <= limit);
             advice = maxValueBytes > OptionTable.LeastDefaultMaxValueBytes
                 ? $"with --max-value {ByteSize.Format(maxValueBytes)}, the node needs {least}MiB: "
-                    + "give it that much memory, or lower --max-value"
-                : $"the node needs {ByteSize.Format(LeastLimitBytes)}: give it that much memory";
+                    + "raise its memory limit, or lower --max-value"
+                : $"give the node at least {ByteSize.Format(LeastLimitBytes)}";
         }
 
         plan.Replica = plan.Replica with { MaxStoreBytes = storeBytes };

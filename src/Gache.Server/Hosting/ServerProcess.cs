@@ -200,8 +200,8 @@ internal sealed partial class ServerProcess(
         string mark = Path.Combine(options.RaftDir, ConfiguredUsers.MarkName);
         if (StandIn is null && File.Exists(mark))
         {
-            return (false, "this data directory was used by gache redis-server, whose settings define its users. To keep the users, "
-                + "add --requirepass, and import them with gache import --users. "
+            return (false, "this data directory was used by gache redis-server, so its users are defined in the Redis configuration. "
+                + "To keep the users, add --requirepass, and then import the users with gache import --users. "
                 + $"To start without users and without a password, remove {mark}");
         }
 
@@ -394,7 +394,7 @@ internal sealed partial class ServerProcess(
     private static partial void LogOpenFolder(ILogger log, string warning);
 
     [LoggerMessage(EventId = 502, Level = LogLevel.Information,
-        Message = "{Signal}: stopping; to exit immediately, wait one second and send the signal again")]
+        Message = "{Signal}: stopping; to force an exit, send the signal again after at least one second")]
     private static partial void LogStopping(ILogger log, PosixSignal signal);
 
     [LoggerMessage(EventId = 531, Level = LogLevel.Warning, Message = "{Warning}")]

@@ -30,7 +30,7 @@ internal sealed class NodeMetrics
             "always 1; the labels give the version, runtime and architecture");
         meter.CreateObservableGauge<long>(
             "gache.server.failures_tolerated", () => node.FailuresTolerated is { } count ? [new Measurement<long>(count)] : [], null,
-            "number of further machine failures that every shard can tolerate");
+            "how many more machines can fail while every shard keeps its quorum");
         meter.CreateObservableGauge(
             "gache.backup.last_timestamp", () => node.Live.Values.LastBackupSeconds, "s",
             "time at which the last complete backup of the cluster finished; 0 if there is no backup");
@@ -40,7 +40,7 @@ internal sealed class NodeMetrics
             + "0 if the cluster has no archive");
         meter.CreateObservableGauge(
             "gache.archive.snapshot_timestamp", () => OldestSecond(node.Live.Archives.Select(static archive => archive.SnapshotDate)), "s",
-            "time of the oldest snapshot that is needed to restore an archive to its newest restore point; 0 if unknown");
+            "time of the oldest snapshot that a restore of an archive's latest state would load; 0 if unknown");
         AddServer();
         AddRaft();
         AddDisk();
@@ -100,13 +100,13 @@ internal sealed class NodeMetrics
         Counter("gache.server.commands_across_slots", "cross-slot commands that this node executed as the leader",
             counters => counters.CommandsAcrossSlots);
         Counter("gache.store.evicted_keys", "keys that this node evicted as the leader", counters => counters.EvictedKeys);
-        Counter("gache.server.slow_leader_handovers", "times that this node transferred leadership because it was too slow",
+        Counter("gache.server.slow_leader_handovers", "leadership transfers that this node started because it was a slow leader",
             counters => counters.SlowLeaderHandovers);
         Counter("gache.server.proposals", "commands that this node proposed as the leader", counters => counters.Proposals);
         Counter("gache.server.entries_applied", "entries applied", counters => counters.Applied);
         Counter("gache.server.reads", "reads served, linearizable and stale", counters => counters.Reads);
         Counter("gache.server.read_rounds",
-            "round trips to other members that were made to confirm reads", counters => counters.ReadRounds);
+            "quorum round trips made to confirm linearizable reads", counters => counters.ReadRounds);
         Counter("gache.server.leased_reads", "reads served under the leader lease, without a round trip", counters => counters.LeasedReads);
         Gauge("gache.server.requests_pending", "requests that are queued in this node's Raft replica", status => status.QueuedRequests);
         Gauge("gache.server.requests_waiting", "requests that wait for a condition or a revision; at most 4,096", status => status.WaitingRequests);
@@ -196,7 +196,7 @@ internal sealed class NodeMetrics
         Cluster("gache.cluster.forwards_sent", null,
             "client requests that this node forwarded to other nodes", figures => figures.Calls.Sent(CallKind.Forward));
         Cluster("gache.cluster.forwards_answered", null,
-            "client requests that this node forwarded and got an answer for", figures => figures.Calls.Answered(CallKind.Forward));
+            "answers that this node received to client requests that it forwarded", figures => figures.Calls.Answered(CallKind.Forward));
         Cluster("gache.cluster.forwards_served", null,
             "client requests that other nodes forwarded to this node, and that this node answered",
             figures => figures.Calls.Served(CallKind.Forward));

@@ -110,7 +110,7 @@ internal static class CommandLine
         return unknown.StartsWith('-')
             ? $"{unknown.Split('=', ' ', ':')[0]} is not an option of gache{Meant(unknown, row => row.Flag)}"
             : $"unexpected argument '{unknown}': separate the items of a list with commas. "
-                + "To turn a switch off, write it as in --redis-flush=false";
+                + "To turn a switch off, add =false, as in --redis-flush=false";
     }
 
     private static bool IsSecretOption(string arg) =>

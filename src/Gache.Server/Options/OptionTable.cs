@@ -79,7 +79,7 @@ internal static class OptionTable
             OptionValues.Bootstrap),
         new("voters", "NUMBER", "every node that joins is a voter",
             "number of voters per shard, usually 3; additional nodes become spares (non-voting members). "
-                + "If the shard has already stored a number of voters, the stored number applies",
+                + "Ignored if the shard has already stored its number of voters",
             OptionValues.Voters),
         new("priority", "NUMBER", "1",
             "leadership priority, from 0 to 255: the leader transfers leadership to a voter with a higher priority. "
@@ -109,20 +109,20 @@ internal static class OptionTable
             + "which has no slots yet",
             OptionValues.AddTo) { MayRepeat = true },
         new("cluster-port", "PORT", "9000 with --cluster-slot or --cluster-members; otherwise the raft port",
-            "port for traffic between the nodes of all shards. Members of the same shard discover each other's port automatically",
+            "port for gossip and forwarded requests between shards. Members of the same shard discover each other's port automatically",
             OptionValues.ClusterPort),
         new("cluster-slot", "SLOTS", "0-16383 for the first node of a cluster",
             "the slots of a new shard: a range such as 0-5000, or none. "
-            + "With --raft-join, the slots that the joined shard is expected to have. Ignored if the data directory already has data",
+            + "With --raft-join, give the slots of the shard that this node joins. Ignored if the data directory already has data",
             OptionValues.ClusterSlot),
         new("cluster-members", "HOST:PORT,...", "none: create a new cluster, or use the cluster in the data directory",
             "cluster port addresses of other nodes. If you give neither --cluster-slot nor --raft-join, this node only routes requests",
             OptionValues.ClusterMembers),
         new("routing", "MODE", "auto",
             "how a request reaches the node that owns its key: redirect (answer with 307), proxy (forward the request), or auto. "
-                + "auto forwards if the node has a password or a cluster key. It also forwards if the node listens beyond loopback and has "
-                + "a cluster port, --shards or --add-to. Otherwise auto redirects. "
-                + "Redis clients in cluster mode need MOVED, which only --routing redirect sends",
+                + "auto means proxy if the node has a password or a cluster key. It also means proxy if the node listens on a "
+                + "non-loopback address and has a cluster port, --shards or --add-to. Otherwise auto means redirect. "
+                + "Redis clients in cluster mode need --routing redirect, because only then does a node send MOVED",
             OptionValues.Routing),
     ];
 
@@ -164,7 +164,7 @@ internal static class OptionTable
             OptionValues.CloseClientsAfter),
         new("replica-reads", "LEVEL", "linearizable",
             "consistency of reads on a follower after READONLY: linearizable, or stale (for a distant replica). "
-            + "With linearizable, the follower falls back to stale reads after a second without a leader",
+            + "Even with linearizable, a follower serves stale reads once it has had no leader for a second",
             OptionValues.ReplicaReads),
         .. SettingTable.Options(ofLimits: false),
     ];
@@ -176,7 +176,7 @@ internal static class OptionTable
             OptionValues.Password) { IsVerbatim = true, IsSecret = true },
         new("requirepass-file", "FILE", "none",
             "reads the password from a file, and reloads the file when it changes. "
-            + "An optional second line can contain another valid password, or nopass",
+            + "An optional second line can contain another valid password, or nopass to also accept clients without a password",
             OptionValues.PasswordFile) { IsVerbatim = true },
         new("cluster-key", "FILE", "none: no encryption, and everybody who reaches a port has access",
             "file with the cluster key, created by gache key new. All ports then use TLS, and only nodes with the same key can join",
@@ -219,8 +219,8 @@ internal static class OptionTable
             "time limit for a request; a slower request gets 503 or 504. Use 100ms to 5m; a plain number means seconds",
             OptionValues.RequestTimeout),
         new("election-timeout", "TIME", "200ms",
-            "election timeout, from 200ms to 1500ms. A follower starts an election after 1 to 2 timeouts without a leader. "
-                + "On a slow network, the timeout rises to two round trips",
+            "election timeout, from 200ms to 1500ms. A follower starts an election if it has no leader for 1 to 2 times this long. "
+                + "On a slow network, the timeout automatically rises to twice the round-trip time",
             OptionValues.ElectionTimeout),
     ];
 

@@ -30,7 +30,7 @@ internal static class OptionsCheck
         {
             return $"--raft-addr {raft} is not a loopback address, so anybody who reaches it could read and write all data. "
                 + "Start with --cluster-key FILE (gache key new creates the file). "
-                + "If only members can reach that network, you can use --insecure-cluster instead";
+                + "If only the cluster's nodes can reach that network, you can use --insecure-cluster instead";
         }
 
         if (draft.RaftAddress is { } bothUse && bothUse.Port == draft.Port && IsListenedOnByApi(bothUse.Host, draft.Listen))
@@ -129,7 +129,7 @@ internal static class OptionsCheck
         if (draft.Shards is not null && draft.AddTo.Count > 0)
             return "--shards creates a new cluster, and --add-to adds a shard to a running cluster: use only one of these options";
         if (draft.ClusterSlots is not null || draft.ClusterMembers.Count > 0)
-            return $"{option} finds the cluster and the slots automatically: remove --cluster-slot and --cluster-members";
+            return $"with {option}, the node finds its cluster and its slots automatically: remove --cluster-slot and --cluster-members";
         if (draft.RaftAddress is null) return $"{option} needs --raft-addr: the other nodes must be able to reach this node";
 
         string[] list = [.. draft.RaftJoin.Select(address => address.ToString())];

@@ -21,8 +21,8 @@ internal static class SettingTable
         { FileNames = [], NeedsObserve = true, IsLimit = true },
         new(SettingId.Evict, ["evict"], ClusterOption.Evict.Write, ParseCache,
             new("evict", "LIST", "none",
-                "key prefixes and databases that can be evicted (LRU) when memory is short, as in cache:,db2. "
-                    + "With volatile-lru, only keys that have a TTL are evicted",
+                "keys that can be evicted (LRU) when memory is short. List key prefixes and databases: cache:,db2 means the prefix "
+                    + "cache: and database 2. With volatile-lru, only keys that have a TTL are evicted",
                 OptionValues.Evict)
             { MayRepeat = true })
         { FileNames = [], NeedsObserve = true, IsLimit = true },
@@ -39,8 +39,8 @@ internal static class SettingTable
         { FileNames = [] },
         new(SettingId.Events, ["notify-keyspace-events"], values => KeyspaceEvents.LettersOf(values.Events), ParseEvents,
             new("redis-notify", "LETTERS", "none",
-                "keyspace notifications, as in Redis. K or E selects the kind of channel; "
-                + "A, or letters from g$lshzxetn, select the events. CONFIG SET overrides this option",
+                "keyspace notifications, with the same letters as in Redis. Give K or E for the channel type. "
+                + "Then add the event types: A, or letters from g$lshzxetn. CONFIG SET overrides this option",
                 GiveEvents)),
         Number(SettingId.SlowLogMicroseconds, ["slowlog-log-slower-than"], values => values.SlowLogMicroseconds)
             with { FileNames = ["slowlog-log-slower-than", "commandlog-execution-slower-than"] },
@@ -77,7 +77,7 @@ internal static class SettingTable
         !RedisSize.TryParse(text, out long bytes) ? new(Error: "argument must be a memory value, such as 1536mb")
         : bytes is <= 0 or >= OptionTable.SmallestMaxMemoryBytes ? new(bytes)
         : new(Error: $"argument must be at least {OptionTable.SmallestMaxMemoryBytes >> 20}mb, "
-            + "or 0 for the maximum that the nodes can hold");
+            + "or 0 to use as much memory as the nodes allow");
 
     private static ParsedSetting ParseCache(string text) =>
         new(Text: CacheKeys.ParseTyped(text is "" ? "none" : text, out string? error)?.ToString() ?? "none", Error: error);

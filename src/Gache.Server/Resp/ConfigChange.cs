@@ -115,7 +115,7 @@ internal sealed class ConfigChange(RedisSession session)
             : new RespError(
                 ErrorKind.UnsupportedSetting,
                 "ERR gache evicts only the keys that you select. Send CONFIG SET evict with the key prefixes or databases of your cache, "
-                + "as in cache:,db2, or with volatile-lru. The command-line option is --evict");
+                + "as in 'cache:,db2', or send CONFIG SET evict volatile-lru. The command-line option is --evict");
     }
 
     /// <summary>Below feature level 4 the command takes what released versions take: the notifications, with any letter.</summary>
@@ -149,7 +149,7 @@ internal sealed class ConfigChange(RedisSession session)
         if (changes.Ids.Count > 0 && !await exchange.ChangeAsync(changes, () => session.Deadline.LeftToStart).ConfigureAwait(false))
             reply.Error(Unconfirmed, true);
         else if (tooSmall is not null)
-            reply.Error($"ERR the setting is stored, but {tooSmall}, so its shard keeps its current limit. Set a lower maxmemory");
+            reply.Error($"ERR the setting is stored, but {tooSmall}. That node's shard keeps its current limit. Set a lower maxmemory");
         else
             reply.Ok();
     }

@@ -373,7 +373,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         {
             var error = new RespError(
                 ErrorKind.CommandTooLarge,
-                $"ERR a command has at most {server.Settings.MaxCommandBytes} bytes and {server.Settings.MaxArguments} "
+                $"ERR a command can have at most {server.Settings.MaxCommandBytes} bytes and {server.Settings.MaxArguments} "
                 + $"arguments {RedisErrors.ByMemory}");
             BeginSkip(bytes.Span[at..], error);
             RefuseUnread(error);

@@ -54,7 +54,7 @@ internal sealed class RedisServer : SessionHost
         meter.CreateObservableCounter("gache.redis.stops", () => stops.Count, null, "commands that blocked the shard for over a second");
         meter.CreateObservableCounter("gache.redis.stopped", () => stops.Time.TotalSeconds, "s",
             "total time for which long commands blocked the shard");
-        meter.CreateObservableGauge("gache.redis.connections", () => Sessions.Count, null, "open connections that speak the Redis protocol");
+        meter.CreateObservableGauge("gache.redis.connections", () => Sessions.Count, null, "number of open Redis connections");
         meter.CreateObservableGauge("gache.redis.blocked_clients", () => BlockedClients, null,
             "connections that wait in a blocking command, such as BLPOP");
         meter.CreateObservableGauge(

@@ -17,7 +17,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
             ErrorKind.ValueTooLarge),
         new("name-length", "a key, channel or connection name is too long. Use a shorter name, such as a hash of the long name",
             ErrorKind.NameLength),
-        new("flush", "database 0 was not flushed, so its old keys stay. Start all nodes with --redis-flush, or use another database",
+        new("flush", "database 0 was not flushed, so its keys still exist. Start all nodes with --redis-flush, or use another database",
             ErrorKind.Flush),
         new("too-much-work", "the command, transaction or script takes too long. Raise --max-command-time, or split the work",
             ErrorKind.TooMuchWork),
@@ -31,7 +31,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
         new("transaction-too-large",
             "the transaction has too many commands, or one request writes too much data. Split it into smaller requests",
             ErrorKind.TransactionTooLarge),
-        new("reply-too-large", "the reply is too large. Read in pages, as with HSCAN or LRANGE, or give the nodes more memory",
+        new("reply-too-large", "the reply is too large. Read in pages, for example with HSCAN or LRANGE, or give the nodes more memory",
             ErrorKind.ReplyTooLarge),
         new("too-many-watched-keys", "the connection watches too many keys. Watch fewer keys, or give the nodes more memory",
             ErrorKind.TooManyWatchedKeys),
@@ -47,7 +47,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
             + "and see gache --help",
             ErrorKind.UnsupportedSetting),
         new("unsupported-command",
-            "gache does not support this command, or this use of it. Turn off the feature of your client library that sends it; "
+            "gache does not support this command, or this use of it. Configure your client library not to send the command; "
             + "see docs/differences.md",
             ErrorKind.Unsupported),
         new("feature-level",
@@ -60,7 +60,7 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
         new("unavailable", "no leader answered the command in time. The client should retry; /readyz?scope=cluster shows what is wrong",
             ErrorKind.Unavailable, ErrorKind.EndedLeader),
         new("outcome-unknown",
-            "the command may or may not have taken effect. The client should read the data before it retries. Check /readyz for the cause",
+            "the command may or may not have taken effect. The client should check the data before it retries. /readyz shows the cause",
             ErrorKind.OutcomeUnknown),
     ];
 

@@ -16,7 +16,7 @@ internal static class ServerCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("COMMAND", CommandSyntax, -1,
-            "returns details about commands; without a subcommand, about all commands") with { Answer = CommandList.Answer },
+            "describes commands; without a subcommand, it describes all commands") with { Answer = CommandList.Answer },
         Of("CONFIG", "GET pattern… \\| SET name value… \\| RESETSTAT", -2,
             "returns settings, or changes them for the whole cluster; SET needs `--admin`, and RESETSTAT needs `--operate`", Admin) with
         {
@@ -24,7 +24,7 @@ internal static class ServerCommands
             WaitsIf = static args => args.Is(1, "SET"u8) || (args.Is(1, "RESETSTAT"u8) && args.Count == 2),
         },
         Of("INFO", "[section…]", -1,
-            "returns information about the node; statistics on counters, memory, CPU and keys need `--observe`", Dangerous) with
+            "returns information about the node; you need `--observe` to see counters, and memory, CPU and key statistics", Dangerous) with
         {
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) => reply.Bulk(InfoText.Write(session, args)),
             Later = InfoText.AnswerWithKeysAsync, WaitsIf = InfoText.CountsKeys,

@@ -21,7 +21,8 @@ internal static class ApiTls
     public static readonly TimeSpan HandshakeTimeout = TimeSpan.FromSeconds(5);
 
     private static readonly Declined ClearText = new(
-        ProblemTable.ClearText, "use https://, and pass --cacert with cluster.ca or with the CA that signed the node's own certificate");
+        ProblemTable.ClearText,
+        "use https://, and pass the CA file with --cacert: cluster.ca, or the CA that signed the node's --api-certificate");
 
     /// <summary>Adds TLS to a listener.</summary>
     public static void Use(ListenOptions listen, ApiSecurity security) =>

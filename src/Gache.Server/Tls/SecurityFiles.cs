@@ -205,7 +205,7 @@ internal sealed partial class SecurityFiles : IDisposable
         bool hasPeers = options.RaftListen is not null || options.ClusterListen is not null;
         if (!hasPeers || secure.Keys is not null || options.Tls.ClientCertificates != ClientCertificates.Required) return null;
         return secure.Certificates.Authorities!.FindFaultAsClient(secure.Certificates.Own!) is { } fault
-            ? $"nodes cannot join, because they present their certificates to each other, and {options.ApiCertificateFile} {fault}. "
+            ? $"nodes cannot join: the certificate {options.ApiCertificateFile} {fault}. Nodes also use it as their client certificate. "
                 + "Replace the certificate, or start all nodes with --cluster-key"
             : null;
     }
@@ -244,7 +244,7 @@ internal sealed partial class SecurityFiles : IDisposable
             {
                 yield return AlarmOf(
                     $"dates {digits}",
-                    $"the certificate of the cluster key {digits} {dates}. Clients accept only a valid certificate: {Rotate}");
+                    $"the certificate of the cluster key {digits} {dates}. Clients accept only a valid certificate, so {Rotate}");
             }
 
             if (!IsStrictlyValid(authority.Extensions))
@@ -252,7 +252,7 @@ internal sealed partial class SecurityFiles : IDisposable
                 yield return AlarmOf(
                     $"extensions {digits}",
                     $"strict clients, such as Python 3.13, refuse the cluster key {digits}, because its certificate lacks "
-                    + $"keyUsage, subjectKeyIdentifier or critical basicConstraints: {Rotate}");
+                    + $"keyUsage, subjectKeyIdentifier or critical basicConstraints. To fix this, {Rotate}");
             }
         }
     }
