@@ -13,7 +13,8 @@ internal static class RestoreForms
     public static readonly Parameter Index = Number("index", "the log index of the snapshot");
     public static readonly Parameter Bytes = Number("bytes", "the size of the snapshot");
 
-    public static readonly Parameter Source = new("source", Place.Query, "string", "the name of the backup or archive, used in messages")
+    public static readonly Parameter Source = new("source", Place.Query, "string",
+        "the name of the backup or archive, as it should appear in messages")
     {
         IsRequired = true, Example = "nightly.gache",
     };
@@ -40,20 +41,20 @@ internal static class RestoreForms
         new("id", "string", "the node's id") { IsRequired = true },
         new("api", "string", "its API address") { IsRequired = true },
         new("listed", "array", "the addresses in the node's --raft-join") { IsRequired = true },
-        new("first", "string", "the API address of the first node of this node's shard"),
-        new("createsShard", "boolean", "whether this node creates the shard. The first node of each shard does so"),
+        new("first", "string", "the API address of the node that creates this node's shard"),
+        new("createsShard", "boolean", "true if this node is the first node of its shard, and therefore creates the shard"),
         new("createsCluster", "boolean", "whether this node's shard is also the first shard of the cluster"),
         new("slots", "string", "the initial slots of the shard, according to the node's options. Absent if the shard starts without slots"),
         new("clusterSlot", "string", "the slots in the node's --cluster-slot, if any"),
         new("spare", "boolean", "whether the node runs with --spare"),
         new("open", "boolean", "whether the node serves clients without a login"),
         new("featureLevel", "integer", "the highest feature level that the node supports"),
-        new("maxStoreBytes", "integer", "the node's memory limit for data"),
+        new("maxStoreBytes", "integer", "the maximum memory that the node can use for data, in bytes"),
         new("freeDiskBytes", "integer", "the disk space that is available for snapshots"),
         new("cluster", "string", "the id of the node's cluster, if it belongs to one"),
         new("obstacle", "string", "why the node cannot be used for a restore"),
         new("attempt", "integer", "the attempt number of the restore in progress on this node"),
-        new("source", "string", "the source of the restore in progress"),
+        new("source", "string", "the name of the backup or archive that is being restored"),
         new("backup", "string", "the cluster and the time of the backup that is being restored"),
         new("downtime", "boolean", "whether the restore in progress uses --count-downtime"),
     ];

@@ -17,7 +17,10 @@ internal sealed class OpenApiPage(ApiSettings settings)
     private const string ProblemSchema = "#/components/schemas/Problem";
 
     private static (string Scheme, string Words)[] Logins =>
-        [("bearer", "a token from gache access add"), ("basic", "a user name (or 'default'), with that user's token or password")];
+    [
+        ("bearer", "a token that was created with gache access add"),
+        ("basic", "HTTP Basic authentication. Send your user name (or 'default'), and your token or password in the password field"),
+    ];
 
     private static Field[] ProblemFields =>
     [

@@ -77,7 +77,8 @@ internal static class Operations
 
     private static readonly ApiAnswer Elsewhere = new(
         307, "the request was not executed. Send it to the URL in the Location header, as curl -L does",
-        new Content(Plain, "the redirect as plain text"), (HeaderNames.Location, "the same URL at the other node"));
+        new Content(Plain, "the redirect as plain text"),
+        (HeaderNames.Location, "the URL of the same request on the node that can serve it"));
 
     private static readonly Problem[] OfKeys =
     [
@@ -177,17 +178,18 @@ internal static class Operations
         new("priority", "integer", "the member's --priority. Absent if the priority is 1, or if the member belongs to another shard"),
         new("missing", "boolean", "true if the member has not responded to the leader for a minute"),
         new("hidesMoves", "boolean",
-            "true if the member has a cluster port and acts as a Redis Cluster node that never sends MOVED redirects; otherwise absent"),
+            "true if the member presents itself as a Redis Cluster node, but never sends MOVED redirects. "
+            + "Absent otherwise, or if the member has no cluster port"),
         new("keys", "integer", "the number of keys that the member stores, if known"),
         new("storeBytes", "integer", "the memory that the member's data uses, if known"),
         new("maxStoreBytes", "integer",
-            "the memory limit for the member's data. This field and the following fields appear only for the responding node"),
+            "the memory limit for the member's data. Only the responding node reports this field and the fields after it"),
         new("freeDiskBytes", "integer", "the free space on the disk of the member's data directory"),
         new("earliestMoment", "string", "the member's oldest restore point for --as-of, if it has one"),
         new("importing", "boolean", "true while the member's shard has an unfinished import; otherwise absent"),
         new("late", "boolean", "true if the member is more than a second behind in applying committed writes"),
         new("version", "string", "the member's gache version"),
-        new("trustedKeys", "array", "the first digits of each cluster key that the member trusts"),
+        new("trustedKeys", "array", "the cluster keys that the member trusts, each identified by its first digits"),
         new("oldKeyConnections", "integer", "the number of connections to other members that still use an older cluster key"),
         new("accessRevision", "integer", "the revision of the member's user list"),
         new("featureLevel", "integer", "the highest feature level that the member's version supports, if known"),
@@ -232,7 +234,8 @@ internal static class Operations
     private static readonly Field Unsigned = new("unsigned", "string",
         "a digest of the user list, if the list is not signed with the cluster key");
 
-    private static readonly Field TokenIsPassword = new("password", "boolean", "true for a password, as opposed to a random token");
+    private static readonly Field TokenIsPassword = new("password", "boolean",
+        "true if this token is a password, not a random token");
 
     private static readonly Field[] UserFields =
     [
@@ -282,8 +285,8 @@ internal static class Operations
         new("POST", "/key/{key}", Rights.Write, Keys, "Set a key, increment a counter, or set a TTL")
         {
             Words = "The request body is the new value, and can be empty. To increment a counter, use ?add= without a body. "
-                + "The response is the sum. To change only the TTL, use ?touch= without a body. "
-                + "Add value=true to get the value in the response.",
+                + "The response then contains the sum. To change only the TTL, use ?touch= without a body. "
+                + "With ?touch=, value=true also returns the key's value.",
             Parameters = [Key, .. QueryParameters.OfKey("POST"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
             Body = new Content("*/*", "the value. Content-Type is ignored. With ?add= or ?touch=, send no body")
             {
@@ -349,7 +352,8 @@ internal static class Operations
                             [
                                 new("key", JsonValue, Base64) { IsRequired = true }, new("revision", "integer", "its revision") { IsRequired = true },
                                 new("value", JsonValue,
-                                    $"with values=true: the value, as {Base64}. Absent if a GET of this key would return 409"),
+                                    $"with values=true: the value, as {Base64}. "
+                                    + "Absent if the key cannot be returned as one value (a GET of the key would return 409)"),
                                 new("expiresInMs", "integer", "with ttl=true: the remaining TTL in milliseconds, if the key expires"),
                                 .. CollectionFields.Size,
                             ],
@@ -400,7 +404,7 @@ internal static class Operations
             Problems = [ParameterUnknown, HeaderUnsupported, BodyMalformed, BodyIncomplete, BodyTooSlow, LengthRequired, BatchTooLarge, Overloaded, NotServing],
             Curl = "-L -d '{\"op\":\"add\",\"key\":\"visits\",\"value\":1}' ADDRESS/batch",
         },
-        new("POST", "/txn", Rights.Read | Rights.Write, Keys, "Compare and change keys of one shard atomically")
+        new("POST", "/txn", Rights.Read | Rights.Write, Keys, "Run a transaction: check conditions and change keys atomically")
         {
             Words = "All keys must be in one shard. Keys with the same {tag} are always in the same shard. "
                 + "If all comparisons are true, the operations in 'then' run. Otherwise the operations in 'else' run. "
@@ -457,8 +461,8 @@ internal static class Operations
                     "the target number of voters, which the shard maintains automatically. Absent below feature level 5"),
                 new("failuresTolerated", "integer", "the number of further machine failures that the shard can tolerate"),
                 new("archivedUntil", "string",
-                    "the newest restore point of the shard's archive. With several archives, the one that lags most is used. "
-                    + "Absent if no archive covers the shard's slots"),
+                    "the newest restore point of the shard's archive. "
+                    + "With several archives, it comes from the archive that lags most. Absent if no archive covers the shard's slots"),
                 new("archives", "array", "the archives (continuous backups) that cover slots of this shard")
                 {
                     Item = new("", "object", "an archive")
@@ -466,9 +470,9 @@ internal static class Operations
                         Fields =
                         [
                             new("address", "string",
-                                "the archive's bucket and path, or its directory. Empty if gache 0.4.0 writes the archive"),
+                                "the archive's bucket and path, or its directory. Empty if the archive is written by gache 0.4.0"),
                             new("until", "string", "the archive's newest restore point"),
-                            new("snapshot", "string", "the time of the oldest snapshot that a restore to that point needs"),
+                            new("snapshot", "string", "the time of the oldest snapshot that is needed to restore to 'until'"),
                         ],
                     },
                 },
@@ -481,7 +485,7 @@ internal static class Operations
                 IsArray = true,
             })],
             [NodeUnknown, NodeSilent], "ADDRESS/cluster"),
-        .. Read("/backup", AccessGate.ToBackUp, Cluster, "Copy the slots of this node's shard, for a backup",
+        .. Read("/backup", AccessGate.ToBackUp, Cluster, "Download the data of this node's shard, for a backup",
             QueryParameters.OfBackup,
             [
                 new(200, "a consistent snapshot of the shard's slots. If the end marker is missing, the response was truncated",
@@ -554,7 +558,8 @@ internal static class Operations
         },
         new("POST", "/cluster/init", Rights.Operate, Cluster, "Create a cluster from nodes that run with --bootstrap manual")
         {
-            Words = "Each request is valid for ten seconds. Repeat the request until it returns 200. An existing cluster is not changed.",
+            Words = "The request allows this node to bootstrap a cluster during the next ten seconds. "
+                + "Repeat the request until it returns 200. An existing cluster is not changed.",
             Answers =
             [
                 new(200, "this node belongs to a cluster", new Content(
@@ -569,7 +574,7 @@ internal static class Operations
             Words = "gache cluster init --from sends this request to all nodes. "
                 + "It sends the other restore requests only to the first node of each shard.",
             Answers = [new(200, "the report", new Content(Json,
-                "the node's position in the cluster, its limits and its state", RestoreForms.OfReport))],
+                "the node's role in the new cluster, its limits and its restore state", RestoreForms.OfReport))],
             Problems = [NotServing, ParameterUnknown, ParameterAmbiguous, ParameterMalformed],
         },
         RestoreStep("POST", RestoreEndpoint.Path, "Begin a restore on a node that has not joined a cluster",
@@ -602,7 +607,7 @@ internal static class Operations
         },
         new("POST", "/cluster/voters", Rights.Operate, Cluster, "Set the number of voters of a shard")
         {
-            Words = "Any additional members become non-voting members. "
+            Words = "If the shard has more members than this number, the extra members become learners (non-voting members). "
                 + "The shard promotes or demotes members in the background, after the response.",
             Body = OperatorForms.ToStateSize,
             Answers =
@@ -640,14 +645,15 @@ internal static class Operations
                 new("users", "array",
                     "the users, sorted by name") { IsRequired = true, Item = new("", "object", "a user") { Fields = UserFields } }))],
             [ParameterUnknown], "-K op.curl ADDRESS/access"),
-        new("POST", "/access", Rights.Admin, Access, "Sign the users that were created without the cluster key")
+        new("POST", "/access", Rights.Admin, Access, "Sign the user list with the cluster key")
         {
-            Words = "The client must log in with the cluster key, as gache access sign does.",
+            Words = "Use this request to approve users that were created before the cluster had a cluster key. "
+                + "The client must log in with the cluster key, as gache access sign does.",
             Body = new Content(Json, "the digest of the user list that you have reviewed", Unsigned with { IsRequired = true })
             {
                 Examples = ["""{"unsigned":"9f86d081"}"""],
             },
-            Answers = [new(204, "the users are signed", null, AccessRevision)],
+            Answers = [new(204, "the user list is signed", null, AccessRevision)],
             Problems = [.. OfAccess, PreconditionFailed],
             Curl = "-K op.curl -d '{\"unsigned\":\"9f86d081\"}' ADDRESS/access",
         },
@@ -753,7 +759,7 @@ internal static class Operations
             [new(200, "the script of the Scalar viewer, served by this node", new Content("text/javascript; charset=utf-8", "a script"))],
             [], $"--compressed ADDRESS{ScalarScript.Path}"),
         .. Read(UiPage.Path, Rights.None, Documents, "View the cluster and its keys in a browser", [],
-            [new(200, "a web page. The page itself needs no login, but its data requests do",
+            [new(200, "a web page. Loading the page needs no login, but reading its data does",
                 new Content("text/html; charset=utf-8", "a page"))],
             [], $"ADDRESS{UiPage.Path}"),
         .. Read(UiPage.FilePath, Rights.None, Documents, "Load a file of the /ui page", [UiFile],
@@ -763,7 +769,8 @@ internal static class Operations
         {
             Words = "A node with --raft-join sends this request automatically.",
             Body = new Content(Json, "the new member", new("addr", "string", "its raft address") { IsRequired = true }, new("id", "string", "its id"), new("api", "string", "its API address"),
-                new("cluster", "string", "its cluster, if it has one"), new("shard", "string", "its shard, if it has one"),
+                new("cluster", "string", "the id of the new member's cluster, if it already belongs to one"),
+                new("shard", "string", "the id of the new member's shard, if it already belongs to one"),
                 OperatorForms.SlotsOf("the slots that the new member expects the shard to own"))
             {
                 Examples =
@@ -782,8 +789,9 @@ internal static class Operations
             Problems = OfJoins,
         },
         new("HEAD", "/join", Rights.Operate, ForNodes, "Check that the /join endpoint exists") { Answers = [new(200, "nothing was done")] },
-        .. Read("/join/folder", Rights.Operate, ForNodes, "Ask whether this node has ever belonged to or seen a shard", [], [new(200, "the state of this node's data directory", Folder)], [NotServing], ""),
-        new("POST", "/join/folder", Rights.Operate, ForNodes, "Ask this node to agree that only the given node bootstraps a shard")
+        .. Read("/join/folder", Rights.Operate, ForNodes, "Check whether this node has ever been in contact with a shard", [],
+            [new(200, "the state of this node's data directory", Folder)], [NotServing], ""),
+        new("POST", "/join/folder", Rights.Operate, ForNodes, "Request this node's exclusive consent to bootstrap a shard")
         {
             Body = new Content(Json, "the proposed bootstrap", new("shard", "string", "the shard's id") { IsRequired = true },
                 new("id", "string", "the id of the node that creates the shard") { IsRequired = true },
@@ -791,7 +799,7 @@ internal static class Operations
             {
                 Examples = [$$"""{"shard":"{{QueryParameters.ExampleShard}}","id":"{{OperatorForms.ExampleNode}}","api":"127.0.0.1:8004"}"""],
             },
-            Answers = [new(200, "the state of this node's data directory, and the bootstrap that this node has agreed to", Folder)],
+            Answers = [new(200, "the state of this node's data directory, and the bootstrap proposal that this node has accepted", Folder)],
             Problems = [NotServing, BodyMalformed, BodyIncomplete, BodyTooSlow, ValueTooLarge, Overloaded],
         },
         .. RedisOperations.All,
@@ -860,8 +868,8 @@ internal static class Operations
             "true if the node has never belonged to a shard, and has never been contacted by one") { IsRequired = true },
         new("shard", "string", "its shard"),
         new("first", "string", "the first address in the node's --raft-join"),
-        new("objection", "string", "why the node refuses the bootstrap of a new shard"),
-        new("consent", "object", "the bootstrap that the node has agreed to"),
+        new("objection", "string", "the reason why the node refuses to let a new shard be created"),
+        new("consent", "object", "the bootstrap proposal that the node has accepted. A node accepts only one"),
         new("process", "string",
             "a random id of the node's process. If two processes report the same node id, the data directory was copied"),
         new("up", "integer", "the uptime of the process in milliseconds"),
@@ -881,19 +889,21 @@ internal static class Operations
         new("clock", "string", "the time on the node's clock"),
         new("silent", "boolean", "true if the node has lost data. Such a node does not vote until it is replaced"),
         new("conflict", "string", "a description of acknowledged writes that exist on this node but are missing from its shard"),
-        new("stopped", "string", "why the node's shard has stopped accepting writes"),
-        new("stoppedFor", "string", "the shard that has superseded the node's shard"),
+        new("stopped", "string", "the reason why the node's shard has stopped accepting writes"),
+        new("stoppedFor", "string",
+            "the id of the original shard, if the node's recovered shard refuses writes because the original is still serving"),
         new("outlived", "array",
-            "the shards that were created by a recovery of the node's shard while the original shard was still serving"),
+            "the shards that were recovered from the node's shard although it was still serving. These shards must stop accepting writes"),
         new("plan", "string", "the node's --shards or --add-to option, with a checksum of its address list"),
         new("manual", "boolean", "whether the node runs with --bootstrap manual and has no shard yet"),
         new("init", "boolean", "whether the node has received gache cluster init in the last few seconds"),
-        new("calls", "string", "the address at which the node accepts calls from other shards"),
+        new("calls", "string", "the address for requests from other shards: the node's cluster port, or its raft port"),
         new("gossips", "boolean", "whether the node also uses the address in 'calls' for gossip"),
         new("otherShards", "array", "with --shards: the API addresses of some live nodes in each of the other shards"),
         new("cluster", "string", "the id of the node's cluster"),
         new("shortPast", "integer",
-            "when the history of a new member begins, in milliseconds since 1970. Present only if that history is shorter than --keep-log"),
+            "the start of the node's history, in milliseconds since 1970. "
+            + "Present only if the node is a new member whose history is shorter than --keep-log"),
         new("settings", "string", "the cluster settings, in base64"),
         new("members", "object", "the API address of each member of the node's shard, by member id"));
 

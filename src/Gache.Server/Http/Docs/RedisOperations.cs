@@ -57,7 +57,8 @@ internal static class RedisOperations
         },
         Of("POST", RedisPath.Spelled, "Run the Redis command given in the path") with
         {
-            Words = "The arguments are taken in this order: the path segments, the body, and the names and values of the query parameters.",
+            Words = "The path segments are the command and its first arguments. The body is the next argument. "
+                + "The name and the value of each query parameter follow as further arguments.",
             Body = new Content("*/*", "one argument, which can be binary data") { IsRequired = false, Examples = ["hello"] },
             Curl = "-d hello 'ADDRESS/redis/set/note?EX=60'",
         },

@@ -12,9 +12,9 @@ internal static class TopFields
     private static readonly Field Database = new("db", "integer", "the database");
     private static readonly Field Key = new("key", Text, "the key");
     private static readonly Field Keys = new("keys", "integer", "the number of keys");
-    private static readonly Field Bytes = new("bytes", "integer", "the memory of keys, values and items");
+    private static readonly Field Bytes = new("bytes", "integer", "the memory used by keys, values and items, in bytes");
     private static readonly Field Rate = new("perSecond", Real, "requests per second");
-    private static readonly Field Connections = new("connections", "integer", "open connections");
+    private static readonly Field Connections = new("connections", "integer", "the number of open connections");
     private static readonly Field Command = new("command", "string", "a Redis command, or an HTTP method and path");
 
     /// <summary>The answer.</summary>
@@ -48,7 +48,7 @@ internal static class TopFields
         Table("clients", "connections, grouped by client", new("protocol", "string", "redis or http"), new("host", "string", "the address"),
             new("user", "string", "the login"), new("name", "string", "from CLIENT SETNAME"),
             new("library", "string", "from CLIENT SETINFO or User-Agent"), Connections,
-            new("blocked", "integer", "connections that wait in a blocking command"), Rate));
+            new("blocked", "integer", "the number of connections that are waiting in a blocking command"), Rate));
 
     private static Field Table(string name, string words, params Field[] columns) =>
         new(name, "array", words) { IsRequired = true, Item = new("", "object", "a row") { Fields = columns } };

@@ -40,7 +40,7 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter MinRevision = new("min-revision", Place.Query, "integer",
-        "with level=stale: the result includes all writes up to this revision. Use the revision of a write to any key in the same slot")
+        "with level=stale: the read sees all writes up to this revision. The revision must come from a write to a key in the same slot")
     {
         Minimum = 0, Maximum = ulong.MaxValue, Example = "1", Needs = (Level, Stale),
     };
@@ -172,7 +172,8 @@ internal static class QueryParameters
     public static readonly Parameter BackedUpShard = new("shard", Place.Query, "string", "the id of the expected shard; a node of another shard refuses the request") { Pattern = IdPattern, Example = ExampleShard };
 
     public static readonly Parameter MinIndex = new("min-index", Place.Query, "integer",
-        "allows any member that has applied this log index to respond. Without this parameter, only the leader responds")
+        "a log index. Any member that has applied the log up to this index can respond. "
+        + "Without this parameter, only the leader responds")
     {
         Minimum = 0, Maximum = ulong.MaxValue, Example = "1",
     };
@@ -198,7 +199,8 @@ internal static class QueryParameters
 
     public static readonly Parameter Follow = new(
         "follow", Place.Query, "boolean",
-        "marks a request of gache backup --follow. If as-of-index is not set, the leader reports the end of its log")
+        "true if the request comes from gache backup --follow. "
+        + "Without as-of or as-of-index, the leader responds with the end position of its log")
     {
         Example = True,
     };
@@ -211,14 +213,14 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter ArchivedShards = new("shards", Place.Query, "string",
-        "the shards that own slots at the newest restore point")
+        "the abbreviated ids of the shards that owned slots at the archive's newest restore point")
     {
         Pattern = "^[0-9a-f]{8}(,[0-9a-f]{8})*$", Example = ExampleShard[..8],
     };
 
     public static readonly Parameter ArchiveAddress = new(
         "address", Place.Query, "string",
-        "the address that identifies the archive. A request with neither 'address' nor 'until' turns off all archives")
+        "the archive's location, which identifies it. To turn off all archives, leave out both 'address' and 'until'")
     {
         Example = "/mnt/archive",
     };

@@ -17,8 +17,12 @@ internal static class OperatorForms
     public static readonly Field To = new("to", "string", "the id of the target shard") { IsRequired = true, Pattern = QueryParameters.IdPattern };
     public static readonly Field From = new("from", "string", "the id of the source shard; by default, every shard that owns some of the slots") { Pattern = QueryParameters.IdPattern };
     public static readonly Field DropCopiesAt = new("dropCopiesAt", "string",
-        "the id of a shard whose leftover slot copies you want to delete, instead of cancelling a move. "
-        + "A source shard keeps such copies if the target shard was recovered after the move") { Pattern = QueryParameters.IdPattern };
+        "a shard id. If set, the request cancels no move, but deletes this shard's leftover copies of the slots. "
+        + "A source shard keeps its copy of a moved slot if the target shard was recovered after the move")
+    {
+        Pattern = QueryParameters.IdPattern,
+    };
+
     public static readonly Field Slots = SlotsOf("the slots") with { IsRequired = true };
     public static readonly Field Add = new("add", "string", "the raft address of the unjoined node to add. Set either 'add' or 'remove'");
     public static readonly Field Remove = new("remove", "string",
@@ -36,18 +40,18 @@ internal static class OperatorForms
 
     public static readonly Field Lost = new("lost", "string",
         "the id of the permanently lost shard. Separate several ids with commas") { IsRequired = true };
-    public static readonly Field PartKind = new("part", "string", "the phase of the adoption");
+    public static readonly Field PartKind = new("part", "string", "the phase of the slot reassignment");
     public static readonly Field Epoch = new("epoch", "string", "the epoch (ownership version) of the slots at their new owner");
     public static readonly Field Adopter = To with
     {
-        Words = "the id of the shard that takes over the slots whose data is lost. These slots start empty",
+        Words = "the id of the shard that takes over the lost slots. These slots start empty",
     };
 
     public static readonly Field Restored = new("restored", "integer",
         "the number of slots that returned to their source shard, with the data that the source shard still had") { IsRequired = true };
     public static readonly Field Begun = new("begun", "integer", "the number of slots that start empty") { IsRequired = true };
     public static readonly Field Moving = new("moving", "integer", "the number of slots that are moving") { IsRequired = true };
-    public static readonly Field Kept = new("kept", "integer", "the number of slots that stay at their source shard");
+    public static readonly Field Kept = new("kept", "integer", "the number of slots whose move was cancelled");
     public static readonly Field Dropped = new("dropped", "integer",
         "with dropCopiesAt: the number of slots whose leftover data is deleted");
     public static readonly Field Removed = new("removed", "string", "the id of the removed member") { IsRequired = true };
@@ -66,7 +70,7 @@ internal static class OperatorForms
     public static readonly Field HeldSeconds = new("seconds", "integer", "how long the shard's repairs stay paused") { IsRequired = true };
     public static readonly Field Voters = new("voters", "integer", $"the number of voters: {ShardSize.Form}") { IsRequired = true };
     public static readonly Field With = new("with", "string",
-        "with 'remove': the id of the member that immediately replaces the removed member as a voter")
+        "only with 'remove': the id of the replacement member, which immediately becomes a voter")
     {
         Pattern = QueryParameters.IdPattern,
     };
@@ -124,7 +128,7 @@ internal static class OperatorForms
     };
 
     /// <summary><c>POST /cluster/voters</c>.</summary>
-    public static readonly Content ToStateSize = new(Type, "the number of voters and the shard", Voters, Shard)
+    public static readonly Content ToStateSize = new(Type, "the shard, and its target number of voters", Voters, Shard)
     {
         Examples = ["""{"voters":3}""", $$"""{"voters":5,"shard":"{{ExampleShard}}"}"""],
     };
@@ -133,7 +137,8 @@ internal static class OperatorForms
     public static readonly Content ToForget = new(Type, "the node to forget", Node) { Examples = [$$"""{"node":"{{ExampleNode}}"}"""] };
 
     /// <summary>One shard's part of an adoption. Only nodes send it, to each other.</summary>
-    public static readonly Content ToAdoptPart = new(Type, "one shard's part of the adoption", Lost, To, PartKind, Epoch, Slots);
+    public static readonly Content ToAdoptPart = new(Type, "one phase of a slot reassignment, for one shard",
+        Lost, To, PartKind, Epoch, Slots);
 
     /// <summary><c>POST /cluster/adopt</c>.</summary>
     public static readonly Content ToAdopt = new(Type, "the lost shard, and the shard that takes over its slots", Lost, Adopter)

@@ -14,16 +14,17 @@ internal static class SlotReportText
     private static readonly Field StoreBytes = new("storeBytes", "integer", "the memory that the shard's data uses");
     private static readonly Field MaxStoreBytes = new("maxStoreBytes", "integer", "the memory limit for the shard's data");
     private static readonly Field Evicts = new("evicts", "boolean", "true if the shard evicts keys when memory is short");
-    private static readonly Field SlotBytes = new("slotBytes", "array", "the memory of each of the 16,384 slots")
+    private static readonly Field SlotBytes = new("slotBytes", "array", "the memory used by each of the 16,384 slots")
     {
         Item = new Field("", "integer", "an estimate in bytes"),
     };
 
     private static readonly Field Slots = OperatorForms.SlotsOf("its slots");
     private static readonly Field Required = new("required", "boolean",
-        "true if the slots must stay in one shard, because their commands would fail across shards. "
-        + "False if only MSET uses the slots together");
-    private static readonly Field Growing = new("growing", "boolean", "true if new commands keep adding slots to the group");
+        "true if the slots must stay in one shard, because the commands that use them together would otherwise fail. "
+        + "False if MSET is the only such command");
+    private static readonly Field Growing = new("growing", "boolean",
+        "true if the commands keep using new key names, so that the group can grow to any slot of the shard");
     private static readonly Field Commands = new("commands", "array",
         "examples of commands that use the slots together") { Item = new Field("", "string", "a name") };
     private static readonly Field Prefixes = new("prefixes", "array", "with prefixes=true: examples of key prefixes in the group")
