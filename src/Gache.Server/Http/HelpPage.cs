@@ -9,7 +9,7 @@ internal sealed class HelpPage(ApiSettings settings)
     private readonly byte[] text = Encoding.UTF8.GetBytes(!settings.HasTls
         ? TextOf(settings.Version, settings.Passwords is null ? "curl -L" : "curl -L -u default", settings.AdvertisedApi)
         : TextOf(settings.Version, "curl -L -K ann.curl", settings.Origin)
-            + "ann.curl stands for your login file. Create one with gache access add.\n");
+            + "Replace ann.curl with your own login file, which gache access add creates.\n");
 
     /// <summary>Sends the help text.</summary>
     public Task AnswerAsync(HttpContext context) => Page.RefuseUnlessRead(context) ?? Page.SendAsync(context, Headers.PlainText, text);

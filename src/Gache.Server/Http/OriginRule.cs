@@ -54,13 +54,13 @@ internal sealed class OriginRule(ApiSettings settings)
     /// <returns>Null if the request may continue.</returns>
     public static Task? CheckChangingGet(HttpContext context) =>
         CheckWithoutOrigin(context,
-            "a browser sent this GET request, which changes state and could come from a page of another origin. Use POST");
+            "this GET request changes state, so it is refused if it may be a cross-origin request from a browser. Use POST");
 
     /// <summary>Refuses Redis commands in the same way, also those that only read: they may take long, or wait for ever.</summary>
     /// <returns>Null if the request may continue.</returns>
     public static Task? CheckCommands(HttpContext context) =>
         CheckWithoutOrigin(context,
-            "a browser sent this command, and it could come from a page of another origin. "
+            "the command was refused, because it may be a cross-origin request from a browser. "
             + "Use curl, or start the node with --allow-origin");
 
     private static Task? CheckWithoutOrigin(HttpContext context, string refusal)

@@ -224,13 +224,13 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     {
         { Group: CommandGroup.Transactions } =>
             $"send the commands of a transaction to {RedisPath.Transaction} without MULTI and EXEC, or use a script",
-        { IsForAll: true } => "each HTTP request is a separate connection. Log in with the Authorization header",
+        { IsForAll: true } => "no connection state is kept between HTTP requests. To log in, send the Authorization header",
         _ when Subscribes => TakesMany
             ? $"a subscription cannot be part of a pipeline or transaction. Send it alone to {RedisPath.Root}"
             : null,
         { IsSubscription: true } => "to end a subscription, close its HTTP request",
         { Name: "SYNC" or "REPLCONF" } => "use GET /backup, or redis-cli --rdb",
-        { Name: "SHUTDOWN" } => "the command sends no reply. Use redis-cli, or stop the process",
+        { Name: "SHUTDOWN" } => "this command sends no reply. Send it with redis-cli, or stop the gache process",
         { Name: "CLIENT" } when Ascii.EqualsIgnoreCase(subcommand, "REPLY"u8) || Ascii.EqualsIgnoreCase(subcommand, "TRACKING"u8) =>
             "the subcommands REPLY and TRACKING need a Redis client",
         _ => null,

@@ -24,7 +24,7 @@ internal sealed class RestEndpoint(RedisServer server)
     private const int SmallBodyBytes = 64 * 1024;
 
     private static readonly ReadOnlyMemory<byte> Unanswered =
-        Replies.Error(RedisErrors.UnknownBecause("the node ended the request before the command replied").Text);
+        Replies.Error(RedisErrors.UnknownBecause("this node closed the request before the command returned a reply").Text);
 
     private readonly ByteBudget bodies = server.Settings.Memory.Part(server.Settings.BatchBodiesBytes);
 
@@ -124,7 +124,7 @@ internal sealed class RestEndpoint(RedisServer server)
         share.Become(0);
         var memory = new BudgetShare(bodies);
         if (declined is null && !memory.TryGrow(commands.Bytes))
-            declined = new(ProblemTable.Overloaded, "this node is running too many large requests at once");
+            declined = new(ProblemTable.Overloaded, "this node is running too many large requests at once. Try again later");
         if (declined is not null)
         {
             await declined.SendAsync(context).ConfigureAwait(false);

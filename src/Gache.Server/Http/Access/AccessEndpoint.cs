@@ -126,12 +126,13 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
     {
         if (await JsonBody.TakeAsync(context).ConfigureAwait(false) is not { } body) return;
         string? listed = JsonText.Read(body, otherwise: null, static root => root.GetProperty("unsigned"u8).GetString());
-        var changed = new Declined(ProblemTable.PreconditionFailed, "the users have changed since they were listed: list them again");
+        var changed = new Declined(ProblemTable.PreconditionFailed,
+            "the user list has changed since you read it, so it was not signed. Review the list again");
         Declined? declined = listed is null
             ? new(ProblemTable.BodyMalformed, """the body must be {"unsigned":"…"}, with the digest from GET /access""")
-            : !keeper.IsUnsigned ? new(ProblemTable.PreconditionFailed, "this node has no unsigned users")
+            : !keeper.IsUnsigned ? new(ProblemTable.PreconditionFailed, "there is nothing to sign: this node has no unsigned user list")
             : !ConnectionLogin.Of(context).Trust.HasClusterKey
-                ? new(ProblemTable.Forbidden, "signing users requires the cluster key. Log in with --as")
+                ? new(ProblemTable.Forbidden, "signing the user list requires the cluster key. Pass the key file with --as")
             : await ChangeAsync(
                 context, document => DigestOf(document) == listed ? (document.WithLeastNumber(document.Number + 1), null) : (null, changed),
                 signs: true).ConfigureAwait(false);
@@ -156,7 +157,7 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
             {
                 return (null, new Declined(
                     ProblemTable.BodyMalformed,
-                    $"the user '{name}' has ACL rules, which these permissions would replace. "
+                    $"cannot set the permissions of '{name}', because they would replace the user's ACL rules. "
                     + "Change the user with ACL SETUSER, or remove the user first"));
             }
 

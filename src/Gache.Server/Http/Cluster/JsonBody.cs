@@ -41,7 +41,7 @@ internal static class JsonBody
         await (end == ValueBody.End.TooLarge
             ? ProblemAnswer.SendAsync(context, ProblemTable.ValueTooLarge, $"the request body exceeds the limit of {MaxBytes} bytes")
             : ProblemAnswer.SendAsync(context, ProblemTable.Overloaded,
-                "this node is receiving too many administrative requests at once")).ConfigureAwait(false);
+                "this node is receiving too many administrative requests at once. Try again later")).ConfigureAwait(false);
         return null;
     }
 }

@@ -62,7 +62,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
         if (isOfCluster && cluster?.Unassigned() is { Count: > 0 } unassigned) reasons.Add($"slots without owner: {unassigned}");
         else if (isOfCluster && cluster?.Unreachable() is { Count: > 0 } unreachable) reasons.Add($"slots whose owner has no leader: {unreachable}");
         if (status.Role == ReplicaRole.Leader && cluster is { HasCompared: false })
-            reasons.Add("comparing its slots with other shards to verify ownership");
+            reasons.Add("this node is checking with the other shards that its shard still owns its slots");
         bool onlyRoutes = cluster is { RoutesOnly: true };
         if (onlyRoutes && cluster!.Map.Shards.Count == 0)
             reasons.Add("this node has not reached any node of the cluster yet"

@@ -19,7 +19,8 @@ namespace Gache.Server.Http.Keys;
 /// <param name="clients">Cuts off slow readers if the budget is used up.</param>
 internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, SlowClients clients)
 {
-    private static readonly Refusal NoRoom = new(RefusalCode.Overloaded, "this node is sending too many collections at once");
+    private static readonly Refusal NoRoom = new(RefusalCode.Overloaded,
+        "this node is sending too many collections at once. Try again later");
 
     /// <summary>Returns the problem for a key whose items cannot be sent as one value.</summary>
     public static Problem ProblemOf(CollectionSize size) => size.IsString ? ProblemTable.AnswerTooLarge : ProblemTable.KeyIsCollection;

@@ -18,7 +18,8 @@ namespace Gache.Server.Http.Keys;
 /// <param name="clients">Cuts off slow readers if the budget is used up.</param>
 internal sealed class ReadItems(ItemPages pages, ByteBudget answers, SlowClients clients)
 {
-    private static readonly Declined NoRoom = new(ProblemTable.Overloaded, "this node is sending too many pages of results at once");
+    private static readonly Declined NoRoom = new(ProblemTable.Overloaded,
+        "this node is sending too many pages of results at once. Try again later");
     private static readonly Declined NoConditions =
         new(ProblemTable.HeaderUnsupported,
             "If-Match and If-None-Match cannot be used with format=json, because a page of items has no revision");

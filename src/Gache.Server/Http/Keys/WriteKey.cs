@@ -256,7 +256,8 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
     private Task RefuseOverBudget(HttpContext context)
     {
         router.Clients.MakeRoom(bodies);
-        return ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is receiving too many large values at once");
+        return ProblemAnswer.SendAsync(context, ProblemTable.Overloaded,
+            "this node is receiving too many large values at once. Try again later");
     }
 }
 

@@ -70,7 +70,9 @@ internal sealed class BatchEndpoint(
             if (hasRoom && !hasLostRight) window = await RunAsync(context, shard, window, windowShare, results).ConfigureAwait(false);
             if (context.RequestAborted.IsCancellationRequested) return;
             hasLostRight |= window.Exists(static line => line.HasLostRight); // later lines may follow from the refused one
-            Declined refused = hasLostRight ? Refused.OfEnded(permit) : new Declined(ProblemTable.Overloaded, "this node is running too many batches at once");
+            Declined refused = hasLostRight
+                ? Refused.OfEnded(permit)
+                : new Declined(ProblemTable.Overloaded, "this node is running too many batches at once. Try again later");
             foreach (BatchLine line in window.Where(line => !line.IsDone)) line.Fail(refused);
 
             if (!context.Response.HasStarted && !rest.Span.ContainsAnyExcept(" \t\r\n"u8))

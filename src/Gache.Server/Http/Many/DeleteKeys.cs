@@ -28,7 +28,8 @@ internal sealed class DeleteKeys(ManyWork work, Router places, RequestRouter rou
         {
             await (Interlocked.Increment(ref underWay) <= ManyLimits.MaxDeletions
                 ? WalkAsync(context, permit, shard, query)
-                : ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, $"{ManyLimits.MaxDeletions} deletions by prefix are already running at this node")).ConfigureAwait(false);
+                : ProblemAnswer.SendAsync(context, ProblemTable.Overloaded,
+                    $"this node is already running {ManyLimits.MaxDeletions} deletions by prefix. Try again later")).ConfigureAwait(false);
         }
         finally
         {

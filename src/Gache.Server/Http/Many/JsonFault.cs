@@ -15,7 +15,7 @@ internal static class JsonFault
         + "Use curl --data-binary @FILE, because curl -d @FILE removes line breaks";
 
     /// <summary>The error text for an array of commands.</summary>
-    public const string NoArray = "a batch is not a JSON array. Remove the outer brackets and the commas between the commands";
+    public const string NoArray = "a batch must not be a JSON array. Remove the outer brackets and the commas between the commands";
     private const int MaxDepth = 64; // the parser's default
     private const string UseFile = "if a shell removed the quotes, put the text into a file and send it with curl --data-binary @FILE";
 
@@ -94,8 +94,8 @@ internal static class JsonFault
     private static string AfterTheEnd(Rune here, bool isBatch) => (here.Value, isBatch) switch
     {
         ('{', true) => Joined,
-        ('{', false) => "a second object follows, but a transaction is one object; send separate commands to /batch",
-        (',', true) => "a comma follows the command: remove it, because line ends separate the commands",
+        ('{', false) => "found a second JSON object, but a transaction must be a single object. Send independent commands to /batch",
+        (',', true) => "remove the comma after the command. Commands are separated by line breaks, not by commas",
         ('/' or '#', _) => "JSON has no comments",
         (_, true) => $"unexpected '{here}' after the command. Each line must contain exactly one command",
         _ => $"unexpected '{here}' after the end of the JSON object",

@@ -30,7 +30,8 @@ internal sealed class ListKeys(
     private static readonly TimeSpan LongestWaitForPoint = TimeSpan.FromSeconds(1);
 
     private static readonly Listed Overloaded =
-        new([], null, new RequestFailure(new Declined(ProblemTable.Overloaded, "this node is sending too many pages of results at once")));
+        new([], null, new RequestFailure(
+            new Declined(ProblemTable.Overloaded, "this node is sending too many pages of results at once. Try again later")));
 
     /// <summary>Answers the request.</summary>
     public async Task AnswerAsync(HttpContext context, Permit permit, IShard shard, ManyQuery query)

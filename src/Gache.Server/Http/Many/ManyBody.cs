@@ -35,7 +35,8 @@ internal static class ManyBody
         context.Response.Headers.Connection = "close"; // do not wait for the rest
         await (end == ValueBody.End.TooLarge
             ? ProblemAnswer.SendAsync(context, tooLarge, $"the body exceeds the limit of {limit} bytes; nothing was done")
-            : ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is receiving too many large bodies at once")).ConfigureAwait(false);
+            : ProblemAnswer.SendAsync(context, ProblemTable.Overloaded,
+                "this node is receiving too many large request bodies at once. Try again later")).ConfigureAwait(false);
         return null;
     }
 

@@ -54,7 +54,7 @@ internal sealed record ManyQuery(byte[]? Prefix, ScanPosition? From, int Limit, 
         {
             string origin = isCursorInKeyOrder ? "a listing with order=key" : "a request without order=key";
             parameters.Refuse(ProblemTable.ParameterMalformed,
-                $"this cursor is from {origin}. Use the cursor with the same parameters as in that request");
+                $"this cursor is from {origin}. Use the same parameters as in the request that returned the cursor");
         }
 
         if (parameters.Wrong is null && isDelete && query.Prefix is null or { Length: 0 })

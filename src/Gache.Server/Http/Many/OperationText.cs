@@ -45,7 +45,7 @@ internal sealed record OperationText(
     public static (OperationText? Operation, Problem? Wrong, string Detail) Read(JsonElement json, int maxValueBytes, bool isAlone)
     {
         if (json.ValueKind == JsonValueKind.Array && isAlone)
-            return Malformed("a batch is not a JSON array. Remove the outer brackets and the commas between the commands. "
+            return Malformed("a batch must not be a JSON array. Remove the outer brackets and the commas between the commands. "
                 + "Put each command on its own line");
         if (json.ValueKind != JsonValueKind.Object) return Malformed("an operation must be a JSON object: {\"op\":\"set\",\"key\":\"…\",\"value\":\"…\"}");
         var fields = new Dictionary<string, JsonElement>();

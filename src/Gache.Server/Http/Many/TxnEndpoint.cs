@@ -86,14 +86,15 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
         if (txn.Reads
             && !await clients.TakeAnswerShareAsync(place, TxnCommand.MaxAnswerBytes, context.RequestAborted).ConfigureAwait(false))
         {
-            const string busy = "this node is running too many transactions with 'get' operations at once";
+            const string busy = "this node is running too many transactions with 'get' operations at once. Try again later";
             await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, busy).ConfigureAwait(false);
             return;
         }
 
         if (txn.Reads && context.Features.Get<IHttpResponseFeature>() is ForwardedReply reply && !reply.TryReserve(ManyLimits.LargeAnswerBytes))
         {
-            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is forwarding too many large values at once").ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded,
+                "this node is forwarding too many large values at once. Try again later").ConfigureAwait(false);
             return;
         }
 

@@ -91,7 +91,8 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
             if (txn.Reads
                 && !await clients.WaitForRoomAsync(txn.Share, BodyLimits.AnswerShareBytes, context.RequestAborted).ConfigureAwait(false))
             {
-                await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is sending too many large answers at once")
+                await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded,
+                        "this node is sending too many large responses at once. Try again later")
                     .ConfigureAwait(false);
                 return;
             }
@@ -166,8 +167,9 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         await (mayHaveArrived && !isRead
             ? ProblemAnswer.SendUnknownAsync(
                 context, ProblemTable.Timeout,
-                $"the request was forwarded to {peer.ApiAddress}, "
-                + $"which did not answer ({(hasEnded ? "the permission was revoked" : result.Detail)}). {Refusal.AdviceIfUnknown}")
+                $"the request was forwarded to {peer.ApiAddress}, but no answer arrived "
+                + $"({(hasEnded ? "this node stopped waiting, because your permission was revoked" : result.Detail)}). "
+                + Refusal.AdviceIfUnknown)
             : ProblemAnswer.SendAsync(
                 context, result.IsOverBound ? ProblemTable.Overloaded : ProblemTable.NoLeader,
                 $"could not forward the request to {peer.ApiAddress}, which owns the key's slot: {result.Detail}")).ConfigureAwait(false);
@@ -206,7 +208,8 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
         if (!hasRoom && context.Request.Method == HttpMethods.Get) // other requests were carried out, and their answers are small
         {
             clients.MakeRoom(answers);
-            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is forwarding too many large values at once")
+            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded,
+                    "this node is forwarding too many large values at once. Try again later")
                 .ConfigureAwait(false);
             return;
         }
@@ -338,7 +341,8 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
             ? ProblemAnswer.SendAsync(
                 context, ProblemTable.ValueTooLarge, settings.ValueTooLargeDetail)
             : ProblemAnswer.SendAsync(
-                context, ProblemTable.Overloaded, "this node is receiving too many large values at once")).ConfigureAwait(false);
+                context, ProblemTable.Overloaded,
+                "this node is receiving too many large values at once. Try again later")).ConfigureAwait(false);
         return null;
     }
 

@@ -72,6 +72,6 @@ internal sealed class ForwardHandler(RequestDelegate dispatch, ByteBudget budget
         reply.Headers.XContentTypeOptions = Headers.NoSniff;
         reply.BeginAnew();
         return ProblemAnswer.SendAsync(
-            context, ProblemTable.Overloaded, "this node is sending too many large values to other nodes at once");
+            context, ProblemTable.Overloaded, "this node is sending too many large values to other nodes at once. Try again later");
     }
 }

@@ -37,8 +37,8 @@ internal sealed class RequestRouter(ApiSettings settings, Router leaders, SlowCl
         if (!leaders.CanCall || !MustPassOn(context)) return Redirect.SendAsync(context, leaderApi);
         return leaders.NodeAt(leaderApi) is { } leader
             ? forwarding.SendAsync(context, permit, leader, body, txn, repeat)
-            : ProblemAnswer.SendAsync(context, ProblemTable.NoLeader, $"this node cannot forward requests to the leader at {leaderApi} yet",
-                Router.MovingRetry);
+            : ProblemAnswer.SendAsync(context, ProblemTable.NoLeader,
+                $"this node cannot forward requests to the leader at {leaderApi} yet. Try again", Router.MovingRetry);
     }
 
     /// <summary>Sends the request to the owner of its slot. If no owner or leader is known, waits for one.</summary>

@@ -47,8 +47,8 @@ internal sealed class TopPage(ClusterTop cluster, ByteBudget answers, SlowClient
         if (!share.TryGrow(body.Length))
         {
             clients.MakeRoom(answers);
-            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, "this node is sending too "
-                + "many reports at once").ConfigureAwait(false);
+            await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded,
+                "this node is sending too many reports at once. Try again later").ConfigureAwait(false);
         }
         else if (Page.HasBody(context, Headers.Json, body.Length))
         {

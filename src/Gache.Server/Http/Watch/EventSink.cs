@@ -207,7 +207,7 @@ internal sealed class EventSink(
                 "the permissions of this user have changed, or the login has expired. Reconnect with the last event id in Last-Event-ID. "
                 + "If that request is refused, log in again"),
             WatchEnd.Scattered => ("overloaded",
-                "the watch position does not fit into an event id, because the watched slots are too fragmented across shards and moves. "
+                "the watch was closed: after slot moves, the watched slots are too fragmented to be encoded in an event id. "
                 + "Run gache cluster rebalance --tidy, then reconnect with the last event id in Last-Event-ID"),
             WatchEnd.Unheard => ("no-leader",
                 "this node is not receiving changes from one of the watched shards. "

@@ -116,7 +116,7 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
         WatchRefusal.TooMany => RetryStream.RefuseAsync(context, ProblemTable.Overloaded, $"this node already has {WatchBounds.MaxWatchers} watches: ask another node"),
         WatchRefusal.Scattered => RetryStream.RefuseAsync(
             context, ProblemTable.Overloaded,
-            "the watch position does not fit into an event id, because the watched slots are too fragmented across shards and moves. "
+            "cannot start the watch: after slot moves, the watched slots are too fragmented to be encoded in an event id. "
             + "Run gache cluster rebalance --tidy, or watch a single key, which always works"),
         WatchRefusal.CursorMalformed => ProblemAnswer.SendAsync(
             context, ProblemTable.ParameterMalformed,

@@ -29,7 +29,8 @@ internal sealed class AdoptEndpoint(OperatorForwarding forwarding, Router router
             await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed, BodyForm).ConfigureAwait(false);
         else if (router.Cluster is not { } cluster)
             await ProblemAnswer.SendAsync(
-                context, ProblemTable.ShardUnknown, "this node has no cluster port, so it knows only its own shard").ConfigureAwait(false);
+                context, ProblemTable.ShardUnknown,
+                "cannot reassign the slots: this node has no cluster port, so it knows only its own shard").ConfigureAwait(false);
         else if (Adoption.WhyNot(cluster, lost, to) is { } declined)
             await declined.SendAsync(context).ConfigureAwait(false);
         else if (isPart)

@@ -37,7 +37,7 @@ internal sealed class MovesPage(OperatorForwarding forwarding, Router router)
         if (parameters.Wrong is { } wrong) return ProblemAnswer.SendAsync(context, wrong, parameters.Detail);
         if (showsPrefixes && grant.ForAll(Rights.Read, []) is null)
             return ProblemAnswer.SendAsync(context, ProblemTable.Forbidden,
-                "prefixes=true needs permission to read all keys (granted with --read '')");
+                "prefixes=true needs permission to read all keys (gache access grants it with --read '')");
 
         if (one is not null || reports || showsPrefixes)
             return OfOneAsync(context, permit, shard, one ?? shard.Status.Shard, isInner: true, reports || showsPrefixes, showsPrefixes);

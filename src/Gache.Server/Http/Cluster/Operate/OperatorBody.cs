@@ -55,7 +55,7 @@ internal sealed record OperatorBody(ReadOnlyMemory<byte> Bytes, OperatorFields F
                 }
                 else if (field.Value.ValueKind != JsonValueKind.String || !texts.TryAdd(field.Name, field.Value.GetString()!))
                 {
-                    return $"'{field.Name}' must be a string and appear once";
+                    return $"the field '{field.Name}' must be a string, and must appear only once";
                 }
             }
 
