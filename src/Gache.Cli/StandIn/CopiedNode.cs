@@ -69,7 +69,7 @@ internal sealed class CopiedNode
             Directory.Delete(Path.Combine(data.Location, who.Node.ToString()), recursive: true);
             warn(
                 $"{data.Location} is a copy of another data directory, so this node starts as a new server with the same keys. "
-                + "Its history and its archive start over");
+                + "Its history and its continuous backup (archive) start from scratch");
         }
         catch (LogDamagedException damage)
         {

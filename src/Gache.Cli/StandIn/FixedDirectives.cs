@@ -50,9 +50,9 @@ internal static class FixedDirectives
         ("aof-load-truncated", "yes",
             $"gache always loads a truncated file, with a warning. Check the file with redis-check-aof, and {Remove}"),
         ("shutdown-on-sigint shutdown-on-sigterm", "default",
-            $"gache always saves at shutdown if save points or appendonly yes are set: {Remove}"),
+            $"if persistence is on (save or appendonly), gache always saves at shutdown: {Remove}"),
         ("oom-score-adj", "no", "set OOMScoreAdjust= in the systemd unit instead"),
-        ("unixsocketgroup", "", "run gache with that group instead"),
+        ("unixsocketgroup", "", "gache cannot set the socket's group. Run the gache process under that group instead"),
         ("locale-collate", "", $"gache always compares strings byte by byte: {Remove}"),
     ];
 
@@ -96,7 +96,8 @@ internal static class FixedDirectives
 
         throw directive.Refuse(
             OptionTable.Rows.FirstOrDefault(row => row.Name == directive.Name) is { } own
-                ? $"this is a gache option, not a Redis setting. Set {own.Variable}, or start gache without redis-server"
+                ? $"this is a gache option, not a Redis setting. Set the environment variable {own.Variable}, "
+                    + "or run gache instead of gache redis-server"
             : OptionSpelling.Nearest(directive.Name, known) is { } near ? $"gache does not know this setting. Did you mean {near}?"
             : "gache does not know this setting: correct or remove it");
     }

@@ -77,8 +77,8 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         IsDumpOutdated = dump is not null && (isKept || note.State == FolderState.Loaded);
         (HasUnsavedWrites, keepsOwnDump) = (!isSaved || isKept || note.DumpStamp is not null, !isSaved);
         if (isSaved || dump is null) return;
-        warn($"{folder.Dump} is not loaded, because {folder.Home} has every write up to the last shutdown"
-            + (IsDumpOutdated ? "" : ". To load the dump instead, send SHUTDOWN NOSAVE and move that directory away"));
+        warn($"{folder.Dump} is not loaded, because gache's own data in {folder.Home} has all writes up to the last shutdown"
+            + (IsDumpOutdated ? "" : ". To load the dump instead, send SHUTDOWN NOSAVE and move that data directory away"));
     }
 
     /// <summary>Notes that the files get old from now on, and keeps Redis from append-only ones. Call it before the first write.</summary>
@@ -186,7 +186,7 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         string[] left = [.. note.Files.Select(NameIn)];
         return folder.IsAppendOnly && left.Any(name => name != folder.DumpName) ? $"the append-only files in {folder.Dir} are gone"
             : dump is null && left.Contains(folder.DumpName) ? $"{folder.Dump} is gone"
-            : isDumpTouched ? $"{folder.Dump} was put back, or its timestamp was updated"
+            : isDumpTouched ? $"{folder.Dump} was replaced by an identical copy, or its timestamp has changed"
             : null;
     }
 
@@ -197,13 +197,13 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
                 ? "There is no dump to load instead. Copy the directory while its server is stopped, or use gache backup"
             : isKept ? $"To start from {folder.Dump}, remove {KeepFile}"
             : folder.IsAppendOnly
-                ? $"With appendonly yes, {folder.Dump} may be far older. "
+                ? $"{folder.Dump} may be outdated, because appendonly yes is set. "
                     + $"To start from the dump, move {folder.Home} and the append-only files away"
             : copy.HasUsers && !HasConfiguredUsers
                 ? $"{folder.Dump} does not contain the server's users. "
                     + $"To start without the users, move {folder.Home} away and set requirepass. Then create the users again"
             : copy.DumpRevision is null
-                ? $"This server did not write {folder.Dump}, so the dump may be far older. To start from the dump, move {folder.Home} away"
+                ? $"This server did not write {folder.Dump}, so the dump may be outdated. To start from the dump, move {folder.Home} away"
             : null;
         if (copy.Renew(leastRevision: obstacle is null ? copy.DumpRevision ?? 0 : 0, warn) is not { } tear)
         {
@@ -228,8 +228,8 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
             if (!FolderLock.DataIn(Path.Combine(other, RedisFolder.NodeName)).Any()) continue;
             if (FolderNote.Read(other).State is not (FolderState.None or FolderState.Loaded)) continue;
             throw RedisFolder.Refuse(
-                $"{other} may hold this server's data from an earlier dbfilename. "
-                + $"Start and stop gache once with the earlier dbfilename, or move that directory out of {folder.Dir}");
+                $"dbfilename may have changed, so this server's data may be in {other}. "
+                + $"Start and stop gache once with the old dbfilename, or move that directory out of {folder.Dir}");
         }
     }
 
@@ -241,8 +241,9 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         {
             if (!FolderNote.Read(other).Written.Intersect(unknown).Any()) continue;
             throw RedisFolder.Refuse(
-                $"another server, which uses {other}, has written the append-only files. Give this server another appendfilename, "
-                + $"and create the file {KeepFile}. To load the other server's files instead, move {folder.Home} away");
+                $"the append-only files belong to another server, whose data is in {other}. "
+                + $"To keep this server's data, set a different appendfilename, and create the file {KeepFile}. "
+                + $"To load the other server's files instead, move {folder.Home} away");
         }
     }
 
@@ -257,7 +258,9 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
         {
             string place = Path.Combine(NewAsideFolder(), RedisFolder.NodeName);
             Move(folder.NodeFolder, place);
-            warn($"{change}, so this node starts {(file is null ? "empty" : $"from {file}")}. Its earlier data is in {place}{loss}");
+            warn(
+                $"{change}, so this node starts {(file is null ? "empty" : $"from {file}")}. "
+                + $"The node's previous data was moved to {place}{loss}");
         }
 
         // The note may accept the new files only when the old data is gone, and must do so before the new data is there.

@@ -43,7 +43,8 @@ internal static class RedisBind
 
         if (addresses.Contains(IPAddress.IPv6Any) && !addresses.Contains(IPAddress.Any))
             throw bind.Refuse(
-                "in gache, the address :: also accepts IPv4 clients. To allow them, add *. Otherwise, list the IPv6 addresses");
+                "on the address ::, gache accepts both IPv6 and IPv4 clients. To allow both, add * to this setting. "
+                + "To allow only IPv6, list the machine's IPv6 addresses instead of ::");
         bind.Check(OptionValues.Listen(draft, string.Join(',', addresses.AsEnumerable())));
     }
 

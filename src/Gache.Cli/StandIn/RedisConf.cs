@@ -47,7 +47,8 @@ internal sealed class RedisConf
         {
             string variable = OptionTable.Rows.First(row => row.Flag == flag).Variable;
             throw new StartException(
-                $"redis-server runs a single node, and uses the settings dir and save for its data. Unset {variable}");
+                $"gache redis-server does not support the environment variable {variable}: unset it. "
+                + "This command runs a single node, and the settings 'dir' and 'save' control its storage");
         }
 
         foreach ((string names, Action<OptionsDraft, Directive> set) in RedisOptions.Rows)
@@ -167,7 +168,7 @@ internal sealed class RedisConf
             NameOf("appendfilename") ?? "appendonly.aof", IsAppendOnly: Take("appendonly") is { IsOn: true });
         draft.IsTemporary = !hasSavePoints && !folder.IsAppendOnly;
         if (draft.IsTemporary && Directory.Exists(folder.Home))
-            draft.Warnings = [.. draft.Warnings, $"this node is temporary, and ignores {folder.Home}. To load it, add appendonly yes"];
+            draft.Warnings = [.. draft.Warnings, $"persistence is off, so {folder.Home} is ignored. To load its data, add appendonly yes"];
         return folder;
     }
 

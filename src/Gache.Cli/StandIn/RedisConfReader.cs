@@ -45,7 +45,7 @@ internal sealed class RedisConfReader
 
         throw new StartException(args.Count == 0
             ? $"{place}: a quote is not closed, or a closing quote is not followed by a space"
-            : $"{place}: this is not the name of a setting. Use plain spaces, and save the file as UTF-8");
+            : $"{place}: the line does not begin with a valid setting name. Use only ASCII spaces, and save the file as UTF-8");
     }
 
     private void ReadArgument(string[] args, ref int at)

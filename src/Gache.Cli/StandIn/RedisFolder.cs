@@ -60,7 +60,7 @@ internal sealed record RedisFolder(string Dir, string DumpName, string AppendFol
     /// <summary>Creates <see cref="Home"/>, and keeps other servers out of it.</summary>
     public FolderLock LockHome() =>
         FolderLock.Take(Home, out FolderLock? held, "--dir or --dbfilename") is { } why
-            ? throw Refuse($"{why}. With --save \"\" and no appendonly, a server keeps no data and needs no such directory")
+            ? throw Refuse($"{why}. If you need no persistence, use --save \"\" and appendonly no. Then gache does not use this directory")
             : held!;
 
     /// <summary>Returns this server's append-only files. The manifest comes first.</summary>
@@ -83,16 +83,17 @@ internal sealed record RedisFolder(string Dir, string DumpName, string AppendFol
         if (appended.Select(GuardedHomeOf).OfType<string>().FirstOrDefault() is { } home)
         {
             throw Refuse(
-                $"{first} has no keys. The keys are in {Path.Combine(Dir, home)}, "
-                + "whose server is still running or did not shut down cleanly. "
-                + "Start and stop gache with that directory and its dbfilename, or give this server another appendfilename. "
+                $"{first} has no keys, because the gache server that uses this file is still running or did not shut down cleanly. "
+                + $"The keys are in {Path.Combine(Dir, home)}. "
+                + "To write them to the append-only files, start and stop gache with that directory in place and the same dbfilename. "
+                + "To run a separate server, set a different appendfilename. "
                 + $"To load the older {DumpName} instead, move the append-only files away");
         }
 
         if (first != Manifest && first != SingleFile) throw Refuse($"{Manifest} is missing: put it back, or move {AppendFolder} away");
         return IsAppendOnly
             ? first
-            : throw Refuse($"{first} is not loaded without appendonly yes: add that setting, or move the append-only files away");
+            : throw Refuse($"{first} exists, but appendonly is off. Set appendonly yes to load it, or move the append-only files away");
     }
 }
 

@@ -56,7 +56,7 @@ internal static class RedisOptions
             CacheKeys.AllKeysLru, "allkeys-lfu", "allkeys-lrm", "allkeys-random");
         string policy = named == CacheKeys.NoPolicy ? named : $"{named.Split('-')[0]}-lru";
         if (policy != named)
-            draft.Warnings = [.. draft.Warnings, line.Say($"{named} is treated as {policy}, which chooses from the same keys")];
+            draft.Warnings = [.. draft.Warnings, line.Say($"{named} is treated as {policy}. Both policies can evict the same keys")];
         line.Check(OptionValues.Evict(draft, CacheKeys.ListOfPolicy(policy)!));
     }
 

@@ -15,8 +15,8 @@ internal static class RedisServerProgram
     /// <summary>Returns the command as the help lists it.</summary>
     public static Command Describe() => new Command(
         Name,
-        "Starts one node with the arguments of Redis.\nA link to gache named redis-server does the same. The port is 6379, "
-        + "and FLUSHALL and SHUTDOWN work. An unsupported setting is an error.")
+        "Starts one node with the arguments of Redis.\nYou can also run gache through a link named redis-server. The default port is 6379. "
+        + "FLUSHALL and SHUTDOWN are enabled. An unsupported setting is an error.")
     {
         new Argument<string[]>("SETTINGS") { Description = "a redis.conf (- for stdin), followed by settings such as --port 6380" },
     }.WithExamples("gache redis-server --save '' --port 6380", "gache redis-server /etc/redis/redis.conf");

@@ -8,10 +8,10 @@ namespace Gache.Cli.StandIn;
 internal static class RedisUsers
 {
     private const string HidesSignedUsers =
-        "a node with a cluster key stores its own users, and this setting would hide them. "
-        + "Remove the setting, and use gache import --users";
+        "this setting cannot be used with a cluster key, because it would override the users that the node stores. "
+        + "Remove the setting, and copy the users with gache import --users";
 
-    private const string Replaced = "this password has no effect, because a line for the user 'default' replaces it, as in Redis";
+    private const string Replaced = "this password has no effect, because the ACL rules of the user 'default' override it, as in Redis";
 
     /// <summary>Returns the users; null if the settings say no more than <c>requirepass</c> does.</summary>
     /// <param name="lines">The <c>user</c> lines.</param>

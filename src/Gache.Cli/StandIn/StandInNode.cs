@@ -99,7 +99,7 @@ internal sealed record StandInNode(ServerOptions Options)
             if (folder.IsAppendOnly)
             {
                 Warn(
-                    "while gache runs, the append-only files have no keys, so you cannot use them as a backup. "
+                    "while gache runs, the append-only files contain no data, so you cannot use them as a backup. "
                     + $"Send SAVE and copy {folder.Dump}, or use gache backup");
             }
 
