@@ -53,7 +53,7 @@ internal static class ExportCommand
                 : path is [.., '.', 'g', 'z'] ? "gache export does not compress: use gache export | gzip > FILE"
                 : chosen is not (null or "jsonl" or "rdb") ? $"--format {chosen} is not known: use jsonl or rdb"
                 : chosen is not null && url is not null ? "--format applies to a file, but --to writes to a server. Use only one of them"
-                : isRdb && usesStdout && terminal.IsScreen ? "RDB is not text. Give a FILE, as in gache export dump.rdb"
+                : isRdb && usesStdout && terminal.IsScreen ? "RDB is binary and cannot be printed. Give a FILE, such as dump.rdb"
                 : null;
             if (wrong is not null) return Task.FromResult(terminal.Refuse(ToolExitCode.Usage, wrong));
 

@@ -19,8 +19,8 @@ namespace Gache.Cli.Transfer;
 internal static class ImportCommand
 {
     private const string OneSource =
-        "--as-of reads only from the cluster's own history or from an archive. If the time contains spaces, put it in quotes. "
-        + "Separate log positions with commas";
+        "with --as-of, give either an archive or no source (to read the cluster's own history). "
+        + "If the value of --as-of contains spaces, put it in quotes. Separate log positions with commas";
 
     private static readonly string[] OfKeys =
         ["--prefix", "--db", "--follow", "--mirror", "--finish", "--abort", "--lease-ttl", "--count-downtime", "--conflict-prefix"];

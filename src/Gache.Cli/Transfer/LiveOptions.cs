@@ -14,10 +14,10 @@ internal sealed class LiveOptions
     public Option<bool> Follow { get; } = new("--follow") { Description = "replicate the source continuously, until you run --finish" };
 
     /// <summary>The option <c>--finish</c>.</summary>
-    public Option<bool> Finish { get; } = new("--finish") { Description = "wait for the last changes, then stop the running --follow" };
+    public Option<bool> Finish { get; } = new("--finish") { Description = "wait for the last changes, then stop import --follow" };
 
     /// <summary>The option <c>--abort</c>.</summary>
-    public Option<bool> Abort { get; } = new("--abort") { Description = "abort an unfinished --follow, and keep the imported keys" };
+    public Option<bool> Abort { get; } = new("--abort") { Description = "cancel import --follow, and keep the imported keys" };
 
     /// <summary>The option <c>--mirror</c>.</summary>
     public Option<bool> Mirror { get; } = new("--mirror")

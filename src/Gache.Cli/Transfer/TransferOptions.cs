@@ -22,7 +22,7 @@ internal sealed class TransferOptions
     private readonly Option<bool> verify = new("--verify") { Description = "write nothing; compare the keys of the source and the target" };
     private readonly Option<bool> allowIncomplete = new("--allow-incomplete")
     {
-        Description = "continue with a warning if source keys may be missing",
+        Description = "warn instead of failing if the copy may be incomplete",
     };
 
     private readonly Option<string?> authority = FileOption("--redis-cacert", "the CA certificate that verifies the Redis server");

@@ -12,18 +12,18 @@ namespace Gache.Cli.Transfer;
 /// <param name="overwrites">True if users that gache has are replaced.</param>
 internal sealed class UserImport(RespSession target, TransferMode mode, bool overwrites)
 {
-    private const string Withheld = "not copied, because the import failed for another user. It copies all users or none";
+    private const string Withheld = "not copied, because one of the other users could not be copied. The import copies all users or none";
 
     private const string DefaultHasMore =
-        "the user 'default' has more permissions in gache than in the source. The password of --requirepass always has all permissions. "
-        + "To restrict 'default', use --cluster-key instead. "
-        + "If only administrators know that password, import an ACL file without the line for 'default'";
+        "the user 'default' has more permissions in gache than in the source. With --requirepass, 'default' always has all permissions. "
+        + "To restrict 'default', start gache with --cluster-key instead of --requirepass. "
+        + "Or, if only administrators know the password, import an ACL file that has no line for 'default'";
 
     private const string NeedsFile =
-        "refused: at its next start, the server would reset 'default' from its settings. Set aclfile, and put the users in that file";
+        "refused: gache would lose this change to the user 'default' at its next start. Set aclfile, and put the users in that file";
 
     private const string CannotSave =
-        "refused: these rules forbid ACL SAVE, which the import must run afterwards. "
+        "refused: the import runs as this user and needs ACL SAVE, but the user's new rules forbid that command. "
         + "Put the users in the aclfile and send ACL LOAD, or import as another user";
 
     private TransferException? stop; // the first failure that ended a command without a reply
@@ -146,7 +146,7 @@ internal sealed class UserImport(RespSession target, TransferMode mode, bool ove
             if (error is not null && step.HasFailed)
                 step.Fail($"{outcome}. The user may have been stored anyway, and the rollback failed: {error}");
             else if (error is not null) step.Fail($"copied, and the rollback failed: {error}");
-            else step.End(step.Before is null ? outcome : $"{outcome}. Its old rules are restored, but its gache access tokens are lost");
+            else step.End(step.Before is null ? outcome : $"{outcome}. The user's rules were restored, but its access tokens are lost");
         }
     }
 

@@ -133,6 +133,6 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
     {
         byte[] rest = keys.ReadRest(EndMarkBytes + 1);
         if (rest.Length is 0 or EndMarkBytes && Array.TrueForAll(rest, static one => char.IsAsciiHexDigit((char)one))) return;
-        report.Doubt($"{Name} has more data after the end of the dump, as an append-only file does. Import a file written by SAVE");
+        report.Doubt($"{Name} has more data after the end of the dump, so it may be an append-only file. Import a file written by SAVE");
     }
 }

@@ -49,8 +49,8 @@ internal static class RdbExport
         RdbLoss.StreamCounters =>
             "the file cannot store a stream's counters of added and read entries, so the lag of a consumer group may be unknown",
         RdbLoss.NewerServers =>
-            "do not load the file in Redis 8.8, Valkey 9.1 or later. "
-            + "A stream contains a string whose length those versions encode differently",
+            "do not load this file in Redis 8.8 or later, or in Valkey 9.1 or later. "
+            + "Those versions use a different length encoding for a string in one of the streams",
         _ => null,
     };
 }

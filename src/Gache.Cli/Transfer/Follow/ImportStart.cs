@@ -56,7 +56,8 @@ internal sealed class ImportStart(RespSession source, RespSession target, KeySel
         bool hasKeys = resumes || new KeyScanner(target).Scan(selection).Any(static page => page.Names.Count > 0);
         if (hasKeys && !resumes && !mayRemove)
             throw new TransferException(
-                $"{target.Name} has keys already. Add --mirror to remove them first, or select other keys with --prefix or --db");
+                $"{target.Name} has keys already, but --follow needs an empty target. "
+                + "Add --mirror to remove the existing keys first, or select other keys with --prefix or --db");
         foreach (SourcePrimary primary in primaries) primary.CopiedKeys = hasKeys ? 0 : null;
         foreach (TargetShard shard in shards)
         {

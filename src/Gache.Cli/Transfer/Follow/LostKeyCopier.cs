@@ -90,7 +90,7 @@ internal sealed class LostKeyCopier(RespSession source, TargetLimits limits, Tim
             catch (TransferException failure)
             {
                 problems.AddRange(keys.Keys.Select(key =>
-                    $"{key.Describe()}: this long key name can be found only by a scan, and the scan failed: {failure.Message}"));
+                    $"{key.Describe()}: finding a key with such a long name needs a scan, but the scan failed: {failure.Message}"));
                 return false;
             }
         }

@@ -76,7 +76,7 @@ internal sealed class LostKeys
         }
         else
         {
-            foreach (SourceCommand removal in command.GiveUp($"{command.Name} computed its value from a skipped key"))
+            foreach (SourceCommand removal in command.GiveUp($"{command.Name} computed this key from another skipped key"))
                 if (removal.LossReason is null || ReasonOf(removal.Database, removal.Arguments[1]) is null) Filter(removal, limits, passed);
         }
     }

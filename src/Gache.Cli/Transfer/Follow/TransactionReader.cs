@@ -33,7 +33,7 @@ internal sealed class TransactionReader(RespLink input, int database)
 
             RespValue value = input.Peek() == '*' ? input.ReadUnasked(MaxTransactionBytes - Bytes) : default;
             if (value.Error == RespValue.TooLarge) throw new IOException("a command or a transaction is larger than 1 GiB");
-            if (value.Items.Length == 0) throw new IOException("the stream contains data that is not a command");
+            if (value.Items.Length == 0) throw new IOException("expected a Redis command, but found other data");
             var command = new SourceCommand(Database, [.. value.Items.Select(static item => item.Bytes)]);
             Bytes += command.Bytes;
             if (command.Name == "SELECT") Database = (int)command.NumberAt(1);

@@ -74,8 +74,8 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
         _ when !IgnoresUnreplicated && UnreplicatedSum != target.UnreplicatedSum =>
             "the stream's consumers or their delivery counts differ",
         _ when !Key.IsExpiryAssumed && !HasFieldDatesOf(target) => "the expiry of a field differs",
-        (null, not null) => "the key expires only in the target",
-        (not null, null) => "the key expires only in the source",
+        (null, not null) => "the key has an expiry in the target, but not in the source",
+        (not null, null) => "the key has an expiry in the source, but not in the target",
         ({ } own, { } other) when !Key.IsExpiryAssumed && Math.Abs(own - other) > ExpiryToleranceMilliseconds =>
             $"the expiry differs by {Math.Abs(own - other) / 1000} s",
         _ => null,

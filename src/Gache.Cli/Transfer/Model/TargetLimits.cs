@@ -8,7 +8,7 @@ namespace Gache.Cli.Transfer.Model;
 internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
 {
     /// <summary>The reason why gache cannot store a string for which <see cref="PackedValue.Is"/> holds.</summary>
-    public const string PackedString = "the string's bytes look like gache's internal encoding of a hash or a list";
+    public const string PackedString = "gache cannot store this string, because it looks like the internal encoding of a hash or a list";
 
     /// <summary>A script passes fewer than 8,000 arguments to a command.</summary>
     private const int MaxEntryFields = 3_990;

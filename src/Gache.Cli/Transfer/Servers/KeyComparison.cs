@@ -12,7 +12,7 @@ internal sealed class KeyComparison(RespSession target, TimeProvider clock, Tran
     private const string Missing = "the key is missing in the target";
 
     private const string Unreplicated =
-        "some streams differ in their delivery counts, or in consumers without pending entries. "
+        "some streams differ only in delivery counts, or in consumers that have no pending entries. "
         + "Redis does not replicate all of these details, so the streams are treated as equal. To copy the details too, use --mirror";
 
     private readonly KeyReader reader = new(target, clock);

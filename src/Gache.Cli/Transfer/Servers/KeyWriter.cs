@@ -193,7 +193,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private void Count(SourceKey key, KeyOutcome outcome)
     {
         if (WritesRenamed)
-            report.Name(KeyOutcome.Renamed, key, "copied under this name, because the original key exists with a different value");
+            report.Name(KeyOutcome.Renamed, key, "copied with --conflict-prefix, because the key already exists with another value");
         else report.Count(outcome);
     }
 

@@ -28,7 +28,8 @@ internal static class ServerLibraries
             {
                 RespArgument[] load = overwrites ? ["FUNCTION", "LOAD", "REPLACE", code] : ["FUNCTION", "LOAD", code];
                 string? error = mode == TransferMode.Verify ? "the target has different code, or does not have this library"
-                    : !overwrites && present.Exists(one => HaveOneName(one, code)) ? "the target has other code; --overwrite replaces it"
+                    : !overwrites && present.Exists(one => HaveOneName(one, code))
+                        ? "the target has a different library with this name. To replace it, add --overwrite"
                     : mode == TransferMode.DryRun ? null
                     : target.Run(new RespCommand(null, load) { Slot = slot }).Error;
                 if (error is not null) problems.Add($"{Describe(code)}: {error}");

@@ -124,10 +124,10 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
         if ((status["maxmemory_policy"] ?? SettingOf("maxmemory-policy")) is { } policy and not "noeviction" && status["maxmemory"] != "0")
         {
             yield return policy.StartsWith("volatile-", StringComparison.Ordinal)
-                ? $"--evict volatile-lru, because the source evicts by {policy}, which keeps keys without an expiry. "
-                    + "As in Redis, this policy can also evict locks. "
-                    + "To protect locks, add the prefixes or databases of your cache to --evict"
-                : $"--evict with the prefixes or databases of your cache, because the source evicts by {policy}";
+                ? $"--evict volatile-lru, because the source uses the eviction policy {policy}. "
+                    + "As in Redis, only keys with an expiry can be evicted, but these include locks. "
+                    + "To protect locks, list your cache's prefixes or databases too, as in --evict volatile-lru,cache:"
+                : $"--evict with the prefixes or databases of your cache, because the source uses the eviction policy {policy}";
         }
 
         if (SettingOf("notify-keyspace-events") is { Length: > 0 } events) yield return $"CONFIG SET notify-keyspace-events {events}";

@@ -58,7 +58,7 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
         if (first["run_id"] != last["run_id"] || first.Role != last.Role)
             return "restarted or failed over while it was being read. Check its data, and run the command again";
         if (first["run_id"] is null && hasReconnected)
-            return "lost the connection, and does not report whether it has restarted. "
+            return "may have restarted while it was being read: the connection broke, and the server does not report its run_id. "
                 + "Allow the user to run INFO, or run the command again";
         return SourceHealth.CheckNode(last) ?? (last.IsReplica && last.CountChangesSince(first) > 0
             ? "is a replica whose data changed while it was being read, so it may be behind its primary. Give the address of the primary"
@@ -126,11 +126,11 @@ internal sealed class WholeSource(RespSession session, KeySelection selection, b
 
         // A replica and a paused primary count expired keys, but do not list them.
         long missedWithoutExpiry = (counted - own.Expiring) - (keys - expiring);
-        string gap = $"reports {counted} keys in database {place.Database}, but has listed only {keys}";
+        string gap = $"reports {counted} keys in database {place.Database}, but the scan found only {keys}";
         if (isVerifying ? missedWithoutExpiry > 0 || changes > 0 : missedWithoutExpiry > changes)
             Doubt($"{gap}. Stop all writes to the source. Check whether a proxy or a missing permission hides keys");
         else
-            report.Warn($"{session.Name} {gap}. The unlisted keys may have expired, or may have been written during the scan");
+            report.Warn($"{session.Name} {gap}. The missing keys may have expired, or may have been written during the scan");
 
         RespValue Count() => session.Run(new RespCommand(null, "DBSIZE") { Slot = place.Slot, Database = place.Database });
     }

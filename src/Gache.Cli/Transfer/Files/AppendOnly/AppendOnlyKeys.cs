@@ -61,7 +61,7 @@ internal sealed class AppendOnlyKeys(List<AppendOnlyFile> files, bool hasManifes
             if (file.CutAt is not { } offset) continue;
             string cut = $"{file.Name} is truncated in the middle of the command or transaction at byte {offset}";
             if (file == files[^1]) report.Warn($"{cut}. The import skips the incomplete part, as Redis does after a crash");
-            else report.Doubt($"{cut}, but it is not the last file");
+            else report.Doubt($"{cut}. A crash cannot explain this, because it is not the last file");
         }
 
         if (!hasManifest && (AppendOnlyFolder.IsPart(files[0].Name) || files[0] is { IsBase: true, HasCommands: false }))
@@ -115,11 +115,11 @@ internal sealed class AppendOnlyKeys(List<AppendOnlyFile> files, bool hasManifes
         {
             return command.Arguments is [_, _, var payload, ..] && RdbPayload.IsIntact(payload)
                 ? RdbPayload.ReadLibraries(payload, MaxLibraryBytes)
-                : throw new TransferException("a FUNCTION RESTORE in the append-only file is damaged");
+                : throw new TransferException("the payload of a FUNCTION RESTORE in the append-only file is damaged");
         }
         catch (RdbException fault)
         {
-            throw new TransferException($"a FUNCTION RESTORE in the append-only file cannot be read {fault.Message}");
+            throw new TransferException($"the payload of a FUNCTION RESTORE in the append-only file cannot be read {fault.Message}");
         }
     }
 }
