@@ -52,7 +52,7 @@ public sealed class RdbReader(Stream file)
 
         // A server that is told to compute no checksum writes 0.
         if (version >= RdbVersions.WithChecksum && input.ReadInt64() != 0 && input.Checksum != 0)
-            throw input.Fault("the checksum does not match, so an earlier byte is damaged");
+            throw input.Fault("the checksum does not match, so the data before this position is damaged");
     }
 
     /// <summary>Returns the first bytes behind the file's end. An append-only file has commands there.</summary>

@@ -272,8 +272,8 @@ public sealed partial class KeyValueStore : IDisposable
         if (Checksum != expectedChecksum || Checksum != head.Checksum)
         {
             throw new SnapshotDamagedException(
-                $"the restored state has the checksum {Checksum:x32}, "
-                + $"but the snapshot records {head.Checksum:x32} and the expected checksum is {expectedChecksum:x32}");
+                $"the snapshot's checksums do not match: loaded data {Checksum:x32}, "
+                + $"snapshot header {head.Checksum:x32}, expected {expectedChecksum:x32}");
         }
 
         restore.Dispose();

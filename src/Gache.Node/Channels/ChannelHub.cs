@@ -25,7 +25,7 @@ internal sealed partial class ChannelHub
 
     private static readonly RespError TooManyPatterns =
         new(ErrorKind.TooManySubscriptions,
-            "ERR this node has too many patterns. Subscribe to channels instead, or use patterns that have * only at the end");
+            "ERR this node has too many pattern subscriptions. Subscribe to channels instead, or use patterns that have * only at the end");
 
     private static readonly SlotPlace[] FromStart = [default];
 
@@ -87,7 +87,7 @@ internal sealed partial class ChannelHub
         ? new Alarm(
             AlarmCode.MemoryTooSmall,
             $"this node has too little memory to buffer {ByteSize.Format(queues.Buffer.HardBytes)} for a subscriber, "
-            + $"so it disconnects a subscriber at {ByteSize.Describe(messageBytes.LimitBytes)}. "
+            + $"so it disconnects a subscriber whose unread messages reach {ByteSize.Describe(messageBytes.LimitBytes)}. "
             + "Give the node more memory, or lower client-output-buffer-limit")
         { Subject = "subscribers" }
         : null;
@@ -318,7 +318,7 @@ internal sealed partial class ChannelHub
         }
 
         if (lost.Length > 0 && end != WatchEnd.ShuttingDown)
-            FeedEnded(log, lost.Length, end == WatchEnd.Compacted ? "it has fallen too far behind a shard" : "it cannot reach a shard");
+            FeedEnded(log, lost.Length, end == WatchEnd.Compacted ? "the node lags too far behind a shard" : "a shard is unreachable");
 
         foreach (Subscriber one in lost) one.Disconnect(isStopping: end == WatchEnd.ShuttingDown);
     }
@@ -390,7 +390,7 @@ internal sealed partial class ChannelHub
     }
 
     [LoggerMessage(EventId = 561, Level = LogLevel.Warning,
-        Message = "{Count} subscribers were disconnected, because this node cannot get all messages: {Why}. They can subscribe again")]
+        Message = "{Count} subscribers were disconnected, because they could miss messages: {Why}. They can subscribe again")]
     private static partial void FeedEnded(ILogger log, int count, string why);
 
     [LoggerMessage(EventId = 562, Level = LogLevel.Warning,

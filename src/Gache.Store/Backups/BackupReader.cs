@@ -90,7 +90,8 @@ public sealed class BackupReader
         if (!TryRead(kind)) throw Damaged("a part cannot be read");
         if (kind != BackupFrameKind.End) return kind;
         hasEnded = true;
-        if (next < filled || await stream.ReadAsync(buffer.AsMemory(0, 1), cancel).ConfigureAwait(false) != 0) throw Damaged("there is data after its end");
+        if (next < filled || await stream.ReadAsync(buffer.AsMemory(0, 1), cancel).ConfigureAwait(false) != 0)
+            throw Damaged("extra data follows the end of the backup");
         return kind;
     }
 

@@ -106,9 +106,9 @@ public sealed class CacheKeys
         bool isSetting = word is "on" or "off" or "yes" or "no" or "true" or "false" or "none" or "noeviction" or "db"
             || word.Split('-', '_') is ["allkeys", "lru" or "lfu" or "random" or "ttl"];
         return database >= Databases.Count ? $"the databases are db0 to db{Databases.Count - 1}"
-            : item.TrimEnd('*').Length == 0 ? "to evict any key of database 0, including locks and jobs, write db0"
-            : item.All(char.IsAsciiDigit) ? $"write db{item} for the database, or {item}* for the prefix"
-            : isVolatile ? $"write {VolatileLru}, which evicts keys that have an expiry, least recently used first"
+            : item.TrimEnd('*').Length == 0 ? "to allow eviction of all keys in database 0, including locks and jobs, use db0"
+            : item.All(char.IsAsciiDigit) ? $"a plain number is ambiguous. Use db{item} for a database, or {item}* for a key prefix"
+            : isVolatile ? $"use {VolatileLru}, which evicts keys that have an expiry, least recently used first"
             : isSetting ? "list the prefixes or databases to evict, as in cache:,db2. To turn eviction off, use the value none by itself"
             : prefix.AsSpan().ContainsAny('*', '?', '\0') ? "patterns are not supported. Give a plain prefix, as in cache:"
             : Encoding.UTF8.GetByteCount(prefix) > Databases.MaxNameBytes(database) ? "a prefix is longer than the maximum key length"

@@ -48,7 +48,8 @@ internal sealed class SnapshotRestore(SnapshotHead head, SlotTable table, Native
     {
         if (unfinished != 0) throw Damaged("the chunk is missing, so the last value is incomplete");
         leaves.EndLeaf();
-        if (table.KeyCount != head.KeyCount) throw new SnapshotDamagedException($"the snapshot held {table.KeyCount} keys instead of {head.KeyCount}");
+        if (table.KeyCount != head.KeyCount)
+            throw new SnapshotDamagedException($"the snapshot contains {table.KeyCount} keys, but its header declares {head.KeyCount}");
         return head;
     }
 
