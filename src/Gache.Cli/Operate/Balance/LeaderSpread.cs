@@ -8,7 +8,8 @@ namespace Gache.Cli.Operate.Balance;
 /// <summary>Adds the handovers that spread the leaders to a plan for the slots.</summary>
 internal static class LeaderSpread
 {
-    private const string Needs = "new leaders that catch up within an election timeout. Otherwise a shard keeps its current leader";
+    private const string Needs =
+        "each new leader must catch up within an election timeout. If it is too slow, its shard keeps the current leader";
 
     /// <summary>Returns the plan with the handovers, or the same plan if the leaders are spread.</summary>
     public static async Task<Plan> AddAsync(ClusterClient client, ClusterView view, Plan plan)

@@ -24,7 +24,7 @@ internal static class LinkText
         if (spread.Left.Count == 0) yield break;
         yield return $"does not move {Describe(spread.Left, survey)}";
         foreach (string shard in spread.Stuck.Where(shard => !survey.HasUnknownLinks(shard)))
-            yield return $"WARNING: too few slots can move, so shard {ClusterView.Short(shard)} keeps all its slots";
+            yield return $"WARNING: shard {ClusterView.Short(shard)} keeps all its slots, because too many of them are used together";
 
         yield return $"{Cure(spread.Left)}. With --split, these slots move anyway, and such commands then FAIL";
     }
@@ -40,17 +40,17 @@ internal static class LinkText
         HashSet<string?> divided = [.. givers.Where(giver => EndApart(ClusterView.SlotsOf(giver))).Select(giver => giver.Shard)];
         SlotGroup[] parted = [.. survey.Required.Where(IsParted)];
         SlotGroup[] whole = [.. survey.Required.Where(group => !IsParted(group) && PartsOf(group).Any(part => part.Any(goal.ContainsKey)))];
-        if (parted.Length > 0) yield return $"WARNING: this separates {Describe(parted, survey)}. Such commands FAIL from then on";
+        if (parted.Length > 0) yield return $"WARNING: this plan separates {Describe(parted, survey)}. Such commands FAIL from then on";
         if (whole.Length > 0)
         {
-            yield return $"WARNING: this moves {Describe(whole, survey)}. Slots that are used together move to the same shard, "
-                + "but one at a time. Such commands FAIL until all of these slots have moved, so stop the clients that send them first";
+            yield return $"WARNING: this plan moves {Describe(whole, survey)}. Slots that are used together move to the same shard, "
+                + "but one at a time. Such commands FAIL until all of these slots have moved. First stop the clients that send them";
         }
 
         if (parted.Length + whole.Length > 0) yield return Cure([.. parted, .. whole]);
         if (survey.Atomic.Where(IsParted).ToArray() is { Length: > 0 } sets)
         {
-            yield return $"WARNING: MSETs lose their atomicity, because this separates {Describe(sets, survey)}. "
+            yield return $"WARNING: MSETs lose their atomicity, because this plan separates {Describe(sets, survey)}. "
                 + "These MSETs still work, but are atomic only within each shard. Keys with the same {tag} always stay together";
         }
 
@@ -68,7 +68,7 @@ internal static class LinkText
     private static string? OfUnknown(string shard, SlotSurvey survey) => survey.ReportOf(shard) switch
     {
         { FeatureLevel: >= FeatureLevels.Fifth } => null,
-        { } => $"WARNING: shard {ClusterView.Short(shard)} may not know all slots that clients use together, because it has tracked them "
+        { } => $"WARNING: this plan may separate slots that clients use together. Shard {ClusterView.Short(shard)} has tracked such slots "
             + "only since its leader started. After gache cluster upgrade, the shard remembers such slots for a month",
         null when survey.CommandsAcrossSlotsOf(shard) is > 0 and var count =>
             $"WARNING: clients of shard {ClusterView.Short(shard)} use keys of several slots in one command ({count} so far). "
@@ -82,7 +82,7 @@ internal static class LinkText
         SlotGroup[] largest = [.. groups.OrderByDescending(group => group.Slots.Length)];
         string prefixes = survey.HidesPrefixes ? "shown only to a user who may read all keys"
             : List(largest.SelectMany(group => group.Prefixes).Select(prefix => $"\"{prefix}\""));
-        return $"{slots.Length} slots whose keys clients have used in one command in the last month ({SlotRanges.Text(slots, MaxRanges)}; "
+        return $"{slots.Length} slots that multi-key commands have used together in the last month ({SlotRanges.Text(slots, MaxRanges)}; "
             + $"commands: {List(largest.SelectMany(group => group.Commands))}; key prefixes: {prefixes})";
     }
 

@@ -62,7 +62,7 @@ internal sealed record ShardMemory(string Shard, SlotReportJson? Report, long? A
         if (Report.Evicts && Reaches(EvictionPercent))
         {
             yield return $"WARNING: shard {name} will evict keys to stay below {EvictionPercent} % of its memory limit. "
-                + $"If keys that cannot be evicted fill {MaxPercent} %, the moves stall";
+                + $"The moves stall if non-evictable keys reach {MaxPercent} % of that limit";
         }
     }
 

@@ -67,7 +67,7 @@ internal sealed class AccessCommand
         Revoke().WithExamples("gache access revoke shop --as cluster.key"),
         Subcommand("remove", "Removes a user with all its tokens", (parse, client, cancel) => ChangeAsync(client, HttpMethod.Delete, $"{Path}/{Escaped(parse)}", null, "removed", cancel), name)
             .WithExamples("gache access remove shop --as cluster.key"),
-        Subcommand("sign", "Lists the users that were created without the cluster key, and signs them with that key", SignAsync, yes)
+        Subcommand("sign", "Approves the users created before the cluster key was added, by signing the user list", SignAsync, yes)
             .WithExamples("gache access sign --as cluster.key"),
     };
 
@@ -154,7 +154,7 @@ internal sealed class AccessCommand
         if (reply.Read(Wire.Default.AccessJson) is not { Unsigned: { } digest } access)
             return terminal.Refuse(
                 ToolExitCode.Failed,
-                $"{client.At} has no unsigned users. If you expect unsigned users, use --at with a node that had those users");
+                $"{client.At} has no unsigned users. If another node has users from before the cluster key, name that node in --at");
 
         await ShowAsync(reply, access with { Warning = null }).ConfigureAwait(false);
         if (!parse.GetValue(yes))
@@ -273,23 +273,23 @@ internal sealed class AccessCommand
     /// <param name="login">The caller's own login file. The file for clients has the name of a key file.</param>
     private static string CurlFile(string user, TokenJson made, string at, string login)
     {
-        string head = $"# {user}, token {made.Id}: a secret.", line = $"user = \"{user}:{made.Token}\"";
+        string head = $"# {user}, token {made.Id}. Keep this file secret.", line = $"user = \"{user}:{made.Token}\"";
         if (made.Keyless && made.Host is null && login.Length == 0)
-            return $"{head} curl -K THIS-FILE {at}/... For gache commands, put the token in {Passwords.Variable}\n"
+            return $"{head} For gache commands, put the token in {Passwords.Variable}. Usage: curl -K THIS-FILE {at}/...\n"
                 + $"{line}\nlocation-trusted\n";
 
         if ((made.Host ?? (made.Keyless ? at[..at.LastIndexOf(':')] : null)) is { } host)
         {
-            return $"{head} curl -K THIS-FILE https://{Printable.Line(host)}{at[at.LastIndexOf(':')..]}/...\n{line}\n"
+            return $"{head} Usage: curl -K THIS-FILE https://{Printable.Line(host)}{at[at.LastIndexOf(':')..]}/...\n{line}\n"
                 + "# The node presents its own certificate (--api-certificate). "
-                + "If your system does not trust its CA, add: cacert = \"FILE\"\n"
+                + "If your system does not trust its CA, add the line cacert = \"FILE\" to this file.\n"
                 + "location-trusted\n";
         }
 
         string authority = login.EndsWith(".key", StringComparison.Ordinal)
             ? System.IO.Path.GetFileName(login[..^"key".Length] + "ca")
             : "cluster.ca";
-        return $"{head} In the directory with {authority}: curl -K THIS-FILE https://{at}/...\n"
+        return $"{head} Usage, in the directory with {authority}: curl -K THIS-FILE https://{at}/...\n"
             + $"{line}\ncacert = \"{authority}\"\nlocation-trusted\n";
     }
 

@@ -35,7 +35,7 @@ internal static class AdoptSubcommand
             gives.Add(unknown is null ? $"{ClusterView.SlotsOf(lost).Count} slots of shard {ClusterView.Name(lost)}" : $"the slots of shard {ClusterView.Short(name)} that no other shard has");
         }
 
-        if (ids.Count == 0) return Plan.Refused("name the shard that is lost");
+        if (ids.Count == 0) return Plan.Refused("no lost shard was given: give the id of the shard that is lost");
         if (ids.Contains(target.Shard)) return Plan.Refused("a lost shard cannot take over its own slots");
         return new Intention
         {

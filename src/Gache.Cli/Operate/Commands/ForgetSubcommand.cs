@@ -32,12 +32,12 @@ internal static class ForgetSubcommand
         if (unknown is null && node.Member.Reachable is true)
             does.Add("the node is reachable now, so it will announce itself to the cluster again");
         if (unknown is null && node.Shard.Slots.Length > 0 && node.Shard.Members.All(member => member.Reachable is false))
-            does.Add($"the cluster may forget which slots shard {ClusterView.Name(node.Shard)} had. "
+            does.Add($"all nodes of shard {ClusterView.Name(node.Shard)} are down, so the cluster may also forget which slots it owns. "
                 + "First give those slots to another shard: see gache cluster adopt --help");
         return new Intention
         {
             Does = does,
-            Needs = ["the node to be stopped. A running node announces itself to the cluster again"],
+            Needs = ["the node must be stopped. A running node announces itself to the cluster again"],
             Requests = [Request.Post("/cluster/forget", new ForgetRequest(id), Wire.Default.ForgetRequest)],
         };
     }

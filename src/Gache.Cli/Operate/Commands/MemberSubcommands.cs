@@ -74,7 +74,7 @@ internal static class MemberSubcommands
             $"removes former member {node} from shard {ClusterView.Name(shard)}. "
             + "That member cannot rejoin, and its address can be used again",
         ],
-        Needs = ["a node that this shard has dropped as unresponsive"],
+        Needs = ["the id must belong to a member that this shard has already dropped as unresponsive"],
         Requests = [Request.Post(Path, new MembersRequest(Remove: node.ToString(), Shard: shard.Shard), Wire.Default.MembersRequest)],
     };
 
@@ -95,7 +95,7 @@ internal static class MemberSubcommands
                 + "Requests wait during the transfer");
         if (IsVoter(node.Member)) does.Add(Left(voters - 1, voters));
         foreach (MemberJson silent in node.Shard.Members.Where(one => IsVoter(one) && one.Reachable == false && one.Id != node.Member.Id))
-            does.Add($"voter {ClusterView.Name(silent)} does not answer, and already counts as failed");
+            does.Add($"voter {ClusterView.Name(silent)} does not answer, so the shard already has a failed voter");
         int members = node.Shard.Members.Count(static one => IsVoter(one) || one.Reachable != false);
         if (IsVoter(node.Member) && node.Shard.Size is { } size) does.Add(DescribeSize(size, members - 1));
         List<string> needs = ["a majority of the current voters, and a majority of the voters that remain"];

@@ -99,8 +99,10 @@ internal static class MoveSubcommand
     }
 
     /// <summary>Creates the option that lets a plan part linked slots.</summary>
-    public static Option<bool> SplitOption() =>
-        new("--split") { Description = "Allows separating slots that clients have used together in one command. Such commands then fail" };
+    public static Option<bool> SplitOption() => new("--split")
+    {
+        Description = "Lets slots go to different shards even if a command uses them together. Such commands then fail",
+    };
 
     private static async Task<Plan> MoveAsync(
         ClusterClient client, ClusterView view, TimeProvider clock, IReadOnlyList<int> named, string to, bool splits)
@@ -135,10 +137,14 @@ internal static class MoveSubcommand
     {
         Does =
         [
-            $"stops the moves of slots {SlotRanges.Text(slots, 8)}. The slots stay with their current owners, at a higher epoch. "
+            $"stops the moves of slots {SlotRanges.Text(slots, 8)}. The slots stay with their current owners, and their epochs increase. "
             + "The target shards drop their copies",
         ],
-        Needs = ["slots that have not changed their owner yet. The other slots finish their move, and you can move them back afterwards"],
+        Needs =
+        [
+            "the slots must still belong to their old shard. A slot that already has its new owner finishes its move, "
+            + "and you can move it back afterwards",
+        ],
         Requests = [new Request(HttpMethod.Delete, Path, JsonSerializer.SerializeToUtf8Bytes(new AbortRequest(SlotRanges.Pairs(slots)), Wire.Default.AbortRequest))],
         Afterwards = answer => answer?.Read(Wire.Default.KeptJson)?.Kept switch
         {
@@ -156,7 +162,7 @@ internal static class MoveSubcommand
                 $"DELETES the copies of slots {SlotRanges.Text(slots, 8)} that shard {ClusterView.Name(shard)} kept. "
                 + "Any write that the new owner does not have is then permanently lost",
             ],
-            Needs = ["slots whose new owner was recovered with gache cluster recover. Other slots are not changed"],
+            Needs = ["the slots' new owner must have been recovered with gache cluster recover. Other slots are not changed"],
             Requests = [new Request(HttpMethod.Delete, Path, JsonSerializer.SerializeToUtf8Bytes(new DropCopiesRequest(SlotRanges.Pairs(slots), shard.Shard), Wire.Default.DropCopiesRequest))],
             Afterwards = answer => answer?.Read(Wire.Default.DroppedJson)?.Dropped switch
             {
@@ -194,7 +200,7 @@ internal static class MoveSubcommand
     private static IEnumerable<string> Leaderless(ClusterView view, IEnumerable<PlannedMove> transfers) =>
         transfers.SelectMany(transfer => (string[])[transfer.From, transfer.To]).Distinct()
             .Where(id => Shard(view, id).Leader.Length == 0)
-            .Select(id => $"a leader in shard {ClusterView.Short(id)}, which HAS NONE NOW: nothing moves until it has one");
+            .Select(id => $"a leader in shard {ClusterView.Short(id)}, which HAS NO LEADER NOW. Nothing moves until a leader is elected");
 
     private static int Voters(ClusterView view, string id) => Shard(view, id).Members.Count(MemberSubcommands.IsVoter);
 

@@ -27,7 +27,7 @@ internal static class RebalanceSubcommand
         {
             HelpName = "SHARD=N",
             Description = $"Sets this shard's weight, from 0 to {MaxWeight}. "
-                + "The default is 1, and a shard with weight 2 gets twice as much. You can repeat this option",
+                + "The default is 1, and a shard with weight 2 gets twice the share. You can repeat this option",
         };
         weight.Validators.Add(result =>
         {
@@ -125,7 +125,8 @@ internal static class RebalanceSubcommand
         string[] linked = [.. LinkText.OfLeft(spread, survey)];
         if (transfers.Count == 0 && spread.Stuck.Count > 0)
         {
-            const string Words = "nothing was moved, because commands on several slots would fail: give their keys a {tag}, or add --split";
+            const string Words = "nothing was moved, because commands that use several slots would fail after the move. "
+                + "Give the keys of each such command the same {tag}, or add --split";
             return Plan.Refused(Words) with { Findings = linked };
         }
 
@@ -136,7 +137,7 @@ internal static class RebalanceSubcommand
         if (transfers.Count == 0)
         {
             string even = holes.Length == 0
-                ? $"every shard has its share{(goal == SpreadGoal.Memory ? " of the memory, as far as whole slots allow" : "")}: "
+                ? $"every shard has its share{(goal == SpreadGoal.Memory ? " of the memory, to the nearest slot" : "")}: "
                     + "there is nothing to move"
                 : $"every shard has its share of the assigned slots: there is nothing to move; {unowned}";
             if (leaderless.Length > 0) even = $"{WordsOfLeaderless(leaderless)}; apart from that, {even}";

@@ -30,8 +30,8 @@ internal static class ReplaceSubcommand
         {
             return there is [var settled] && MemberSubcommands.IsVoter(settled.Member) && !view.Members.Any(pair => ClusterView.Means(pair.Member, name))
                 ? Plan.Nothing($"{address} is {ClusterView.Name(settled.Member)}, a voter of shard {ClusterView.Name(settled.Shard)}, and there is no member '{name}' any more: there is nothing to do")
-                : Plan.Refused($"{unknown}. Nodes of other shards forget a node that has been down for a long time. "
-                    + "Use --at with a member of that node's own shard");
+                : Plan.Refused($"{unknown}. If the member has been down for a long time, only its own shard still lists it. "
+                    + "In that case, use --at with a node of that shard");
         }
 
         (ShardJson Shard, MemberJson Member)[] others = [.. there.Where(pair => pair.Member.Id != old.Member.Id)];
@@ -40,7 +40,8 @@ internal static class ReplaceSubcommand
                 + $"a member of shard {ClusterView.Name(others[0].Shard)}: give a node that has not joined a shard yet");
         bool isSameAddress = old.Member.Raft == address;
         if (isSameAddress && old.Member.Reachable is true)
-            return Plan.Refused($"{address} is the address of {ClusterView.Name(old.Member)} itself, which is running: stop it, and start the new node there with an empty directory");
+            return Plan.Refused($"{address} is the address of the old member {ClusterView.Name(old.Member)}, which is still running. "
+                + "To reuse the address, stop the old member, and start the new node with an empty data directory");
 
         MemberJson? present = others.FirstOrDefault().Member;
         Removal going = Removal.Of(old.Shard, old.Member);
@@ -50,7 +51,7 @@ internal static class ReplaceSubcommand
             Needs =
             [
                 .. present is null ? [MemberSubcommands.WaitingNode] : Array.Empty<string>(),
-                "a majority of the voters at each step. For the last step, there must be a majority without the old member",
+                "a majority of the voters at each step. To remove the old member, the other voters alone must be a majority",
                 GoesOn,
             ],
             Requests = present is null ? [Request.Post(MemberSubcommands.Path, new MembersRequest(Add: address, Shard: old.Shard.Shard), Wire.Default.MembersRequest)] : [],

@@ -96,7 +96,7 @@ internal static class RetireSubcommand
         {
             return new Intention
             {
-                Does = [$"waits for {moves.Left} slots that are already leaving shard {name}"],
+                Does = [$"waits until the running moves of {moves.Left} slots out of shard {name} are done"],
                 Needs = ["a leader in this shard, and in the shards that get its slots"],
                 Requests = [],
                 Retirement = retirement,
@@ -112,7 +112,7 @@ internal static class RetireSubcommand
                 Pinned = ClusterView.SlotsOf(taker).ToHashSet(), LimitBytes = survey.ReportOf(taker.Shard)?.MaxStoreBytes ?? 0,
             }),
         ];
-        string summary = $"empties shard {name}. Users and stored scripts move with their slots. "
+        string summary = $"empties shard {name}. Any users and scripts that the shard stores are moved too. "
             + "Keep the shard's nodes running until the moves are done";
         Plan even = PlanBy(SpreadGoal.Slots);
         return even.IsRefused && loads.Skip(1).All(load => load.LimitBytes > 0) ? PlanBy(SpreadGoal.Memory) : even;
@@ -140,8 +140,8 @@ internal static class RetireSubcommand
         {
             Does =
             [
-                $"removes shard {name}, which has no slots, from the cluster; shard "
-                    + $"{ClusterView.Short(successor.Shard)} records the removal",
+                $"removes shard {name}, which has no slots, from the cluster. The removal is recorded in shard "
+                    + ClusterView.Short(successor.Shard),
                 .. shard.Members.Select(member => $"makes every node forget node {ClusterView.Name(member)}"),
             ],
             Needs = ["a leader in every other shard"],
@@ -152,16 +152,17 @@ internal static class RetireSubcommand
                     member => Request.Post("/cluster/forget", new ForgetRequest(member.Id), Wire.Default.ForgetRequest)),
             ],
             Afterwards = _ => $"done: shard {name} is retired. "
-                + "Its data directories have the only copy of its history, which you can read with --as-of and --raft-dir. "
-                + "Keep one directory for the time set by --keep-log (one day by default), and delete the other directories",
+                + "Its data directories have the only copy of its history, for point-in-time recovery (--as-of with --raft-dir). "
+                + "Keep one of these directories for the time set by --keep-log (one day by default). You can delete the others",
         };
     }
 
     private static Plan StillRunning(Retirement retirement, ShardJson shard) => Plan.Refused(
-        $"shard {ClusterView.Short(retirement.Shard)} has no slots, but its nodes were running seconds ago. {retirement.Advise(shard)}");
+        $"shard {ClusterView.Short(retirement.Shard)} has no slots, but cannot be removed yet, because its nodes still seem to be running. "
+        + retirement.Advise(shard));
 
     private static string NextSteps(ShardJson shard, ShardJson staying) =>
-        "Remove its addresses from your clients and from --cluster-members. "
+        "Remove the shard's addresses from your clients and from --cluster-members. "
         + $"Stop its nodes: {string.Join(", ", shard.Members.Select(ClusterView.Name))}. "
         + $"Ten seconds later, run: gache cluster retire {shard.Shard} --at {staying.Leader}";
 }

@@ -30,16 +30,17 @@ internal static class TransferSubcommand
             (successor, id) = (ClusterView.Name(node.Member), node.Member.Id);
         }
 
-        string leader = shard.Leader.Length > 0 ? $"is led by {shard.Leader}" : "has no leader now";
+        string leader = shard.Leader.Length > 0 ? $"The current leader is {shard.Leader}" : "The shard has no leader now";
         return new Intention
         {
             Does =
             [
-                $"shard {ClusterView.Name(shard)} {leader}. This command makes {successor} the leader. Requests wait during the transfer",
+                $"makes {successor} the leader of shard {ClusterView.Name(shard)}. {leader}. Requests wait during the transfer",
             ],
             Needs =
             [
-                "a current leader, and a new leader that is a voter and catches up within an election timeout. Otherwise nothing changes",
+                "a leader in the shard. The new leader must be a voter, and must catch up within an election timeout. "
+                + "Otherwise nothing changes",
             ],
             Requests = [Request.Post("/cluster/transfer", new TransferRequest(shard.Shard, id), Wire.Default.TransferRequest)],
         };
