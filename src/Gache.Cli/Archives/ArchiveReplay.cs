@@ -78,7 +78,7 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
         }
         catch (Exception failure) when (IsOfMoment(failure))
         {
-            tell($"warning: that point cannot be restored, so the last checkpoint is restored instead: {failure.Message}");
+            tell($"warning: the newest restore point cannot be restored, so the last checkpoint is restored instead: {failure.Message}");
             return null;
         }
     }
@@ -107,7 +107,8 @@ internal sealed class ArchiveReplay(Archive archive, TimeProvider clock, Action<
     private void OfferEnds(IReadOnlyList<ArchivedShard> ends)
     {
         string[] away = [.. ends.Where(static shard => !shard.IsCurrent).Select(static shard => PastMoment.NameShard(shard.Id))];
-        tell($"warning: after that time, {(away is [] ? "some slots" : $"shard {string.Join(" and ", away)}")} could not be archived. "
+        string missing = away is [] ? "some slots" : $"shard {string.Join(" and ", away)}";
+        tell($"warning: after the newest restore point, {missing} could not be archived. "
             + $"The rest of the cluster is archived up to {PastMoment.NameDate(ends.Max(static shard => shard.Point.Date))}. "
             + $"To include those later writes, add --as-of {NamePoints(ends)}");
     }

@@ -63,8 +63,8 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
         string tracked = address is null ? "" : TrackedAddressOf(NamedArchive.StoreAt(address, errors.WriteLine));
         if (address is not null) await RequireExpectedAsync(tracked, target, stop).ConfigureAwait(false);
         await cluster.ReportAsync(new ArchiveReport(0, "") { Address = tracked }, stop).ConfigureAwait(false);
-        string place = address is null ? "" : $" at {Printable.Line(tracked)}";
-        errors.WriteLine($"the cluster expects no archive{place} any more. Nothing was deleted. "
+        string place = address is null ? "all archives" : $"the archive at {Printable.Line(tracked)}";
+        errors.WriteLine($"the cluster has stopped monitoring {place}. Nothing was deleted. "
             + "To resume archiving, run gache backup --follow again");
         return ServerExitCode.Stopped;
     }
@@ -77,7 +77,7 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
         if (known.Contains(address)) return;
         throw new BackupFailedException(
             ServerExitCode.Usage,
-            $"the cluster expects no archive at {address}{(known is [] ? "" : $", only at {string.Join(" and ", known)}")}. "
+            $"no archive is registered at {address}{(known is [] ? "" : $". The cluster monitors {string.Join(" and ", known)}")}. "
             + "To unregister all archives, run --unfollow without an address");
     }
 
@@ -148,8 +148,8 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
                 Tell($"copying the cluster to {own.Address}, with a retention of {Retention.Name(archiver.Retention.Time)}");
                 foreach (Archive other in archiver.Whole is null ? others : [])
                 {
-                    Tell($"warning: {other.Address} belongs to another cluster. It is kept until you delete it. "
-                        + "This is normal after a restore. But if your nodes have lost their data, restore from that address");
+                    Tell($"warning: the archive {other.Address} belongs to another cluster, and is kept until you delete it. "
+                        + "This is normal after a restore. But if your nodes have lost their data, restore from that archive");
                 }
 
                 return archiver;

@@ -47,12 +47,12 @@ internal static class VerifyRun
             terminal.Output.WriteLine(Printable.Line($"{archive.Address} has {(spans is [] ? "no " : "")}restore points{retention}"));
             foreach (string line in Describe(spans)) terminal.Output.WriteLine(line);
             if (whole is not null && (spans is [] || spans[^1].Last.Name != whole.Name))
-                tell($"warning: checkpoints continue until {PastMoment.NameDate(whole.Date)}, "
-                    + "but objects that are needed to restore them are missing");
+                tell($"warning: the archive has checkpoints up to {PastMoment.NameDate(whole.Date)}, "
+                    + "but the newest ones cannot be restored, because objects are missing");
             hasAny |= spans is not [];
         }
 
-        tell("this list is based only on the checkpoints. To check all objects, run gache backup --verify");
+        tell("--list does not check the archived data. To check all objects, run gache backup --verify");
         return hasAny ? ServerExitCode.Stopped : ServerExitCode.DamagedData;
     }
 

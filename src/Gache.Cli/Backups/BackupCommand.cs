@@ -101,7 +101,7 @@ internal static class BackupCommand
         var shards = new Option<int>("--shards") { Description = "Divides the slots evenly over this many shards, and makes a directory DIR/shardN for each", HelpName = "N", DefaultValueFactory = _ => 1 };
         var key = new Option<string?>("--cluster-key")
         {
-            Description = "The cluster key of the new cluster. Signed users in the backup are signed again with this key",
+            Description = "The cluster key of the new cluster. The backup's user list, if signed, is signed again with this key",
             HelpName = "FILE",
         };
         Option<string?> retired = CreateRetiredKeyOption("--cluster-key");

@@ -107,13 +107,13 @@ internal sealed class BackupRun
     /// <summary>Names the doubts about a backup that has all slots. Such a backup is better than none.</summary>
     private void WarnOfTornTransactions(TextWriter errors)
     {
-        const string Warning = "gache: warning: the backup may have only a part of a transaction on several slots";
+        const string Warning = "gache: warning: a multi-slot transaction may be incomplete in the backup";
         foreach (string shard in copied.Unconfirmed)
-            errors.WriteLine($"{Warning}: the copy of shard {shard} could not be confirmed: {sources.Trouble}. Take another backup");
+            errors.WriteLine($"{Warning}. The copy of shard {shard} could not be confirmed: {sources.Trouble}. Take another backup");
         foreach (string shard in copied.Torn)
         {
             errors.WriteLine(
-                $"{Warning}: the slots of shard {shard} were copied at different times. To avoid this, give the shard's nodes enough free "
+                $"{Warning}. The slots of shard {shard} were copied at different times. To avoid this, give the shard's nodes enough free "
                 + "disk space for two copies of their data, and upgrade the node at --at to this version");
         }
     }

@@ -62,7 +62,7 @@ internal sealed class RestoredUsers
         {
             string next = key is null
                 ? "A cluster with users and more than one node needs a password."
-                : "Check and sign them with gache access sign.";
+                : "Review and approve the users with gache access sign.";
             Notes = [$"{NameKey(document)} {next}", OldTokens];
             return document;
         }
@@ -84,7 +84,7 @@ internal sealed class RestoredUsers
         if (retired is null || AccessDocument.Read(document, retired.Key, out _) is not { } users)
         {
             string other = retired is null ? "" : $", and the retired key is {string.Join(" and ", retired.Key.Digits)}";
-            throw Refuse($"nothing was restored. {NameKey(document)} {keyFile} has {string.Join(" and ", key.Digits)}{other}. "
+            throw Refuse($"nothing was restored. {NameKey(document)} But {keyFile} has the key {string.Join(" and ", key.Digits)}{other}. "
                 + "Give the key that signed the users with --retired-key FILE. "
                 + "If that key is lost, run gache restore without a key, and add the users again");
         }

@@ -15,8 +15,9 @@ internal static class LoginOption
     public static Option<string?> Create() => new("--as")
     {
         HelpName = "FILE",
-        Description = "Your credentials, used over TLS: the cluster key, or a curl config file with user, cacert, "
-            + $"cert and key [{Login.Variable}]. If the file has no user, {Passwords.Variable} and {Passwords.UserVariable} are used",
+        Description = $"Logs in over TLS with this file: the cluster key, or a curl config file [{Login.Variable}]. "
+            + "A curl config file can set user, cacert, cert and key. "
+            + $"If it sets no user, {Passwords.Variable} and {Passwords.UserVariable} are used",
     };
 
     /// <summary>Reads the file that the option or the environment names, and the password if that file has no user.</summary>

@@ -28,7 +28,7 @@ internal static class HelpText
 {
     /// <summary>The rule for the options of a node.</summary>
     public const string Variables =
-        "You can set each node option as an environment variable: --my-flag is GACHE_MY_FLAG. The option has priority.";
+        "Each node option has an environment variable: --my-flag is GACHE_MY_FLAG. The option overrides the variable.";
 
     private const int Columns = 110;
     private const int WidestName = 34;

@@ -42,8 +42,10 @@ internal static class KeyCommand
             string? authority = parse.GetValue(ca) ?? KeyFiles.AuthorityOf(path);
             if (KeyFiles.Write(path, authority, key) is { } fault) return Task.FromResult(terminal.Refuse(ToolExitCode.Failed, fault));
             TextWriter output = terminal.Beside(path, authority).Output;
-            output.WriteLine($"{path}: the key {key.Digits[0]}, for nodes (--cluster-key) and administrators (--as). Keep it secret");
-            output.WriteLine(authority is null ? NoAuthority : $"{authority}: for clients (curl --cacert). It is not secret");
+            output.WriteLine($"{path}: the cluster key {key.Digits[0]}, for nodes (--cluster-key) and administrators (--as). "
+                + "Keep it secret");
+            output.WriteLine(authority is null ? NoAuthority
+                : $"{authority}: the CA certificate, for clients (curl --cacert). It is not secret");
             return Task.FromResult(ToolExitCode.Done);
         });
         return word;
@@ -121,7 +123,7 @@ internal static class KeyCommand
             bool isForced = parse.GetValue(force), isStolen = isForced && !parse.GetValue(keep);
             if (ReadNode(parse, at, out string? node) is { } wrong) return terminal.Refuse(ToolExitCode.Usage, wrong);
             if (node is not null && await TrustSight.HasUnsignedUsersAsync(node, key, cancel).ConfigureAwait(false))
-                return terminal.Refuse(ToolExitCode.Failed, "the key was not rotated, because the users are unsigned: first "
+                return terminal.Refuse(ToolExitCode.Failed, "the key was not rotated, because the user list is not signed with it: first "
                     + "run gache access sign");
             bool asksNodes = key.Digits.Count > 1 && !isStolen && (!isForced || node is not null);
             if (asksNodes && await WhyTooEarlyAsync(node, key, isForced, cancel).ConfigureAwait(false) is { } early)

@@ -35,7 +35,7 @@ internal sealed record RotationStep(ClusterKey Next, RetiredKey? Retired)
             + $"Ten seconds later, copy {authority} to the clients";
         if (Retired.IsStolen)
         {
-            yield return "When a running node gets this file, it revokes all tokens and the permissions of the user 'anyone', "
+            yield return "When a running node gets the new key file, it revokes all tokens, and also the permissions of the user 'anyone', "
                 + "because an attacker may have created them.";
             yield return "Then check that gache access list shows no token, and create new ones with gache access token.";
             yield return "If any node runs an older version of gache, the tokens stay valid on all nodes. "

@@ -61,7 +61,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         if (backup is null || missing.Count > 0) throw shards[0] is ArchivePast ? NotArchived(missing) : Incomplete(missing);
         if (backup.Overlapping.Count > 0)
             tell($"warning: slots {backup.Overlapping} were moving at that time, "
-                + "so the result may have only a part of a transaction on several slots");
+                + "so a multi-slot transaction may be incomplete in the result");
         Settings = backup.Settings;
         return backup.Keys;
     }
@@ -101,7 +101,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         PastRefusedException oldest = leftOut.Values.MinBy(static one => one.EarliestDate == 0 ? ulong.MaxValue : one.EarliestDate)!;
         (IPastShard shard, PastRefusedException newest) = leftOut.MaxBy(static one => one.Value.EarliestDate);
         return newest.EarliestDate == oldest.EarliestDate ? oldest.Message
-            : $"{oldest.Message}. This applies only if no other shard had slots at that time. "
+            : $"{oldest.Message}. If other shards had slots at that time, you may need a later restore point. "
                 + $"The history of shard {NameOf(shard)} begins at {PastMoment.NameDate(newest.EarliestDate)}";
     }
 
@@ -122,7 +122,8 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         if (shard is FolderPast && !replay.IsProven) // it may be an old copy
         {
             ulong last = replay.Store.Calendar.DateOf(replay.Store.StoreTimeMilliseconds);
-            tell($"warning: the directory of shard {NameOf(shard)} has no write after {PastMoment.NameDate(last)}");
+            tell($"warning: the directory of shard {NameOf(shard)} has no write after {PastMoment.NameDate(last)}. "
+                + "If the directory is an old copy, later writes are missing");
         }
 
         if (typed.PlaceOf(shard.Id) is not null) return;
@@ -130,7 +131,7 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         {
             if (date + CloseDeletionMilliseconds < replay.Date) continue;
             tell($"warning: {name} began shortly before that point in time, at {PastMoment.NameDate(date)}. "
-                + $"The log position before that command is {PastMoment.NamePlace(shard.Id, before)}");
+                + $"To get the data from before that command, use --as-of {PastMoment.NamePlace(shard.Id, before)}");
         }
     }
 

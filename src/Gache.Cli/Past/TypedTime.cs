@@ -50,8 +50,8 @@ internal static partial class TypedTime
         TimeSpan[] offsets = zone.IsAmbiguousTime(local) ? zone.GetAmbiguousTimeOffsets(local) : [zone.GetUtcOffset(local)];
         if (isOwnName) offsets = Array.FindAll(offsets, offset => offset == zone.BaseUtcOffset ? isWinter : isSummer);
         if (offsets.Length == 1 && !zone.IsInvalidTime(local)) return new DateTimeOffset(local, offsets[0]);
-        string fault = offsets is [] ? $"did not show {name}" : "were changed";
-        throw new FormatException($"the clocks of {zone.Id} {fault} at that time: add an offset, as in {typed}+01:00");
+        string fault = offsets is [] ? $"did not use {name}" : "changed its clocks (daylight saving time)";
+        throw new FormatException($"the time zone {zone.Id} {fault} at that time: add an offset, as in {typed}+01:00");
     }
 
     /// <summary>Reads seconds or milliseconds since 1970. A small number may be an age, a time or an index, so it is refused.</summary>

@@ -142,7 +142,7 @@ internal sealed class PlaygroundLoop(string server, string folder, string? keyFi
         if (!nodes.CanRepair || !isServed)
         {
             printer.Say(nodes.CanRepair
-                ? "wait until all slots are served"
+                ? "to see a repair, wait until all slots are served"
                 : "to see a repair, start the playground with --replicas 3 or more");
             return;
         }

@@ -41,7 +41,7 @@ internal sealed class ApartCopy(TextWriter output, Func<int, string, int> refuse
             return members.Length == 0
                 ? refuse(ServerExitCode.FolderNotUsable, inUse is null
                     ? $"{path} has no data of any member"
-                    : $"{path} has only the data of a running node, and no older data that was set aside. "
+                    : $"{path} is in use by a running node, and has no data of an earlier member. "
                         + "To inspect the node's data, stop the node first")
                 : refuse(ServerExitCode.Usage, "the directory has the data of several nodes: "
                     + "choose a node with --node and the first digits of its id");

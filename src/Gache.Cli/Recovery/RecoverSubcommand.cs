@@ -39,7 +39,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
         var copy = new Option<bool>("--copy")
         {
             Description = "Confirms that the directory is a copy (a backup), and not the member's own directory. "
-                + "Needed only if starting this member would restore the shard's quorum",
+                + "Needed only if the shard would have a quorum again with that member running",
         };
         var loses = new Option<string?>("--yes-lose")
         {
@@ -251,7 +251,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
         yield return "- Writes in this directory that were never acknowledged may become part of the data.";
         if (File.Exists(Path.Combine(location, SavedAccess.Name)))
             yield return "- Tokens that were revoked recently may be valid again: check gache access list afterwards.";
-        yield return "- Revisions and slot epochs restart far above the old shard's values, so that no number is used twice.";
+        yield return "- Revisions and slot epochs jump far ahead of the old shard's values, so that no number is used twice.";
         yield return "- If the cluster has other shards, start them first. "
             + "Only those shards know which slots have moved away from this shard. If they are down, such slots get two owners.";
         foreach (IGrouping<ShardId, int> peer in picture.Moving.GroupBy(move => move.State.Transfer.Peer, move => move.Slot).OrderBy(group => group.Key))
@@ -262,8 +262,8 @@ internal sealed class RecoverSubcommand(Terminal terminal)
                 + "The nodes list such slots in /readyz.";
         }
         if (picture.GrantsSlots)
-            yield return "- The lost writes may include an assignment of slots to another shard. So the recovered shard assigns no slots "
-                + "to new shards: start each new shard with --cluster-slot none, and then move slots to it.";
+            yield return "- The recovered shard assigns no slots to new shards, because it may have lost the record of an earlier "
+                + "assignment. Start each new shard with --cluster-slot none, and then move slots to it.";
         if (picture.Configuration.Members.Length > 1)
             yield return "- The other members still belong to the old shard. "
                 + "Delete their data directories, so that they can join the new shard.";

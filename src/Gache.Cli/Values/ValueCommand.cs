@@ -89,6 +89,6 @@ internal static class ValueCommand
         Token[] typed = [.. parse.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens)];
         Token? option = parse.Tokens.TakeWhile(token => token.Type != TokenType.DoubleDash)
             .FirstOrDefault(token => token.Value is ['-', not (>= '0' and <= '9'), ..] && typed.Contains(token));
-        return option is null ? null : $"{TypedLine.Unknown(parse, option.Value)}. If you mean it as text, put -- before the arguments";
+        return option is null ? null : $"{TypedLine.Unknown(parse, option.Value)}. If it is a key or a value, put -- before the arguments";
     }
 }

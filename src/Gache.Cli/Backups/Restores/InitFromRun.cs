@@ -164,12 +164,13 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
 
         if (CountsDowntime != first.Downtime)
         {
-            (string had, string remedy) = first.Downtime ? ("with", "add") : ("without", "remove");
-            throw Refuse($"an unfinished restore was started {had} --count-downtime. To finish it, {remedy} that option. "
-                + $"To change the option, {StartOver}");
+            string mismatch = first.Downtime
+                ? "an unfinished restore was started with --count-downtime. To finish it, add that option"
+                : "an unfinished restore was started without --count-downtime. To finish it, remove that option";
+            throw Refuse($"{mismatch}. To start over with your current options, {StartOver}");
         }
 
-        Report([$"finishing the restore of the backup of {first.Backup}."]);
+        Report([$"finishing an earlier restore, which uses the backup of {first.Backup}."]);
         await ChangeAsync(() => CommitAsync(shards, first.Cluster!, bytes: 0, stop), stop).ConfigureAwait(false);
         string done = $"done: the new cluster {first.Cluster} serves the keys of {Source}. An earlier run of this command uploaded them.";
         Report([done, DescribeCopying(shards)]);

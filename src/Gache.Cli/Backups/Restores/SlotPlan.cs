@@ -25,7 +25,8 @@ internal sealed record SlotPlan(IReadOnlyList<SlotSet> Slots, string? Warning)
             ? $"{counts}, so some shards of the backup are merged. "
                 + "A shard that was started with --add-to gets slots only if you list one of its nodes in --at."
             : $"{counts}. The extra shards start without slots. "
-                + "Let each of your jobs run once, so that gache sees which slots are used together. Then run gache cluster rebalance.");
+                + "Run each part of your workload once, so that gache sees which slots are used together. "
+                + "Then run gache cluster rebalance.");
         if (kept.Length == 1) return [together];
 
         string split = $"{counts}, so the slots are divided evenly. "

@@ -94,7 +94,7 @@ internal sealed class WaitingNodes
             throw Refuse($"{one} and {other} would each create a separate cluster. In --at, list only the nodes of one cluster");
         if (creators is [])
         {
-            throw Refuse("none of the listed nodes is the one that creates the cluster. Add a node of the first shard to --at. "
+            throw Refuse("none of the listed nodes is configured to create the cluster. Add a node of the first shard to --at. "
                 + "In that shard, the first address in --raft-join must exactly match the --advertise address of a node");
         }
 
