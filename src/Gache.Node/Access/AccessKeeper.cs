@@ -38,8 +38,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private const int MostTries = 8;
 
     private const string NotSignedYet =
-        "the users were created without the cluster key, so they are not signed. "
-        + "When all nodes have the cluster key, review and sign the users with gache access sign";
+        "the list of users was created without the cluster key, so it has no signature. "
+        + "When all nodes have the cluster key, review the list and sign it with gache access sign";
 
     private const string NotSavedYet =
         "the change is in effect, but it could not be saved in the data directory yet. "
@@ -162,7 +162,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     /// key. Null when it knows them. A node with only a password waits briefly, because it may never have had users.
     /// </summary>
     public string? WhyNotReady => rules is null && (HasKey || !HasPassword || Age < PatienceAtStart)
-        ? "this node has not loaded the permissions yet: the shard that stores them has not answered"
+        ? "waiting to load the cluster's users, if it has any. "
+            + "This is normal until this node has joined the cluster and can reach its leaders"
         : null;
 
     /// <summary>A warning for operators; null if all is well.</summary>
@@ -474,7 +475,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
         {
             if (foreignSince == 0) foreignSince = time.GetTimestamp();
             foreignWarning = !HasKey ? (isClosed ? NeedsKey : null)
-                : isUnsigned ? "this node ignores the stored users, because they are unsigned. Review and sign them with gache access sign"
+                : isUnsigned ? "this node ignores the stored list of users, because the list was not signed with the cluster key. "
+                    + "Review the list and sign it with gache access sign"
                 : WarningOfForeign(signers);
             if (document is null) Use(null); // a document with a wrong signature gives no rights
         }
@@ -561,8 +563,8 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
             ? (new(first, at, IsUnsigned: !HasKey), null)
             : (null, new Declined(
                 ProblemTable.AccessUnknown,
-                "the stored permissions were signed with another key. Any node that has a copy of them signs them again when it "
-                + "gets the new cluster key. If that does not happen within a minute, grant the permissions again"));
+                "the stored permissions were signed with another key. A node with a copy of the permissions renews "
+                + "the signature when it gets the new cluster key. If this error lasts for over a minute, grant the permissions again"));
     }
 
     private Task<ForwardedAnswer?> PutAsync(byte[] bytes, ulong known, CancellationToken cancel) => ask(

@@ -19,7 +19,7 @@ internal static class Refused
     /// <summary>Says that a login is not valid, at a node with a password and without the cluster's key.</summary>
     public static readonly Declined WrongPassword = new(
         ProblemTable.LoginUnknown,
-        $"{WrongPair.Detail} The password of --requirepass belongs to the user 'default'");
+        $"{WrongPair.Detail} For the --requirepass password, use the user name 'default'");
 
     /// <summary>Asks for a login, at a node that has a password and no users.</summary>
     public static readonly Declined NoPassword = new(
@@ -36,7 +36,7 @@ internal static class Refused
     private static readonly Declined Required = new(
         ProblemTable.LoginRequired,
         "this request needs a login: use curl -u NAME with a token or password, or the header Authorization: Bearer TOKEN. "
-        + "The password of --requirepass belongs to the user 'default'. An administrator can create a user with gache access add NAME");
+        + "For the --requirepass password, use the user name 'default'. An administrator can create a user with gache access add NAME");
 
     /// <summary>Returns the answer to a request whose permit ended while it was under way.</summary>
     public static Declined OfEnded(Permit permit) => Grant.HasLogin(permit) ? Changed : Ended;

@@ -47,6 +47,6 @@ internal sealed partial class SavedAccess(DataFolder folder, ILogger log) : ISav
 
     [LoggerMessage(EventId = 415, Level = LogLevel.Warning,
         Message = "could not use the saved copy of the permissions ({Why}). "
-            + "If this node restarts while the shard that stores the permissions is down, the node has outdated users, or none")]
+            + "If this node restarts while the shard that stores the permissions is down, its list of users will be outdated or missing")]
     private static partial void LogFailed(ILogger log, string why);
 }
