@@ -23,7 +23,7 @@ internal static partial class ClusterLog
     public static partial void MoveFault(this ILogger log, Exception fault);
 
     [LoggerMessage(EventId = 609, Level = LogLevel.Warning,
-        Message = "slot {Slot} may be incomplete: it had moved from shard {Shard} to the lost shard, "
-            + "and the last keys may be missing from the recovered data. This shard serves the slot with the recovered keys")]
+        Message = "slot {Slot} may be incomplete: this shard was recovered from data that was written while the slot "
+            + "was arriving from shard {Shard}. The last keys of that move may be missing. This shard serves the keys that it has")]
     public static partial void TookOverImport(this ILogger log, int slot, ShardId shard);
 }

@@ -31,8 +31,8 @@ public readonly record struct ClusterIdentity(NodeId Node, ClusterId Cluster, ul
         if (dialler.Cluster.IsNone || Cluster == dialler.Cluster) return null;
         if (SeeksCluster)
         {
-            return $"node {Node} refuses a connection from cluster {dialler.Cluster}: the node has not joined its cluster yet. "
-                + "It will join only the cluster listed in its --cluster-members";
+            return $"node {Node} has not joined its cluster yet, so it refuses connections from cluster {dialler.Cluster}. "
+                + "The node will join only the cluster listed in its --cluster-members";
         }
 
         return Cluster.IsNone ? null : $"node {Node} belongs to cluster {Cluster}, but node {dialler.Node} belongs to cluster {dialler.Cluster}: two clusters never merge";

@@ -88,7 +88,8 @@ public sealed class ClusterFounding(
         bool areEmpty = node()?.Stranger is null && await AllAreEmptyAsync(others).ConfigureAwait(false);
         if (node()?.Stranger is { } met)
         {
-            Tell($"this address ({ownAddress}) belongs to cluster {met.Cluster}: node {met.Node} of that cluster connects to it. "
+            Tell($"this address ({ownAddress}) belongs to cluster {met.Cluster}: "
+                + $"node {met.Node} of that cluster is trying to connect to it. "
                 + "To rejoin that cluster, start this node with --cluster-members and the address of one of its nodes. "
                 + "To create another cluster, choose another --cluster-port");
             return false;

@@ -78,6 +78,6 @@ internal sealed class GrantKeeper(Func<Replica?> replica, Func<GossipView> view,
         return leader is not null
             ? new GrantAnswer(GrantVerdict.Later, known.Cluster, leader.Record.ClusterAddress,
                 "that node redirected the request to the first shard's leader")
-            : new GrantAnswer(GrantVerdict.Later, known.Cluster, "", "that node does not know the first shard's leader yet");
+            : new GrantAnswer(GrantVerdict.Later, known.Cluster, "", "that node has not found the leader of the cluster's first shard yet");
     }
 }

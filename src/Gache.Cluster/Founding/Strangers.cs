@@ -57,9 +57,9 @@ internal sealed class Strangers(string ownAddress)
     {
         string from = who.Host is { Length: > 0 } host ? $" ({host})" : "";
         string why = own.IsNone
-            ? "none of the reachable nodes in its --cluster-members belongs to that cluster"
+            ? "no reachable node in --cluster-members belongs to that cluster"
             : $"it belongs to cluster {own}";
-        return $"node {who.Node}{from} of cluster {who.Cluster} connects to this address ({ownAddress}). "
+        return $"node {who.Node}{from} of cluster {who.Cluster} is trying to connect to this address ({ownAddress}). "
             + $"This node refuses the connections, because {why}. If a former node of that cluster used this address and is gone for good, "
             + $"run this command in that cluster: gache cluster forget {(lost.IsNone ? "NODE" : lost)}. "
             + "If this node should join that cluster, start it with --cluster-members and the address of one of its nodes";

@@ -66,7 +66,7 @@ internal sealed class SlotSender(
         uint level = await own.InspectAsync(static store => store.FeatureLevel).ConfigureAwait(false);
         if (isChecked && !FeatureLevels.AllowsMove(level, peer.FeatureLevel))
         {
-            return $"this shard has feature level {level}, but the target shard does not. "
+            return $"the target shard's feature level is lower than this shard's ({level}). "
                 + "Upgrade the target shard's nodes, then run gache cluster upgrade";
         }
 
@@ -117,7 +117,7 @@ internal sealed class SlotSender(
             while (!Planted.Is(PlantedFault.TakenWithoutChecksum))
             {
                 (byte[] records, bool isAll, bool hasFailed) = await own.InspectAsync(_ => (export.Next(options.ChunkBytes), export.IsCaughtUp, export.HasFailed)).ConfigureAwait(false);
-                if (hasFailed) return "the slot's state on this node was replaced";
+                if (hasFailed) return "this node's data was replaced while the slot was being sent";
                 if (records.Length > 0 && await SendAsync(convoy, target, begin, chunk++, isHanded: true, records).ConfigureAwait(false) is not MoveAnswer.Done and var not) return Words(not);
                 if (isAll) break;
             }
@@ -138,7 +138,7 @@ internal sealed class SlotSender(
     private string? WhyHeld() => IsHeld ? "a backup is being taken; the move continues after it" : null;
 
     private static string CopyWords(Replica own) =>
-        "another shard owns the slot, but may lack the slot's last writes: they went to a shard that was lost. This shard keeps its "
+        "the slot's current owner may lack the slot's last writes, because a lost shard received them. This shard keeps its own "
         + $"copy of the slot, but does not serve it. To delete the copy, run gache cluster move 0-16383 --drop-copy {own.Status.Shard}";
 
     /// <summary>
@@ -151,7 +151,7 @@ internal sealed class SlotSender(
 
         // This command would raise the level by itself, and nobody has given up the way back to the earlier version.
         if (await own.InspectAsync(static store => store.FeatureLevel).ConfigureAwait(false) < FeatureLevels.Of(adopt))
-            return "this shard can serve the slot again as soon as you run gache cluster upgrade";
+            return "this shard needs a higher feature level to serve the slot again. Run gache cluster upgrade";
         return (await own.WriteAsync(adopt).ConfigureAwait(false)).Refusal?.Detail;
     }
 

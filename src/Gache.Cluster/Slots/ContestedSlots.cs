@@ -77,11 +77,11 @@ internal sealed class ContestedSlots
             .. handed.Select(pair => Of(
                 pair.Key,
                 $"this shard was started from old data, written before it handed slots {pair.Value} over to shard {pair.Key}. "
-                + "Clients are sent to that shard. Any writes to these slots that this shard has acknowledged since its start exist "
-                + "only on this shard. To fix this, recover this shard from its newest data directory (gache cluster recover --help)")),
+                + "Clients are sent to that shard. If this shard has accepted writes to these slots since it started, the other shard "
+                + "lacks those writes. To fix this, recover this shard from its newest data directory (gache cluster recover --help)")),
             .. others.Select(pair => Of(
                 pair.Key,
-                $"this shard serves slots {pair.Value}, but shard {pair.Key} owns them too, at a later epoch. "
+                $"this shard serves slots {pair.Value}, but shard {pair.Key} owns them too, with a later epoch. "
                 + $"Both shards accept writes. The nodes of other shards send clients to shard {pair.Key}. Compare the data of "
                 + $"both shards before you remove the members of either: shard {pair.Key} may have been recovered from older data")),
         ];

@@ -49,12 +49,14 @@ internal sealed class RecordReplay(RecoveredLog log, SnapshotMark? whole, LogOpt
                 break;
 
             case RecordType.Truncation when RecordBody.TryReadTruncation(record, out ulong firstRemoved):
-                if (!tail.CanTruncateFrom(firstRemoved)) throw Misplaced(segment, offset, $"a truncation from entry {firstRemoved} follows entry {tail.LastIndex}");
+                if (!tail.CanTruncateFrom(firstRemoved))
+                    throw Misplaced(segment, offset, $"cannot truncate from entry {firstRemoved}: the log ends at {tail.LastIndex}");
                 Truncate(firstRemoved);
                 break;
 
             case RecordType.SnapshotMark when RecordBody.TryReadSnapshotMark(record, out SnapshotMark mark, out bool replacesLog):
-                if (mark.Index < tail.Mark?.Index) throw Misplaced(segment, offset, $"a snapshot at entry {mark.Index} follows one at entry {tail.Mark.Index}");
+                if (mark.Index < tail.Mark?.Index)
+                    throw Misplaced(segment, offset, $"snapshots are out of order: entry {mark.Index} follows entry {tail.Mark.Index}");
                 tail.SetMark(mark, replacesLog);
                 if (!replacesLog) break;
                 lost = DamagedRecord.Lost.Nothing; // the snapshot replaces whatever was lost

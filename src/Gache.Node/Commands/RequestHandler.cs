@@ -31,7 +31,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     private const int BytesOfArgument = 8;
 
     private static readonly RespError ScriptsTooLarge =
-        new(ErrorKind.TransactionTooLarge, "ERR a transaction has at most 768 MiB together with its scripts");
+        new(ErrorKind.TransactionTooLarge, "ERR a transaction and its scripts must not exceed 768 MiB in total");
 
     private static readonly Refusal Starting = new(RefusalCode.NotServing, "the node is starting");
     private static readonly Refusal Unreadable = new(RefusalCode.MemberTooOld, "the leader runs a version that does not know this command");

@@ -251,7 +251,7 @@ internal static class RequestWire
             if (kind == ShardResultKind.Refused)
             {
                 string detail = reader.ReadText();
-                if (detail.Length == 0) detail = "the reply was lost with the leader";
+                if (detail.Length == 0) detail = "the reply was lost when the leader failed";
                 ends[i] = ShardResult.Refused(new Refusal((RefusalCode)second, detail));
                 if (i > 0 || reader.Remaining > 0) continue;
                 Array.Fill(ends, ends[0]); // the whole request was refused

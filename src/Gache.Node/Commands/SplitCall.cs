@@ -59,7 +59,7 @@ internal static class SplitCall
         bool hasChanged = Array.Exists(operations, static one => one.Result.HasChanged);
         ShardResult end = error is null ? new ShardResult(ShardResultKind.Replied, Value: Merge(call, parts, operations))
             : Array.Find(operations, static one => one.IsUnknown) is { } unknown ? ShardResult.Unknown(unknown.Failure!.Detail)
-            : hasChanged ? ShardResult.Unknown($"it was executed for some of the keys; for others: {error}")
+            : hasChanged ? ShardResult.Unknown($"the command was executed for some of the keys, but failed for the others: {error}")
             : ShardResult.Error(error);
         return end with
         {

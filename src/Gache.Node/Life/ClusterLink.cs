@@ -158,7 +158,7 @@ internal sealed partial class ClusterLink : ICallHandler
     ];
 
     private string ClaimOf(Caller who) =>
-        $"this address ({options.Address}) belongs to cluster {who.Cluster}: node {who.Node} of that cluster connects to it. "
+        $"this address ({options.Address}) belongs to cluster {who.Cluster}: node {who.Node} of that cluster is trying to connect to it. "
         + "To rejoin a shard of that cluster, start this node with --raft-join and the address of a member. "
         + "To add a new shard to that cluster, use --add-to";
 

@@ -525,7 +525,7 @@ internal sealed class NodeLife : IAsyncDisposable
             ? $"shard {Identity.Shard} was retired or declared lost, and shard {shard} at {api} has taken over some of its slots"
             : $"shard {Identity.Shard} was recovered without this node and continues as shard {shard} at {api}";
         string advice = $"{what}. To join shard {shard}, move {Folder.Location} away and start this node with --raft-join {api}. "
-            + "That directory may have data that no other node has, unless gache cluster retire emptied the old shard. "
+            + "Unless gache cluster retire emptied the old shard, that directory may have the only copy of some data. "
             + $"To inspect the data, stop this node and run gache cluster recover --raft-dir {Folder.Location} --apart NEW";
         states.EnterRetired(successor, advice);
     }
@@ -585,7 +585,7 @@ internal sealed class NodeLife : IAsyncDisposable
 
     private string ClaimOf(PeerIdentity dialler) =>
         $"this address ({Identity.RaftAddress}) belongs to shard {dialler.Shard}. "
-        + $"Member {dialler.Node} at {dialler.RaftAddress} connects to this address, and expects another member of that shard. "
+        + $"Member {dialler.Node} at {dialler.RaftAddress} is trying to reach another member of that shard at this address. "
         + "If that shard is no longer needed, stop its nodes. This node then starts serving. "
         + $"To rejoin that shard instead, move this node's data directory away, and start it with --raft-join {dialler.ApiAddress}";
 

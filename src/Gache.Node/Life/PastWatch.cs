@@ -63,7 +63,7 @@ internal sealed class PastWatch(long joinedDate, TimeSpan keepFor, TimeProvider 
         return earliest == 0 ? null : new Alarm(
             AlarmCode.PastShort,
             $"all members of shard {status.Shard} are new, so --as-of reaches back only to {PastMoment.NameDate(earliest)}. "
-            + "For an earlier restore point, keep a backup, or keep the data directory of a former member (read it "
+            + "To restore to an earlier time, keep a backup, or keep the data directory of a former member (read it "
             + "with --as-of and --raft-dir). This alarm ends when the history again covers the period of --keep-log");
     }
 }

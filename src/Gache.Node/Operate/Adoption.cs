@@ -195,7 +195,7 @@ internal sealed class Adoption(
                 ProblemTable.NoLeader,
                 $"the shard that created the cluster{name} does not answer. "
                 + "Only that shard knows which other shards were granted slots, so start its nodes first. "
-                + "If that shard is also lost for good, declare both shards lost: list both, separated by a comma"));
+                + "If that shard is also lost for good, give both shard ids to gache cluster adopt, separated by a comma"));
         }
 
         foreach (ShardId shard in granted ?? [])
@@ -205,7 +205,7 @@ internal sealed class Adoption(
                 ProblemTable.NoLeader,
                 $"shard {shard} was granted slots, but does not answer. Start its nodes first. "
                 + "If the shard was recovered, start the nodes of the recovered shard. "
-                + "If that shard is also lost for good, declare both shards lost: list both, separated by a comma"));
+                + "If that shard is also lost for good, give both shard ids to gache cluster adopt, separated by a comma"));
         }
 
         var rest = new SlotSet();

@@ -29,7 +29,7 @@ internal sealed class ClusterMoves(Router router)
         if (router.Cluster?.RivalOf(to) is not { IsNone: false } rival) return null;
         return new Declined(
             ProblemTable.ShardUnknown,
-            $"shard {to} was replaced by shard {rival}, so it cannot receive slots. "
+            $"shard {to} cannot receive slots, because shard {rival} has replaced it. "
             + $"If shard {rival} is gone for good, run gache cluster forget for each of its nodes");
     }
 

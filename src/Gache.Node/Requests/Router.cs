@@ -343,7 +343,7 @@ internal sealed class Router
             $"the command was forwarded to {peer.ApiAddress}, which did not answer ({result.Detail}). {Refusal.AdviceIfUnknown}"),
         { IsOfUnknownKind: true } => new(
             RefusalCode.MemberTooOld,
-            $"{peer.ApiAddress}, the leader of a shard, runs an earlier version. Upgrade all nodes, then run gache cluster upgrade"),
+            $"the shard's leader ({peer.ApiAddress}) runs an earlier version. Upgrade all nodes, then run gache cluster upgrade"),
         _ => new(
             result.IsOverBound ? RefusalCode.Overloaded : RefusalCode.NotLeader,
             $"could not forward the request to {peer.ApiAddress}, the leader of the shard: {result.Detail}"),

@@ -31,7 +31,7 @@ internal sealed class SaveSchedule(
     string dumpPath, Func<SaveRequest, CancellationToken, Task<ulong>> save, TimeProvider clock, Action<string> warn)
 {
     /// <summary>Says how save points are written.</summary>
-    public const string PointsForm = "give pairs of seconds and changes, or an empty value for no save points";
+    public const string PointsForm = "expected pairs of SECONDS CHANGES, or an empty value for no save points";
 
     private static readonly TimeSpan RetryPause = TimeSpan.FromSeconds(5);
 

@@ -29,7 +29,7 @@ internal sealed class StoreCapacity
         live.Known.Cluster.ValueOf(SettingId.MaxStoreBytes) is { } wanted && live.StoreCapacityBytes is { } most && wanted > most
             ? new Alarm(
                 AlarmCode.MemoryTooSmall,
-                $"this node has too little memory for maxmemory {ByteSize.Format(wanted)}, so its shard keeps a lower limit. "
+                $"this node has too little memory for maxmemory {ByteSize.Format(wanted)}, so its shard uses a lower limit. "
                 + $"Give the node more memory, or send CONFIG SET maxmemory {most >> 20}mb")
             { Subject = "maxmemory" }
             : null;

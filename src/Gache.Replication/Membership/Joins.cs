@@ -35,7 +35,7 @@ internal sealed class Joins(
 
     private static readonly Refusal NoVacancy = new(
         RefusalCode.NotServing,
-        "the shard needs no replacement: the missing member still responds to the leader, or another node has replaced it",
+        "the shard needs no replacement node: the missing member still responds to the leader, or another node has replaced it",
         RetryAfter: TimeSpan.FromSeconds(1));
 
     private readonly List<JoinWork> joins = [];

@@ -130,8 +130,9 @@ internal sealed class KnownPeers(RaftCore core, ITransport transport, PeerIdenti
 
     /// <summary>Returns the text for a member that is still expected at its old address.</summary>
     public static string NotMovedYet(PeerIdentity moved, string address) =>
-        $"node {moved.Node} was at {address}, and may still start there. During its first 30 seconds, a restarted member accepts "
-        + $"that node only at the old address. If the node at {moved.RaftAddress} runs from a copy of its data directory, stop it";
+        $"the new address of node {moved.Node} is not accepted yet, because that node may still start at its old address ({address}). "
+        + "After a restart, a member waits 30 seconds before it accepts new addresses. "
+        + $"If the node at {moved.RaftAddress} runs from a copy of its data directory, stop it";
 
     /// <summary>Returns the text for a node whose program does not know all commands in this shard's log.</summary>
     public static string TooOld(PeerIdentity node) =>

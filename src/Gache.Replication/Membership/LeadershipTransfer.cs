@@ -45,7 +45,7 @@ internal sealed class LeadershipTransfer(StepState state, MemberKeeper members, 
         wish = new Wish(heir.Id, state.NowTick + WishTicks, answer: null);
         bool isByPriority = members.Peers.PriorityOf(heir.Id) > state.Identity.Priority;
         state.Logger.HandsLeadOver(
-            heir.Id, heir.ApiAddress, isByPriority ? "its --priority is higher" : "this node must stop being a voter");
+            heir.Id, heir.ApiAddress, isByPriority ? "its --priority is higher" : "this node is about to lose its voter role");
     }
 
     /// <summary>Starts a transfer that an operator wants.</summary>

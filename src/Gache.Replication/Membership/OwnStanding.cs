@@ -70,7 +70,7 @@ internal sealed class OwnStanding(RaftCore core, ITransport transport, PeerIdent
         if (Conflict is not null) return false;
         string at = core.Configuration.Find(leader) is { ApiAddress.Length: > 0 } member ? $" at {member.ApiAddress}" : "";
         Conflict = $"node {identity.Node} at {identity.ApiAddress} has acknowledged writes that its leader lacks. "
-            + $"The leader is node {leader}{at}, and the missing writes begin at log entry {index}. Most members were started "
+            + $"The leader is node {leader}{at}, and the missing writes begin at log entry {index}. The cause: most members were started "
             + $"from older copies of their data directories. Node {identity.Node} keeps its data, but takes no part in the shard. "
             + "To inspect its data, stop it and run gache cluster recover --raft-dir DIR --apart NEW on its machine. "
             + "To continue with its data, stop the other members and recover the shard from its data directory. "

@@ -119,7 +119,7 @@ internal sealed record VoterRules(Configuration Present, NodeId Leader, IReadOnl
         Member leaving = voter with { Claim = ClaimOf(voter) };
         if (others >= WantedVoters || (MayDrop(voter) && Planted.Is(PlantedFault.RemovedWithoutSuccessor)))
         {
-            string result = MayDrop(voter) ? "is dropped" : "stops being a voter";
+            string result = MayDrop(voter) ? "is dropped from the shard" : "stops being a voter";
             return new(Without(leaving), $"voter {Describe(voter)} and {result}, because {others} other voters are up to date", isRepair);
         }
 

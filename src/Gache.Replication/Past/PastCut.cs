@@ -60,7 +60,7 @@ internal sealed class PastCut(ShardId shard, PastStart start, PastMoment moment)
         bool cameTwice = lastEarly != 0 || mayBeBeforeStart || start.Calendar.RepeatedUntil > moment.Value;
         if (!cameTwice) return cut ?? (moment.Value, TimeOfMoment(calendar, time));
         string places = lastEarly == 0
-            ? $"{PastMoment.NamePlace(shard, lastIncluded)} for the last"
+            ? $"{PastMoment.NamePlace(shard, lastIncluded)} for the last occurrence of that time"
             : $"{PastMoment.NamePlace(shard, lastIncluded)} for the first occurrence of that time, "
                 + $"or {PastMoment.NamePlace(shard, lastEarly)} for the last";
         throw Ambiguous(places);

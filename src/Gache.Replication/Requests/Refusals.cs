@@ -64,7 +64,7 @@ internal static class Refusals
 
     public static readonly Refusal TooManyWait = new(
         RefusalCode.Overloaded,
-        "too many requests are waiting for keys at this node. Try again later, or send the request without wait",
+        "too many requests are waiting for keys at this node. Try again later, or omit the 'wait' parameter",
         RetryAfter: TimeSpan.FromSeconds(1));
 
     public static readonly Refusal ClientGone = new(RefusalCode.DeadlineInQueue, "the client has disconnected");

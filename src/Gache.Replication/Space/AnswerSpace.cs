@@ -10,7 +10,7 @@ internal sealed class AnswerSpace(StepState state)
     private const int WarnPercent = 70;
     private const int CalmPercent = 60; // lower, so that a count near the threshold does not make the alarm flap
 
-    private const string Remedy = "To need fewer records, run gache cluster upgrade, "
+    private const string Remedy = "To reduce the number of records, run gache cluster upgrade, "
         + "then switch busy clients to Gache.Client 0.2 or to numbered Idempotency-Keys. "
         + "Or let these clients write without an Idempotency-Key. If the store is nearly full, raise --max-memory";
 

@@ -32,8 +32,8 @@ internal sealed class MissingFiles(
 
         stopWrites(new Alarm(
             AlarmCode.FileDeleted,
-            $"{what}, so this node refuses writes: they would be lost when this process ends. "
-            + "Earlier writes are only in memory. Copy them, for example with GET /keys?values=true, before you stop the node"));
+            $"{what}, so this node refuses new writes: they would be lost when this process exits. "
+            + "The existing data is only in memory. Copy it, for example with GET /keys?values=true, before you stop the node"));
 
         // If another member can lead, this one can end. Each second time only: if the other lacks files too, the two would hand leadership to and fro for ever.
         if (looks % 2 == 1) transfer.TryNow();

@@ -20,7 +20,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     private const long LookBytes = 8 << 20; // a small part of the reserve, however fast the disk is
     private const int QuietTicks = 500;
     private const long QuietBytes = 1 << 20; // a quiet replica writes less in those ticks
-    private const string NoRoomBesideTheLog = "the disk has no space for both the snapshot and the log";
+    private const string NoRoomBesideTheLog = "the disk is too full to hold both the snapshot and the log";
 
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;

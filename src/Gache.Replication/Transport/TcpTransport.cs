@@ -80,7 +80,7 @@ public sealed class TcpTransport : ITransport
         environment.Identity = identity;
         processes?.CloseQuietly(
             c => c.IsDialled && (c.ToldIdentity.Shard != identity.Shard || c.ToldIdentity.Cluster != identity.Cluster),
-            "this node belongs to a shard now, and connects again with its new identity");
+            "this node has joined a shard, and is reconnecting with its new identity");
     }
 
     /// <inheritdoc/>

@@ -136,7 +136,9 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
             _ => (CallLimits.MaxPendingCalls, CallLimits.MaxPendingControlBytes),
         };
         if (pendingCalls >= maxCalls) return $"{pendingCalls} calls to {address} are already pending";
-        return pendingCalls > 0 && pendingBytes + bodyLength > maxBytes ? $"calls to {address} with {pendingBytes} bytes are already pending" : null;
+        return pendingCalls > 0 && pendingBytes + bodyLength > maxBytes
+            ? $"{pendingBytes} bytes of calls to {address} are already pending"
+            : null;
     }
 
     private async Task RunAsync()

@@ -33,21 +33,23 @@ internal sealed class ComputedRun(Router router, TimeSpan timeout, CommandRunner
 
     private static readonly RespError NeedsUpgrade = new(
         ErrorKind.NeedsNewerLeader,
-        "ERR scripts, channels and the databases 1 to 15 need feature level 3, "
-        + "and newer commands or the empty key need a leader of this version. When all nodes run this version, run gache cluster upgrade");
+        "ERR this command needs an upgraded shard. Scripts, channels and the databases 1 to 15 need feature level 3. "
+        + "Newer commands and the empty key need a leader with this node's version. Upgrade all nodes, then run gache cluster upgrade");
 
     private static readonly RespError ExpiryTooFar = new(
         ErrorKind.FeatureLevel,
-        "ERR invalid expire time: the maximum is 10 years before gache cluster upgrade, "
-        + "and in a transaction that takes very long; nothing was done");
+        "ERR invalid expire time: the maximum is 10 years; nothing was done. "
+        + "This limit applies until you run gache cluster upgrade, and also in very slow transactions");
 
     private static readonly RespError TooLarge = new(
         ErrorKind.FeatureLevel,
-        $"ERR before gache cluster upgrade a transaction has at most {TxnCommand.MaxOperations} keys and {TxnCommand.MaxBytes} bytes");
+        $"ERR a transaction is limited to {TxnCommand.MaxOperations} keys and {TxnCommand.MaxBytes} bytes "
+        + "until you run gache cluster upgrade");
 
     private static readonly RespError TooManyKeys = new(
         ErrorKind.FeatureLevel,
-        $"ERR before gache cluster upgrade a command has at most {ManyLimits.MaxJoinedReads} keys and {ManyLimits.MaxJoinedBytes} bytes");
+        $"ERR a command is limited to {ManyLimits.MaxJoinedReads} keys and {ManyLimits.MaxJoinedBytes} bytes "
+        + "until you run gache cluster upgrade");
 
     private readonly BatchRun batch = new(new ManyWork(router, timeout).RunAsync, router, followsLeader: true);
 

@@ -34,8 +34,9 @@ internal sealed class BootstrapGate(ShardNodeOptions options)
 
     /// <summary>Tells the operator of a waiting node what to do.</summary>
     public static string InitAdvice(string apiAddress) =>
-        $"with --bootstrap manual, only gache cluster init --at {apiAddress} creates a new, empty cluster. If a cluster already exists, do "
-        + "not run that command: add one of the cluster's members to --raft-join. To restore lost data, run the command with --from BACKUP";
+        "with --bootstrap manual, no cluster is created automatically. "
+        + $"Run gache cluster init --at {apiAddress} to create a new, empty cluster. If a cluster already exists, do not run that command: "
+        + "add one of the cluster's members to --raft-join. To restore lost data, run the command with --from BACKUP";
 
     /// <summary>Notes that an operator wants a new cluster.</summary>
     public void NoteInit() => init = new Message(options.Time.GetTimestamp(), "");

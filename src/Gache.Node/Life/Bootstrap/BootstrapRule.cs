@@ -79,7 +79,7 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
         if (entry.Answers.Count == 0) return "the host name cannot be resolved, or has more than "
             + $"{ListedNodes.MaxAddressesOfAName} addresses";
         if (IsOwn(entry.Address)) return isFirst ? OwnWords(entry) : "";
-        if (entry.Answers.All(answer => answer.Report?.Node == self)) return "that address leads only to this node itself";
+        if (entry.Answers.All(answer => answer.Report?.Node == self)) return "that address is only an alias of this node";
 
         // True if the name belongs to one node, even if that has several addresses (dual stack).
         bool isAlone = entry.Answers.Select(answer => answer.Report?.Node).Where(node => node != self).Distinct().Count() == 1;
@@ -96,7 +96,7 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
     private string OwnWords(ListedEntry entry) =>
         entry.Answers.FirstOrDefault(answer => answer.Report?.Node != self) is not { } stranger ? ""
         : stranger.Report is null || stranger.Report.Node.IsNone ? "this is the node's own address, but nobody answers there yet"
-        : $"this node advertises this address, but another node ({stranger.Report.Node}) answers there";
+        : $"this is the node's own advertised address, but another node ({stranger.Report.Node}) answers there";
 
     private string Describe(ListedAnswer answer, bool isFirst, Dictionary<NodeId, string>? met, string entry, bool isConsentAsked)
     {
@@ -135,8 +135,8 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
     private static string TakenWords(FoundingConsent given) =>
         $"that node's data directory is empty, but it agreed earlier that node {given.Founder} at {given.ApiAddress} creates "
         + $"shard {given.Shard}. That shard may already have data. Start node {given.Founder} again with its data directory. "
-        + "If it is gone for good, stop the nodes that agreed, empty their data directories and start them again. "
-        + "A node is bound by such an agreement until it joins a shard";
+        + "If the directory is lost, stop the nodes that agreed, empty their data directories and start them again. "
+        + "Such an agreement lasts until the node joins a shard";
 
     /// <summary>Returns a hint if the node is first in its own list, but advertises another address. Then no node founds a shard.</summary>
     private static string Misnamed(FolderReport report, string entry) =>

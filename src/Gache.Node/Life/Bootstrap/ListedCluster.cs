@@ -67,7 +67,7 @@ internal sealed class ListedCluster
         bool areNamesKnown = listed.All(static entry => entry.Answers.Count > 0); // an unknown name may hide a member of another shard
         if (areNamesKnown && others.Any(api => listed.Any(entry => BootstrapRule.Same(entry.Address, api)))) return null;
         TimeSpan timeout = areNamesKnown ? ListTimeout : NamesTimeout;
-        return waited >= timeout ? null : $"{unlisted}, so this node first waits for the listed nodes";
+        return waited >= timeout ? null : $"{unlisted}, so this node waits for the nodes in --raft-join before it joins";
     }
 
     /// <summary>Returns true if some listed nodes are members, and all of these belong to another cluster than a given one.</summary>

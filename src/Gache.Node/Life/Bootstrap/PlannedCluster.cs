@@ -12,7 +12,7 @@ internal static class PlannedCluster
             !report.IsEmpty ? NotEmpty(report)
             : report.IsManual && !ReportsOf(heard).Any(static one => one.HasInit) ? BootstrapGate.InitAdvice(plan.List[0])
             : ClusterPlan.Disagreement(plan.Text, report.Plan) ?? (BootstrapRule.Same(report.ApiAddress, entry) ? null
-                : $"that node advertises {report.ApiAddress} (--advertise). The list must contain exactly that address"));
+                : $"that node advertises {report.ApiAddress} (--advertise). Use exactly that address in --raft-join"));
 
     /// <summary>Finds the cluster that a further shard belongs to.</summary>
     /// <param name="plan">The plan.</param>
@@ -32,7 +32,8 @@ internal static class PlannedCluster
                 + "Restart it with this node's version and with --raft-addr"
             : plan.AddTo.Count == 0 || report.IsGossiping || report.FeatureLevel >= FeatureLevels.Fifth ? null
             : report.FeatureLevel == 0 ? "that node is starting"
-            : "that node's shard can still be downgraded to a version that would not recognize the new shard: run gache cluster upgrade";
+            : "that node's shard must be upgraded first: run gache cluster upgrade. "
+                + "Until then, the shard can be downgraded to a version that would not recognize the new shard";
     }
 
     /// <summary>Names the nodes that do not take this node's password. The text is empty if there are none.</summary>

@@ -38,7 +38,7 @@ internal sealed class PlannedFounding(
             { Length: > 0 } objections)
         {
             await RestAsync(
-                $"this node creates the cluster when all nodes in --raft-join are empty and agree to the bootstrap; {objections}",
+                $"this node will create the cluster when all nodes in --raft-join are empty and agree to the bootstrap; {objections}",
                 cancel).ConfigureAwait(false);
         }
 

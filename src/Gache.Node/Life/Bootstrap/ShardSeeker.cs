@@ -331,9 +331,9 @@ internal sealed class ShardSeeker
 
         // The list of a new shard has no member yet. Its other shards tell which cluster the operator means.
         return ListedCluster.IsStranger(member, await listed.AskFreshAsync(otherShards, stop).ConfigureAwait(false))
-            ? $"{member.ApiAddress} of shard {member.Shard} connects to this address, "
-                + $"but it is not in the same cluster as {otherShards[0]}. A former member of that shard used this address. "
-                + "Remove that member with gache cluster remove, and restart this node"
+            ? $"a former member of shard {member.Shard} used this node's address, and {member.ApiAddress} still tries to reach it. "
+                + $"This node does not join that shard, because the shard is not in the same cluster as {otherShards[0]}. "
+                + "Remove the former member with gache cluster remove, and restart this node"
             : null;
     }
 
@@ -428,14 +428,14 @@ internal sealed class ShardSeeker
             return Task.FromResult(new FoundingPermit(ClusterId.New(options.Random), null) { CreatesCluster = true });
 
         folder.WriteFounding(shard);
-        waiting.Text = "waiting until the cluster lets this node create a shard";
+        waiting.Text = "waiting for the cluster's approval to create a shard";
         return askCluster(shard, stop);
     }
 
     /// <summary>Returns why this node must not found a shard, whatever the others say about their folders; null if it may.</summary>
     private string? Veto() =>
         SignOfShard ?? options.FoundingVeto()
-            ?? (options.IsSpare && IsFirstOfList ? "this node runs with --spare; put a voter first in --raft-join" : null)
+            ?? (options.IsSpare && IsFirstOfList ? "a --spare cannot create a shard; put a voter first in --raft-join" : null)
             ?? (consent is { } given
                 ? $"this node agreed that node {given.Founder} at {given.ApiAddress} creates shard {given.Shard}"
                 : Gate.Veto);

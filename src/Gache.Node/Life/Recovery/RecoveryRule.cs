@@ -111,9 +111,9 @@ public sealed class RecoveryRule(string location, FolderIdentity old, Configurat
     /// way.
     /// </summary>
     internal string? WhyNot(Claimant claimant) => Outlived.Contains(claimant.Shard) ? null
-        : $"shard {claimant.Shard} at {claimant.ApiAddress} has replaced shard {old.Shard}, and may have later writes than this directory. "
+        : $"shard {claimant.Shard} at {claimant.ApiAddress} has replaced shard {old.Shard}, and may have writes that this directory lacks. "
             + "If the node at that address is down, start it, or recover from its data directory. If its data is gone for good, "
-            + $"run gache cluster forget {claimant.Node}, and do the same for the other nodes of its shard. This node then continues. "
+            + $"run gache cluster forget {claimant.Node}, and do the same for the other nodes of its shard. The recovery then continues. "
             + "To inspect the data of this directory, use --apart (see gache cluster recover --help). Nothing was changed yet";
 
     /// <summary>Decides the next step.</summary>
@@ -152,7 +152,7 @@ public sealed class RecoveryRule(string location, FolderIdentity old, Configurat
     private static bool HasMajority(ImmutableArray<NodeId> voters, NodeId[] members) => voters.Count(members.Contains) > voters.Length / 2;
 
     private string Alive(string how, string address) => hasMore
-        ? $"shard {old.Shard} is alive: {how}. But keep this data directory: it contains acknowledged writes that the other members lack. "
+        ? $"shard {old.Shard} is alive: {how}. Keep this data directory: it contains acknowledged writes that the other members lack. "
             + "To inspect these writes, add --apart NEW. "
             + "To recover the shard with these writes, stop the other members first. Nothing was changed"
         : $"shard {old.Shard} is alive and needs no recovery: {how}. Its members have every acknowledged write. {Instead(address)}";

@@ -78,8 +78,8 @@ internal sealed class RecoveryRun(
         string? words = null;
         while (options.Time.GetUtcNow() is var now && now < served)
         {
-            report(words ??= $"the clock of this machine says {now:u}, but shard {old.Shard} served until {served:u}. Correct the clock. "
-                + "If the time stored in the data directory is wrong, stop this node and delete "
+            report(words ??= $"this machine's clock ({now:u}) is behind the time when shard {old.Shard} last served requests ({served:u}). "
+                + "Correct the clock. If the time stored in the data directory is wrong, stop this node and delete "
                 + $"{Path.Combine(folder.Location, RecoveryFiles.LeaderName)}");
             await Task.Delay(AskEvery, options.Time, cancel).ConfigureAwait(false);
         }

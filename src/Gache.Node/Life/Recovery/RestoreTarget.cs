@@ -80,7 +80,7 @@ internal sealed class RestoreTarget : IDisposable
     /// <param name="bytes">The length of the snapshot.</param>
     public string? Begin(RestoreAttempt attempt, ulong index, long bytes) => Change(() =>
     {
-        if (!options.CreatesShard) return "this node is not the first node of a shard, so it cannot receive the restore";
+        if (!options.CreatesShard) return "this node cannot receive the restore, because it is not the first node of its shard";
         if (Pending != attempt && Pending?.Number >= attempt.Number) return Overtaken;
         if (life.TryEnterRestoring(attempt) is { } obstacle) return obstacle;
         CloseReceiver();
@@ -160,7 +160,7 @@ internal sealed class RestoreTarget : IDisposable
         lock (gate) CloseReceiver();
     }
 
-    private string Overtaken => $"another restore, from {Pending!.Source}, has taken this node over";
+    private string Overtaken => $"another restore (from {Pending!.Source}) is now using this node";
 
     private static RestoreAttempt? Read(DataFolder folder) =>
         folder.ReadLinesIfWhole(Name) is [_, var node, var shard, var cluster, var number, var source, var backup, var downtime]

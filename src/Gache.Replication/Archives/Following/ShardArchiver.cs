@@ -126,7 +126,8 @@ internal sealed class ShardArchiver(ArchiverParts parts, ArchivedShard? archived
         {
             snapshotFailedAt = parts.Time.GetTimestamp();
             snapshotsFailSince ??= snapshotFailedAt;
-            parts.Tell($"warning: a snapshot of shard {PastMoment.NameShard(Archived!.Id)} will be copied again: {failure.Message}");
+            parts.Tell($"warning: copying a snapshot of shard {PastMoment.NameShard(Archived!.Id)} failed, and will be retried: "
+                + failure.Message);
         }
     }
 

@@ -80,7 +80,7 @@ public sealed class ArchiveReader(Archive archive, ArchivedShard shard, PastMome
         {
             bool cameTwice = !moment.Includes(0, from) && to + PastCut.PromisedMilliseconds <= moment.Value;
             if (cameTwice && (index > start.Index || from - to <= StoreCalendar.MostRepeatedMilliseconds))
-                throw PastCut.Ambiguous($"{PastMoment.NamePlace(shard.Id, index)} is where the clock was set back");
+                throw PastCut.Ambiguous($"{PastMoment.NamePlace(shard.Id, index)} (the position where the clock was set back)");
         }
 
         return new PastCut(shard.Id, new PastStart(null, start.StoreTime, start.Calendar, 0) { Index = start.Index }, moment);

@@ -82,7 +82,7 @@ internal sealed class PeerProcesses(TransportEnvironment environment, PeerEvents
 
         // Tell the replica first. That decides how soon a new leader is elected.
         events.Tell();
-        foreach (PeerConnection other in others) other.Close("another connection with the same process was lost");
+        foreach (PeerConnection other in others) other.Close("another connection to the same peer was lost");
         if (others.Count > 0) environment.Log.Disconnected(connection.Peer.Node, connection.CloseReason);
     }
 
