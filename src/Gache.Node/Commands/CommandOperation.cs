@@ -29,6 +29,9 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     /// <summary>True if this node's replica has found the call too long for its step. The next try is a long request.</summary>
     public bool MustRunLong { get; set; }
 
+    /// <summary>True for a try of a blocking command that the leader may hold until older commands have tried.</summary>
+    public bool MayBeHeld { get; set; }
+
     /// <inheritdoc/>
     public override bool KeepsOrderInShard => true;
 
@@ -149,7 +152,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     {
         Release();
         base.Reopen();
-        MustRunLong = false;
+        (MustRunLong, MayBeHeld) = (false, false);
     }
 
     /// <summary>Forgets the command and its result, so that the object keeps no memory.</summary>

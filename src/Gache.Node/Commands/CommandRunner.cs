@@ -13,7 +13,7 @@ using Gache.Store.Effects;
 
 namespace Gache.Node.Commands;
 
-/// <summary>What a caller allows the operations that it gives to the <see cref="CommandRunner"/>.</summary>
+/// <summary>A caller's limits for one run of the <see cref="CommandRunner"/>.</summary>
 /// <param name="MayGoOn">Returns false if no further operation may be sent to a leader, for lack of time or memory.</param>
 internal readonly record struct RunOptions(Func<bool> MayGoOn)
 {
@@ -106,16 +106,13 @@ internal sealed class CommandRunner
 
     /// <summary>Runs calls at this node's replica. The task completes on a thread that must not block.</summary>
     public async ValueTask<ShardResult[]> RunHereAsync(
-        IShard own, Permit permit, IReadOnlyList<CommandCall> calls, ReadLevel level, bool isLong, CancellationToken gone)
+        IShard own, Permit permit, CommandCall[] calls, ReadLevel level, bool isLong, CancellationToken gone)
     {
         using var share = new BudgetShare(Replies);
-        ShardRequest request = RequestOf([.. calls], share, level, isLong, gone);
+        var request = new ShardRequest(calls, share, level, term: 0, isLong, gone) { Outdated = router.Cluster?.Outdated, Parts = parts };
         await request.RunAsync(own, permit).ConfigureAwait(false);
         return request.End();
     }
-
-    private ShardRequest RequestOf(CommandCall[] calls, BudgetShare share, ReadLevel level, bool isLong, CancellationToken gone) =>
-        new(calls, share, level, term: 0, isLong, gone) { Outdated = router.Cluster?.Outdated, Parts = parts };
 
     /// <summary>Gives operations straight to this node's replica, if its shard has all their slots. It uses no other thread.</summary>
     /// <remarks>If an operation stays open, all later ones do (P14).</remarks>
@@ -130,10 +127,7 @@ internal sealed class CommandRunner
             if (RequestWire.IsLarge(calls[i])) return;
         }
 
-        using var share = new BudgetShare(Replies);
-        ShardRequest request = RequestOf(calls, share, level, isLong: false, until);
-        await request.RunAsync(own, operations[0].Permit).ConfigureAwait(false);
-        ShardResult[] ends = request.End();
+        ShardResult[] ends = await RunHereAsync(own, operations[0].Permit, calls, level, isLong: false, until).ConfigureAwait(false);
         int handedBack = CommandOperation.DeferHandedBack(operations, ends, out _);
         for (int i = 0; i < handedBack; i++)
         {
@@ -230,7 +224,8 @@ internal sealed class CommandRunner
             if (peer is not null)
                 return await RequestHandler.CallAsync(router, own, peer, asked, isLong, limit, gone).ConfigureAwait(false);
 
-            ShardResult[] here = await RunHereAsync(own, head.Permit, asked, ReadLevel.Linearizable, isLong, gone).ConfigureAwait(false);
+            ShardResult[] here =
+                await RunHereAsync(own, head.Permit, [.. asked], ReadLevel.Linearizable, isLong, gone).ConfigureAwait(false);
             await router.Yield(); // this thread has run the replica's step, and has other requests to answer
             return here;
         }

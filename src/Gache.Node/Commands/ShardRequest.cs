@@ -51,7 +51,8 @@ internal sealed class ShardRequest : StoreRequest
         for (int i = 0; i < calls.Length; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
         if (level == ReadLevel.Linearizable && Array.TrueForAll(calls, static call => call.Options.MayUseLease)) Level = ReadLevel.Leased;
         if (calls is [{ Slot: >= 0 and var slot }, ..]) FirstSlot = slot;
-        if (calls is [var only]) Arrival = only.Options.Arrival;
+        if (Array.Exists(calls, static call => call.Options.Arrival != 0))
+            Arrivals = [.. calls.Select(static call => call.Options.Arrival).Where(static arrival => arrival != 0)];
     }
 
     /// <summary>The calls.</summary>

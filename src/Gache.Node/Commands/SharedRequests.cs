@@ -35,7 +35,7 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
         foreach (CommandOperation operation in operations)
         {
             if (operation.MustRunLong || router.RouteOf(operation.Slot).Kind != RouteKind.Here) return;
-            if (operation.Options.Arrival != 0) return; // the leader holds the request of a woken command until its turn has come
+            if (operation.MayBeHeld) return; // the other connections must not wait with it
             if ((bytes += operation.Bytes) > MaxBytes) return;
             if (SplitCall.ByLeader(router, own, operation.Call!) is not null) return;
         }

@@ -96,7 +96,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     {
         // A shard below level 3 says so at once. Otherwise such requests would hold up its plain writes for nothing.
         if (state.IsTermApplied && levels.RefusalOf(AnyEffects, 0) is { } tooOld) answers.Refuse(request, tooOld);
-        else if (request.Request is { Arrival: not 0, IsLong: false } tried && !waits.TryBeginTurn(tried.Arrival)) heldTries.Add(request);
+        else if (!request.Request.IsLong && !waits.TryBeginTurns(request.Request)) heldTries.Add(request);
         else (request.Request.IsLong ? waitingLong : waiting).Enqueue(request);
     }
 
@@ -106,13 +106,13 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     {
         int held = heldTries.Count;
         if (held == 0) return false;
-        heldTries.Sort(static (a, b) => a.Request.Arrival.CompareTo(b.Request.Arrival)); // most were woken in this order
+        heldTries.Sort(static (a, b) => a.Request.Arrivals[0].CompareTo(b.Request.Arrivals[0])); // most were woken in this order
         for (int before = 0; before != heldTries.Count;)
         {
             (before, int kept) = (heldTries.Count, 0);
             for (int i = 0; i < before; i++)
             {
-                if (waits.TryBegin(heldTries[i].Request.Arrival)) waiting.Enqueue(heldTries[i]);
+                if (waits.TryBegin(heldTries[i].Request.Arrivals[0])) waiting.Enqueue(heldTries[i]);
                 else heldTries[kept++] = heldTries[i];
             }
 

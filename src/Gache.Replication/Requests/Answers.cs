@@ -42,7 +42,8 @@ internal sealed class Answers(RequestLimits limits, ReplicaCounters counters, St
     {
         answers.Add(operation);
         Load = Load.With(operation);
-        if (operation is RequestOperation { Request.Arrival: not 0 and long arrival }) Tried(arrival);
+        if (operation is not RequestOperation { Request: var request }) return;
+        foreach (long arrival in request.Arrivals) Tried(arrival);
     }
 
     /// <summary>Answers an operation with a refusal.</summary>

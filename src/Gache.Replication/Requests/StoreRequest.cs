@@ -1,3 +1,4 @@
+using System.Collections.Immutable;
 using Gache.Replication.Reads;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -35,8 +36,8 @@ public abstract class StoreRequest
     /// <summary>The slot of the first command, 0 to 16,383. It is only a hint, by which the store reads ahead.</summary>
     public int FirstSlot { get; protected set; }
 
-    /// <summary>The <see cref="Waiting.ItemWait.Arrival"/> of the blocking command that tries again; 0 for any other request.</summary>
-    public long Arrival { get; protected set; }
+    /// <summary>The <see cref="Waiting.ItemWait.Arrival"/> of each blocking command that tries again in this request.</summary>
+    public ImmutableArray<long> Arrivals { get; protected set; } = [];
 
     /// <summary>The number of commands.</summary>
     public abstract int Count { get; }

@@ -48,6 +48,9 @@ public enum ItemWaitEnd
 
     /// <summary>A key has items for the command.</summary>
     Woken = 1,
+
+    /// <summary>A key has so many items that the tries need no order. The leader holds no such try, so it may share a request.</summary>
+    WokenInAnyOrder = 3,
 }
 
 /// <summary>A key that a command waits for.</summary>

@@ -89,8 +89,14 @@ public sealed class ItemWaits
         return true;
     }
 
-    /// <summary>Does <see cref="TryBegin"/> only for a woken command. Any other try must go behind the older ones of its step.</summary>
-    internal bool TryBeginTurn(long arrival) => turns.ContainsKey(arrival) && TryBegin(arrival);
+    /// <summary>Does <see cref="TryBegin"/> for the tries of a request. Returns false if the request must be held.</summary>
+    /// <remarks>A try without a turn must go behind the older ones of its step. A request with other commands is never held.</remarks>
+    internal bool TryBeginTurns(StoreRequest request)
+    {
+        bool mayBegin = true;
+        foreach (long arrival in request.Arrivals) mayBegin &= turns.ContainsKey(arrival) && TryBegin(arrival);
+        return mayBegin || request.Count > 1;
+    }
 
     /// <summary>Wakes commands whose keys have changed. Called after apply.</summary>
     internal void SeeChanges()
@@ -176,16 +182,16 @@ public sealed class ItemWaits
         // A dead machine may have very many workers in the line. Each missed turn lets one more command be woken for the same items.
         // So their number doubles with each round, and the first living worker is reached after few rounds.
         if (available == 0) line.MissedTurns = 0;
+        bool isOrdered = available <= ItemsInOrder;
         while (line.Turns - line.MissedTurns < available && line.Count > 0)
         {
             ItemWait next = line.FindFirst().Wait;
-            End(next, ItemWaitEnd.Woken);
+            End(next, isOrdered ? ItemWaitEnd.Woken : ItemWaitEnd.WokenInAnyOrder);
             EndTurn(next.Arrival); // two nodes may have chosen the same number
 
             // The command may take from any of its keys. So no later command may pass it through the line of another key.
             ItemLine[] held = next.KeyCount is > 1 and <= KeysInOrder ? [.. next.Lines.OfType<ItemLine>()] : [line];
-            LinkedListNode<long>[] places =
-                available > ItemsInOrder ? [] : Array.ConvertAll(held, one => one.Awaited.AddLast(next.Arrival));
+            LinkedListNode<long>[] places = isOrdered ? Array.ConvertAll(held, one => one.Awaited.AddLast(next.Arrival)) : [];
             var turn = new Turn(next.Arrival, held, places, state.NowTick + TurnTicks);
             turns.Add(next.Arrival, turnsByAge.AddLast(turn));
             foreach (ItemLine one in held) one.Turns++;

@@ -160,6 +160,22 @@ public sealed class CollectionTests
         using var room = Room.OfVoters(1);
         Task<ItemWaitEnd>[] waits = [.. Enumerable.Range(1, 50).Select(arrival => Wait(room, arrival))];
         Push(room, 100);
+        Assert.All(room.Answered(waits, withinTicks: 1), static end => Assert.Equal(WokenInAnyOrder, end));
+    }
+
+    [Fact]
+    public void A_request_with_several_tries_ends_all_their_turns()
+    {
+        using var room = Room.OfVoters(3);
+        Task<ItemWaitEnd>[] waits = [.. Enumerable.Range(1, 18).Select(arrival => Wait(room, arrival))];
+        Push(room, 9);
+        Assert.Equal(9, waits.Count(static wait => wait.IsCompleted));
+        Change pops = new Change(static list => list.RemoveRange(0, 9)).For(9, 8, 7, 6, 5, 4, 3, 2, 1);
+        Task answer = room.Leader.Replica.RunAsync(pops).AsTask();
+        room.Until("the tries are applied", () => answer.IsCompleted);
+
+        Push(room, 9);
+
         Assert.All(waits, static wait => Assert.True(wait.IsCompleted));
     }
 
@@ -288,13 +304,13 @@ public sealed class CollectionTests
 
     private sealed class Change(Action<Collection> change) : StoreRequest
     {
-        public override int Count => 1;
+        public override int Count => Math.Max(1, Arrivals.Length);
 
         public override int Bytes => 1;
 
-        public Change For(long arrival)
+        public Change For(params long[] arrivals)
         {
-            Arrival = arrival;
+            Arrivals = [.. arrivals];
             return this;
         }
 

@@ -14,6 +14,7 @@ public sealed class BlockedCommandTests
     [InlineData(new byte[0], ItemWaitEnd.NotWoken)]
     [InlineData(new byte[] { 1 }, ItemWaitEnd.Woken)]
     [InlineData(new byte[] { 2 }, ItemWaitEnd.Woken)] // a released leader says so if other commands still wait
+    [InlineData(new byte[] { 3 }, ItemWaitEnd.WokenInAnyOrder)]
     public void A_follower_reads_the_answer_of_any_leader(byte[] answer, ItemWaitEnd end) =>
         Assert.Equal(end, WaitHandler.ReadAnswer(answer));
 

@@ -32,6 +32,9 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
     /// <summary>If true, the leader answers in the form of released versions.</summary>
     public bool AnswersWithoutKinds { get; set; }
 
+    /// <summary>Takes the waits of blocking commands. Without it, they only poll.</summary>
+    public ICallHandler? Waits { get; set; }
+
     /// <summary>Changes each answer on its way.</summary>
     public Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> ChangeAnswer { get; set; } = static answer => answer;
 
@@ -84,6 +87,7 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
         {
             ICallHandler to = kind is CallKind.Commands or CallKind.LongCommands ? commands
                 : kind == CallKind.ChangedKeys ? changes
+                : kind == CallKind.AwaitItems && Waits is not null ? Waits
                 : handler;
             var from = new Caller { ReadsErrorsAsText = AnswersWithoutKinds };
             to.Handle(from, kind, body, answer => done(new CallResult(CallOutcome.Answered, ChangeAnswer(answer), "")), givenUp);

@@ -1,11 +1,15 @@
+using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using System.Text;
 using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Commands;
+using Gache.Node.Commands.Blocked;
 using Gache.Node.Requests;
+using Gache.Node.Sessions;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Reads;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
@@ -84,13 +88,51 @@ public sealed class SharedRequestTests
         Assert.True(pipelines[1][0].IsRefusedForNow);
     }
 
+    [Theory]
+    [InlineData(8, 8)] // the leader holds each try until the older ones have come
+    [InlineData(9, 1)]
+    public async Task Woken_workers_share_a_request_if_their_queue_is_long(int jobs, int requests)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
+        ConcurrentQueue<Action> ready = new();
+        var router = new Router(TimeProvider.System, ready.Enqueue, TimeSpan.FromMinutes(1));
+        CommandRunner runner = RunnerOf(node, router);
+        node.Leader!.Waits = new WaitHandler(() => node.Shards[0], router, node.Leader.Parts!);
+        using var client = new BlockedClient(router);
+        List<CommandOperation> pops = Pipeline([.. Enumerable.Repeat("BLPOP jobs 0", jobs)]);
+        Task workers = Task.WhenAll(pops.Select(pop => new BlockedCommand(runner.Blocking, node.Node.Shard, pop, 0, client).RunAsync()));
+        await RunUntilAsync(() => node.Leader.Count == 1 + jobs); // their first tries, and a wait for each
+
+        CommandOperation push = OperationOf($"RPUSH jobs {string.Join(' ', Enumerable.Range(1, jobs))}");
+        push.MakeCall();
+        await runner.RunHereAsync(node.Shards[0], TestNode.Free, [push.Call!], ReadLevel.Linearizable, isLong: false, default);
+        await Polling.UntilAsync(() => ready.Count == jobs);
+        await RunUntilAsync(() => workers.IsCompleted);
+
+        Assert.Equal(1 + jobs + requests, node.Leader.Count);
+        Assert.Equal(
+            Enumerable.Range(1, jobs).Select(static job => $"*2\r\n$4\r\njobs\r\n$1\r\n{job}\r\n"),
+            pops.Select(static pop => Encoding.UTF8.GetString(pop.Result.Value.Span)));
+
+        Task RunUntilAsync(Func<bool> isDone) => Polling.UntilAsync(() =>
+        {
+            while (ready.TryDequeue(out Action? next)) next();
+            return isDone();
+        });
+    }
+
+    private static CommandRunner RunnerOf(RedisNode node, Router router)
+    {
+        router.Attach(null, node.Leader, () => node.Node.Shard.Status);
+        var memory = new ByteBudget(1 << 30);
+        return new CommandRunner(router, router.CallTimeout, memory, new CommandParts(memory, NullLogger.Instance));
+    }
+
     private static async Task<CommandRunner> TryTogetherAsync(RedisNode node, List<CommandOperation>[] pipelines)
     {
         List<Action> sends = [];
         var router = new Router(TimeProvider.System, Router.ToThreadPool, TimeSpan.FromMinutes(1)) { AfterOthers = sends.Add };
-        router.Attach(null, node.Leader, () => node.Node.Shard.Status);
-        var memory = new ByteBudget(1 << 30);
-        var runner = new CommandRunner(router, router.CallTimeout, memory, new CommandParts(memory, NullLogger.Instance));
+        CommandRunner runner = RunnerOf(node, router);
         Task[] tries = [.. pipelines.Select(pipeline => runner.RunAsync(node.Node.Shard, pipeline, OneTry()).AsTask())];
         sends.ForEach(static send => send());
         await Task.WhenAll(tries);

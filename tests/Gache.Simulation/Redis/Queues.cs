@@ -7,10 +7,10 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
     /// <summary>The number of the workers in a trace.</summary>
     private const int Worker = 100;
 
-    private const int MostPushes = 4;
     private const double RacesWithWait = 0.25;
     private const double IsInterrupted = 0.3;
     private static readonly Interruption[] Interruptions = Enum.GetValues<Interruption>();
+    private static readonly int[] Pushes = [1, 1, 2, 2, 3, 4, 4, 10]; // ten jobs wake their workers in any order
     private static readonly int[] Timeouts = [0, 0, 0, 30, 4_000];
     private static readonly TimeSpan MostUntilWait = TimeSpan.FromMilliseconds(3);
     private static readonly TimeSpan MostWork = TimeSpan.FromMilliseconds(30);
@@ -29,7 +29,7 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
         if (!hasBegun) Array.ForEach(queues, Hire);
         hasBegun = true;
         JobQueue queue = queues[focus % queues.Length];
-        return redis.HasOnlyRaces ? TryCreateAsync(connection, queue) : PushAsync(connection, queue, 1 + random.Next(MostPushes));
+        return redis.HasOnlyRaces ? TryCreateAsync(connection, queue) : PushAsync(connection, queue, random.Pick(Pushes));
     }
 
     /// <inheritdoc/>

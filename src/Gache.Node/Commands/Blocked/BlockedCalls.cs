@@ -85,8 +85,8 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
         }
     }
 
-    /// <summary>Waits at the leader, and returns true if the command is woken. If it cannot wait there, it only pauses.</summary>
-    public async Task<bool> WaitAsync(
+    /// <summary>Waits at the leader, and returns whether the command is woken. If it cannot wait there, it only pauses.</summary>
+    public async Task<ItemWaitEnd> WaitAsync(
         IShard own, CommandOperation operation, CommandCall call, TimeSpan most, CallerThread? caller, CancellationToken[] ends)
     {
         using var timer = new CancellationTokenSource(most, router.Time);
@@ -102,7 +102,7 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
                     : null;
         }
 
-        bool isWoken = answer is ItemWaitEnd.Woken;
+        bool isWoken = answer is not (null or ItemWaitEnd.NotWoken);
         TimeSpan waited = router.Time.GetElapsedTime(began);
         bool isRefused = answer is ItemWaitEnd.NotWoken && waited < LatestRefusal;
         if (isRefused) await BackOffAsync(own, call, leader, ended.Token).ConfigureAwait(false);
@@ -110,7 +110,7 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
 
         // This thread may have run the replica's step. On their socket loop, woken commands share a batch with its other writes.
         if (!isWoken || leader.Peer is null) await router.ReturnTo(isWoken ? caller : null);
-        return isWoken;
+        return answer ?? ItemWaitEnd.NotWoken;
     }
 
     /// <summary>Waits at a leader on another node. Returns null if that has not answered.</summary>

@@ -3,6 +3,7 @@ using Gache.Node.Batches;
 using Gache.Node.Sessions;
 using Gache.Replication.Node;
 using Gache.Replication.Requests;
+using Gache.Replication.Waiting;
 
 namespace Gache.Node.Commands.Blocked;
 
@@ -44,7 +45,7 @@ internal sealed class BlockedCommand(
     private Invocation command = operation.Command;
     private RespArgs? pinning = operation.Command.Row.Blocking!.PinnedBy?.Invoke(operation.Command.Args);
     private bool wasEmpty; // a try has found the keys empty
-    private bool wasWoken; // by the last wait
+    private ItemWaitEnd lastWait;
 
     /// <summary>Cancelled when the client has gone. No try begins then.</summary>
     public CancellationToken Gone { get; init; }
@@ -96,7 +97,7 @@ internal sealed class BlockedCommand(
         if (operation.Error is { } error)
         {
             // As in Redis, a value of another type that comes during the wait does not end it.
-            if (!wasEmpty || wasWoken || error.Code is not "WRONGTYPE") return BlockedState.Done;
+            if (!wasEmpty || lastWait != ItemWaitEnd.NotWoken || error.Code is not "WRONGTYPE") return BlockedState.Done;
             operation.End(Nothing);
         }
 
@@ -129,13 +130,16 @@ internal sealed class BlockedCommand(
         };
         TimeSpan most = LeftUpTo(isInLine ? BlockedCalls.Pause : PollInterval());
         CancellationToken[] ends = [Gone, client.Unblocking, operation.Permit.Ended];
-        wasWoken = MayGoOn() && await calls.WaitAsync(own, operation, nextTry, most, caller, ends).ConfigureAwait(false);
+        lastWait = MayGoOn()
+            ? await calls.WaitAsync(own, operation, nextTry, most, caller, ends).ConfigureAwait(false)
+            : ItemWaitEnd.NotWoken;
         while (MayGoOn() && IsAway?.Invoke() is true)
             await Task.Delay(BlockedCalls.Pause, calls.Time, CancellationToken.None).ConfigureAwait(false);
 
         if (isInLine ? !IsCalledOff : MayGoOn())
         {
             operation.Retry(nextTry);
+            operation.MayBeHeld = lastWait != ItemWaitEnd.WokenInAnyOrder;
             return isInLine ? BlockedState.FirstTry : BlockedState.NextTry;
         }
 

@@ -9,17 +9,20 @@ namespace Gache.Node.Commands.Blocked;
 /// <summary>Lets the blocking commands of other nodes wait at this node's replica (<see cref="CallKind.AwaitItems"/>).</summary>
 /// <remarks>
 /// The body is a request with one call (<see cref="RequestWire"/>). The answer is empty unless the command was woken. Otherwise it is one
-/// byte. Any value counts, because released leaders also send 2, to say that other commands still wait.
+/// byte, an <see cref="ItemWaitEnd"/>. Released leaders also send 2, which means 1. Released nodes take any value as 1.
 /// </remarks>
 /// <param name="shard">Returns the shard, or null while the node starts.</param>
 /// <param name="router">Leaves the step's thread.</param>
 /// <param name="parts">Logs faults.</param>
 internal sealed class WaitHandler(Func<IShard?> shard, Router router, CommandParts parts) : ICallHandler
 {
-    private static readonly byte[] Woken = [(byte)ItemWaitEnd.Woken];
-
     /// <summary>Reads the answer of a leader.</summary>
-    public static ItemWaitEnd ReadAnswer(ReadOnlySpan<byte> body) => body.IsEmpty ? ItemWaitEnd.NotWoken : ItemWaitEnd.Woken;
+    public static ItemWaitEnd ReadAnswer(ReadOnlySpan<byte> body) => body switch
+    {
+        [] => ItemWaitEnd.NotWoken,
+        [(byte)ItemWaitEnd.WokenInAnyOrder] => ItemWaitEnd.WokenInAnyOrder,
+        _ => ItemWaitEnd.Woken,
+    };
 
     /// <inheritdoc/>
     public void Handle(
@@ -34,6 +37,6 @@ internal sealed class WaitHandler(Func<IShard?> shard, Router router, CommandPar
                 ? await waits.WaitAsync(Grant.Forwarded, wait, abandoned).ConfigureAwait(false)
                 : ItemWaitEnd.NotWoken;
         if (end == ItemWaitEnd.NotWoken) await router.Yield(); // a former leader ends all its waits at once
-        answer(end == ItemWaitEnd.NotWoken ? default : Woken);
+        answer(end == ItemWaitEnd.NotWoken ? default : new[] { (byte)end });
     }
 }
