@@ -117,7 +117,7 @@ public sealed class HelpTests
         string[] lines = said.Output.TrimEnd().Split('\n');
         string?[] messages = [.. lines.Select(line => JsonElement.Parse(line).GetProperty("message").GetString())];
         Assert.Equal(2, messages.Length);
-        Assert.StartsWith($"{file}: the key", messages[0], StringComparison.Ordinal);
+        Assert.StartsWith($"{file}: the cluster key", messages[0], StringComparison.Ordinal);
     }
 
     private static IEnumerable<Command> Below(Command command) =>

@@ -9,7 +9,7 @@ public sealed class LineLengthTests
     private const string ListOfOlderFiles = "tests/Gache.Repository.Tests/long-lines.txt";
 
     /// <summary>The length of the list. Lower it when you remove a file, and never raise it.</summary>
-    private const int MaxOlderFiles = 972;
+    private const int MaxOlderFiles = 932;
 
     private static readonly string[] OlderFiles =
         Repository.Read(ListOfOlderFiles).Split('\n', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries);

@@ -139,7 +139,7 @@ public sealed partial class MemoryPlanTests
 
     [Fact]
     public void A_node_below_the_least_limit_says_what_it_needs() => Assert.Equal(
-        "this node is limited to 64MiB of memory, and can run out of memory under load; the node needs 128MiB: give it that much memory",
+        "this node is limited to 64MiB of memory, and can run out of memory under load; give the node at least 128MiB",
         Plan(64).Warning);
 
     [Theory]

@@ -49,7 +49,7 @@ public sealed class OptionsTests
     [Theory]
     [InlineData("--redis-reads=fast", "--redis-reads 'fast' is not valid: use quorum or lease")]
     [InlineData("--count-downtime=maybe", "--count-downtime 'maybe' is not valid: use true or false")]
-    [InlineData("--count-downtime never", "To turn a switch off, write it as in --redis-flush=false")]
+    [InlineData("--count-downtime never", "To turn a switch off, add =false, as in --redis-flush=false")]
     [InlineData("--count-downtime=false --prot 1", "--prot is not an option of gache, but --port is")]
     public void A_wrong_value_of_a_choice_or_a_switch_is_refused_with_the_right_form(string line, string reason) =>
         Assert.Contains(reason, CommandLine.Read(line.Split(' '), new Hashtable(), "1.2.3").Text, StringComparison.Ordinal);

@@ -62,7 +62,7 @@ public sealed class SmallMemoryTests
     {
         await using TestNode node = await StartAsync();
         string reply = await RedisAsync(node, "SET", "a", new string('v', node.Host.Settings.MaxRequestBytes));
-        Assert.StartsWith($"-ERR a command has at most {node.Host.Settings.MaxRequestBytes} bytes", reply, StringComparison.Ordinal);
+        Assert.StartsWith($"-ERR a command can have at most {node.Host.Settings.MaxRequestBytes} bytes", reply, StringComparison.Ordinal);
     }
 
     private static async Task<string> RedisAsync(TestNode node, params string[] words)

@@ -40,7 +40,7 @@ public sealed class RestorePlanTests
     {
         foreach ((RestoreJson[] nodes, string reason) in new (RestoreJson[], string)[]
         {
-            ([Second], "none of the listed nodes is the one that creates"),
+            ([Second], "none of the listed nodes is configured to create"),
             ([First, Second with { CreatesCluster = true }], "would each create"),
             ([First with { Slots = "0-8191" }, Second], "slots 8192-16383"),
         })

@@ -197,7 +197,7 @@ public sealed class MoveTests : IDisposable
 
         Said said = await TypeAsync("move", "0-1", "--to", "cccc", "--yes");
 
-        Assert.Contains("needs: a leader in shard cccc0000, which HAS NONE NOW", said.Output, StringComparison.Ordinal);
+        Assert.Contains("needs: a leader in shard cccc0000, which HAS NO LEADER NOW", said.Output, StringComparison.Ordinal);
         Assert.Contains(""","states":{"leaving":2},"waits":"no leader in shard cccc0000"}""", said.Output, StringComparison.Ordinal);
         Assert.Contains("WARNING: shard cccc0000 has 1 voter, but the current owner has 3: these keys will be on fewer disks than now", said.Output, StringComparison.Ordinal);
     }

@@ -44,9 +44,9 @@ public sealed class PlanTests : IDisposable
         Said split = await PlanAsync("rebalance", "--split");
 
         Assert.Equal((1, 0), (said.ExitCode, node.Changes.Count));
-        AssertHas(said.Output, "too few slots can move", "EVAL", "jobs:", "{tag}");
+        AssertHas(said.Output, "too many of them are used together", "EVAL", "jobs:", "{tag}");
         Assert.Equal(8_192, MovedTo(split, B).Length);
-        AssertHas(split.Output, "WARNING: this separates");
+        AssertHas(split.Output, "WARNING: this plan separates");
     }
 
     [Fact]
@@ -81,7 +81,7 @@ public sealed class PlanTests : IDisposable
         Assert.Equal(Enumerable.Range(8_192, 8_192), MovedTo(said, A).Concat(MovedTo(said, B)).Order());
         Assert.Equal(MovedTo(said, A).Contains(8_192), MovedTo(said, A).Contains(16_383));
         Assert.InRange(MovedTo(said, A).Length, 4_000, 4_200);
-        AssertHas(said.Output, "WARNING: this moves 2 slots", "EVAL", "jobs:", "{tag}");
+        AssertHas(said.Output, "WARNING: this plan moves 2 slots", "EVAL", "jobs:", "{tag}");
     }
 
     [Fact]
@@ -92,9 +92,9 @@ public sealed class PlanTests : IDisposable
         Said whole = await PlanAsync("move", "5-6", "--to", B), split = await PlanAsync("move", "5-6", "--to", B, "--split");
 
         Assert.Equal([5, 6, 700], MovedTo(whole, B));
-        AssertHas(whole.Output, "also moves slots 700", "WARNING: this moves");
+        AssertHas(whole.Output, "also moves slots 700", "WARNING: this plan moves");
         Assert.Equal([5, 6], MovedTo(split, B));
-        AssertHas(split.Output, "WARNING: this separates");
+        AssertHas(split.Output, "WARNING: this plan separates");
         Assert.DoesNotContain("WARNING", (await PlanAsync("move", "6", "--to", B)).Output, StringComparison.Ordinal);
     }
 
@@ -204,7 +204,7 @@ public sealed class PlanTests : IDisposable
         Said said = await PlanAsync(line);
 
         Assert.Contains(9_900, MovedTo(said, A));
-        AssertHas(said.Output, "WARNING: this moves 2 slots");
+        AssertHas(said.Output, "WARNING: this plan moves 2 slots");
     }
 
     [Theory]

@@ -216,10 +216,11 @@ public sealed class ReplaceTests : IDisposable
 
     [Theory]
     [InlineData("there is no member 'x'", "x", "127.0.0.1:7010")]
-    [InlineData("Use --at with a member of that node's own shard", "x", "127.0.0.1:7010")]
+    [InlineData("use --at with a node of that shard", "x", "127.0.0.1:7010")]
     [InlineData("'11' matches 2 members", "11", "127.0.0.1:7001")]
     [InlineData("127.0.0.1:7004 is 44440000", "1333", "127.0.0.1:7004")]
-    [InlineData("127.0.0.1:7002 is the address of 11120000 (127.0.0.1:8102) itself, which is running", "1112", "127.0.0.1:7002")]
+    [InlineData("127.0.0.1:7002 is the address of the old member 11120000 (127.0.0.1:8102), which is still running",
+        "1112", "127.0.0.1:7002")]
     public async Task A_command_that_is_impossible_in_this_cluster_is_refused(string words, string name, string address)
     {
         node.Answers("GET /cluster", 200, Before);

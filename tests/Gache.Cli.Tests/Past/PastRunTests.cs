@@ -10,7 +10,7 @@ namespace Gache.Cli.Tests.Past;
 public sealed class PastRunTests
 {
     [Theory]
-    [InlineData(PastFault.Undated, "from 1000. This applies only if no other shard had slots at that time")]
+    [InlineData(PastFault.Undated, "from 1000. If other shards had slots at that time, you may need a later restore point")]
     [InlineData(PastFault.OutOfReach, "from 2000")]
     public async Task A_shorter_past_is_the_limit_only_if_its_shard_existed_before(PastFault fault, string named)
     {

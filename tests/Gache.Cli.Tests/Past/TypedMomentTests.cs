@@ -54,7 +54,7 @@ public sealed class TypedMomentTests
     [InlineData("10:00 IST", "not a known time zone")]
     [InlineData("10:00,11:00", "only one time")]
     [InlineData("2026-10-25 02:30", "add an offset")]
-    [InlineData("10:00 SUMMER", "did not show SUMMER")]
+    [InlineData("10:00 SUMMER", "did not use SUMMER")]
     [InlineData("Fri Jan 2 10:00", "is a Saturday")]
     [InlineData("Feb 01 10:00", "in the future")]
     [InlineData("10:00 2026", "give a time")]

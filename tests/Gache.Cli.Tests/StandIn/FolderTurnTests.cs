@@ -217,7 +217,7 @@ public sealed class FolderTurnTests : IDisposable
         (await StartAsync()).Save(static file => file.Write("of the other"u8), writesDump: false, isLast: true);
         folder = folder with { DumpName = "dump.rdb" };
 
-        await AssertStopsAsync("another appendfilename");
+        await AssertStopsAsync("a different appendfilename");
     }
 
     private static void Put(string path, string text)

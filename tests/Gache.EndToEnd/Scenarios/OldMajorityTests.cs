@@ -51,7 +51,7 @@ public sealed class OldMajorityTests
         // The message explains how to look at its data, and does not tell the user to delete it.
         await living.StopAsync();
         (int code, string text) = await RecoverTests.RecoverAsync(living);
-        Assert.True(code != 0 && text.Contains("keep this data directory", StringComparison.Ordinal), text);
+        Assert.True(code != 0 && text.Contains("Keep this data directory", StringComparison.Ordinal), text);
         (code, text) = await RecoverTests.RecoverAsync(living, "--apart", shard.Folder["apart"]);
         Assert.True(code == 0, text);
 

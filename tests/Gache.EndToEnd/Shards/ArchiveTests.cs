@@ -25,7 +25,7 @@ public sealed class ArchiveTests
         Directory.Delete(node.Folder, recursive: true);
         await node.StartReadyAsync();
         await Wait.UntilAsync("the new cluster has its own archive", async () => await IsArchivedAsync(node));
-        Assert.True(archiver.Log.Contains("belongs to another cluster. It is kept until you delete it"));
+        Assert.True(archiver.Log.Contains("belongs to another cluster, and is kept until you delete it"));
 
         string choices = await RunAsync(folder, 64, "restore", "archive", "--raft-dir", "restored");
         string old = choices.Split('\n').Skip(1).First(static line => !line.Contains("has 0 keys", StringComparison.Ordinal)).Split(' ')[0];
@@ -116,7 +116,7 @@ public sealed class ArchiveTests
         }
 
         Assert.Contains("a retention of 7d", await RunAsync(folder, 0, "backup", "--list", "archive"), StringComparison.Ordinal);
-        Assert.Contains("only at /", await RunAsync(folder, 64, "backup", "--unfollow", "b", "--at", node.Api), StringComparison.Ordinal);
+        Assert.Contains("monitors /", await RunAsync(folder, 64, "backup", "--unfollow", "b", "--at", node.Api), StringComparison.Ordinal);
         await RunAsync(folder, 0, "backup", "--unfollow", "./archive/", "--at", node.Api);
         Assert.False(await IsArchivedAsync(node));
 

@@ -71,7 +71,7 @@ public sealed class NewAddressTests
             first ??= world.Node(4).Replica?.ReadAsync("key"u8.ToArray(), ReadLevel.Stale).AsTask();
         };
         world.Until("the read is answered", () => first is { IsCompleted: true });
-        Assert.Contains("expects another member of that shard", (await first!).Refusal?.Detail, StringComparison.Ordinal);
+        Assert.Contains("trying to reach another member of that shard", (await first!).Refusal?.Detail, StringComparison.Ordinal);
         Assert.False(mayServe);
     }
 

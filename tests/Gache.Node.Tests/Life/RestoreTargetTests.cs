@@ -85,11 +85,11 @@ public sealed class RestoreTargetTests
         await using ListedWorld world = Start(nodes: 2);
         Upload slow = Upload.Of(1), rival = Upload.Of(1, seed: 7), later = Upload.Of(2);
         Assert.Null(slow.Begin(world) ?? slow.Send(world));
-        Assert.Contains("taken this node over", rival.Begin(world), StringComparison.Ordinal);
+        Assert.Contains("is now using this node", rival.Begin(world), StringComparison.Ordinal);
         Assert.Null(later.Begin(world));
 
         foreach (string? refusal in new[] { slow.Begin(world), slow.Send(world), world.Node(1).Restore.Commit(slow.Cluster) })
-            Assert.Contains("taken this node over", refusal, StringComparison.Ordinal);
+            Assert.Contains("is now using this node", refusal, StringComparison.Ordinal);
 
         Assert.Null(later.Send(world) ?? world.Node(1).Restore.Commit(later.Cluster));
         AssertServes(world, later);

@@ -181,12 +181,12 @@ public sealed class EvictionTests
 
     [Theory]
     [InlineData("db16", "db0 to db15")]
-    [InlineData("*", "write db0")]
-    [InlineData("2", "write db2")]
+    [InlineData("*", "use db0")]
+    [InlineData("2", "Use db2")]
     [InlineData("allkeys-LRU", "list the prefixes")]
-    [InlineData("volatile-ttl", "write volatile-lru")]
-    [InlineData("volatilelru", "write volatile-lru")]
-    [InlineData("volatile-lur", "write volatile-lru")]
+    [InlineData("volatile-ttl", "use volatile-lru")]
+    [InlineData("volatilelru", "use volatile-lru")]
+    [InlineData("volatile-lur", "use volatile-lru")]
     [InlineData("*:cache:*", "patterns")]
     public void A_list_that_may_mean_something_else_is_refused(string option, string advice)
     {

@@ -18,7 +18,7 @@ public sealed class MovedMembersTests
         room.Tick(1_000);
         moved.RaftAddress = "elsewhere:7000";
         moved.Start();
-        Assert.Contains("may still start there", room.Answered(leader.Replica.JoinAsync(Request(moved))).Detail, StringComparison.Ordinal);
+        Assert.Contains("may still start at", room.Answered(leader.Replica.JoinAsync(Request(moved))).Detail, StringComparison.Ordinal);
         room.Tick(3_000);
 
         JoinAnswer answer = room.Answered(room.Leader.Replica.JoinAsync(Request(moved)));
@@ -57,7 +57,7 @@ public sealed class MovedMembersTests
         room.Strangers.Add(copy);
 
         first.Start();
-        Assert.Contains("may still start there", first.Replica.Judge(copy, first.Node), StringComparison.Ordinal);
+        Assert.Contains("may still start at", first.Replica.Judge(copy, first.Node), StringComparison.Ordinal);
         _ = first.Replica.JoinAsync(new JoinRequest(copy.RaftAddress, copy.Node, copy.ApiAddress, copy.Cluster, copy.Shard));
         room.Tick(100);
         Assert.DoesNotContain(first.Dials, peer => peer.RaftAddress == copy.RaftAddress);

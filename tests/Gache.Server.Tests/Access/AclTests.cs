@@ -254,7 +254,7 @@ public sealed partial class AclTests
             ACL SETUSER ann reset => -NOPERM
             """);
         RawAnswer replaced = await node.AskAsync("PUT", "/access/bob", SecuredNode.LoginOf("root"), """{"read":[""]}""");
-        Assert.Contains("has ACL rules", replaced.Text, StringComparison.Ordinal);
+        Assert.Contains("ACL rules. Change the user", replaced.Text, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -216,11 +216,11 @@ public sealed class BatchTests
     /// <summary>Mistakes that shells, editors and curl cause in a batch. The other lines are still carried out.</summary>
     [Theory]
     [InlineData("""{"op":"get","key":"a"}{"op":"get","key":"a"}""", "--data-binary")] // curl -d @FILE joins lines
-    [InlineData("""{"op":"get","key":"a"},""", "at character 23: a comma follows the command")]
+    [InlineData("""{"op":"get","key":"a"},""", "at character 23: remove the comma after the command")]
     [InlineData("""{"op":"get","key":"a",}""", "at character 23: there is a comma before '}'")]
-    [InlineData("""[{"op":"get","key":"a"}]""", "not a JSON array")]
-    [InlineData("[", "not a JSON array")]
-    [InlineData("]", "not a JSON array")]
+    [InlineData("""[{"op":"get","key":"a"}]""", "must not be a JSON array")]
+    [InlineData("[", "must not be a JSON array")]
+    [InlineData("]", "must not be a JSON array")]
     [InlineData("[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[", "nested too deeply")]
     [InlineData("""{"op":"get",""", "the line ends in the middle")]
     [InlineData("""{"op":"get","key":"a"} // all of it""", "no comments")]

@@ -90,7 +90,7 @@ public sealed class LargeCallTests
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.OldFollower);
         using RespClient client = await node.ConnectAsync();
-        Assert.StartsWith("-ERR before gache cluster upgrade", await client.AskAsync(["DEL", .. Keys]), StringComparison.Ordinal);
+        Assert.Matches("^-ERR .* until you run gache cluster upgrade", await client.AskAsync(["DEL", .. Keys]));
     }
 
     [Fact]

@@ -78,7 +78,7 @@ public sealed class LateStepsTests
     [Theory]
     [InlineData("a", 1, "-CROSSSLOT")] // in the other shard
     [InlineData("k", 20_000, "-ERR too many watched keys")]
-    [InlineData("k", 280_000, "-ERR a command has at most")] // refused before it is read
+    [InlineData("k", 280_000, "-ERR a command can have at most")] // refused before it is read
     public async Task A_transaction_fails_if_one_of_its_watches_can_never_succeed(string key, int times, string refusal)
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards, TestNode.WithMemory(11));

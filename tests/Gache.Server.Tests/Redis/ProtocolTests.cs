@@ -125,7 +125,7 @@ public sealed class ProtocolTests
         Assert.Equal(
             "-ERR a value has at most 1000 bytes (the limit of --max-value)", await client.AskAsync("SET", "k", new string('x', 1_001)));
         Assert.Equal("-ERR a value has at most 1000 bytes (the limit of --max-value)", await client.AskLineAsync("APPEND k x"));
-        Assert.StartsWith("-ERR a command has at most", await client.AskAsync("SET", "k", new string('x', ManyLimits.MaxBatchBytes)), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR a command can have at most", await client.AskAsync("SET", "k", new string('x', ManyLimits.MaxBatchBytes)), StringComparison.Ordinal);
         Assert.Equal("-ERR a key has at most 65000 bytes", await client.AskAsync("GET", new string('k', 65_001)));
         Assert.Equal(":1000", await client.AskLineAsync("STRLEN k"));
     }
@@ -138,7 +138,7 @@ public sealed class ProtocolTests
         await using TestNode node = await TestNode.StartRealAsync(TestNode.WithMemory(11));
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         await client.SendAsync(Encoding.ASCII.GetBytes(beginning));
-        Assert.StartsWith("-ERR a command has at most", await client.ReadAsync(), StringComparison.Ordinal);
+        Assert.StartsWith("-ERR a command can have at most", await client.ReadAsync(), StringComparison.Ordinal);
     }
 
     /// <summary>Clients act on the first word. They repeat a command by themselves after TRYAGAIN, CLUSTERDOWN and LOADING, so these come only if surely nothing was done.</summary>

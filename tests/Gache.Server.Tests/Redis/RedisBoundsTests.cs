@@ -407,7 +407,7 @@ public sealed class RedisBoundsTests
     }
 
     [Theory]
-    [InlineData(10, "-ERR before gache cluster upgrade a transaction has at most 128 keys and 4194304 bytes")]
+    [InlineData(10, "-ERR a transaction is limited to 128 keys and 4194304 bytes until you run gache cluster upgrade")]
     [InlineData(30, "-ERR the keys and values that one command reads")]
     public async Task A_transaction_stops_reading_when_its_values_are_too_large(int count, string error)
     {

@@ -89,8 +89,8 @@ public sealed class ScriptTests
     [InlineData(Way.Leader, "pcall(redis.call, 'GET', '\\0gache/access')", "-NOPERM ")]
     [InlineData(Way.TwoShards, "pcall(redis.call, 'GET', 'a')", "-CROSSSLOT ")]
     [InlineData(Way.TwoShards, "return redis.call('KEYS', '*')", "-CROSSSLOT ")]
-    [InlineData(Way.OldLeader, "", "-ERR scripts, channels and the databases 1 to 15 need feature level 3")]
-    [InlineData(Way.OldFollower, "", "-ERR scripts, channels and the databases 1 to 15 need feature level 3")]
+    [InlineData(Way.OldLeader, "", "-ERR this command needs an upgraded shard. Scripts, channels and the databases 1 to 15 need")]
+    [InlineData(Way.OldFollower, "", "-ERR this command needs an upgraded shard. Scripts, channels and the databases 1 to 15 need")]
     public async Task A_script_that_gache_stops_has_no_effect(Way way, string rest, string error)
     {
         await using RedisNode node = await RedisNode.StartAsync(way, static all => all with { RedisTimeout = TimeSpan.FromMinutes(1) });

@@ -40,7 +40,7 @@ public sealed class DumpAndBackupTests
 
         TransferResult cut = await to.ImportAsync(file[..^20]), longer = await to.ImportAsync([.. file, .. "*1\r\n"u8]);
         Assert.Contains($"at byte {file.Length - 20}: the data ends too early", cut.Errors, StringComparison.Ordinal);
-        Assert.Contains("as an append-only file does", longer.Errors, StringComparison.Ordinal);
+        Assert.Contains("so it may be an append-only file", longer.Errors, StringComparison.Ordinal);
         Assert.Equal((1, 1, ":0"), (cut.ExitCode, longer.ExitCode, await to.Client.AskAsync("DBSIZE")));
 
         using var packed = new MemoryStream();
@@ -83,8 +83,8 @@ public sealed class DumpAndBackupTests
     }
 
     [Theory]
-    [InlineData("l", "", "the target has other code", 0)]
-    [InlineData("l", "--dry-run", "the target has other code", 0)]
+    [InlineData("l", "", "the target has a different library", 0)]
+    [InlineData("l", "--dry-run", "the target has a different library", 0)]
     [InlineData("l", "--overwrite", null, 1)]
     [InlineData("other", "--overwrite", "name=other\" is only in the target", 1)]
     public async Task An_export_does_not_end_well_while_Redis_has_old_functions(string old, string option, string? error, int loads)
@@ -122,7 +122,7 @@ public sealed class DumpAndBackupTests
     }
 
     [Theory]
-    [InlineData("volatile-ttl", "--evict volatile-lru, because the source evicts by volatile-ttl")]
+    [InlineData("volatile-ttl", "--evict volatile-lru, because the source uses the eviction policy volatile-ttl")]
     [InlineData("allkeys-lru", "--evict with the prefixes")]
     public async Task A_dry_run_advises_the_eviction_that_fits_the_source(string policy, string advice)
     {

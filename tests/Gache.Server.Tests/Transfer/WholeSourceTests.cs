@@ -41,7 +41,7 @@ public sealed class WholeSourceTests
     [InlineData("", Replica, 1, "restarted or failed over")]
     [InlineData(Replica, "role:slave master_link_status:down", 1, "not in sync")]
     [InlineData(Replica, $"{Replica} rdb_changes_since_last_save:1", 1, "may be behind its primary")]
-    [InlineData("", "db0:keys=4,expires=0", 1, "reports 4 keys in database 0, but has listed only 2")]
+    [InlineData("", "db0:keys=4,expires=0", 1, "reports 4 keys in database 0, but the scan found only 2")]
     [InlineData("", "db0:keys=4,expires=1", 1, "reports 4 keys")]
     [InlineData("", "db0:keys=4,expires=2", 0, "may have expired")]
     [InlineData("", "db5:keys=1,expires=0", 1, "reports 1 keys in database 5")]
@@ -59,7 +59,7 @@ public sealed class WholeSourceTests
 
     [Theory]
     [InlineData(0, "clients have written")]
-    [InlineData(1, "has listed only 2", "--verify")]
+    [InlineData(1, "the scan found only 2", "--verify")]
     public async Task Keys_that_clients_write_meanwhile_fail_only_a_comparison(int exitCode, string message, params string[] options)
     {
         await using TransferRig rig = await TransferRig.StartAsync();
@@ -102,7 +102,7 @@ public sealed class WholeSourceTests
             "SCAN" when !redis.HasScanned => "",
             _ => null,
         };
-        await ExpectAsync(rig, redis, 1, "does not report whether it has restarted");
+        await ExpectAsync(rig, redis, 1, "may have restarted while it was being read");
     }
 
     [Theory]

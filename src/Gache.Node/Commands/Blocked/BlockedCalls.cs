@@ -41,7 +41,7 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
     private static readonly TimeSpan LatestRefusal = TimeSpan.FromSeconds(1);
 
     private static readonly Declined NoTurn =
-        new(ProblemTable.Overloaded, "too many blocking commands of this node wait for their shard; nothing was changed");
+        new(ProblemTable.Overloaded, "too many blocking commands are queued at this node for the same shard; nothing was changed");
 
     private readonly KeyedSemaphore<ShardId> tries = new(router, MaxTriesOfShard);
     private long lastArrival;

@@ -73,15 +73,15 @@ public sealed class BootstrapRuleTests
     [InlineData("self n2 n3-for-n2", "Wait", "it waits for n2:8000 to create")]
     [InlineData("self n2 n3-for-itself", "Wait", "it waits for n3:8000 to create")]
     [InlineData("other-me n2 n3", "Wait",
-        "n1:8000: this node advertises this address, but another node (00000000000000000000000000000009) answers there")]
-    [InlineData("self,other-me n2 n3", "Wait", "this node advertises this address, but another node")]
+        "n1:8000: this is the node's own advertised address, but another node (00000000000000000000000000000009) answers there")]
+    [InlineData("self,other-me n2 n3", "Wait", "this is the node's own advertised address, but another node")]
     [InlineData("silent n2 n3", "Wait", "n1:8000: this is the node's own address, but nobody answers there")]
     [InlineData("unclear n2 n3", "Wait", "n1:8000: this is the node's own address, but nobody answers there")]
-    [InlineData("self n2 self", "Wait", "n3:8000: that address leads only to this node itself")] // an old answer of DNS
+    [InlineData("self n2 self", "Wait", "n3:8000: that address is only an alias of this node")] // an old answer of DNS
     [InlineData("self n2 n2", "Wait", "n3:8000: the same node answers at this address and at n2:8000")] // the same
     [InlineData("self self,n2,n3", "Create", "")] // one name for all
     [InlineData("self n2 self,n2,n3", "Create", "")]
-    [InlineData("self self", "Wait", "that address leads only to this node itself")] // the name gives only this one so far
+    [InlineData("self self", "Wait", "that address is only an alias of this node")] // the name gives only this one so far
     [InlineData("self self,n2,silent", "Wait", "nobody answers (n2:8000/2)")]
     [InlineData("self self,n2,N3-MEMBER", "Ask n2:8000/2", "")]
     public void The_first_founds_only_when_everybody_else_has_an_empty_folder_and_takes_it_for_the_first(

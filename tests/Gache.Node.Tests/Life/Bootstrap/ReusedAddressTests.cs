@@ -141,7 +141,7 @@ public sealed class ReusedAddressTests
         world.Pass(ListedCluster.ListTimeout / 2);
 
         Assert.True(world.ShardOf(4).IsNone);
-        Assert.Contains("first waits for the listed nodes", world.Words(4), StringComparison.Ordinal);
+        Assert.Contains("waits for the nodes in --raft-join before it joins", world.Words(4), StringComparison.Ordinal);
     }
 
     [Fact]
