@@ -51,7 +51,7 @@ public sealed class RestorePlanTests
 
     [Theory]
     [InlineData(49, 10, false, null)]
-    [InlineData(50, 10, false, "n2:1 has 50")]
+    [InlineData(50, 10, false, "n2:1 has only 50")]
     [InlineData(50, 50, true, null)]
     [InlineData(10, 51, false, "on each disk")]
     public void The_data_must_fit_at_each_node_that_may_vote(long storeBytes, long snapshotBytes, bool isSpare, string? reason)

@@ -65,7 +65,7 @@ public sealed class FolderTurnTests : IDisposable
 
     [Theory]
     [InlineData("other", "has changed")]
-    [InlineData("saved", "put back")]
+    [InlineData("saved", "an identical copy")]
     [InlineData(null, "is gone")]
     public async Task After_a_kill_a_changed_dump_stops_the_start_until_the_operator_chooses(string? content, string reason)
     {

@@ -18,7 +18,7 @@ public sealed class WaitingCallTests
         Calling.Until(() => port.Abandoned.Count == 2, "both arrive");
         await givenUp.CancelAsync();
         CallResult end = await call;
-        Assert.Equal((CallOutcome.Unknown, "this node stopped waiting"), (end.Outcome, end.Detail));
+        Assert.Equal((CallOutcome.Unknown, "this node stopped waiting for the answer"), (end.Outcome, end.Detail));
         Calling.Until(() => port.Abandoned.First().IsCancellationRequested, "the receiver hears of it");
         Assert.False(port.Abandoned.Last().IsCancellationRequested);
         Assert.False(other.IsCompleted);

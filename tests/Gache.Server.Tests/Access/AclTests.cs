@@ -101,7 +101,7 @@ public sealed partial class AclTests
             ACL SETUSER default -flushall => -ERR the user 'default' gets its password
             ACL SETUSER default nopass => -ERR the user 'default' gets its password
             ACL SETUSER default on >root allkeys => OK
-            ACL SETUSER anyone on allkeys +@all => -ERR in gache 'anyone'
+            ACL SETUSER anyone on allkeys +@all => -ERR gache reserves the user name 'anyone'
             AUTH same => -WRONGPASS
             AUTH a {AccessRules.HashOf("same")} => -WRONGPASS
             AUTH a same => OK
@@ -243,7 +243,7 @@ public sealed partial class AclTests
             ACL SETUSER default on nopass => -ERR with a cluster key
             ACL SETUSER ann -get => -ERR Error in ACL SETUSER modifier '-get': the user has --observe
             ACL SETUSER ann >more => OK
-            ACL DRYRUN ann GET a => -ERR User 'ann' has prefixes
+            ACL DRYRUN ann GET a => -ERR User 'ann' has key prefixes
             ACL SETUSER bob on ~* +get => OK
             AUTH {SecuredNode.TokenOf("ann")} => OK
             GET shop:1 => -NOPERM
