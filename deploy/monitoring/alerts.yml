@@ -21,7 +21,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} reports that its leader is not executing writes"
-          description: "The node's /readyz gives the reason. The leader has not transferred leadership, because no other member would be faster."
+          description: "Read /readyz on this instance for the reason. The leader has not transferred leadership, because no other member could resume writes sooner."
       - alert: GacheMayNotServe
         expr: gache_server_may_serve == 0
         for: 1m

@@ -23,7 +23,7 @@ internal static partial class ClusterLog
     public static partial void MoveFault(this ILogger log, Exception fault);
 
     [LoggerMessage(EventId = 609, Level = LogLevel.Warning,
-        Message = "slot {Slot} may be incomplete: this shard was recovered from data that was written while the slot "
-            + "was arriving from shard {Shard}. The last keys of that move may be missing. This shard serves the keys that it has")]
+        Message = "slot {Slot} may be incomplete: the data used to recover this shard has an unfinished move of that slot "
+            + "from shard {Shard}. The last keys of that move may be missing. This shard serves the keys that it has")]
     public static partial void TookOverImport(this ILogger log, int slot, ShardId shard);
 }

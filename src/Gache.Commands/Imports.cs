@@ -60,7 +60,7 @@ public static class Imports
         context.Replies.Truncate(from);
         if (error is not null || !context.HasChosenAmongEquals) return error;
         return row.Group == CommandGroup.Streams
-            ? "the source may have trimmed fewer entries after the pending entries than gache would"
+            ? "the trim skips pending stream entries, so the source server may have kept entries that gache would remove"
             : "several members are equal, and the source may have chosen different ones than gache would";
     }
 

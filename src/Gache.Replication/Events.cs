@@ -88,7 +88,9 @@ internal static partial class Events
     [LoggerMessage(EventId = 135, Level = LogLevel.Warning, Message = "{File}: removed {Bytes} bytes at offset {Offset}. They were never fsynced, so they were never acknowledged")]
     public static partial void TailCut(this ILogger log, string file, long offset, long bytes);
 
-    [LoggerMessage(EventId = 136, Level = LogLevel.Information, Message = "agreed that node {Founder} at {Address} creates shard {Shard}. This node will not agree to any other bootstrap")]
+    [LoggerMessage(EventId = 136, Level = LogLevel.Information,
+        Message = "this node has agreed that node {Founder} at {Address} will create shard {Shard}. "
+            + "This node will refuse any other request to create a shard")]
     public static partial void Agreed(this ILogger log, NodeId founder, string address, ShardId shard);
 
     [LoggerMessage(EventId = 138, Level = LogLevel.Warning,

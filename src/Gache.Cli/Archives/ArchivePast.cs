@@ -41,7 +41,8 @@ internal sealed class ArchivePast(Archive archive, ClusterId cluster, ArchivedSh
                 throw firstFailure!;
             ObjectName snapshot = snapshots.Find(one => one.Path == member) ?? shard.Snapshot;
             await new ArchiveReader(archive, shard, moment).ReadAsync(snapshot, take, stop).ConfigureAwait(false);
-            if (firstFailure is ArchiveException) tell($"warning: {firstFailure.Message}, so another snapshot is used");
+            if (firstFailure is ArchiveException)
+                tell($"warning: {firstFailure.Message}, so another snapshot in the archive was read instead");
             return true;
         }
         catch (Exception failure) when (failure is PastRefusedException or ArchiveException { IsLoss: true })

@@ -194,7 +194,7 @@ internal sealed class FolderTurn(RedisFolder folder, TimeProvider clock, Action<
     private async Task<bool> TryOpenCopyAsync(CopiedNode copy, bool isKept, Func<string, string, Task> load)
     {
         string? obstacle = dump is null
-                ? "There is no dump to load instead. Copy the directory while its server is stopped, or use gache backup"
+                ? "There is no dump file to fall back on. Stop the original server and copy its directory again, or use gache backup"
             : isKept ? $"To start from {folder.Dump}, remove {KeepFile}"
             : folder.IsAppendOnly
                 ? $"{folder.Dump} may be outdated, because appendonly yes is set. "

@@ -136,7 +136,7 @@ public sealed class ClusterFounding(
         }
 
         Tell(others.Length > 0
-            ? $"waiting for the cluster to grant slots {slots}: {words}this node keeps asking"
+            ? $"waiting for the cluster to grant slots {slots}: {words}this node keeps retrying these addresses"
             : $"the data directory belongs to cluster {Found}: start this node with --cluster-members and the address of one of that cluster's nodes");
         return null;
     }
@@ -157,7 +157,12 @@ public sealed class ClusterFounding(
                 words += $"{address}: that node's data directory is not empty, or that node is creating a cluster itself; ";
         }
 
-        if (words.Length > 0) Tell($"waiting to create a cluster until all --cluster-members report empty data directories: {words}this node keeps asking");
+        if (words.Length > 0)
+        {
+            Tell("waiting to create a cluster until all --cluster-members report empty data directories: "
+                + $"{words}this node keeps retrying these addresses");
+        }
+
         return words.Length == 0;
     }
 

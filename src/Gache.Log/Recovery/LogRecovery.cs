@@ -108,7 +108,8 @@ internal sealed class LogRecovery(SegmentFolder folder, SnapshotMark? whole = nu
         {
             throw new LogDamagedException(
                 log.Segments[0].File.Path, SegmentHead.Size,
-                $"an earlier segment is missing: the first entry is {log.Index.FirstIndex}, and the snapshot ends at {marked}");
+                $"a log segment is missing before this file: the snapshot ends at entry {marked}, "
+                + $"but the log starts at entry {log.Index.FirstIndex}");
         }
 
         // The snapshot is committed. So the leader that wrote the first remaining entry had the snapshot's last entry before it, if the terms allow that.

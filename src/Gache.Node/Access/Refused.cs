@@ -48,10 +48,11 @@ internal static class Refused
             "may not read some of these keys: it needs a rule ~PATTERN or %R~PATTERN that matches them",
         Rights.Write when grant.User.Rules is not null =>
             "may not write some of these keys: it needs a rule ~PATTERN or %W~PATTERN that matches them",
-        _ when grant.User.Rules is not null => "may not both read and write these keys: it needs a rule ~PATTERN that matches them",
+        _ when grant.User.Rules is not null =>
+            "may not run a request that reads and writes these keys: it needs a rule ~PATTERN that matches them",
         Rights.Read => "may not read some of these keys: it needs --read with their prefix",
         Rights.Write => "may not write some of these keys: it needs --write with their prefix",
-        _ => "may not both read and write these keys: it needs --read and --write with their prefix",
+        _ => "may not run a request that reads and writes these keys: it needs --read and --write with their prefix",
     });
 
     /// <summary>Returns the answer to a client that lacks a role.</summary>

@@ -99,7 +99,7 @@ public class RecoveryTests
         test.Files.Delete(TestLog.PathOf(2));
         Assert.Equal(TestLog.PathOf(2), Assert.Throws<LogDamagedException>(() => test.Open()).File);
         test.Files.Delete(TestLog.PathOf(1));
-        Assert.Contains("earlier segment is missing", Assert.Throws<LogDamagedException>(() => test.Open()).Message, StringComparison.Ordinal);
+        Assert.Contains("log segment is missing", Assert.Throws<LogDamagedException>(() => test.Open()).Message, StringComparison.Ordinal);
     }
 
     [Fact]

@@ -42,7 +42,7 @@ public sealed class RivalShardsTests
         world.Pass(TimeSpan.FromSeconds(30));
         Assert.NotNull(world.Node(2).Replica);
 
-        await world.CrashAsync(1); // "Then stop the nodes of shard S and move their data folders away"
+        await world.CrashAsync(1); // "Then stop the duplicate's nodes and move their data directories away"
         world.Pass(TimeSpan.FromSeconds(30));
         Assert.True(world.Node(2).Replica is not null, world.Words(2));
         world.Until("n3 takes part again", () => world.Node(3).Replica is not null);

@@ -111,7 +111,7 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
         yield return $"--max-memory {limit}MiB or more, for about {ClusterText.Size((ulong)storeBytes)} of keys in one shard"
             + (present > 0 ? $"; the node has {ClusterText.Size((ulong)present)}" : "");
         yield return $"{(limit * 5 / 4) + beside} MiB of memory or more for each process";
-        if (value > 1) yield return $"--max-value {value}MiB or more, for a value of {largestValueBytes} bytes";
+        if (value > 1) yield return $"--max-value {value}MiB or more, because the largest value has {largestValueBytes} bytes";
     }
 
     private IEnumerable<string> FindOptions(bool hasLogin)

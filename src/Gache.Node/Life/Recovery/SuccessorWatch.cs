@@ -195,9 +195,10 @@ internal sealed class SuccessorWatch(
             if (!isOutlived && RecoveryFiles.TryUnlessFull(() => files.WriteOutlived(who.Shard, all))) outlived = all;
 
             if (duplicated is null) WriteNote(options.Time.GetUtcNow()); // so that it is still known after all members restarted
-            string now = $"shard {found.Shard} at {found.ApiAddress} was recovered from old data of this shard ({who.Shard}), "
-                + $"although this shard was still serving. This shard continues, and shard {found.Shard} accepts no more writes. "
-                + $"Compare the data of both shards. Then stop the nodes of shard {found.Shard} and move their data directories away";
+            string now = $"this shard ({who.Shard}) has a duplicate: shard {found.Shard} at {found.ApiAddress}. "
+                + "The duplicate was recovered from old data while this shard was still serving. "
+                + "This shard continues, and the duplicate accepts no more writes. "
+                + "Compare the data of both shards. Then stop the duplicate's nodes and move their data directories away";
             duplicated = new Alarm(AlarmCode.ShardDuplicated, now);
         }
 

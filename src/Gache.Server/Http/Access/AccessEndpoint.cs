@@ -130,7 +130,9 @@ internal sealed class AccessEndpoint(AccessOptions? options, AccessKeeper keeper
             "the user list has changed since you read it, so it was not signed. Review the list again");
         Declined? declined = listed is null
             ? new(ProblemTable.BodyMalformed, """the body must be {"unsigned":"…"}, with the digest from GET /access""")
-            : !keeper.IsUnsigned ? new(ProblemTable.PreconditionFailed, "there is nothing to sign: this node has no unsigned user list")
+            : !keeper.IsUnsigned
+                ? new(ProblemTable.PreconditionFailed,
+                    "there is nothing to sign. Signing is needed only for users created before the cluster key was added")
             : !ConnectionLogin.Of(context).Trust.HasClusterKey
                 ? new(ProblemTable.Forbidden, "signing the user list requires the cluster key. Pass the key file with --as")
             : await ChangeAsync(

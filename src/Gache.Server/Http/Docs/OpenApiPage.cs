@@ -32,7 +32,7 @@ internal sealed class OpenApiPage(ApiSettings settings)
         new("retryable", "boolean", "whether a retry of the same request is safe and may succeed") { IsRequired = true },
         new("error", "string", "a copy of 'detail' for Upstash clients. Present only for the /redis endpoints"),
         new("cursor", "string", "for an interrupted scan: the cursor to continue from"),
-        new("skip", "string", "for an interrupted listing: a cursor that skips the unavailable keys"),
+        new("skip", "string", "if a listing stopped at an unavailable slot: a cursor that skips the unavailable slots"),
         new("collection", "object",
             "for the error key-is-collection: the type and size of the collection") { Fields = CollectionFields.Size },
     ];

@@ -33,8 +33,8 @@ internal static class DeclinedAnswer
         ApplyStatus.IdempotencyKeyReused => (
             ProblemTable.IdempotencyKeyReused,
             "this Idempotency-Key was already used with a different method, condition, query or body. "
-            + "Use a new Idempotency-Key for each write. If your Idempotency-Key contains a sequence number, "
-            + "do not resend the write with that number, because it may already have been applied"),
+            + "Use a new Idempotency-Key for each write. If your Idempotency-Key contains a sequence number (gache:SESSION:NUMBER:FLOOR), "
+            + "the write with that number may already have been applied. Do not send that write again"),
         ApplyStatus.AnswerTooLarge => (ProblemTable.AnswerTooLarge,
             $"the transaction reads more than {TxnCommand.MaxAnswerBytes} bytes. Split the transaction, or read less data"),
         _ => (ProblemTable.Fault, $"apply answered {answer.Status}"),
