@@ -52,7 +52,7 @@ internal sealed class ShardRequest : StoreRequest
         if (level == ReadLevel.Linearizable && Array.TrueForAll(calls, static call => call.Options.MayUseLease)) Level = ReadLevel.Leased;
         if (calls is [{ Slot: >= 0 and var slot }, ..]) FirstSlot = slot;
         if (Array.Exists(calls, static call => call.Options.Arrival != 0))
-            Arrivals = [.. calls.Select(static call => call.Options.Arrival).Where(static arrival => arrival != 0)];
+            Arrivals = [.. calls.Select(static call => call.Options.Arrival)];
     }
 
     /// <summary>The calls.</summary>

@@ -43,7 +43,9 @@ internal sealed class Answers(RequestLimits limits, ReplicaCounters counters, St
         answers.Add(operation);
         Load = Load.With(operation);
         if (operation is not RequestOperation { Request: var request }) return;
-        foreach (long arrival in request.Arrivals) Tried(arrival);
+
+        // A deferred try comes again. It keeps its turn, or a younger command would be woken for its item.
+        for (int i = 0; i < request.Arrivals.Length - request.DeferredCount; i++) Tried(request.Arrivals[i]);
     }
 
     /// <summary>Answers an operation with a refusal.</summary>

@@ -163,19 +163,21 @@ public sealed class CollectionTests
         Assert.All(room.Answered(waits, withinTicks: 1), static end => Assert.Equal(WokenInAnyOrder, end));
     }
 
-    [Fact]
-    public void A_request_with_several_tries_ends_all_their_turns()
+    [Theory]
+    [InlineData(0)]
+    [InlineData(4)]
+    public void A_request_with_several_tries_ends_the_turns_of_those_that_ran(int deferred)
     {
         using var room = Room.OfVoters(3);
         Task<ItemWaitEnd>[] waits = [.. Enumerable.Range(1, 18).Select(arrival => Wait(room, arrival))];
         Push(room, 9);
         Assert.Equal(9, waits.Count(static wait => wait.IsCompleted));
-        Change pops = new Change(static list => list.RemoveRange(0, 9)).For(9, 8, 7, 6, 5, 4, 3, 2, 1);
+        Change pops = new Change(list => list.RemoveRange(0, 9 - deferred)).For(9, 8, 7, 6, 5, 4, 3, 2, 1).Deferring(deferred);
         Task answer = room.Leader.Replica.RunAsync(pops).AsTask();
         room.Until("the tries are applied", () => answer.IsCompleted);
 
+        Assert.Equal(9, waits.Count(static wait => wait.IsCompleted)); // the items that are left belong to the deferred tries
         Push(room, 9);
-
         Assert.All(waits, static wait => Assert.True(wait.IsCompleted));
     }
 
@@ -311,6 +313,12 @@ public sealed class CollectionTests
         public Change For(params long[] arrivals)
         {
             Arrivals = [.. arrivals];
+            return this;
+        }
+
+        public Change Deferring(int count)
+        {
+            DeferredCount = count;
             return this;
         }
 

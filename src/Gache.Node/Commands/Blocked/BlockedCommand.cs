@@ -37,6 +37,7 @@ internal sealed class BlockedCommand(
     BlockedCalls calls, IShard own, CommandOperation operation, long timeoutMilliseconds, BlockedClient client)
 {
     /// <summary>A try goes on for this time after its client has stopped sending. The client may still read the item.</summary>
+    /// <remarks>A try in a shared request cannot be cancelled. It ends with that request.</remarks>
     private static readonly TimeSpan LastTry = TimeSpan.FromSeconds(1);
 
     private readonly long began = calls.Time.GetTimestamp();
