@@ -10,8 +10,9 @@ internal static class DefaultUser
         "with a cluster key, the user 'default' cannot have nopass. To allow clients without a login, use gache access add anyone";
 
     /// <summary>Says why other rules are refused at a node with <c>--requirepass</c>.</summary>
-    public const string HasRequiredPassword = "the user 'default' gets its password from requirepass, and always has all permissions. "
-        + "ACL rules cannot restrict this user or change its password. Create separate users for your applications";
+    /// <remarks>The text is frozen, because <c>gache import --users</c> of any version compares it.</remarks>
+    public const string HasRequiredPassword = "the user 'default' has the password of requirepass, which keeps all rights. "
+        + "No rule can restrict it or change its password: give applications users of their own";
 
     /// <summary>Says that the user stays, in the words of Redis.</summary>
     public const string NotRemovable = "The 'default' user cannot be removed";

@@ -17,13 +17,15 @@ internal static class Refused
     public static readonly Declined WrongPair = new(ProblemTable.LoginUnknown, "invalid username-password pair or user is disabled.");
 
     /// <summary>Says that a login is not valid, at a node with a password and without the cluster's key.</summary>
+    /// <remarks>The text is frozen. A recovery at a node of any version compares it, to learn that the old shard may be alive.</remarks>
     public static readonly Declined WrongPassword = new(
         ProblemTable.LoginUnknown,
-        $"{WrongPair.Detail} For the --requirepass password, use the user name 'default'");
+        $"{WrongPair.Detail} The password of --requirepass belongs to the user 'default'");
 
     /// <summary>Asks for a login, at a node that has a password and no users.</summary>
+    /// <remarks>The text is frozen, like that of <see cref="WrongPassword"/>.</remarks>
     public static readonly Declined NoPassword = new(
-        ProblemTable.LoginRequired, "this request needs the password that was set with --requirepass; send it with curl -u default");
+        ProblemTable.LoginRequired, "this request needs the password of the node's --requirepass, as with curl -u default");
 
     /// <summary>Says that a password was not checked.</summary>
     public static readonly Declined Busy = new(

@@ -78,7 +78,8 @@ public sealed class HealingTests : IDisposable
 
         Assert.Equal([.. new[] { A, B }.Select(shard => $$"""{{Maintenance}} {"for":"{{sent}}","shard":"{{shard}}"}""")], node.Changes);
         Assert.Equal(1, said.ExitCode);
-        Assert.Contains("aaaa0000 (slots 0-99) was not changed: its leader runs an older version", said.Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            "aaaa0000 (slots 0-99) did not confirm the change: its leader runs an older version", said.Errors, StringComparison.Ordinal);
         Assert.Contains($"abbb0000 (slots 100-16383): {words}", said.Output, StringComparison.Ordinal);
     }
 

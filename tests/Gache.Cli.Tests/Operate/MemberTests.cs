@@ -213,7 +213,7 @@ public sealed partial class MemberTests : IDisposable
         Assert.Equal(1, said.ExitCode);
         Assert.Equal([.. new[] { A, B, C }.Select(shard => $$"""POST /cluster/upgrade {"shard":"{{shard}}"}""")], node.Changes);
         Assert.Contains("shard aaaa0000 (slots 0-5000): upgraded from feature level 1 to 2", said.Output, StringComparison.Ordinal);
-        Assert.Contains("shard abbb0000 (slots 5001-10000) was not upgraded", said.Errors, StringComparison.Ordinal);
+        Assert.Contains("shard abbb0000 (slots 5001-10000) did not confirm the upgrade", said.Errors, StringComparison.Ordinal);
         Assert.Contains("node 4 is old", said.Errors, StringComparison.Ordinal);
         Assert.Contains("shard cccc0000 (slots 10001-16383): already upgraded", said.Output, StringComparison.Ordinal);
     }

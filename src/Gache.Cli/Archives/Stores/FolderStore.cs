@@ -82,7 +82,8 @@ internal sealed class FolderStore(string root) : IObjectStore
             if (file is null && RealFileSystem.CountInodes(folder) is var (total, free) && LacksInodes(total, free))
             {
                 throw new IOException($"the disk has only {free} of {total} inodes left, and a node may need them. "
-                    + "Delete files, or use another disk. With a longer --interval, the archive creates fewer files");
+                    + "Delete other files, but none of the archive or of a node. Or use another disk. "
+                    + "With a longer --interval, the archive creates fewer files");
             }
 
             if (RealFileSystem.Instance.FreeBytes(folder) < LeastFreeBytes) throw new IOException("the disk has less than 512 MiB left");

@@ -6,7 +6,7 @@ namespace Gache.Cli.Operate.Act;
 /// <summary>A change that each shard makes by itself.</summary>
 /// <param name="Requests">The name of each shard for the user, and its request, which may be repeated.</param>
 /// <param name="DescribeDone">Returns the words for the answer of a shard that has made the change.</param>
-/// <param name="NotDone">The words for a shard that has not, as in "was not upgraded".</param>
+/// <param name="NotDone">The words for a shard that has not, as in "did not confirm the upgrade".</param>
 internal sealed record ShardsChange(
     IReadOnlyList<(string Shard, Request Request)> Requests, Func<Reply, string> DescribeDone, string NotDone);
 

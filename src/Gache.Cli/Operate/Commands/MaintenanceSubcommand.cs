@@ -52,7 +52,7 @@ internal static class MaintenanceSubcommand
             OfShards = new ShardsChange(
                 [.. view.Shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard, time)))],
                 _ => ends ? "repairs are not paused" : $"repairs are paused for {span}",
-                "was not changed"),
+                "did not confirm the change"),
         };
     }
 

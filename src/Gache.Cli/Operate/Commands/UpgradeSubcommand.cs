@@ -28,7 +28,7 @@ internal static class UpgradeSubcommand
         OfShards = new ShardsChange(
             [.. view.Shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard)))],
             reply => Words(reply.Read(Wire.Default.UpgradedJson)),
-            "was not upgraded"),
+            "did not confirm the upgrade"),
     };
 
     private static Request RequestFor(ShardJson shard) =>

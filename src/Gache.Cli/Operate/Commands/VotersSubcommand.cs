@@ -45,7 +45,7 @@ internal static class VotersSubcommand
             OfShards = new ShardsChange(
                 [.. shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard, size)))],
                 _ => $"the target is now {size} voters",
-                "was not changed"),
+                "did not confirm the change"),
         };
     }
 
