@@ -40,7 +40,8 @@ internal sealed class BenchLine
     private readonly Option<int?> keys = NumberOption.Create("--keys", "N", $"number of keys; they are /key/0 to /key/N-1 [{BenchOptions.DefaultKeys}]", 1, BenchOptions.MaxKeys);
     private readonly Option<string?> prefix = Text("--prefix", "TEXT",
         "prefix of the benchmark's keys; use it to avoid overwriting other keys [none]");
-    private readonly Option<string?> valueSize = Text("--value-size", "SIZE", "size of each value in bytes, as in 100 or 64KiB [the value is the URL of the key]");
+    private readonly Option<string?> valueSize = Text("--value-size", "SIZE",
+        "size of each value in bytes, as in 100 or 64KiB; by default each key stores its own URL");
     private readonly Option<string?> distribution = Text("--distribution", "NAME", "order of the keys: sequential, uniform or zipfian [sequential]");
     private readonly Option<double?> skew = Number("--skew", "X", $"exponent of the zipfian distribution [{ZipfianKeys.DefaultSkew.ToString(CultureInfo.InvariantCulture)}]", 0.01, 10);
     private readonly Option<double?> ratio = Number("--read-ratio", "X", "share of GETs in Mix, from 0 to 1", 0, 1);

@@ -63,9 +63,9 @@ internal sealed class FollowRun(ClusterTarget target, KeepOption keep, TimeSpan 
         string tracked = address is null ? "" : TrackedAddressOf(NamedArchive.StoreAt(address, errors.WriteLine));
         if (address is not null) await RequireExpectedAsync(tracked, target, stop).ConfigureAwait(false);
         await cluster.ReportAsync(new ArchiveReport(0, "") { Address = tracked }, stop).ConfigureAwait(false);
-        string place = address is null ? "all archives" : $"the archive at {Printable.Line(tracked)}";
-        errors.WriteLine($"the cluster has stopped monitoring {place}. Nothing was deleted. "
-            + "To resume archiving, run gache backup --follow again");
+        string place = address is null ? "its archives are" : $"the archive at {Printable.Line(tracked)} is";
+        errors.WriteLine($"the cluster has stopped checking that {place} up to date. Nothing was deleted. "
+            + "To resume both archiving and this check, run gache backup --follow again");
         return ServerExitCode.Stopped;
     }
 

@@ -98,8 +98,8 @@ internal static class KeyCommand
         var retired = new Option<string?>("--retired-key")
         {
             HelpName = "FILE",
-            Description = "Saves the old key in this file. "
-                + "You need it to restore earlier backups [cluster.retired-DIGITS.key next to the key file]",
+            Description = "Saves the old cluster key in this file, which you need to restore earlier backups. "
+                + "Default: cluster.retired-DIGITS.key, beside the current key file",
         };
         Option<string?> ca = AuthorityOption();
         var word = new Command(

@@ -70,7 +70,7 @@ internal static class Refused
 
     /// <summary>Returns the answer to a client whose ACL rules forbid one of the commands that a request counts as; else null.</summary>
     public static Declined? OfCommands(Grant grant, ReadOnlySpan<AclCommand> commands) => grant.FindForbidden(commands) is { } command
-        ? Of(grant, $"may not send this request: it needs +{command.Name}")
+        ? Of(grant, $"needs the ACL rule +{command.Name} for this request")
         : null;
 
     /// <summary>Makes a waiting request end when its right ends, and not only when its client has gone.</summary>

@@ -44,7 +44,8 @@ public sealed class Passwords
         : password.Any(char.IsControl) ? "the password contains a line break or another control character"
         : password.Contains('\uFFFD', StringComparison.Ordinal) ? "the password is not UTF-8"
         : IsNoPassword(password)
-            ? $"{NoPassword} is not a password: it is allowed only as an extra line in the password file (--requirepass-file)"
+            ? $"{NoPassword} is not a password. To also accept clients without a password, "
+                + $"use --requirepass-file, and put {NoPassword} on the second line of that file"
         : null;
 
     /// <summary>Reads one password from an option or a variable. Blanks and one pair of quotes around it do not count.</summary>

@@ -193,7 +193,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
     private void Count(SourceKey key, KeyOutcome outcome)
     {
         if (WritesRenamed)
-            report.Name(KeyOutcome.Renamed, key, "copied with --conflict-prefix, because the key already exists with another value");
+            report.Name(KeyOutcome.Renamed, key, "the copy was renamed (--conflict-prefix), because the key exists with another value");
         else report.Count(outcome);
     }
 

@@ -69,7 +69,8 @@ internal sealed class ShardArchiver(ArchiverParts parts, ArchivedShard? archived
         {
             if (hasDiverged) throw Diverged();
             if (refusal.Fault != PastFault.OutOfReach && ++failedRounds < MaxFailedRounds) throw;
-            parts.Tell($"warning: no member has the log after {PastMoment.NamePlace(shard.Id, end.Index)}, so a new snapshot is copied");
+            parts.Tell($"warning: no member can supply the log entries that follow {PastMoment.NamePlace(shard.Id, end.Index)}. "
+                + "Copying a new snapshot to the archive. The restore points will have a gap");
             Restart();
             return false;
         }

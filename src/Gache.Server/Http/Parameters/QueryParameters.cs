@@ -200,7 +200,7 @@ internal static class QueryParameters
     public static readonly Parameter Follow = new(
         "follow", Place.Query, "boolean",
         "true if the request comes from gache backup --follow. "
-        + "Without as-of or as-of-index, the leader responds with the end position of its log")
+        + "If true, and neither as-of nor as-of-index is set, the leader returns the end position of its log instead of a backup")
     {
         Example = True,
     };

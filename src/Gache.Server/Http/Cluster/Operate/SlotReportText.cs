@@ -32,7 +32,8 @@ internal static class SlotReportText
         Item = new Field("", "string", "a prefix"),
     };
 
-    private static readonly Field Groups = new("groups", "array", "groups of slots that clients have used together in the last month")
+    private static readonly Field Groups = new("groups", "array",
+        "groups of related slots: slots whose keys were used in the same command or transaction in the last month")
     {
         Item = new Field("", "object", "a group of slots") { Fields = [Slots, Required, Growing, Commands, Prefixes] },
     };
