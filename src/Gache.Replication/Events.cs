@@ -12,7 +12,9 @@ internal static partial class Events
         Message = "elected leader: term {Term}, {Votes} of {Voters} votes, last log index {LastIndex}")]
     public static partial void ElectedLeader(this ILogger log, ulong term, int votes, int voters, ulong lastIndex);
 
-    [LoggerMessage(EventId = 104, Level = LogLevel.Information, Message = "lost leadership of term {OldTerm}; the term is now {Term}")]
+    [LoggerMessage(EventId = 104, Level = LogLevel.Information,
+        Message = "lost leadership of term {OldTerm}; the current term is {Term}. "
+            + "If the two are equal, this node has stepped down, for example because it cannot reach a majority")]
     public static partial void LostLeadership(this ILogger log, ulong oldTerm, ulong term);
 
     [LoggerMessage(EventId = 105, Level = LogLevel.Information, Message = "follows leader {Leader} in term {Term}")]

@@ -100,6 +100,15 @@ public sealed class RetryTests : IDisposable
         Assert.Equal((GacheException.Unreachable, GacheOutcome.NotApplied, "b:1"), (error.Code, error.Outcome, error.Address));
     }
 
+    [Fact]
+    public async Task The_answer_of_a_raft_port_names_the_right_port()
+    {
+        using GacheClient gache = nodes.CreateClient();
+        nodes.Intercept = request => request.Answer(421, "this is gache's raft port");
+        GacheException error = await Assert.ThrowsAsync<GacheException>(() => gache.GetAsync("k", Cancel));
+        Assert.Contains("Use the node's API port", error.Message, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData(200)]
     [InlineData(404)]

@@ -26,8 +26,8 @@ public sealed class MisspeltParameterTests
     [InlineData("POST", "?ttl=5s;add=1", "ttl-malformed", "separated by &, not by ;")]
     [InlineData("POST", "?add=1%26max=5", "parameter-malformed", "not with %26")]
     [InlineData("POST", "?add=+1", "parameter-ambiguous", "A positive number needs no sign")]
-    [InlineData("POST", "?add=%201", "parameter-malformed", "a decimal 64-bit number")]
-    [InlineData("POST", "?add=1.0", "parameter-malformed", "a decimal 64-bit number")]
+    [InlineData("POST", "?add=%201", "parameter-malformed", "a 64-bit integer")]
+    [InlineData("POST", "?add=1.0", "parameter-malformed", "a 64-bit integer")]
     [InlineData("POST", "?add=1&add=1", "parameter-unknown", "'add' is given twice")]
     [InlineData("POST", "?add=1&%61dd=1", "parameter-unknown", "'add' is given twice")]
     public async Task An_invalid_addition_changes_nothing_and_the_refusal_names_the_cause(string method, string query, string code, string words)

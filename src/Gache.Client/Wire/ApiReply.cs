@@ -78,10 +78,12 @@ internal sealed record ApiReply(ApiRequest Request, string Address)
         // A proxy answers like this while its nodes are away.
         bool isTemporary = Status is 408 or 429 or 502 or 503 or 504;
         bool mayBeApplied = Request.IsWrite && Status is < 300 or >= 500;
+        string advice = Status == 421 // the answer of a raft or cluster port
+            ? "Use the node's API port (-p), not its raft port or cluster port"
+            : "Check the address and any proxy in between";
         return new GacheException(
             GacheException.UnexpectedAnswer,
-            $"{Address} answered with HTTP status {Status}, but the response is not a gache response. "
-            + "Check the address and any proxy in between",
+            $"{Address} answered with HTTP status {Status}, but the response is not from gache's API. {advice}",
             mayBeApplied ? GacheOutcome.Unknown : GacheOutcome.NotApplied,
             isTemporary)
         {

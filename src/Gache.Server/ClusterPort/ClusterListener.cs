@@ -88,7 +88,8 @@ internal sealed partial class ClusterListener : IAsyncDisposable
     private static TransportListenException Unavailable(HostPort address, Exception failure) => failure.GetBaseException() switch
     {
         SocketException { SocketErrorCode: SocketError.AddressAlreadyInUse } e =>
-            new TransportListenException(ListenFailure.AddressInUse, $"the cluster address {address} is in use by another process", e),
+            new TransportListenException(
+                ListenFailure.AddressInUse, $"the cluster address {address} is in use by another process: change --cluster-port", e),
         Exception e => new TransportListenException(ListenFailure.AddressUnavailable, $"cannot listen on the cluster address {address}: {e.Message}", e),
     };
 

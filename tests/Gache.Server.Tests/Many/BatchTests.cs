@@ -223,6 +223,7 @@ public sealed class BatchTests
     [InlineData("]", "must not be a JSON array")]
     [InlineData("[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[", "nested too deeply")]
     [InlineData("""{"op":"get",""", "the line ends in the middle")]
+    [InlineData("""{"ops":[{"op":"get","key":"a"}]}""", "'op' is missing. A batch has one operation on each line")]
     [InlineData("""{"op":"get","key":"a"} // all of it""", "no comments")]
     [InlineData("# all of it", "no comments")]
     [InlineData("{'op':'get','key':'a'}", "double quotes")]

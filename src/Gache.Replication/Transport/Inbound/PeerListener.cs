@@ -46,7 +46,8 @@ internal sealed class PeerListener : IDisposable
         {
             socket.Dispose();
             throw e.SocketErrorCode == SocketError.AddressAlreadyInUse
-                ? new TransportListenException(ListenFailure.AddressInUse, $"the raft address {address} is in use by another process", e)
+                ? new TransportListenException(
+                    ListenFailure.AddressInUse, $"the raft address {address} is in use by another process: change --raft-addr", e)
                 : new TransportListenException(ListenFailure.AddressUnavailable, $"cannot listen on the raft address {address}: {e.Message}", e);
         }
 

@@ -25,7 +25,7 @@ internal static class DeclinedAnswer
             ProblemTable.NotANumber, "the key holds a collection, not a number"),
         ApplyStatus.NotANumber => (
             ProblemTable.NotANumber,
-            "the key's value is not a decimal 64-bit number. Only digits and an optional minus sign are allowed. "
+            "the key's value is not a 64-bit integer. Only digits and an optional minus sign are allowed. "
             + "Check for a byte order mark before the number, or a line end after it (echo adds one, printf does not)"),
         ApplyStatus.OutOfRange => (ProblemTable.OutOfRange,
             "the sum would be below min, above max, or outside the 64-bit range. The key was not changed"),

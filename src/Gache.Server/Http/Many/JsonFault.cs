@@ -72,7 +72,7 @@ internal static class JsonFault
         if (at == text.Length)
             return isBatch
                 ? "the line ends in the middle of a command: write each command on one line"
-                : "the text ends in the middle of the JSON object";
+                : "the text ends in the middle of a JSON object or array";
         if (depth >= MaxDepth - 1) return "the JSON is nested too deeply";
 
         _ = Rune.DecodeFromUtf8(text[at..], out Rune here, out _);

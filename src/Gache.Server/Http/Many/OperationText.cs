@@ -56,7 +56,9 @@ internal sealed record OperationText(
 
         if (isAlone && (fields.ContainsKey("then") || fields.ContainsKey("compare")))
             return Malformed("this line is a transaction. Send it to /txn as a separate request");
-        if (!fields.Remove("op", out JsonElement op) || KindOf(op) is not { } kind) return Malformed("'op' must be set, get, delete, add or touch");
+        if (!fields.Remove("op", out JsonElement op))
+            return Malformed(isAlone ? "'op' is missing. A batch has one operation on each line, as a JSON object" : "'op' is missing");
+        if (KindOf(op) is not { } kind) return Malformed("'op' must be set, get, delete, add or touch");
         if (!fields.Remove("key", out JsonElement keyField) || JsonBytes.Read(keyField) is not { } key) return Malformed($"'key' {JsonBytes.Words}");
         if (key.Length == 0) return (null, ProblemTable.KeyEmpty, "the key must not be empty");
         if (key.Length > StoreLimits.MaxKeyBytes)
@@ -77,7 +79,7 @@ internal sealed record OperationText(
         else if (kind == TxnOperationKind.Add)
         {
             if (!TryNumber(valueField, out long delta) || !TryTakeNumber(fields, "min", long.MinValue, out long min) || !TryTakeNumber(fields, "max", long.MaxValue, out long max) || min > max)
-                return Malformed("in an 'add' operation, 'value', 'min' and 'max' must be decimal 64-bit numbers, and 'min' must not be "
+                return Malformed("in an 'add' operation, 'value', 'min' and 'max' must be 64-bit integers, and 'min' must not be "
                     + "greater than 'max'");
             counter = new CounterTerms(delta, min, max);
         }

@@ -123,7 +123,7 @@ internal ref struct QueryReader(ReadOnlySpan<char> raw, string method, string pa
     {
         string good = Parameter.Type switch
         {
-            "integer" when Parameter.Minimum == long.MinValue => "a decimal 64-bit number",
+            "integer" when Parameter.Minimum == long.MinValue => "a 64-bit integer",
             "integer" => $"a number from {Parameter.Minimum} to {Parameter.Maximum}",
             "boolean" => "'true' or 'false'",
             _ => string.Join(" or ", Parameter.Choices.Select(static choice => $"'{choice}'")),
