@@ -51,12 +51,16 @@ internal sealed class BenchLine
         + "[no fixed rate: each caller waits for its response before it sends the next request]",
         0.1, 10_000_000);
     private readonly Option<bool> backOff = new("--back-off")
-        { Description = "after a refused request, waits as long as Retry-After says [without this option: 10 ms]" };
+    {
+        Description = "after a refused request, waits as long as Retry-After says [without this option: 10 ms]",
+    };
     private readonly Option<double?> timeout = Number("--timeout", "SECONDS", "how long to wait for an answer [10]", 0.01, 3_600);
     private readonly Option<string?> level = Text("--level", "LEVEL", "read consistency: linearizable or stale [linearizable]");
     private readonly Option<string?> verify = Text("--verify", "WHAT", "what to check in each answer: status, length or content [content]");
     private readonly Option<bool> noFill = new("--no-fill")
-        { Description = "does not create the keys before reading them; keys that do not exist are reported as missing" };
+    {
+        Description = "does not create the keys before reading them; keys that do not exist are reported as missing",
+    };
     private readonly Option<int?> seed = NumberOption.Create("--seed", "N", "seed of the random numbers [1]", 0, int.MaxValue);
     private readonly Option<int?> threads = NumberOption.Create(LoadThreads.OptionName, "N", "number of threads that send requests [one per processor]", 1, LoadThreads.Max);
     private readonly Option<bool> yes = new("--yes", "-y") { Description = "overwrites existing data without asking for confirmation" };

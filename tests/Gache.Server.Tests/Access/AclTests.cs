@@ -98,8 +98,8 @@ public sealed partial class AclTests
             AUTH root => OK
             ACL SETUSER a on >same ~a +get => OK
             ACL SETUSER b on #{AccessRules.HashOf("same")} ~b +get => OK
-            ACL SETUSER default -flushall => -ERR the user 'default' gets its password
-            ACL SETUSER default nopass => -ERR the user 'default' gets its password
+            ACL SETUSER default -flushall => -ERR the user 'default' has the password
+            ACL SETUSER default nopass => -ERR the user 'default' has the password
             ACL SETUSER default on >root allkeys => OK
             ACL SETUSER anyone on allkeys +@all => -ERR gache reserves the user name 'anyone'
             AUTH same => -WRONGPASS

@@ -866,7 +866,10 @@ internal static class Operations
     private static Content Folder => new(Json, "the state of a node's data directory",
         new("id", "string", "the node's id") { IsRequired = true }, new("api", "string", "its API address") { IsRequired = true },
         new("empty", "boolean",
-            "true if the node has never belonged to a shard, and has never been contacted by one") { IsRequired = true },
+            "true if the node has never belonged to a shard, and has never been contacted by one")
+        {
+            IsRequired = true,
+        },
         new("shard", "string", "its shard"),
         new("first", "string", "the first address in the node's --raft-join"),
         new("objection", "string", "the reason why the node refuses to let a new shard be created"),

@@ -86,13 +86,22 @@ internal static class QueryParameters
     public static readonly Parameter Value = new("value", Place.Query, "boolean", "with touch: also returns the value, as a GET does") { Example = True, Needs = (Touch, "30s") };
 
     public static readonly Parameter Add = new("add", Place.Query, "integer",
-        "adds this number to the value. A missing key is treated as 0") { Example = "1" };
+        "adds this number to the value. A missing key is treated as 0")
+    {
+        Example = "1",
+    };
 
     public static readonly Parameter Min = new("min", Place.Query, "integer",
-        "with add: the smallest allowed sum") { Example = "0", Needs = (Add, "1") };
+        "with add: the smallest allowed sum")
+    {
+        Example = "0", Needs = (Add, "1"),
+    };
 
     public static readonly Parameter Max = new("max", Place.Query, "integer",
-        "with add: the largest allowed sum") { Example = "1000", Needs = (Add, "1") };
+        "with add: the largest allowed sum")
+    {
+        Example = "1000", Needs = (Add, "1"),
+    };
 
     public static readonly Parameter Prefix = new("prefix", Place.Query, "string",
         "the key prefix, percent-encoded. If the prefix contains a complete {tag}, only that tag's slot is searched")
@@ -146,15 +155,24 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter DryRun = new("dry-run", Place.Query, "boolean",
-        "if true, counts the keys without deleting them") { Example = True };
+        "if true, counts the keys without deleting them")
+    {
+        Example = True,
+    };
 
     public static readonly Parameter WatchedKey = new("key", Place.Query, "string",
-        "the key to watch. Set either 'key' or 'prefix'") { Example = "greeting" };
+        "the key to watch. Set either 'key' or 'prefix'")
+    {
+        Example = "greeting",
+    };
 
     public static readonly Parameter WatchedPrefix = new("prefix", Place.Query, "string", "the key prefix to watch; empty for all keys") { Example = "user:" };
 
     public static readonly Parameter From = new("from", Place.Query, "string",
-        "an event id. The watch resumes after that event") { Needs = (WatchedPrefix, "") };
+        "an event id. The watch resumes after that event")
+    {
+        Needs = (WatchedPrefix, ""),
+    };
 
     public static readonly Parameter WatchedValues = new("values", Place.Query, "boolean", "if false, the events do not include values")
     {
@@ -244,7 +262,10 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter MovesOf = new("shard", Place.Query, "string",
-        "a shard id. The response lists the moves that are recorded in that shard's log") { Pattern = IdPattern, Example = ExampleShard };
+        "a shard id. The response lists the moves that are recorded in that shard's log")
+    {
+        Pattern = IdPattern, Example = ExampleShard,
+    };
 
     public static readonly Parameter Report = new(
         "report", Place.Query, "boolean",
@@ -260,7 +281,10 @@ internal static class QueryParameters
     };
 
     public static readonly Parameter ShownBy = new("node", Place.Query, "string",
-        "the API address of another node. The response then comes from that node") { Example = "127.0.0.1:8002" };
+        "the API address of another node. The response then comes from that node")
+    {
+        Example = "127.0.0.1:8002",
+    };
 
     private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor, Database];
     private static readonly Parameter[] OfKeyPost = [Ttl, Add, Min, Max, Touch, Value, WaitForTurn];

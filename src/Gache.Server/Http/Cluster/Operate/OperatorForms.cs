@@ -26,10 +26,16 @@ internal static class OperatorForms
     public static readonly Field Slots = SlotsOf("the slots") with { IsRequired = true };
     public static readonly Field Add = new("add", "string", "the raft address of the unjoined node to add. Set either 'add' or 'remove'");
     public static readonly Field Remove = new("remove", "string",
-        "the id of the member to remove. Set either 'add' or 'remove'") { Pattern = QueryParameters.IdPattern };
+        "the id of the member to remove. Set either 'add' or 'remove'")
+    {
+        Pattern = QueryParameters.IdPattern,
+    };
     public static readonly Field Shard = new("shard", "string",
         "the id of the shard. The default is the shard of the node named in the body. "
-        + "If the body names no node, the default is the shard of the responding node") { Pattern = QueryParameters.IdPattern };
+        + "If the body names no node, the default is the shard of the responding node")
+    {
+        Pattern = QueryParameters.IdPattern,
+    };
     public static readonly Field Successor = new("to", "string",
         "the id of the voter that becomes the leader. The default is the voter with the longest log")
     {
@@ -39,7 +45,10 @@ internal static class OperatorForms
     public static readonly Field Node = new("node", "string", "the id of the node") { IsRequired = true, Pattern = QueryParameters.IdPattern };
 
     public static readonly Field Lost = new("lost", "string",
-        "the id of the permanently lost shard. Separate several ids with commas") { IsRequired = true };
+        "the id of the permanently lost shard. Separate several ids with commas")
+    {
+        IsRequired = true,
+    };
     public static readonly Field PartKind = new("part", "string", "the phase of the slot reassignment");
     public static readonly Field Epoch = new("epoch", "string", "the epoch (ownership version) of the slots at their new owner");
     public static readonly Field Adopter = To with
@@ -48,7 +57,10 @@ internal static class OperatorForms
     };
 
     public static readonly Field Restored = new("restored", "integer",
-        "the number of slots that returned to their source shard, with the data that the source shard still had") { IsRequired = true };
+        "the number of slots that returned to their source shard, with the data that the source shard still had")
+    {
+        IsRequired = true,
+    };
     public static readonly Field Begun = new("begun", "integer", "the number of slots that start empty") { IsRequired = true };
     public static readonly Field Moving = new("moving", "integer", "the number of slots that are moving") { IsRequired = true };
     public static readonly Field Kept = new("kept", "integer", "the number of slots whose move was cancelled");
@@ -58,12 +70,21 @@ internal static class OperatorForms
     public static readonly Field Forgotten = new("forgotten", "string", "the id of the node") { IsRequired = true };
     public static readonly Field LedShard = new("shard", "string", "the id of the shard") { IsRequired = true };
     public static readonly Field Leader = new("leader", "string",
-        "the API address of the shard's leader; empty if the shard has no leader") { IsRequired = true };
+        "the API address of the shard's leader; empty if the shard has no leader")
+    {
+        IsRequired = true,
+    };
 
     public static readonly Field LevelBefore = new("before", "integer",
-        "the shard's feature level before the request") { IsRequired = true };
+        "the shard's feature level before the request")
+    {
+        IsRequired = true,
+    };
     public static readonly Field LevelAfter = new("after", "integer",
-        "the shard's feature level after the request; unchanged if the shard was already upgraded") { IsRequired = true };
+        "the shard's feature level after the request; unchanged if the shard was already upgraded")
+    {
+        IsRequired = true,
+    };
 
     public static readonly Field For =
         new("for", "string", "the duration of the pause, from 1s to 7d, such as 30m. Use 0 to resume the repairs") { IsRequired = true };
@@ -84,7 +105,10 @@ internal static class OperatorForms
     public static readonly Field Importing =
         new("importing", "array", "with ?shard=: the slots that are moving to that shard") { Item = Move };
     public static readonly Field Left = new("left", "integer",
-        "the total number of moves. The response lists at most 1,000 of them") { IsRequired = true };
+        "the total number of moves. The response lists at most 1,000 of them")
+    {
+        IsRequired = true,
+    };
     public static readonly Field CommandsAcrossSlots = new(
         "commandsAcrossSlots", "integer",
         "with ?shard=: the number of multi-slot commands that the shard's leader has run since it started");

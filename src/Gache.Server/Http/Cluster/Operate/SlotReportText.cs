@@ -26,7 +26,10 @@ internal static class SlotReportText
     private static readonly Field Growing = new("growing", "boolean",
         "true if the commands keep using new key names, so that the group can grow to any slot of the shard");
     private static readonly Field Commands = new("commands", "array",
-        "examples of commands that use the slots together") { Item = new Field("", "string", "a name") };
+        "examples of commands that use the slots together")
+    {
+        Item = new Field("", "string", "a name"),
+    };
     private static readonly Field Prefixes = new("prefixes", "array", "with prefixes=true: examples of key prefixes in the group")
     {
         Item = new Field("", "string", "a prefix"),
