@@ -115,7 +115,11 @@ internal sealed class Port : IAsyncDisposable, ICallHandler
                 Socket socket = await listener.AcceptAsync();
                 Accepted++;
                 var closed = new CancellationTokenSource();
-                accepted[socket] = (closed, ServeAsync(socket, closed.Token));
+
+                // Serve only a listed connection. Otherwise a request could arrive on one that Kill does not find.
+                var listed = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+                accepted[socket] = (closed, ServeAsync(socket, listed.Task, closed.Token));
+                listed.SetResult();
             }
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
@@ -124,10 +128,10 @@ internal sealed class Port : IAsyncDisposable, ICallHandler
         }
     }
 
-    private async Task ServeAsync(Socket socket, CancellationToken closed)
+    private async Task ServeAsync(Socket socket, Task listed, CancellationToken closed)
     {
         using var stream = new NetworkStream(socket, ownsSocket: true);
-        await Task.Yield();
+        await listed;
         await Server.ServeAsync(new StreamPipe(stream), "127.0.0.1:1", () => socket.Close(0), closed);
     }
 
