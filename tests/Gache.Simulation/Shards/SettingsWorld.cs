@@ -15,7 +15,7 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IWorldPa
     private const long LeastLimitBytes = 1L << 30;
 
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(4);
-    private static readonly TimeSpan MostPause = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan MostPause = TimeSpan.FromSeconds(1);
 
     private readonly HashSet<long?> unconfirmed = [];
     private readonly HashSet<long?> withLimits = [];
