@@ -26,6 +26,10 @@ public class RedisSeedsTests
     }
 
     [Fact]
+    public void No_seed_loses_or_doubles_a_job_of_a_busy_queue() =>
+        PlayedSeeds.Play(MixedWorld.Of(Features.Workers, seconds: 15) with { HasBusyQueues = true }, 2).HaveEach(200, RedisCounts.Jobs);
+
+    [Fact]
     public void Caches_stay_and_workers_are_woken_in_time_while_slots_move()
     {
         WorldOptions options = MixedWorld.Of(Features.Shards | Features.Upgrades | Features.Tracking | Features.Workers, seconds: 60);

@@ -112,6 +112,9 @@ public sealed class World
     /// <summary>All machines of all shards.</summary>
     internal List<Machine> Machines { get; } = [];
 
+    /// <inheritdoc cref="WorldOptions.HasBusyQueues"/>
+    internal bool HasBusyQueues => options.HasBusyQueues;
+
     /// <inheritdoc cref="WorldOptions.HasDeaths"/>
     internal bool HasDeaths => options.HasDeaths || options.HasRollouts;
 

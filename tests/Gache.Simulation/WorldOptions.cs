@@ -75,6 +75,9 @@ public sealed record WorldOptions
     /// <summary>The conditions that Redis clients meet.</summary>
     internal Redis.RedisPlot Plot { get; init; }
 
+    /// <summary>True if queues have many workers and frequent bursts of jobs. Woken workers then share a follower's request.</summary>
+    internal bool HasBusyQueues { get; init; }
+
     /// <summary>Called on the world's thread for each entry that a replica appends to its log; null if nobody needs it.</summary>
     internal Action<Entry>? Logged { get; init; }
 

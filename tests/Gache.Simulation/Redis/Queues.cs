@@ -7,10 +7,12 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
     /// <summary>The number of the workers in a trace.</summary>
     private const int Worker = 100;
 
+    private const int Burst = 10; // so many jobs wake their workers in any order
+    private const int BusyWorkers = 12;
     private const double RacesWithWait = 0.25;
     private const double IsInterrupted = 0.3;
     private static readonly Interruption[] Interruptions = Enum.GetValues<Interruption>();
-    private static readonly int[] Pushes = [1, 1, 2, 2, 3, 4, 4, 10]; // ten jobs wake their workers in any order
+    private static readonly int[] Pushes = [1, 1, 2, 2, 3, 4, 4, Burst];
     private static readonly int[] Timeouts = [0, 0, 0, 30, 4_000];
     private static readonly TimeSpan MostUntilWait = TimeSpan.FromMilliseconds(3);
     private static readonly TimeSpan MostWork = TimeSpan.FromMilliseconds(30);
@@ -54,9 +56,12 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
         return true;
     }
 
+    private bool IsBusy(JobQueue queue) => redis.World.HasBusyQueues && queue.Kind != QueueKind.Log;
+
     private void Hire(JobQueue queue)
     {
-        for (int left = queue.Kind == QueueKind.Log || redis.HasOnlyRaces || random.Chance(0.5) ? 1 : 3; left > 0; left--)
+        int count = queue.Kind == QueueKind.Log || redis.HasOnlyRaces || random.Chance(0.5) ? 1 : 3;
+        for (int left = IsBusy(queue) ? BusyWorkers : count; left > 0; left--)
         {
             workers.Add(queue);
             WorkAfter(MostRest, queue);
@@ -89,7 +94,8 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
 
     private async Task WorkAsync(RedisSocket connection, JobQueue queue)
     {
-        if (redis.HasOnlyRaces || random.Chance(RacesWithWait)) Race(queue);
+        if (redis.HasOnlyRaces || random.Chance(RacesWithWait)) Race(queue, jobs: 1);
+        if (IsBusy(queue) && random.Chance(0.5 / Burst)) Race(queue, Burst); // fewer jobs than workers take, so that they go on waiting
         if (!redis.HasOnlyRaces && random.Chance(IsInterrupted))
         {
             TimeSpan most = random.Chance(RacesWithWait) ? MostUntilWait : MostRest;
@@ -100,13 +106,13 @@ internal sealed class Queues(RedisWorld redis, SeededRandom random) : IRedisWork
         WorkAfter(reply.IsExecuted ? MostWork : MostRest, queue);
     }
 
-    /// <summary>Adds a job at about the moment between a worker's first try and its wait.</summary>
-    private void Race(JobQueue queue)
+    /// <summary>Adds jobs at about the moment between a worker's first try and its wait.</summary>
+    private void Race(JobQueue queue, int jobs)
     {
         racing++;
         redis.World.Scheduler.After(random.Between(TimeSpan.Zero, MostUntilWait), () => redis.Launch(async () =>
         {
-            if (redis.Connect(Worker) is { } connection) await PushAsync(connection, queue, 1).ConfigureAwait(false);
+            if (redis.Connect(Worker) is { } connection) await PushAsync(connection, queue, jobs).ConfigureAwait(false);
             racing--;
         }));
     }
