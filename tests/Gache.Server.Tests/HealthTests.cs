@@ -85,7 +85,8 @@ public sealed class HealthTests
     {
         Assert.Equal((503, "loading a snapshot from the leader\n"), await ReadyAsync(status => status with { IsLoading = true }));
         Assert.Equal(
-            (503, "catching up after startup: behind by 2 entries\n"), await ReadyAsync(status => status with { HasCaughtUp = false, ShardCommitIndex = 12 }));
+            (503, "catching up after startup: behind by 2 entries\n"),
+            await ReadyAsync(status => status with { HasCaughtUp = false, ShardCommitIndex = 12 }));
         Assert.Equal(
             (503, "no leader\ncatching up after startup: behind by 0 entries\n"),
             await ReadyAsync(status => status with { Role = ReplicaRole.Outside, IsLeaderHeard = false, HasCaughtUp = false }));

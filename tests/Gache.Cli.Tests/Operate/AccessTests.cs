@@ -141,7 +141,8 @@ public sealed class AccessTests : IDisposable
     public async Task The_list_shows_rights_as_people_type_them_and_the_ids_of_tokens()
     {
         Said said = await Words.TypeAsync("access", "list", "--at", node.At);
-        Assert.Equal(["ann  --read 'app/' --write 'app/' --write {\"base64\":\"/w==\"} --operate", "    token 77aa00bb, created at an unknown time",
+        Assert.Equal(
+            ["ann  --read 'app/' --write 'app/' --write {\"base64\":\"/w==\"} --operate", "    token 77aa00bb, created at an unknown time",
             "    token 3f9ac1d2, created 2026-12-20T08:00:00Z, expires 2027-03-20T00:00:00Z"],
                 said.Output.Split('\n', StringSplitOptions.RemoveEmptyEntries));
     }

@@ -49,8 +49,11 @@ public sealed partial class MemberTests : IDisposable
 
     [Theory]
     [InlineData("true", "true", null)]
-    [InlineData("true", "false", "2 of 3 voters are not reachable: start them again. Recover the shard only if their data directories are permanently lost: see gache cluster recover --help")]
-    [InlineData("false", "false", "3 of 3 voters are not reachable: start them again. Recover the shard only if their data directories are permanently lost: see gache cluster recover --help if one directory is left, or gache cluster adopt --help if no directory is left")]
+    [InlineData("true", "false", "2 of 3 voters are not reachable: start them again. "
+        + "Recover the shard only if their data directories are permanently lost: see gache cluster recover --help")]
+    [InlineData("false", "false", "3 of 3 voters are not reachable: start them again. "
+        + "Recover the shard only if their data directories are permanently lost: "
+        + "see gache cluster recover --help if one directory is left, or gache cluster adopt --help if no directory is left")]
     public async Task Show_says_what_to_do_if_a_majority_is_not_reachable(string first, string second, string? words)
     {
         node.Answers("GET /cluster", 200, $$"""

@@ -175,7 +175,9 @@ public sealed class MoveTests : IDisposable
         Assert.Contains($$"""{"slots":[[50,99]],"to":"{{B}}"}""", said.Output, StringComparison.Ordinal);
         Assert.DoesNotContain(C, said.Output, StringComparison.Ordinal);
         Assert.Contains("shard cccc0000 (slots none) has no leader now and is left out", said.Output, StringComparison.Ordinal);
-        Assert.Contains("has no leader now, so its slots cannot be moved", (await TypeAsync("rebalance", "--drain", "cccc", "--yes")).Errors, StringComparison.Ordinal);
+        Assert.Contains(
+            "has no leader now, so its slots cannot be moved",
+            (await TypeAsync("rebalance", "--drain", "cccc", "--yes")).Errors, StringComparison.Ordinal);
         Assert.Contains("no shard would be left", (await TypeAsync("rebalance", "--drain", "aa", "--drain", "ab", "--yes")).Errors, StringComparison.Ordinal);
         Assert.Empty(node.Changes);
     }

@@ -43,7 +43,12 @@ public sealed class ReplaceTests : IDisposable
         Assert.Equal([Adds, Removes], node.Changes);
         Assert.Equal(["joining", "catching-up", "catching-up", "replaced"], States(said));
         Assert.Contains($$"""{"state":"catching-up","member":"{{NewId}}","lag":70,"reachable":true}""", said.Output, StringComparison.Ordinal);
-        foreach (string words in (string[])["adds the node at 127.0.0.1:7010", "once the new member is a voter, removes 13330000", "3 voters remain; 1 of 3 can fail without an outage (currently 1 of 3)", "needs: a new node running at this address"])
+        string[] planned =
+        [
+            "adds the node at 127.0.0.1:7010", "once the new member is a voter, removes 13330000",
+            "3 voters remain; 1 of 3 can fail without an outage (currently 1 of 3)", "needs: a new node running at this address",
+        ];
+        foreach (string words in planned)
             Assert.Contains(words, said.Output, StringComparison.Ordinal);
     }
 
@@ -89,7 +94,8 @@ public sealed class ReplaceTests : IDisposable
         node.Answers("GET /cluster", 200, With("learner", 3), With("learner", 3), With("voter", 0));
         Said done = await Words.TypeAsync("y", line, isScreen: true);
         Assert.Equal((0, ""), (done.ExitCode, done.Errors));
-        Assert.Contains("done: 127.0.0.1:7010 is a voter, and 13330000 (127.0.0.1:8103) is no longer a member", done.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "done: 127.0.0.1:7010 is a voter, and 13330000 (127.0.0.1:8103) is no longer a member", done.Output, StringComparison.Ordinal);
         Assert.DoesNotContain("\"state\"", done.Output, StringComparison.Ordinal);
 
         node.Answers("GET /cluster", 200, Before);
@@ -108,7 +114,10 @@ public sealed class ReplaceTests : IDisposable
         Assert.Equal(0, said.ExitCode);
         Assert.Empty(node.Changes);
         Assert.Contains($$"""would send: curl -L -X POST {{node.At}}/cluster/members -d '{"add":"127.0.0.1:7010","shard":"{{A}}"}'""", said.Output, StringComparison.Ordinal);
-        Assert.Contains($$"""would send, once the new member is a voter: curl -L -X POST {{node.At}}/cluster/members -d '{"remove":"{{OldId}}","shard":"{{A}}"}'""", said.Output, StringComparison.Ordinal);
+        Assert.Contains(
+            "would send, once the new member is a voter: "
+            + $$"""curl -L -X POST {{node.At}}/cluster/members -d '{"remove":"{{OldId}}","shard":"{{A}}"}'""",
+            said.Output, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -157,7 +157,8 @@ public sealed class ClusterAdminTests
 
         Assert.True(code == 0, $"{typed.Output}{typed.Errors}");
         Assert.Contains($"({leader.Api}), leader, from shard", typed.Output.ToString(), StringComparison.Ordinal);
-        Assert.Contains("is the leader, so it first transfers leadership to another voter", typed.Output.ToString(), StringComparison.Ordinal);
+        Assert.Contains(
+            "is the leader, so it first transfers leadership to another voter", typed.Output.ToString(), StringComparison.Ordinal);
         Assert.Contains($"({leader.Api}) is no longer a member", typed.Output.ToString(), StringComparison.Ordinal);
         Assert.Equal(Removed, await leader.Process.ExitAsync());
         await shard.VotersAsync(2);

@@ -137,7 +137,10 @@ public sealed class FeatureLevelTests
         JoinAnswer answer = room.Answered(old.AskToJoin(room.Leader));
         Assert.Equal(RefusalCode.MemberTooOld, answer.Refusal?.Code);
         PeerIdentity leader = room.Leader.Identity;
-        Assert.Contains("Upgrade that node", room.Leader.Replica.Judge(leader with { Node = old.Node, FeatureLevel = FeatureLevels.First }, leader.Node), StringComparison.Ordinal);
+        Assert.Contains(
+            "Upgrade that node",
+            room.Leader.Replica.Judge(leader with { Node = old.Node, FeatureLevel = FeatureLevels.First }, leader.Node),
+            StringComparison.Ordinal);
 
         old.KnownLevel = FeatureLevels.Latest;
         room.Join(old);

@@ -125,7 +125,10 @@ public sealed class ProtocolTests
         Assert.Equal(
             "-ERR a value has at most 1000 bytes (the limit of --max-value)", await client.AskAsync("SET", "k", new string('x', 1_001)));
         Assert.Equal("-ERR a value has at most 1000 bytes (the limit of --max-value)", await client.AskLineAsync("APPEND k x"));
-        Assert.StartsWith("-ERR a command can have at most", await client.AskAsync("SET", "k", new string('x', ManyLimits.MaxBatchBytes)), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "-ERR a command can have at most",
+            await client.AskAsync("SET", "k", new string('x', ManyLimits.MaxBatchBytes)),
+            StringComparison.Ordinal);
         Assert.Equal("-ERR a key has at most 65000 bytes", await client.AskAsync("GET", new string('k', 65_001)));
         Assert.Equal(":1000", await client.AskLineAsync("STRLEN k"));
     }
@@ -168,7 +171,8 @@ public sealed class ProtocolTests
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.Equal("OK", await client.AskLineAsync("SET a 1"));
         node.Shard.RefusalOf = static key => key == "b" ? new Refusal(RefusalCode.NoQuorum, "the reason") : null;
-        Assert.StartsWith("-ERR outcome unknown: read the key before you retry", await client.AskLineAsync("DEL a b"), StringComparison.Ordinal);
+        Assert.StartsWith(
+            "-ERR outcome unknown: read the key before you retry", await client.AskLineAsync("DEL a b"), StringComparison.Ordinal);
         Assert.StartsWith("-TRYAGAIN", await client.AskLineAsync("DEL b"), StringComparison.Ordinal);
     }
 
