@@ -33,8 +33,11 @@ public static class FeatureLevels
     /// <summary>Adds the leader lease, the tags of forwarded writes, and the other formats of version 0.5.</summary>
     public const uint Seventh = 7;
 
+    /// <summary>Adds follower leases, and the other formats of version 0.6.</summary>
+    public const uint Eighth = 8;
+
     /// <summary>The latest level that this version can apply.</summary>
-    public const uint Latest = Seventh;
+    public const uint Latest = Eighth;
 
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
