@@ -197,7 +197,7 @@ public readonly record struct CallOptions(bool IsVersion3, int MaxValueBytes, in
     /// <summary>True if <c>MSET</c> may name keys of several shards. A client that sees one server cannot know the shards.</summary>
     public bool SplitsMset { get; init; }
 
-    /// <summary>True if the leader lease may confirm the call, provided that it only reads. Otherwise a quorum must.</summary>
+    /// <summary>True if a lease may confirm the call, provided that it only reads. Otherwise a quorum must.</summary>
     public bool MayUseLease { get; init; }
 
     /// <summary>For a blocking command that has waited: when it came to its node, in ticks of the date. Otherwise 0.</summary>

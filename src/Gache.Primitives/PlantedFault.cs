@@ -208,6 +208,21 @@ public enum PlantedFault
     /// <summary>A lease is measured in ticks, which a paused process drops (breaks P6).</summary>
     LeaseCountedInTicks,
 
+    /// <summary>A renewal extends a follower's grant, without a new floor. A holder that receives nothing keeps writes waiting.</summary>
+    RenewalExtendsGrant,
+
+    /// <summary>The floor of a grant is the commit index. Each renewal then holds back the same entries again.</summary>
+    CommitIndexIsFloor,
+
+    /// <summary>A follower uses its lease as soon as its log has reached the read index (breaks P6).</summary>
+    ReadIndexIsFloor,
+
+    /// <summary>The removal of a member ends its grants, although it may still be reading (breaks P6).</summary>
+    RemovalEndsGrant,
+
+    /// <summary>A read under a follower's lease compares only slots, and ignores the time that has passed (breaks P6).</summary>
+    LeasedReadIgnoresTime,
+
     /// <summary>An empty node with <c>--bootstrap manual</c> creates a cluster by itself.</summary>
     ClusterCreatedWithoutInit,
 

@@ -136,6 +136,7 @@ public sealed partial class RaftCore
     {
         matchedIndex = matchedTerm == term ? Math.Max(matchedIndex, index) : index;
         matchedTerm = term;
+        if (message.IsForLease && AfterAllWrites != 0) ReportReceived(message, index);
         Send(new Message
         {
             Kind = MessageKind.AppendAnswer, From = id, To = message.From, Term = term, LogIndex = index,

@@ -221,6 +221,7 @@ public sealed partial class RaftCore
     private void ForgetFollowers()
     {
         followers.Clear();
+        grants = null; // the next leader outwaits them
         transferTarget = default;
         uncommitted.Clear();
         uncommittedBytes = 0;
@@ -249,7 +250,12 @@ public sealed partial class RaftCore
     private void FollowConfiguration()
     {
         Configuration present = configurations.Latest;
-        foreach (NodeId gone in followers.Keys.Where(node => present.Find(node) is null).ToList()) followers.Remove(gone);
+        foreach (NodeId gone in followers.Keys.Where(node => present.Find(node) is null).ToList())
+        {
+            followers.Remove(gone);
+            if (Planted.Is(PlantedFault.RemovalEndsGrant)) grants?.NoteReceived(gone, ulong.MaxValue);
+        }
+
         foreach (Member member in present.Members)
         {
             if (member.Id == id || followers.ContainsKey(member.Id)) continue;
@@ -367,18 +373,21 @@ public sealed partial class RaftCore
         }
 
         if (!isNews) return;
+        grants?.NoteReceived(follower.Node, follower.Match);
         AdvanceCommit();
         TransferIfCaughtUp();
     }
+
+    // The followers may be a majority by themselves. But this node applies only what it has synced (P2), and a read must wait until
+    // the commit index is applied. Committing ahead of the own disk would gain a write nothing, and make reads wait for that disk.
+    private ulong ReadyIndex => Math.Min(replicatedIndex, durableIndex);
 
     private void AdvanceCommit()
     {
         replicatedIndex = Majority.Reached(configurations.Latest, node =>
             node == id ? durableIndex : followers.TryGetValue(node, out Progress? f) ? f.Match : 0);
 
-        // The followers may be a majority by themselves. But this node applies only what it has synced (P2), and a read must wait until
-        // the commit index is applied. Committing ahead of the own disk would gain a write nothing, and make reads wait for that disk.
-        ulong candidate = Math.Min(replicatedIndex, durableIndex);
+        ulong candidate = Math.Min(ReadyIndex, grants?.CommitLimit ?? ulong.MaxValue);
         if (candidate <= commitIndex || IsCommitHeld) return;
 
         // An entry of an earlier term is committed only through an entry of this term (thesis §3.6.2, figure 3.7).
@@ -482,7 +491,7 @@ public sealed partial class RaftCore
         Send(new Message
         {
             Kind = MessageKind.Append, From = id, To = follower.Node, Term = term, LogIndex = previous, LogTerm = previousTerm,
-            Commit = commitIndex, Entries = entries,
+            Commit = commitIndex, Entries = entries, IsForLease = grants?.IsHolder(follower.Node) is true,
         });
         follower.SentCommit = Math.Min(commitIndex, previous + (ulong)entries.Length);
         if (follower.State == ProgressState.Probe)

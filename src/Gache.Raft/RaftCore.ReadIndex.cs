@@ -33,21 +33,23 @@ public sealed partial class RaftCore
     {
         if (GathersReads || questions?.TryBegin(commitIndex) is not true) return;
         if (questions.UnderWay == 1) questionTicks = 0;
-        SendQuestion();
+        SendQuestion(AsksForLease);
+        AsksForLease = false;
     }
 
     /// <summary>Repeats the last question while answers are missing. A message may be lost, or another node may lead by now.</summary>
     private void TickQuestion()
     {
-        if (questions is { UnderWay: > 0 } && ++questionTicks % options.HeartbeatTicks == 0) SendQuestion();
+        if (questions is { UnderWay: > 0 } && ++questionTicks % options.HeartbeatTicks == 0) SendQuestion(isForLease: false);
     }
 
-    private void SendQuestion()
+    private void SendQuestion(bool isForLease)
     {
         if (!IsLeaderHeard) return;
         Send(new Message
         {
             Kind = MessageKind.ReadIndex, From = id, To = leader, Term = term, Round = questions!.Current, AfterWrite = AfterHardState,
+            IsForLease = isForLease,
         });
     }
 
@@ -59,18 +61,18 @@ public sealed partial class RaftCore
         // The question shows what an answer to a heartbeat would: its sender knew no later term after the reads had arrived.
         bool areQuorum = Majority.Count(configurations.Latest, node => node == id || node == question.From) == VoteResult.Won
             || (Planted.Is(PlantedFault.LearnerConfirmsRead) && configurations.Latest.IsLearner(question.From));
-        if (areQuorum && HasCommittedInTerm) SendReadIndex(follower.Node, question.Round, commitIndex);
-        else Keep(follower.Questions, question.Round);
+        if (areQuorum && HasCommittedInTerm) SendReadIndex(follower, question, commitIndex);
+        else Keep(follower.Questions, question);
     }
 
     /// <summary>Lets a question wait for the next round. A repeated one keeps its round.</summary>
-    private void Keep(Queue<(ulong Number, ulong Round)> waiting, ulong number)
+    private void Keep(Queue<(Message Question, ulong Round)> waiting, Message question)
     {
-        foreach ((ulong known, _) in waiting)
-            if (known == number) return;
+        foreach ((Message known, _) in waiting)
+            if (known.Round == question.Round) return;
 
         if (waiting.Count == MaxReadRounds) waiting.Dequeue(); // the answer to a later question stands for it (P10)
-        waiting.Enqueue((number, reads.Register()));
+        waiting.Enqueue((question, reads.Register()));
     }
 
     /// <summary>Answers the questions that waited for a confirmed round. Later rounds may still be under way.</summary>
@@ -78,13 +80,20 @@ public sealed partial class RaftCore
     {
         foreach (Progress follower in followers.Values)
         {
-            while (follower.Questions.TryPeek(out (ulong Number, ulong Round) first) && first.Round <= confirmed.Round)
-                SendReadIndex(follower.Node, follower.Questions.Dequeue().Number, confirmed.Index);
+            while (follower.Questions.TryPeek(out (Message Question, ulong Round) first) && first.Round <= confirmed.Round)
+                SendReadIndex(follower, follower.Questions.Dequeue().Question, confirmed.Index);
         }
     }
 
-    private void SendReadIndex(NodeId to, ulong question, ulong index) =>
-        Send(new Message { Kind = MessageKind.ReadIndexAnswer, From = id, To = to, Term = term, Round = question, Commit = index });
+    private void SendReadIndex(Progress follower, Message question, ulong index)
+    {
+        ulong? floor = question.IsForLease ? GrantLease(follower) : null;
+        Send(new Message
+        {
+            Kind = MessageKind.ReadIndexAnswer, From = id, To = follower.Node, Term = term, Round = question.Round, Commit = index,
+            IsForLease = floor is not null, LogIndex = Planted.Is(PlantedFault.ReadIndexIsFloor) ? index : floor ?? 0,
+        });
+    }
 
     private void TakeReadIndex(Message answer)
     {

@@ -256,6 +256,7 @@ public sealed partial class RaftCore
             case MessageKind.AppendAnswer or MessageKind.HeartbeatAnswer when role == Role.Leader: StepLeader(message); break;
             case MessageKind.ReadIndex: TakeQuestion(message); break;
             case MessageKind.ReadIndexAnswer: TakeReadIndex(message); break;
+            case MessageKind.AppendReceived: TakeReceived(message); break;
         }
     }
 

@@ -81,7 +81,7 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     public bool IsRevoked(ClusterOption option)
     {
         ArgumentNullException.ThrowIfNull(option);
-        return Own.Revoked.TextOf(option.Id) == option.ValueIn(known.Cluster);
+        return option.FindIn(Own.Revoked) == option.ValueIn(known.Cluster);
     }
 
     /// <summary>Makes this node's values of some options those of the cluster. Values that the cluster has already stay.</summary>
@@ -91,7 +91,7 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
         ulong date = (ulong)Math.Max(0, now.ToUnixTimeMilliseconds());
         Merge(own.Except(Own.Taken)
             .Where(option => option.Write(Own.Given) != option.ValueIn(before))
-            .Aggregate(before, (all, option) => all.WithText(option.Id, option.Write(Own.Given), date)));
+            .Aggregate(before, (all, option) => option.SetIn(all, option.Write(Own.Given), date)));
     }
 
     /// <summary>Records that a complete backup has ended. The other nodes learn it like any setting.</summary>
@@ -120,7 +120,7 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     /// <summary>Gives each setting of an earlier run a later version without a value, so that it is never in force.</summary>
     /// <remarks>A lone node knows its own changes before its log has them. So it needs no clock to tell them from earlier ones.</remarks>
     private ClusterSettings WithoutEarlierRuns(ClusterSettings applied) => applied.Ids
-        .Where(id => id is not (SettingId.LastBackup or SettingId.Archive) && ClusterOption.All.All(option => option.Id != id))
+        .Where(id => id is not (SettingId.LastBackup or SettingId.Archive) && !ClusterOption.IsOption(id))
         .Where(id => applied.TextOf(id) is not null && !known.Cluster.Includes(applied.Only(one => one == id)))
         .Aggregate(applied, static (all, id) => all.With(id, value: null, date: 0));
 

@@ -140,7 +140,7 @@ public sealed class Replica : ITransportEvents
         members = new MemberKeeper(state, space, () => levels!.OfLog());
         loan = new StoreLoan(parts.HandOver, () => guard.Signal());
         var freshness = new Freshness();
-        followerReads = new FollowerReads(state, members, freshness, loan);
+        followerReads = new FollowerReads(state, members, freshness, loan, parts.Time);
         lease = new LeaderLease(state, parts.Time);
         core.HoldsFirstCommit = true;
         reads = new ReadQueue(state, limits, answers, waits, followerReads, freshness, lease, parts.Time);
@@ -237,11 +237,14 @@ public sealed class Replica : ITransportEvents
     /// <summary>The number of ticks until a resting leader's next heartbeat; 1 elsewhere. Any thread may read it.</summary>
     internal int TicksToHeartbeat => quiet.TicksToHeartbeat;
 
-    /// <summary>True if a read round or a new leader waits, so that times shorter than a tick matter. Any thread may read it.</summary>
+    /// <summary>True if a read round or a commit waits, so that times shorter than a tick matter. Any thread may read it.</summary>
     internal bool IsHurried => (reads.Gathering.IsTimed || lease.DelaysCommit) && !state.HasEnded;
 
     /// <summary>True if this replica would answer a read from its lease now, for observers of every step.</summary>
     internal bool HoldsLease => lease.IsHeld;
+
+    /// <summary>True if this replica holds a follower's lease now, for observers of every step.</summary>
+    internal bool HoldsFollowerLease => followerReads.Lease.Age < LeaderLease.Duration;
 
     /// <summary>Takes the ticks that have passed and were not reported yet. Null if every tick is reported when it passes.</summary>
     internal Func<int>? TakePassedTicks { get; set; }
@@ -645,7 +648,9 @@ public sealed class Replica : ITransportEvents
     /// <summary>Starts a step for a read that was queued, unless it must wait for the next round anyway.</summary>
     private void SignalRead(ReadLevel level)
     {
-        if (holdsReads && level is not (ReadLevel.Stale or ReadLevel.Leased) && !reads.AreGathered(default)) return;
+        bool mayNeedNoRound = level is ReadLevel.Stale or ReadLevel.Leased
+            || (level == ReadLevel.LeasedAtAnyMember && followerReads.Lease.MayBeHeld);
+        if (holdsReads && !mayNeedNoRound && !reads.AreGathered(default)) return;
         if (level == ReadLevel.Stale || !reads.Gathering.IsTimed) guard.Signal();
         else SignalAfterPoll(); // the caller's other reads share the round
     }
@@ -989,7 +994,7 @@ public sealed class Replica : ITransportEvents
     {
         bool canServe = followerReads.CanServe;
         if (canServe != Status.AnswersReadsAsFollower) Status = Status with { AnswersReadsAsFollower = canServe };
-        while (!followerReads.CanServe && followerReads.Pending.TakeAny() is { } read) // a loan may end meanwhile, and the read come back
+        while (!followerReads.CanServe && followerReads.TakeAny() is { } read) // a loan may end meanwhile, and the read come back
             if (state.IsLeader || !TryDispatch(read)) Park(read);
     }
 
@@ -1023,8 +1028,7 @@ public sealed class Replica : ITransportEvents
         else if (state.NoWrites is { } readOnly && operation.IsWrite) answers.Refuse(operation, readOnly);
         else if (operation is RoundOperation { Level: ReadLevel.Stale } stale) reads.ServeStale(stale);
         else if (state.IsLeader) StartAtLeader(operation);
-        else if (operation is RoundOperation { Level: ReadLevel.LinearizableAtAnyMember, Waiting: null } read && followerReads.CanServe)
-            reads.StartAtFollower(read);
+        else if (operation is RoundOperation { IsForAnyMember: true } read && followerReads.CanServe) reads.StartAtFollower(read);
         else if (core.IsLeaderHeard && state.LeaderApi is not null) answers.Refuse(operation, Refusals.NotLeading(state));
         else return false;
         return true;

@@ -21,8 +21,11 @@ public sealed class ReplicaCounters
     /// <summary>Rounds that confirmed reads.</summary>
     public long ReadRounds { get; internal set; }
 
-    /// <summary>The number of reads that the leader lease has confirmed, without a round.</summary>
+    /// <summary>The number of reads that a lease has confirmed, without a round.</summary>
     public long LeasedReads { get; internal set; }
+
+    /// <summary>Times that a commit of this leader has waited 5 ms or more for a follower that holds a lease.</summary>
+    public long LeaseStalls { get; internal set; }
 
     /// <summary>Requests refused, of all kinds.</summary>
     public long Refusals { get; internal set; }

@@ -17,7 +17,8 @@ public sealed class ClusterOptionsTests
 {
     private static readonly SettingValues Given = new()
     {
-        IsStandalone = true, Redirects = true, AllowsFlush = true, Events = KeyEvents.Misses - 1, LeasesReads = true, CountsDowntime = true,
+        IsStandalone = true, Redirects = true, AllowsFlush = true, Events = KeyEvents.Misses - 1, CountsDowntime = true,
+        Reads = RedisReads.FollowerLease,
         Evict = CacheKeys.Parse(["volatile-lru", "db2", "é:", "db3/a/b"], out _),
     };
 
@@ -33,6 +34,20 @@ public sealed class ClusterOptionsTests
 
         Assert.Equal(OptionTexts.Of(Given with { AllowsFlush = false }), OptionTexts.Of(joiner.Values));
         Assert.Equal((Given.Events, "later"), (joiner.Known.OptionEvents, joiner.Known.Cluster.TextOf((SettingId)200)));
+    }
+
+    [Theory]
+    [InlineData("lease")]
+    [InlineData("quorum")]
+    public void Version_0_5_reads_follower_lease_as_lease_and_can_replace_it(string next)
+    {
+        ClusterSettings stored = ClusterOption.Reads.SetIn(ClusterSettings.None, "follower-lease", date: 5);
+        Assert.Equal(("follower-lease", "lease"), (ClusterOption.Reads.ValueIn(stored), stored.TextOf(SettingId.ReadsOption)));
+        Assert.Empty(stored.ForBackup().Ids);
+
+        ClusterSettings replaced = stored.WithText(SettingId.ReadsOption, next, date: 1);
+        Assert.Equal(next, ClusterOption.Reads.ValueIn(stored.Merge(replaced)));
+        Assert.Equal("follower-lease", ClusterOption.Reads.ValueIn(ClusterOption.Reads.SetIn(replaced, "follower-lease", date: 1)));
     }
 
     [Fact]
@@ -59,7 +74,7 @@ public sealed class ClusterOptionsTests
     [Fact]
     public void Leases_and_downtime_differ_from_a_node_without_them_but_not_from_one_of_version_0_4()
     {
-        SharedOptions own = OptionTexts.Of(new SettingValues { LeasesReads = true, CountsDowntime = true });
+        SharedOptions own = OptionTexts.Of(new SettingValues { Reads = RedisReads.Lease, CountsDowntime = true });
         var released = new SharedOptions("--redis-mode=cluster\n--routing=auto\n--evict=not set\n--redis-flush=off\n--redis-notify=off");
 
         Assert.Equal(

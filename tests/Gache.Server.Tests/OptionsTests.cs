@@ -3,6 +3,7 @@ using System.Net;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Server.Options;
+using Gache.Store.Settings;
 using Microsoft.Extensions.Logging;
 using Xunit;
 
@@ -47,7 +48,7 @@ public sealed class OptionsTests
     }
 
     [Theory]
-    [InlineData("--redis-reads=fast", "--redis-reads 'fast' is not valid: use quorum or lease")]
+    [InlineData("--redis-reads=fast", "--redis-reads 'fast' is not valid: use quorum, lease or follower-lease")]
     [InlineData("--count-downtime=maybe", "--count-downtime 'maybe' is not valid: use true or false")]
     [InlineData("--count-downtime never", "To turn a switch off, add =false, as in --redis-flush=false")]
     [InlineData("--count-downtime=false --prot 1", "--prot is not an option of gache, but --port is")]
@@ -179,7 +180,7 @@ public sealed class OptionsTests
             ["close-clients-after"] = "3s", ["spare"] = "true", ["zone"] = "EU-1a", ["replace-after"] = "45s",
             ["api-certificate-key"] = "tls.key", ["api-ca"] = "ca.crt", ["client-certificates"] = "Optional",
             ["client-certificate-user"] = "true", ["bootstrap"] = "Manual",
-            ["voters"] = "5", ["priority"] = "0", ["redis-reads"] = "Lease", ["count-downtime"] = "on", ["profile"] = "none",
+            ["voters"] = "5", ["priority"] = "0", ["redis-reads"] = "Follower-Lease", ["count-downtime"] = "on", ["profile"] = "none",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
         string[] names = [.. good.Keys, "requirepass-file", "shards", "add-to", "temporary"]; // they do not go with the others
@@ -197,7 +198,7 @@ public sealed class OptionsTests
             Assert.Equal("db0/cache:*,db2/*", options.Defaults.Evict?.ToString());
             Assert.Equal(TimeSpan.FromSeconds(3), options.CloseClientsAfter);
             Assert.True(options.HasStaleReplicaReads);
-            Assert.Equal((true, true), (options.Defaults.LeasesReads, options.Defaults.CountsDowntime));
+            Assert.Equal((RedisReads.FollowerLease, true), (options.Defaults.Reads, options.Defaults.CountsDowntime));
             Assert.Equal((TimeSpan.FromDays(7), 20L << 30), (options.KeepLog, options.KeepLogBytes));
             Assert.Equal((true, "eu-1a", TimeSpan.FromSeconds(45)), (options.IsSpare, options.Zone, options.ReplaceAfter));
             Assert.Equal((RedisMode.Standalone, true), (options.RedisMode, options.AllowsRedisFlush));

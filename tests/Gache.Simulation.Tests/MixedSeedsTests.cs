@@ -12,7 +12,7 @@ public class MixedSeedsTests
 {
     /// <summary>A shard that grows while it has nearly all kinds of clients.</summary>
     internal const Features Most = Growth | Password | Users | Settings | Past | FollowerReads | Watchers | ManyKeys | LargeCommands
-        | RedisSeedsTests.AllCommands | Features.SplitWrites | Notifications | Tracking | Leases | Downtime;
+        | RedisSeedsTests.AllCommands | Features.SplitWrites | Notifications | Tracking | Leases | FollowerLeases | Downtime;
 
     private const int ThoroughSeeds = 12;
 

@@ -101,6 +101,7 @@ public class PlantedFaultsTests
         ReadConfirmedByEarlierRound => new() { Workload = WorkloadOptions.ReadersAtAnyMember with { Clients = 12, AsksLeader = 0.7 } },
         >= IncompleteGroupApplied and <= SnapshotInsideGroup => MixedWorld.Of(Features.LargeCommands),
         >= LeaseNotAwaited and <= LeaseCountedInTicks => LeaseSeedsTests.Options,
+        >= RenewalExtendsGrant and <= LeasedReadIgnoresTime => LeaseSeedsTests.OfFollowers(seed: 0) with { Faults = [] },
         ChangeDuringReadMissed => MixedWorld.Of(Features.Tracking),
         RehearsalTakesWholeBatch => FairnessSeedsTests.Options,
         EventOvertakesDerived => MixedWorld.Of(Features.Notifications | Features.Upgrades | Features.Shards),

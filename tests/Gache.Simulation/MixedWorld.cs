@@ -18,13 +18,14 @@ public static class MixedWorld
     public static WorldOptions Draw(ulong seed)
     {
         var random = new SeededRandom(~seed);
-        Features drawn = Enum.GetValues<Features>().Except([Features.ManualBootstrap])
+        Features drawn = Enum.GetValues<Features>().Except([Features.ManualBootstrap, Features.FollowerLeases])
             .Where(_ => random.Chance(0.4)).Aggregate(Features.Tallies, (all, one) => all | one);
         drawn &= ~(Layouts | Features.DefaultTimes | Features.Contenders);
         Features[] layouts = [Features.None, Features.Growth, Features.Shards, Features.None, Features.Growth, Features.PlannedShards];
         drawn |= layouts[seed / 2 % (ulong)layouts.Length]; // so any twelve seeds have each layout with both kinds of times
         if (seed % 2 == 0) drawn |= Features.DefaultTimes;
         if (seed % 3 == 0) drawn |= Features.ManualBootstrap;
+        if (drawn.HasFlag(Features.Leases) && seed % 5 != 0) drawn |= Features.FollowerLeases;
         KeepApart(Features.Eviction, MuchData);
         KeepApart(Features.TakenOptions, Features.Notifications | Features.Eviction); // they need their option from the first moment
         if (drawn.HasFlag(Features.DefaultTimes) && random.Chance(0.5)) drawn &= ~Features.Deaths; // such a world lasts for minutes
@@ -149,6 +150,9 @@ public enum Features
 
     /// <summary>Nodes have <c>--count-downtime</c>, and their wall clocks differ by months, unless they keep their past.</summary>
     Downtime = 1 << 25,
+
+    /// <summary>Beside <see cref="Leases"/>: nodes have <c>--redis-reads follower-lease</c>.</summary>
+    FollowerLeases = 1 << 26,
 
     /// <summary>Nodes have <c>--bootstrap manual</c>. At the end all machines lose their disks.</summary>
     ManualBootstrap = 1 << 28,

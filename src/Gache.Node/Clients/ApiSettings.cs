@@ -125,8 +125,8 @@ internal sealed record ApiSettings
     /// <summary>How this node appears to clients of the Redis protocol.</summary>
     public RedisMode RedisMode { get => Live is { Values.IsStandalone: true } ? RedisMode.Standalone : field; init; }
 
-    /// <summary>True if the leader lease may confirm the reads of clients of the Redis protocol.</summary>
-    public bool LeasesRedisReads => Live is { Values.LeasesReads: true };
+    /// <summary>True if a lease may confirm the reads of clients of the Redis protocol.</summary>
+    public bool LeasesRedisReads => Live is { Values.Reads: not RedisReads.Quorum };
 
     /// <summary>True if clients of the Redis protocol may empty database 0.</summary>
     public bool AllowsRedisFlush { get => Live?.Values.AllowsFlush ?? field; init; }

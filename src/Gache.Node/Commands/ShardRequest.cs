@@ -49,7 +49,9 @@ internal sealed class ShardRequest : StoreRequest
         (this.calls, this.share, ends) = (calls, share, new ShardResult[calls.Length]);
         (IsReadOnly, IsLong, Level, Term, Abandoned) = (!isLong, isLong, level, term, abandoned);
         for (int i = 0; i < calls.Length; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
-        if (level == ReadLevel.Linearizable && Array.TrueForAll(calls, static call => call.Options.MayUseLease)) Level = ReadLevel.Leased;
+        bool mayUseLease = Array.TrueForAll(calls, static call => call.Options.MayUseLease);
+        if (mayUseLease && level == ReadLevel.Linearizable) Level = ReadLevel.Leased;
+        if (mayUseLease && level == ReadLevel.LinearizableAtAnyMember) Level = ReadLevel.LeasedAtAnyMember;
         if (calls is [{ Slot: >= 0 and var slot }, ..]) FirstSlot = slot;
         if (Array.Exists(calls, static call => call.Options.Arrival != 0))
             Arrivals = [.. calls.Select(static call => call.Options.Arrival)];

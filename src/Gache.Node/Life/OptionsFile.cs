@@ -51,12 +51,17 @@ internal sealed class OptionsFile
         Write();
     }
 
+    /// <summary>Returns the line that names an option. A released version does not recognize the line of a newer value.</summary>
+    /// <remarks>A rollback must remove such a value from the command line. That must not count as a wish for the default.</remarks>
+    private static string LineOf(ClusterOption option, ClusterSettings cluster) =>
+        option.FindIn(cluster) == cluster.TextOf(option.Id) ? option.Name : $"{option.Name} {option.FindIn(cluster)}";
+
     private void Restore()
     {
         var known = ClusterSettings.FromBase64(written[1]);
-        ClusterOption[] revoked = [.. ClusterOption.All.Where(one => written.Contains(one.Name) && !IsGiven(one, known))];
+        ClusterOption[] revoked = [.. ClusterOption.All.Where(one => written.Contains(LineOf(one, known)) && !IsGiven(one, known))];
         ClusterOption[] taken = [.. live.Own.Taken.Except(revoked)]; // the operator has removed the others, and means their defaults
-        live.Own = live.Own with { Taken = taken, Revoked = known.Only(id => revoked.Any(option => option.Id == id)) };
+        live.Own = live.Own with { Taken = taken, Revoked = known.Only(id => revoked.Any(option => option.IsStoredIn(id))) };
         live.Merge(known);
     }
 
@@ -64,9 +69,10 @@ internal sealed class OptionsFile
 
     private string[] Describe()
     {
-        ClusterSettings known = live.Known.Cluster.Only(static id => ClusterOption.All.Any(option => option.Id == id));
+        ClusterSettings known = live.Known.Cluster.Only(ClusterOption.IsOption);
         IEnumerable<ClusterOption> own = ClusterOption.All.Where(option => IsGiven(option, known) || live.IsRevoked(option));
-        return [DataFolder.Format, known.ToBase64(), .. own.Where(one => one.ValueIn(known) != one.Default).Select(one => one.Name)];
+        IEnumerable<string> names = own.Where(one => one.ValueIn(known) != one.Default).Select(one => LineOf(one, known));
+        return [DataFolder.Format, known.ToBase64(), .. names];
     }
 
     private void Write()

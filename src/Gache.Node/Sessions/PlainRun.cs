@@ -49,6 +49,7 @@ internal sealed class PlainRun(SessionHost host)
         if (session is not { Queue: null, Database: 0, OnlyReceives: false, IsEnding: false, IsTracking: false }) return 0;
         if (host.Shard is not { } own) return 0;
         if (host.Router.LevelHere(own, onlyReads: !first.IsWrite, session.LevelOfReads(own)) is not { } ofReads) return 0;
+        if (ofReads == ReadLevel.LinearizableAtAnyMember && session.MayUseAnyLease) ofReads = ReadLevel.LeasedAtAnyMember;
         (Own, level, only, HasWrites) = (own, ofReads, first, first.IsWrite);
         ReadOnlySpan<RespArgs> all = NextOf(session);
         ReadOnlySpan<byte> name = all[0].Span(0);

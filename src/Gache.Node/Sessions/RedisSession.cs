@@ -116,12 +116,15 @@ internal sealed class RedisSession(SessionHost host, IClientConnection connectio
         SplitsMset = IsStandalone || host.Settings.RedisMode == RedisMode.Standalone,
     };
 
-    /// <summary>The options of the client's own commands, unless they block. Those that only read may use the leader lease.</summary>
+    /// <summary>The options of the client's own commands, unless they block. Those that only read may use a lease.</summary>
+    public CallOptions ReadOptions => Options with { MayUseLease = MayUseAnyLease };
+
+    /// <summary>True if reads may use the lease of a follower, or of a leader at another node.</summary>
     /// <remarks>
-    /// No write may depend on the lease. After WATCH, a forwarded read could reach a deposed leader and return a value from before the
-    /// watched version, which EXEC would not notice. This node's own replica is never behind a version that it has told.
+    /// No write may depend on a lease. After WATCH, a node with a frozen clock could return a value from before the watched version, which
+    /// EXEC would not notice. Only a leader's own replica is never behind a version that its node has told.
     /// </remarks>
-    public CallOptions ReadOptions => Options with { MayUseLease = UsesLease && Watch.Count == 0 };
+    public bool MayUseAnyLease => UsesLease && Watch.Count == 0;
 
     /// <summary>True if the commands have come over HTTP, whose reads never depend on a clock.</summary>
     public bool IsOverHttp { get; set; }

@@ -38,6 +38,9 @@ public enum MessageKind : byte
 
     /// <summary>The answer to <see cref="ReadIndex"/>.</summary>
     ReadIndexAnswer = 11,
+
+    /// <summary>Tells the leader that the holder of a lease has entries in its log. They may not be on its disk yet.</summary>
+    AppendReceived = 12,
 }
 
 /// <summary>A message of the consensus core. <see cref="Kind"/> says which fields are used.</summary>
@@ -56,7 +59,8 @@ public sealed record Message
     public required ulong Term { get; init; }
 
     /// <summary>Votes: the candidate's last index. Append: the index before the entries. Append answer: the last index that matches now, or the
-    /// index that did not match if rejected. Heartbeat answer: the follower's last index.</summary>
+    /// index that did not match if rejected. Heartbeat answer: the follower's last index.
+    /// Append received: the last index that matches now. Read index answer: the floor of the lease, if it grants one.</summary>
     public ulong LogIndex { get; init; }
 
     /// <summary>Votes: the term of the candidate's last entry. Append: the term at <see cref="LogIndex"/>.</summary>
@@ -93,6 +97,9 @@ public sealed record Message
 
     /// <summary>Vote: true if the leader itself asked for this election, so stickiness does not apply (thesis §4.2.3).</summary>
     public bool IsTransfer { get; init; }
+
+    /// <summary>Read index: the sender asks for a lease. Its answer: the leader grants one. Append: the receiver may hold one.</summary>
+    public bool IsForLease { get; init; }
 
     /// <summary>The number of the write that must be durable before this message is sent, or 0 for none (P2). This field itself is not sent.</summary>
     public ulong AfterWrite { get; init; }

@@ -8,6 +8,8 @@ internal sealed class InflightWindow(int maxMessages, long maxBytes)
 
     public bool IsFull => sent.Count >= maxMessages || bytes >= maxBytes;
 
+    public bool IsHalfFull => 2 * sent.Count >= maxMessages || 2 * bytes >= maxBytes;
+
     public int Count => sent.Count;
 
     public void Add(ulong lastIndex, long messageBytes)

@@ -1,4 +1,6 @@
 using Gache.Primitives;
+using Gache.Raft.Messages;
+using Gache.Raft.Reads;
 
 namespace Gache.Raft.Replication;
 
@@ -57,7 +59,10 @@ internal sealed class Progress(NodeId node, ulong next, InflightWindow inflight,
     public ulong ConfirmedRound { get; set; }
 
     /// <summary>The follower's questions for a read index, each with the read round that it waits for.</summary>
-    public Queue<(ulong Number, ulong Round)> Questions { get; } = new();
+    public Queue<(Message Question, ulong Round)> Questions { get; } = new();
+
+    /// <summary>Withholds leases from this follower after it has stalled commits.</summary>
+    public LeaseBackOff BackOff { get; set; }
 
     /// <summary>True if the next answer to a heartbeat leads to a check for lost messages. Read rounds do not set this.</summary>
     public bool IsCheckDue { get; set; }

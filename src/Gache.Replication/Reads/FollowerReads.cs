@@ -8,12 +8,21 @@ namespace Gache.Replication.Reads;
 
 /// <summary>The linearizable reads that a follower answers from its own store (P6). Owned by the step.</summary>
 /// <remarks>See DESIGN.md, "Reads at a follower".</remarks>
-internal sealed class FollowerReads(StepState state, MemberKeeper members, Freshness freshness, StoreLoan loan)
+internal sealed class FollowerReads(StepState state, MemberKeeper members, Freshness freshness, StoreLoan loan, TimeProvider time)
 {
     private readonly RaftCore core = state.Core;
 
     /// <summary>The reads that wait for a read index, or for the store to reach it.</summary>
     public PendingReads Pending { get; } = new();
+
+    /// <summary>The reads that have found the lease held. They must not wait behind those that need an index.</summary>
+    public PendingReads Leased { get; } = new();
+
+    /// <summary>The lease of this follower.</summary>
+    public FollowerLease Lease { get; } = new(state, time);
+
+    /// <summary>The number of reads that are not answered.</summary>
+    public int Count => Pending.Count + Leased.Count;
 
     /// <summary>The leader's time and date in its last answer. All confirmed reads had arrived before.</summary>
     public Moment LeadersTime { get; private set; }
@@ -26,10 +35,19 @@ internal sealed class FollowerReads(StepState state, MemberKeeper members, Fresh
         && members.Peers.Find(core.Leader) is { KnowsReadIndex: true };
 
     /// <summary>Confirms the reads of an answer that the core has just accepted.</summary>
-    public void Confirm(CoreMessage answer)
+    /// <param name="answer">The answer.</param>
+    /// <param name="askedAt">A timestamp from before its question was first sent.</param>
+    public void Confirm(CoreMessage answer, long askedAt)
     {
+        if (answer.Message.IsForLease) Lease.Take(answer, askedAt);
         state.Counters.ReadRounds++;
         LeadersTime = new Moment(answer.StoreTimeMilliseconds, answer.Date);
         Pending.Confirm(core.ReadIndex);
     }
+
+    /// <summary>Takes a read whose deadline is not after a tick, or returns null.</summary>
+    public RoundOperation? TakeExpired(long tick) => Pending.TakeExpired(tick) ?? Leased.TakeExpired(tick);
+
+    /// <summary>Takes any read, or returns null.</summary>
+    public RoundOperation? TakeAny() => TakeExpired(long.MaxValue);
 }

@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Store;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Memory;
 using Gache.Store.Time;
@@ -126,8 +127,9 @@ public sealed class KeyReads
     /// <summary>Reads the store. Called by the store's owner.</summary>
     /// <param name="store">The store.</param>
     /// <param name="now">Returns the present. Called only if a key expires.</param>
+    /// <param name="unapplied">See <see cref="AppliedKeys.Unapplied"/>.</param>
     /// <returns>The number of keys that were read. The others were refused.</returns>
-    internal int Serve(KeyValueStore store, Func<Moment> now)
+    internal int Serve(KeyValueStore store, Func<Moment> now, UnappliedChanges? unapplied = null)
     {
         int served = 0;
         long lastPacking = store.PackingWork + KeyValueStore.MaxPackingWork;
@@ -139,6 +141,7 @@ public sealed class KeyReads
                 store.Expect(keys.AsSpan(i, ahead), slots.AsSpan(i, ahead));
             }
 
+            unapplied?.Reach(slots[i], slots[i]);
             Refusal? refusal = !store.IsServed(slots[i]) ? Requests.Refusals.NotServed : NoRoom;
             if (store.PackingWork >= lastPacking) refusal ??= PackedEnough;
             Answer(i, refusal is null ? Read(store, i, now) : new ReadAnswer(refusal));

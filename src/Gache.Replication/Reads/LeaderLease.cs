@@ -29,7 +29,7 @@ internal sealed class LeaderLease(StepState state, TimeProvider time)
     /// <summary>True if a read at the commit index would be linearizable now.</summary>
     public bool IsHeld => Age < Duration;
 
-    /// <summary>True while this new leader waits for the lease of its predecessor to end. Any thread may read it.</summary>
+    /// <summary>True while a commit waits for the lease of an earlier leader or of a follower. Any thread may read it.</summary>
     public bool DelaysCommit => delaysCommit;
 
     /// <summary>The time since the last confirmed round was sent. The greatest time if that round gives no lease.</summary>
@@ -47,8 +47,8 @@ internal sealed class LeaderLease(StepState state, TimeProvider time)
         granted = (core.Term, sentAt);
     }
 
-    /// <summary>Lets a new leader commit once its delay is over. Call this in each step, before the core is drained.</summary>
-    /// <remarks>Every leader waits, also a lone voter: it may just have been one of two.</remarks>
+    /// <summary>Commits what has waited for a lease that is over. Call this in each step, before the core is drained.</summary>
+    /// <remarks>Every new leader waits, also a lone voter: it may just have been one of two.</remarks>
     public void EndDelayIfDue()
     {
         if (core.IsCommitHeld)
@@ -57,6 +57,8 @@ internal sealed class LeaderLease(StepState state, TimeProvider time)
             if (time.GetElapsedTime(won.Since) >= CommitDelay || Planted.Is(PlantedFault.LeaseNotAwaited)) core.AllowCommits();
         }
 
-        if (delaysCommit != core.IsCommitHeld) delaysCommit = core.IsCommitHeld;
+        if (core.GrantsLeases && core.ExpireGrants(time.GetElapsedTime(won.Since))) state.Counters.LeaseStalls++;
+        bool isDelayed = core.IsCommitHeld || core.AwaitsLeaseHolder;
+        if (delaysCommit != isDelayed) delaysCommit = isDelayed;
     }
 }

@@ -17,6 +17,12 @@ public enum ReadLevel
 
     /// <summary>As <see cref="Linearizable"/>, if monotonic clocks keep running. A leader that holds its lease needs no round.</summary>
     Leased,
+
+    /// <summary>
+    /// As <see cref="LinearizableAtAnyMember"/>, if monotonic clocks keep running. With <c>--redis-reads follower-lease</c>, a follower
+    /// that holds a lease needs no question.
+    /// </summary>
+    LeasedAtAnyMember,
 }
 
 /// <summary>The answer to a read. Dispose it when the value has been sent.</summary>

@@ -25,6 +25,7 @@ internal sealed class ReadQueue(
     private readonly RoundTimes rounds = new(time, state.Options.ReadRoundSpacing);
     private readonly Func<Moment> ownTime = () => state.Now;
     private readonly Func<Moment> leadersTime = () => state.Clock.WithRealDate(follower.LeadersTime);
+    private readonly Func<Moment> leasedTime = () => follower.Lease.LeadersTime;
     private readonly AppliedKeys keys = new(state.Store);
     private readonly ReadOnlyMemory<byte>[] expected = new ReadOnlyMemory<byte>[KeyValueStore.MaxExpected];
     private readonly bool startsEmpty = state.AppliedIndex == 0; // this process has just joined, or no snapshot was taken yet
@@ -33,7 +34,7 @@ internal sealed class ReadQueue(
     private RequestOperation? running; // stays set if it throws
 
     /// <summary>The number of linearizable reads that are not answered.</summary>
-    public int Count => pending.Count + follower.Pending.Count + Overdue.Count;
+    public int Count => pending.Count + follower.Count + Overdue.Count;
 
     /// <summary>The reads that wait for a time entry.</summary>
     public OverdueReads Overdue { get; } = new();
@@ -81,12 +82,20 @@ internal sealed class ReadQueue(
         Gathering.Register();
     }
 
-    /// <summary>Starts a linearizable read at a follower: the answer to the next question confirms it.</summary>
+    /// <summary>Starts a linearizable read at a follower: its lease or the answer to the next question confirms it.</summary>
     public void StartAtFollower(RoundOperation read)
     {
-        read.Round = core.RequestReadIndex(state.Identity.Nonce);
-        follower.Pending.Register(read);
-        Gathering.Register();
+        bool tellsItsSlots = read is KeyReadsOperation or RequestOperation;
+        if (read.Level != ReadLevel.LeasedAtAnyMember || !tellsItsSlots || !follower.Lease.TryUse(rounds.Last))
+        {
+            AskLeader(read);
+            return;
+        }
+
+        follower.Leased.AddConfirmed(read, index: 0);
+        if (!core.AsksForLease || core.ReadRoundsUnderWay > 0) return;
+        core.RequestReadIndex(state.Identity.Nonce);
+        renewsLease = true;
     }
 
     /// <summary>Drains the core, lets it begin a round if one is due, and takes the rounds that it has confirmed.</summary>
@@ -121,7 +130,7 @@ internal sealed class ReadQueue(
     public void ConfirmAtFollower(CoreMessage answer)
     {
         rounds.End(core.ReadIndex.Round);
-        follower.Confirm(answer);
+        follower.Confirm(answer, rounds.SentAt(core.ReadIndex.Round));
     }
 
     /// <summary>Measures the rounds anew, because the leader has changed or a member has gone.</summary>
@@ -135,6 +144,7 @@ internal sealed class ReadQueue(
         bool neededEntry = Overdue.NeedEntry;
         bool isLeft = ServeConfirmed(pending, ownTime, inSlices);
         if (follower.Pending.Count > 0) isLeft |= ServeConfirmed(follower.Pending, leadersTime, inSlices);
+        if (follower.Leased.Count > 0) isLeft |= ServeLeased(inSlices);
         return isLeft || (Overdue.NeedEntry && !neededEntry);
     }
 
@@ -155,7 +165,7 @@ internal sealed class ReadQueue(
 
     /// <summary>Takes a read whose deadline is not after a tick, or returns null.</summary>
     public RoundOperation? TakeExpired(long tick) =>
-        pending.TakeExpired(tick) ?? Overdue.TakeExpired(tick) ?? follower.Pending.TakeExpired(tick);
+        pending.TakeExpired(tick) ?? Overdue.TakeExpired(tick) ?? follower.TakeExpired(tick);
 
     /// <summary>Takes the next read that is not confirmed, or returns null.</summary>
     public RoundOperation? TakeUnconfirmed() => pending.TakeUnconfirmed();
@@ -165,7 +175,25 @@ internal sealed class ReadQueue(
     {
         if (running is not null) answers.Refuse(running, why);
         running = null;
-        while ((Overdue.TakeAny() ?? pending.TakeAny() ?? follower.Pending.TakeAny()) is { } read) answers.Refuse(read, why);
+        while ((Overdue.TakeAny() ?? pending.TakeAny() ?? follower.TakeAny()) is { } read) answers.Refuse(read, why);
+    }
+
+    private void AskLeader(RoundOperation read)
+    {
+        read.Round = core.RequestReadIndex(state.Identity.Nonce);
+        follower.Pending.Register(read);
+        Gathering.Register();
+    }
+
+    /// <summary>Serves reads under the follower's lease. Returns true if some are left, or need a question after all.</summary>
+    private bool ServeLeased(bool inSlices)
+    {
+        int asking = follower.Pending.Count;
+        keys.Unapplied = follower.Lease.TryBeginReads();
+        while (keys.Unapplied is null && follower.Leased.TakeAny() is { } late) AskLeader(late);
+        bool isLeft = ServeConfirmed(follower.Leased, leasedTime, inSlices);
+        keys.Unapplied = null;
+        return isLeft || follower.Pending.Count > asking;
     }
 
     /// <summary>Serves reads at a time. Returns true if they have used up the work of this step.</summary>
@@ -203,6 +231,7 @@ internal sealed class ReadQueue(
     private void Serve(RoundOperation read, Func<Moment> now, bool checksExpiry)
     {
         store.BeginRead();
+        keys.Unapplied?.BeginRead();
         int served = read.Count;
         switch (read)
         {
@@ -210,7 +239,7 @@ internal sealed class ReadQueue(
                 if (!TryServe(ofKey, now)) return;
                 break;
             case KeyReadsOperation ofKeys:
-                served = ofKeys.Reads.Serve(store, now);
+                served = ofKeys.Reads.Serve(store, now, keys.Unapplied);
                 break;
             case RequestOperation { IsWrite: true }: // it was rehearsed, and changed nothing
                 answers.Add(read);
@@ -227,7 +256,15 @@ internal sealed class ReadQueue(
                 break;
         }
 
-        if (checksExpiry && store.HasFoundOverdue(now))
+        bool isOverdue = checksExpiry && store.HasFoundOverdue(now);
+        if (keys.Unapplied is { } unapplied && (isOverdue || unapplied.HasConflict))
+        {
+            read.DropAnswer();
+            AskLeader(read); // with all its commands, so that they keep their order (P14)
+            return;
+        }
+
+        if (isOverdue)
         {
             read.DropAnswer();
             if (Planted.Is(PlantedFault.OverdueKeyHidden) && read is KeyReadsOperation) answers.Add(read);
@@ -238,6 +275,7 @@ internal sealed class ReadQueue(
 
         if (read.Waiting is { } waited) waits.Decided(waited);
         if (read is not InspectOperation) state.Counters.Reads += served;
+        if (keys.Unapplied is not null) state.Counters.LeasedReads += served;
         state.Counters.Refusals += read.Count - served;
         answers.Add(read);
     }

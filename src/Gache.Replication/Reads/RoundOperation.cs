@@ -13,6 +13,9 @@ internal abstract class RoundOperation : Operation
     /// <summary>The promise of the read. A stale one needs no round.</summary>
     public ReadLevel Level { get; set; }
 
+    /// <summary>True if a follower may answer the read. The waits for conditions are at the leader.</summary>
+    public bool IsForAnyMember => Level is ReadLevel.LinearizableAtAnyMember or ReadLevel.LeasedAtAnyMember && Waiting is null;
+
     /// <summary>Frees what the operation has read, because it will read again.</summary>
     public virtual void DropAnswer()
     {

@@ -17,6 +17,9 @@ internal sealed class RoundTimes(TimeProvider time, TimeSpan spacing)
     /// <summary>The number of rounds that may be under way at once.</summary>
     public int MaxUnderWay { get; private set; } = 1;
 
+    /// <summary>The time that the last confirmed round took; the greatest time if there is none.</summary>
+    public TimeSpan Last { get; private set; } = TimeSpan.MaxValue;
+
     /// <summary>Records that a round has begun. Call this before its messages are sent.</summary>
     public void Begin(ulong round) => sent[round % RaftCore.MaxReadRounds] = time.GetTimestamp();
 
@@ -26,11 +29,11 @@ internal sealed class RoundTimes(TimeProvider time, TimeSpan spacing)
     /// <summary>Records that a round is confirmed. Call this before a later round begins.</summary>
     public void End(ulong round)
     {
-        TimeSpan took = time.GetElapsedTime(SentAt(round));
+        TimeSpan took = Last = time.GetElapsedTime(SentAt(round));
         if (took >= quickest) return;
         (quickest, MaxUnderWay) = (took, (int)Math.Clamp(took / spacing, 1, RaftCore.MaxReadRounds));
     }
 
     /// <summary>Forgets the quickest round, because other members will answer the next ones.</summary>
-    public void Restart() => (quickest, MaxUnderWay) = (TimeSpan.MaxValue, 1);
+    public void Restart() => (quickest, Last, MaxUnderWay) = (TimeSpan.MaxValue, TimeSpan.MaxValue, 1);
 }

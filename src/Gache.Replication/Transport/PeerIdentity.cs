@@ -49,6 +49,7 @@ public sealed record PeerIdentity(NodeId Node, ShardId Shard, ClusterId Cluster,
     /// <summary>Returns true if the node can read a message.</summary>
     public bool Knows(PeerMessage message) => message switch
     {
+        CoreMessage { Message: { IsForLease: true } or { Kind: MessageKind.AppendReceived } } => FeatureLevel >= FeatureLevels.Eighth,
         CoreMessage { Message.Kind: MessageKind.ReadIndex or MessageKind.ReadIndexAnswer } => KnowsReadIndex,
         SpeedTestMessage => KnowsSpeedTests,
         _ => true,

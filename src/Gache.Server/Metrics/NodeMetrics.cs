@@ -107,7 +107,8 @@ internal sealed class NodeMetrics
         Counter("gache.server.reads", "reads served, linearizable and stale", counters => counters.Reads);
         Counter("gache.server.read_rounds",
             "quorum round trips made to confirm linearizable reads", counters => counters.ReadRounds);
-        Counter("gache.server.leased_reads", "reads served under the leader lease, without a round trip", counters => counters.LeasedReads);
+        Counter("gache.server.leased_reads", "reads served under a lease, without a round trip", counters => counters.LeasedReads);
+        Counter("gache.server.lease_stalls", "commits that waited 5 ms or more for a follower's lease", counters => counters.LeaseStalls);
         Gauge("gache.server.requests_pending", "requests that are queued in this node's Raft replica", status => status.QueuedRequests);
         Gauge("gache.server.requests_waiting", "requests that wait for a condition or a revision; at most 4,096", status => status.WaitingRequests);
         Counter("gache.server.requests_refused",

@@ -140,9 +140,9 @@ internal static class OptionTable
             "allows FLUSHDB and FLUSHALL to empty database 0. That database also contains the keys of HTTP clients",
             OptionValues.RedisFlush),
         new("redis-reads", "MODE", "quorum",
-            "how the leader confirms reads by Redis clients: quorum (asks a majority for each read) or lease (reuses a majority's "
-            + "confirmation for 10 ms). lease is faster, but relies on the leader's clock",
-            OptionValues.RedisReads),
+            "how reads by Redis clients are confirmed: quorum (asks a majority for each read), lease (the leader reuses a confirmation "
+            + "for 10 ms) or follower-lease (followers do so too, and writes wait for them). Leases are faster, but rely on clocks",
+            OptionValues.Reads),
         new("count-downtime", null, "off",
             "keeps TTLs counting down while the shard has no leader or all its nodes are stopped, as in Redis",
             OptionValues.CountDowntime),

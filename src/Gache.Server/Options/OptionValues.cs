@@ -9,6 +9,7 @@ using Gache.Replication.Membership;
 using Gache.Replication.Transport;
 using Gache.Server.Tls;
 using Gache.Store.Eviction;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Options;
@@ -267,11 +268,12 @@ internal static class OptionValues
 
     public static string? RedisFlush(OptionsDraft draft, string value) => Switch(value, isOn => draft.AllowsRedisFlush = isOn);
 
-    public static string? RedisReads(OptionsDraft draft, string value) => value.ToLowerInvariant() switch
+    public static string? Reads(OptionsDraft draft, string value) => value.ToLowerInvariant() switch
     {
-        "quorum" => draft.Use(draft.Defaults with { LeasesReads = false }),
-        "lease" => draft.Use(draft.Defaults with { LeasesReads = true }),
-        _ => "use quorum or lease",
+        "quorum" => draft.Use(draft.Defaults with { Reads = RedisReads.Quorum }),
+        "lease" => draft.Use(draft.Defaults with { Reads = RedisReads.Lease }),
+        "follower-lease" => draft.Use(draft.Defaults with { Reads = RedisReads.FollowerLease }),
+        _ => "use quorum, lease or follower-lease",
     };
 
     public static string? CountDowntime(OptionsDraft draft, string value) =>

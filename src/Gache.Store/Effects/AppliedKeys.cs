@@ -82,6 +82,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>Takes the key of each effect that a command has on a key; null if nobody needs them.</summary>
     public KeyList? Changed { get; set; }
 
+    /// <summary>Is told the slots that commands reach under a follower's lease; null for other reads.</summary>
+    public UnappliedChanges? Unapplied { get; set; }
+
     /// <summary>True if the present command has reached keys of several slots.</summary>
     public bool SpansSlots { get; private set; }
 
@@ -338,9 +341,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         store.TryFind(slot, key.Span, out record);
 
     /// <summary>Notes that the present command uses these slots. Refuses it if their state may not be known yet.</summary>
-    private protected virtual void Reach(int firstSlot, int lastSlot)
-    {
-    }
+    private protected virtual void Reach(int firstSlot, int lastSlot) => Unapplied?.Reach(firstSlot, lastSlot);
 
     /// <summary>Checks that the present command may use a key. This is the only way from a command to a key.</summary>
     /// <returns>False if the command is refused.</returns>

@@ -47,8 +47,14 @@ public sealed record ClusterOption(
     /// <summary>The option <c>--redis-reads</c>.</summary>
     public static ClusterOption Reads { get; } = new(
         SettingId.ReadsOption, "--redis-reads",
-        static values => values.LeasesReads ? "lease" : "quorum",
-        static (values, text) => values with { LeasesReads = text == "lease" });
+        static values => values.Reads switch { RedisReads.FollowerLease => "follower-lease", RedisReads.Lease => "lease", _ => "quorum" },
+        static (values, text) => values with
+        {
+            Reads = text switch { "follower-lease" => RedisReads.FollowerLease, "lease" => RedisReads.Lease, _ => RedisReads.Quorum },
+        })
+    {
+        Newer = new NewerValue(SettingId.NewerReadsOption, "follower-lease", Fallback: "lease"),
+    };
 
     /// <summary>The option <c>--count-downtime</c>.</summary>
     public static ClusterOption Downtime { get; } = new(
@@ -62,14 +68,43 @@ public sealed record ClusterOption(
     /// <summary>The text of the option's default.</summary>
     public string Default => Write(new SettingValues());
 
+    /// <summary>The value that released versions do not know; null if there is none.</summary>
+    private NewerValue? Newer { get; init; }
+
+    /// <summary>Returns true if a setting holds the value of any option.</summary>
+    public static bool IsOption(SettingId id) => All.Any(option => option.IsStoredIn(id));
+
     /// <summary>Returns the values with some options taken from the cluster.</summary>
     public static SettingValues Take(SettingValues own, IEnumerable<ClusterOption> options, ClusterSettings cluster) =>
         options.Aggregate(own, (values, option) => option.Read(values, option.ValueIn(cluster)));
 
     /// <summary>Returns the cluster's value.</summary>
-    public string ValueIn(ClusterSettings cluster)
+    public string ValueIn(ClusterSettings cluster) => FindIn(cluster) ?? Default;
+
+    /// <summary>Returns the cluster's value; null if it has none.</summary>
+    public string? FindIn(ClusterSettings cluster)
     {
         ArgumentNullException.ThrowIfNull(cluster);
-        return cluster.TextOf(Id) ?? Default;
+        string? text = cluster.TextOf(Id);
+        return Newer is { } newer && text == newer.Fallback && cluster.VersionOf(newer.Id) == cluster.VersionOf(Id) ? newer.Text : text;
     }
+
+    /// <summary>Returns true if a setting holds a value of this option.</summary>
+    public bool IsStoredIn(SettingId id) => id == Id || id == Newer?.Id;
+
+    /// <summary>Returns a copy of the settings with a new value of this option.</summary>
+    /// <param name="cluster">The settings.</param>
+    /// <param name="text">The value, as <see cref="Write"/> returns it.</param>
+    /// <param name="date">The present, in milliseconds since 1970.</param>
+    public ClusterSettings SetIn(ClusterSettings cluster, string text, ulong date)
+    {
+        ArgumentNullException.ThrowIfNull(cluster);
+        if (Newer is not { } newer || text != newer.Text) return cluster.WithText(Id, text, date);
+        ulong version = Math.Max(date, Math.Max(cluster.VersionOf(Id), cluster.VersionOf(newer.Id)) + 1);
+        return cluster.WithText(Id, newer.Fallback, version).WithText(newer.Id, text, version);
+    }
+
+    /// <summary>A value with a setting of its own, because a released version would take its text for the default.</summary>
+    /// <remarks>It counts while both settings have the same version. So any later value ends it, also one from a released node.</remarks>
+    private sealed record NewerValue(SettingId Id, string Text, string Fallback);
 }

@@ -98,7 +98,7 @@ public sealed class ClusterSettings
     /// <remarks>That includes its memory and its eviction: the old values could remove keys that were just restored.</remarks>
     public ClusterSettings ForBackup() => Only(static id =>
         id is not (SettingId.LastBackup or SettingId.MaxStoreBytes or SettingId.Evict or SettingId.Founders or SettingId.Archive)
-        && ClusterOption.All.All(option => option.Id != id));
+        && !ClusterOption.IsOption(id));
 
     /// <summary>Returns some of the settings. That is this object if none is left out.</summary>
     public ClusterSettings Only(Func<SettingId, bool> isWanted) =>
@@ -156,6 +156,9 @@ public sealed class ClusterSettings
         var reader = new ByteReader(bytes.AsSpan(0, length));
         return ReadFrom(ref reader) ?? None;
     }
+
+    /// <summary>Returns the version of a setting; 0 if it was never set.</summary>
+    internal ulong VersionOf(SettingId id) => all.GetValueOrDefault(id).Version;
 
     private static byte[] BytesOf(long? number)
     {

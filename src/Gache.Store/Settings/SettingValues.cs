@@ -56,6 +56,9 @@ public enum SettingId
     /// <summary><see cref="ClusterOption.Downtime"/>.</summary>
     DowntimeOption = 16,
 
+    /// <summary>The value of <see cref="ClusterOption.Reads"/> that version 0.5 does not know.</summary>
+    NewerReadsOption = 17,
+
     /// <summary>The members that would create a cluster on empty disks: a line for each, with its id, raft address and lists.</summary>
     Founders = 32,
 
@@ -64,6 +67,19 @@ public enum SettingId
 
     /// <summary>The first of 32 ids for Redis's tuning of encodings. Clients only read these numbers back.</summary>
     FirstOfEncodings = 64,
+}
+
+/// <summary>The values of <c>--redis-reads</c>.</summary>
+public enum RedisReads
+{
+    /// <summary>A majority confirms each read.</summary>
+    Quorum,
+
+    /// <summary>The leader may serve reads under its lease, without a round trip.</summary>
+    Lease,
+
+    /// <summary>Followers hold leases, too. Below feature level 8 it acts as <see cref="Lease"/>.</summary>
+    FollowerLease,
 }
 
 /// <summary>A value for each <see cref="SettingId"/>. A new object has the defaults.</summary>
@@ -96,8 +112,8 @@ public sealed record SettingValues
     /// <summary>True if Redis clients may empty database 0.</summary>
     public bool AllowsFlush { get; init; }
 
-    /// <summary>True if the leader may serve the reads of Redis clients under its lease, without a round trip to a majority.</summary>
-    public bool LeasesReads { get; init; }
+    /// <summary>How the reads of Redis clients are confirmed.</summary>
+    public RedisReads Reads { get; init; }
 
     /// <summary>True if TTLs also run while the shard has no leader.</summary>
     public bool CountsDowntime { get; init; }

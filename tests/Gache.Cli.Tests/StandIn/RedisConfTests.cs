@@ -5,6 +5,7 @@ using Gache.Cli.StandIn;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
 using Gache.Server.Tls;
+using Gache.Store.Settings;
 using Xunit;
 
 namespace Gache.Cli.Tests.StandIn;
@@ -40,7 +41,7 @@ public sealed class RedisConfTests : IDisposable
         Assert.False(Translate().Options.Defaults.CountsDowntime);
 
         environment["GACHE_PROFILE"] = "redis";
-        Assert.Equal((false, true), (Translate().Options.Defaults.CountsDowntime, Translate().Options.Defaults.LeasesReads));
+        Assert.Equal((false, RedisReads.Lease), (Translate().Options.Defaults.CountsDowntime, Translate().Options.Defaults.Reads));
     }
 
     [Theory]

@@ -1,6 +1,5 @@
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
-using Gache.Replication.Requests;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Scans;
@@ -81,7 +80,7 @@ public sealed class OverdueKeysTests
         var room = Room.OfVoters(3);
         ulong date = (ulong)room.Time.GetUtcNow().AddSeconds(30).ToUnixTimeMilliseconds();
         Expiry expiry = isDated ? new Expiry(ExpiryKind.AtDate, date) : new Expiry(ExpiryKind.After, 30_000);
-        var write = new Request(isReadOnly: false, keys =>
+        var write = new OneCommand(isReadOnly: false, keys =>
         {
             keys.Put(Key, new byte[5_000], expiry); // a large value is pinned by each read
             keys.Put(Other, "v"u8, new Expiry(ExpiryKind.After, 60_000));
@@ -107,36 +106,12 @@ public sealed class OverdueKeysTests
                 await replica.ReadAsync(reads, ReadLevel.Linearizable).ConfigureAwait(false);
                 return !reads[0].IsFound || reads[1].IsFound;
             case "command":
-                return await new Request(isReadOnly: true, static keys => keys.Find(Key).Exists).RunAtAsync(replica).ConfigureAwait(false);
+                var read = new OneCommand(isReadOnly: true, static keys => keys.Find(Key).Exists);
+                return await read.RunAtAsync(replica).ConfigureAwait(false);
             default:
                 var query = new ScanQuery(Key, default, Slot.Count - 1, 10, 1_000, WithValues: false);
                 Task<Inspected<int>> scan = replica.InspectLatestAsync(store => store.Scan(query).Keys.Count, continuesInline: true);
                 return await scan.ConfigureAwait(false) is not { Refusal: null, Seen: 0 };
-        }
-    }
-
-    private sealed class Request : StoreRequest
-    {
-        private readonly Func<AppliedKeys, bool> run;
-        private bool result;
-
-        public Request(bool isReadOnly, Func<AppliedKeys, bool> run) => (IsReadOnly, this.run) = (isReadOnly, run);
-
-        public override int Count => 1;
-
-        public override int Bytes => 1;
-
-        public async Task<bool> RunAtAsync(Replica replica)
-        {
-            await replica.RunAsync(this).ConfigureAwait(false);
-            return Refusal is not null || result;
-        }
-
-        public override bool Run(AppliedKeys keys, Refusal? noSpace)
-        {
-            keys.BeginCommand(0, null);
-            result = run(keys);
-            return keys.EndCommand(out _) != CommandEnd.EntryFull;
         }
     }
 }

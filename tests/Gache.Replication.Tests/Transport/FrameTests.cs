@@ -205,6 +205,7 @@ public sealed class FrameTests
                     RestTicks = IsHeartbeat(kind) ? (int)(numbers[5] % int.MaxValue) : 0,
                     Round = numbers[6],
                     IsRejected = isRejected,
+                    IsForLease = numbers[0] % 2 == 0,
                     IsTransfer = isTransfer && (MessageKind)kind != MessageKind.Heartbeat,
                     Entries = entries.Where(_ => !IsHeartbeat(kind))
                         .Select((e, i) => new Entry(numbers[1] + (ulong)i + 1, e.Term, (EntryKind)e.Kind, e.Payload)).ToArray(),

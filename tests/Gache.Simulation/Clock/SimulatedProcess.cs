@@ -35,6 +35,9 @@ public sealed class SimulatedProcess(EventScheduler scheduler, string name, ulon
     /// <summary>Stops everything in the process until <see cref="Resume"/>. Its clocks keep running.</summary>
     public void Pause() => IsPaused = true;
 
+    /// <summary>The number of pauses that have ended.</summary>
+    public int Pauses { get; private set; }
+
     /// <summary>Resumes the process. Events that were due during the pause happen now, one after another.</summary>
     /// <param name="shuffle">
     /// Shuffles these events, because a process may look at any socket or timer first. Null keeps their order.
@@ -42,7 +45,7 @@ public sealed class SimulatedProcess(EventScheduler scheduler, string name, ulon
     public void Resume(SeededRandom? shuffle = null)
     {
         if (!IsPaused) return;
-        IsPaused = false;
+        (IsPaused, Pauses) = (false, Pauses + 1);
         NodeEvent[] late = [.. deferred];
         deferred.Clear();
         shuffle?.Shuffle(late);

@@ -306,8 +306,8 @@ internal sealed class Nemesis
                 victim.Clock.SetWallClock(random.Between(TimeSpan.FromDays(-400), TimeSpan.FromDays(400)));
                 break;
 
-            // A lease assumes that the next leader's wait takes real time.
-            case 2 when victim.Run?.Core is not { IsCommitHeld: true }:
+            // A lease assumes that a leader's wait for it takes real time.
+            case 2 when victim.Run?.Core is not ({ IsCommitHeld: true } or { GrantsLeases: true }):
                 Leap(victim.Clock);
                 break;
         }

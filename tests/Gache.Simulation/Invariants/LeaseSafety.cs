@@ -10,8 +10,8 @@ internal static class LeaseSafety
     /// <param name="machine">The machine. One whose clock has just stood still is excused.</param>
     /// <param name="committed">The highest index that any replica called committed.</param>
     public static Violation? See(Machine machine, ulong committed) =>
-        machine.Run is { Core: { } core, Process.IsAlive: true } run
-        && core.CommitIndex < committed && run.Replica!.HoldsLease && !machine.Clock.HasJustStood
-            ? new("a lease outlives a later commit", $"{machine.Name} leads term {core.Term} at {core.CommitIndex} of {committed}")
+        machine.Run is { Core: { } core, Process.IsAlive: true } run && !machine.Clock.HasJustStood
+        && ((core.CommitIndex < committed && run.Replica!.HoldsLease) || (core.LastIndex < committed && run.Replica!.HoldsFollowerLease))
+            ? new("a lease outlives a later commit", $"{machine.Name} is {core.Role} in term {core.Term}, and misses {committed}")
             : null;
 }

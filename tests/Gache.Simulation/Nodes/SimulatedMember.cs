@@ -47,6 +47,9 @@ internal sealed class SimulatedMember : IMemberThreads
     /// <summary>The state of the replica when the invariants were last checked.</summary>
     public Seen LastSeen { get; set; }
 
+    /// <summary>Times this member's waits for the holders of leases.</summary>
+    public LeaseWaits LeaseWaits { get; } = new();
+
     /// <inheritdoc/>
     public IBackground Background => background;
 

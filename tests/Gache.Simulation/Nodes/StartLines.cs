@@ -20,7 +20,7 @@ internal sealed class StartLines(World world)
     public static SettingValues Given { get; } = new()
     {
         IsStandalone = true, Redirects = false, Evict = CacheKeys.Parse(["cache:"], out _), AllowsFlush = true,
-        Events = KeyEvents.Misses - 1, LeasesReads = true,
+        Events = KeyEvents.Misses - 1, Reads = RedisReads.FollowerLease,
     };
 
     /// <summary>Returns the settings of a process, with the options that belong to the cluster.</summary>
@@ -30,7 +30,9 @@ internal sealed class StartLines(World world)
         return new(new()
         {
             Events = world.Has(Features.Notifications) ? KeyEvents.ByEvent | KeyEvents.Strings : default,
-            LeasesReads = world.Has(Features.Leases),
+            Reads = world.Has(Features.FollowerLeases) ? RedisReads.FollowerLease
+                : world.Has(Features.Leases) ? RedisReads.Lease
+                : RedisReads.Quorum,
             CountsDowntime = world.Has(Features.Downtime),
         });
     }

@@ -16,10 +16,14 @@ internal sealed class Coups(World world, SeededRandom random)
     /// <summary>True if the clock of a paused leader stands still, as in a frozen virtual machine. No lease is safe then.</summary>
     public bool FreezesClocks { get; init; }
 
+    /// <summary>Takes most turns, in a world whose followers hold leases; null in any other.</summary>
+    public SickHolders? Holders { get; init; }
+
     /// <summary>Deposes a leader in a moment, unless that is under way.</summary>
     public void Plan()
     {
-        if (isUnderWay) return;
+        Holders?.Plan();
+        if (isUnderWay || (Holders is not null && (FreezesClocks || random.Chance(0.95)))) return;
         isUnderWay = true;
         world.Scheduler.After(random.Between(TimeSpan.Zero, MostDelay), () =>
         {

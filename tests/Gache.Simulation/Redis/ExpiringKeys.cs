@@ -19,6 +19,9 @@ internal sealed class ExpiringKeys(RedisWorld redis, SeededRandom random, Leader
 
     private readonly List<ExpiringKey> keys = [];
 
+    /// <summary>The number of plain reads that follow each poll, so that followers hold leases when a key expires.</summary>
+    public int ReadsInARow { get; init; }
+
     private long FastestClock => (long)redis.World.History.FastestClock().TotalMilliseconds;
 
     /// <summary>The latest date that any machine has ever shown.</summary>
@@ -36,7 +39,10 @@ internal sealed class ExpiringKeys(RedisWorld redis, SeededRandom random, Leader
 
         if (keys.Count == 0 || random.Chance(0.15)) await SetAsync(connection).ConfigureAwait(false);
         for (int left = 1 + random.Next(MostPolls); left > 0 && keys.Count > 0; left--)
-            await PollAsync(connection, random.Chance(0.7) ? keys[^1] : random.Pick(keys)).ConfigureAwait(false);
+        {
+            ExpiringKey key = random.Chance(0.7) ? keys[^1] : random.Pick(keys);
+            for (int i = 0; i <= ReadsInARow; i++) await PollAsync(connection, key, onlyReads: i > 0).ConfigureAwait(false);
+        }
     }
 
     private static long DateAt(Machine machine) => machine.Clock.UtcNow.ToUnixTimeMilliseconds();
@@ -70,16 +76,16 @@ internal sealed class ExpiringKeys(RedisWorld redis, SeededRandom random, Leader
     }
 
     /// <summary>Asks whether a key exists: by a read, a rehearsed read, or a write.</summary>
-    private async Task PollAsync(RedisSocket connection, ExpiringKey key)
+    private async Task PollAsync(RedisSocket connection, ExpiringKey key, bool onlyReads)
     {
-        string poll = random.Pick(key.Polls);
+        string poll = onlyReads ? key.Polls[0] : random.Pick(key.Polls);
         bool wasGone = key.IsGone;
         bool isOverdue = key.EndsAt is null && redis.World.Machines.Min(DateAt) > key.Date + MostLateMilliseconds;
         TimeSpan calmSince = redis.Now - TimeSpan.FromMilliseconds(MostLateMilliseconds); // a paused leader cannot end keys
         RedisReply reply = (await (random.Next(4) switch
         {
             0 => connection.ExecAsync(poll),
-            1 => connection.SendAsync($"DEL {key.Name}-", poll),
+            1 when !onlyReads => connection.SendAsync($"DEL {key.Name}-", poll),
             _ => connection.SendAsync(poll),
         }).ConfigureAwait(false))[^1];
         if (!reply.IsExecuted) return;

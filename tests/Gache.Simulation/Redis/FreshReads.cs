@@ -18,10 +18,13 @@ internal sealed class FreshReads(RedisWorld redis, SeededRandom random, Coups? c
         coups?.Plan();
         for (int left = 1 + random.Next(MostRequests); left > 0; left--)
         {
-            long least = highest;
+            (long least, long? leased) = (highest, connection.Machine.Run?.Replica?.Counters.LeasedReads);
             (string command, bool mayUseLease, Task<RedisReply[]> asking) = Ask(connection);
             RedisReply reply = (await asking.ConfigureAwait(false))[0];
             if (!reply.IsExecuted) return;
+            if (mayUseLease && connection.Machine is { IsLeader: false } asked && asked.Run?.Replica?.Counters.LeasedReads > leased)
+                redis.Count(RedisCounts.FollowerLeaseReads);
+
             long value = (reply.Wire[0] == '*' ? reply.Items()[0] : reply).Number;
             highest = Math.Max(highest, value);
             if (command.StartsWith("INCR", StringComparison.Ordinal)) SeeWritten(value);

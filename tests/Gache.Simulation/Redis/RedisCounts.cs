@@ -29,6 +29,8 @@ internal static class RedisCounts
     public const string Wakings = "jobs after a long wait";
     public const string FreshReads = "reads of a rising counter";
     public const string FrozenReads = "old values from a frozen leader";
+    public const string SickHolders = "followers that were hit with a lease";
+    public const string FollowerLeaseReads = "reads under a follower's lease";
     public const string Coups = "leaders deposed with a lease";
     public const string Interruptions = "workers that left or were unblocked";
     public const string SlowReads = "pipelines that were read slowly";

@@ -47,6 +47,9 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.LargeCommands)) workloads.Add(new LargeTransactions(this, random.Fork()));
         if (world.Has(Features.FollowerReads) && world.Has(Features.Tallies)) workloads.Add(new ReplicaClients(this, random.Fork()));
         if (world.Has(Features.Leases)) workloads.Add(new FreshReads(this, random.Fork(), CreateCoups()));
+        if (world.Has(Features.FollowerLeases) && plot == RedisPlot.Coups)
+            workloads.Add(new ExpiringKeys(this, random.Fork(), losses) { ReadsInARow = 8 });
+
         if (!world.Has(Features.Commands)) return;
         modelled = new ModelledKeys(this, random.Fork());
         workloads.AddRange(
@@ -158,7 +161,13 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     }
 
     private Coups? CreateCoups() => plot is RedisPlot.Coups or RedisPlot.FrozenClocks
-        ? new Coups(World, random.Fork()) { FreezesClocks = plot == RedisPlot.FrozenClocks }
+        ? new Coups(World, random.Fork())
+        {
+            FreezesClocks = plot == RedisPlot.FrozenClocks,
+            Holders = World.Has(Features.FollowerLeases)
+                ? new SickHolders(World, random.Fork()) { FreezesClocks = plot == RedisPlot.FrozenClocks }
+                : null,
+        }
         : null;
 
     private void Burst()
@@ -216,7 +225,7 @@ internal enum RedisPlot
     /// <summary>Beside the faults of the world, leaders are deposed while they hold a lease. All clocks are 10 % fast or slow.</summary>
     Coups,
 
-    /// <summary>Leaders are frozen together with their clocks. Only leased reads may go wrong.</summary>
+    /// <summary>The holders of leases are frozen together with their clocks. Only leased reads may go wrong.</summary>
     FrozenClocks,
 
     /// <summary>As <see cref="Calm"/>, but each job comes just as its only worker begins to wait. No later job hides a miss.</summary>

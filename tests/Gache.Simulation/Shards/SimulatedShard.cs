@@ -157,6 +157,7 @@ internal sealed class SimulatedShard
         var now =
             new SimulatedMember.Seen(core.Role, core.Term, core.CommitIndex, run.Replica!.AppliedIndex, core.LastIndex, core.DurableIndex);
         if (now.Commit == seen.Commit && LeaseSafety.See(run.Machine, LastCommitted) is Violation late) world.Fail(late);
+        if (run.Member.LeaseWaits.See(run, core) is Violation held) world.Fail(held);
         if (now == seen) return;
         run.Member.LastSeen = now;
         cores[core.Id] = core;

@@ -21,7 +21,8 @@ internal static class CoreMessageBody
         Rejected = 1,
         Transfer = 2,
         SpaceLow = 4,
-        All = Rejected | Transfer | SpaceLow,
+        Lease = 8, // from feature level 8 on
+        All = Rejected | Transfer | SpaceLow | Lease,
     }
 
     public static long SizeOf(CoreMessage core) => FixedLength + EntriesBody.SizeOf(core.Message.Entries.Span);
@@ -39,7 +40,7 @@ internal static class CoreMessageBody
         byte condition = message.Kind == MessageKind.Heartbeat ? (byte)core.Condition : (byte)core.MemberCondition;
         writer.WriteByte((byte)message.Kind);
         writer.WriteByte((byte)((message.IsRejected ? Bits.Rejected : Bits.None) | (isTransfer ? Bits.Transfer : Bits.None)
-            | (report.IsSpaceLow ? Bits.SpaceLow : Bits.None)));
+            | (report.IsSpaceLow ? Bits.SpaceLow : Bits.None) | (message.IsForLease ? Bits.Lease : Bits.None)));
         writer.WriteUInt64(message.Term);
         // Heartbeats and their answers use places that earlier versions ignore in them.
         writer.WriteUInt64(message.Kind == MessageKind.Heartbeat ? (ulong)message.RoundTripTicks : message.LogIndex);
@@ -63,7 +64,7 @@ internal static class CoreMessageBody
         core = null;
         byte kind = reader.ReadByte();
         var bits = (Bits)reader.ReadByte();
-        if (kind is < (byte)MessageKind.PreVote or > (byte)MessageKind.ReadIndexAnswer || (bits & ~Bits.All) != 0) return false;
+        if (kind is < (byte)MessageKind.PreVote or > (byte)MessageKind.AppendReceived || (bits & ~Bits.All) != 0) return false;
         ulong term = reader.ReadUInt64();
         ulong logIndex = reader.ReadUInt64();
         ulong logTerm = reader.ReadUInt64();
@@ -105,6 +106,7 @@ internal static class CoreMessageBody
                 SentTick = isHeartbeat ? (long)(logTerm >> 8) : 0,
                 RoundTripTicks = isLeadersBeat ? (int)Math.Min(logIndex, int.MaxValue) : 0,
                 IsTransfer = !isLeadersBeat && (bits & Bits.Transfer) != 0,
+                IsForLease = (bits & Bits.Lease) != 0,
             },
             StoreTimeMilliseconds = storeTime,
             Date = hasDate ? hintIndex : 0,

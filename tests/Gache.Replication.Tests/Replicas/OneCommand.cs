@@ -1,0 +1,32 @@
+using Gache.Replication.Reads;
+using Gache.Replication.Requests;
+using Gache.Store.Effects;
+
+namespace Gache.Replication.Tests.Replicas;
+
+/// <summary>A request that runs one function on the keys.</summary>
+internal sealed class OneCommand : StoreRequest
+{
+    private readonly Func<AppliedKeys, bool> run;
+    private bool result;
+
+    public OneCommand(bool isReadOnly, Func<AppliedKeys, bool> run, ReadLevel level = ReadLevel.Linearizable) =>
+        (IsReadOnly, Level, this.run) = (isReadOnly, level, run);
+
+    public override int Count => 1;
+
+    public override int Bytes => 1;
+
+    public async Task<bool> RunAtAsync(Replica replica)
+    {
+        await replica.RunAsync(this).ConfigureAwait(false);
+        return Refusal is not null || result;
+    }
+
+    public override bool Run(AppliedKeys keys, Refusal? noSpace)
+    {
+        keys.BeginCommand(0, null);
+        result = run(keys);
+        return keys.EndCommand(out _) != CommandEnd.EntryFull;
+    }
+}
