@@ -223,6 +223,12 @@ public enum PlantedFault
     /// <summary>A read under a follower's lease compares only slots, and ignores the time that has passed (breaks P6).</summary>
     LeasedReadIgnoresTime,
 
+    /// <summary>A member takes the time in a heartbeat for the present, although the heartbeat has waited in its socket.</summary>
+    LateHeartbeatTrusted,
+
+    /// <summary>A command removes items at once, although they are due to a blocked client.</summary>
+    DueItemsRemoved,
+
     /// <summary>An empty node with <c>--bootstrap manual</c> creates a cluster by itself.</summary>
     ClusterCreatedWithoutInit,
 

@@ -64,8 +64,6 @@ internal sealed class CopiedNode
                 state.CopyApart(RealFileSystem.Instance, data); // this replaces the identity last, in one step
             }
 
-            // With the note, TTLs count the time since the copy was made.
-            if (ClockFile.Read(data, who.Node) is { } clock) ClockFile.Write(data, data.ReadIdentity()!.Node, clock);
             Directory.Delete(Path.Combine(data.Location, who.Node.ToString()), recursive: true);
             warn(
                 $"{data.Location} is a copy of another data directory, so this node starts as a new server with the same keys. "

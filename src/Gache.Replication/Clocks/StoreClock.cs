@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Time;
 
@@ -18,11 +19,16 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
     /// <summary>The date while an import is unfinished. Only its source decides then which keys have expired.</summary>
     private const ulong HeldDate = 1;
 
+    /// <summary>A longer silence of the leader is a gap. For this time after it, messages may come from the backlog of a socket.</summary>
+    private const ulong GapMilliseconds = 250;
+
     private ulong? standsAt;
     private ulong applied;
     private ulong told;
     private ulong toldInTerm;
     private long? toldTimestamp; // null until this process has heard a leader, or has been one
+    private ulong toldLateBy; // how long that message had been on its way, in milliseconds
+    private long? gapEndTimestamp; // null if this leader has had no gap
     private ulong restoredDate; // of the time that an earlier process had heard
     private ulong leadsInTerm;
     private ulong startMilliseconds;
@@ -36,11 +42,11 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
 
     /// <summary>The note for the next start. Null if this process has heard no leader, so that the old note is still the best.</summary>
     public ClockNote? Note =>
-        toldTimestamp is { } since ? new(toldInTerm, told, MachineDate - Math.Min(MachineDate, MillisecondsSince(since))) : null;
+        toldTimestamp is { } since ? new(toldInTerm, told, MachineDate - Math.Min(MachineDate, AgeOfTold(since))) : null;
 
     /// <summary>The store time that this member expects now, if the time without a leader counts.</summary>
     public ClockReport Report => toldTimestamp is { } since
-        ? new(ClockSource.Monotonic, toldInTerm, told + MillisecondsSince(since))
+        ? new(ClockSource.Monotonic, toldInTerm, told + AgeOfTold(since))
         : new(ClockSource.Wall, toldInTerm, restoredDate == 0 ? 0 : told + (Math.Max(MachineDate, restoredDate) - restoredDate));
 
     /// <summary>The date up to which keys have expired, in milliseconds since 1970.</summary>
@@ -67,7 +73,10 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
     public void Hear(ulong term, ulong milliseconds)
     {
         bool isNews = term > toldInTerm || (term == toldInTerm && milliseconds > told);
-        if (isNews) (toldInTerm, told, toldTimestamp) = (term, milliseconds, time.GetTimestamp());
+        if (!isNews) return;
+        if (term == toldInTerm && term != leadsInTerm && toldTimestamp is { } last) MeasureLateness(last, milliseconds - told);
+        else (toldLateBy, gapEndTimestamp) = (0, null);
+        (toldInTerm, told, toldTimestamp) = (term, milliseconds, time.GetTimestamp());
     }
 
     /// <summary>Continues from the note of an earlier process, unless the log has entries of a later leader.</summary>
@@ -112,6 +121,21 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
         ulong now = Now();
         standsAt = isStopped ? now + CountedStopMilliseconds : null;
     }
+
+    /// <summary>Finds how long a message has waited, as in the socket of a paused process. It must not set the report back.</summary>
+    /// <remarks>
+    /// The message is late if this node's clock has advanced more than the leader's. That counts only right after a gap: a leader that is
+    /// still heard afterwards is right, even if its clock has stood still. A quarter of the leader's advance allows for drift.
+    /// </remarks>
+    private void MeasureLateness(long lastTimestamp, ulong advance)
+    {
+        if (MillisecondsSince(lastTimestamp) > GapMilliseconds) gapEndTimestamp = time.GetTimestamp();
+        ulong passed = gapEndTimestamp is { } end && MillisecondsSince(end) <= GapMilliseconds ? AgeOfTold(lastTimestamp) : 0;
+        toldLateBy = passed - Math.Min(passed, advance + (advance / 4));
+        if (Planted.Is(PlantedFault.LateHeartbeatTrusted)) toldLateBy = 0;
+    }
+
+    private ulong AgeOfTold(long timestamp) => toldLateBy + MillisecondsSince(timestamp);
 
     private ulong MillisecondsSince(long timestamp) => (ulong)Math.Max(0, (long)time.GetElapsedTime(timestamp).TotalMilliseconds);
 

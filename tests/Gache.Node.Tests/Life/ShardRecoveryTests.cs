@@ -6,6 +6,7 @@ using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
+using Gache.Replication.Clocks;
 using Gache.Replication.Node.Recovery;
 using Gache.Simulation.Files;
 using Gache.Store;
@@ -62,6 +63,23 @@ public sealed class ShardRecoveryTests
         Assert.Equal(revision + RecoveryRaise.At(Now, revision).Revisions, store.Revision);
         Assert.Equal(new SlotState(SlotPhase.Owned, 1 + Raise.Epochs, default), store.SlotAt(5));
         Assert.Equal(new SlotState(SlotPhase.Owned, 1 + Raise.Epochs, default), store.SlotAt(6));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void A_new_shard_keeps_the_saved_store_time_of_the_last_leader(bool isOfLastLeader)
+    {
+        SimulatedFileSystem disk = Disk(seed: 1);
+        var folder = new DataFolder(disk, "/data");
+        var note = new ClockNote(isOfLastLeader ? Term : Term - 1, Milliseconds: 5_000, Date: 7_000);
+        ClockFile.Write(folder, Old.Node, note);
+        FolderIdentity who;
+        using (ShardRecovery recovery = ShardRecovery.Open(disk, folder, SmallLog, new Random(1)))
+            who = recovery.Execute(() => Now, RecoverySight.Nothing).Who;
+
+        using var started = new Started(disk, folder, who);
+        Assert.Equal(isOfLastLeader ? note with { Term = started.Start.Core.LastTerm } : null, ClockFile.Read(folder, who.Node));
     }
 
     [Fact]

@@ -69,6 +69,26 @@ public sealed class DowntimeTests
         Assert.InRange(SecondsLeft(room) ?? 0, left - 2, left);
     }
 
+    [Theory]
+    [InlineData(0, 60_800ul, 61_000ul)] // they have waited in a socket
+    [InlineData(50, 1_400ul, 1_400ul)] // the leader's clock has stood still, and it leads on
+    public void After_a_gap_only_heartbeats_that_keep_coming_set_the_report_back(int pace, ulong least, ulong most)
+    {
+        using var room = Room.OfVoters(1);
+        var clock = new StoreClock(room.Time, room.Leader.Store);
+        clock.Hear(term: 2, milliseconds: 1_000);
+        room.Time.Advance(Minute);
+        for (ulong told = 1_050; told <= 1_400; told += 50)
+        {
+            room.Time.Advance(TimeSpan.FromMilliseconds(pace));
+            clock.Hear(term: 2, told);
+        }
+
+        ClockNote note = clock.Note!.Value;
+        Assert.InRange(clock.Report.Milliseconds, least, most);
+        Assert.Equal(clock.Report.Milliseconds, note.Milliseconds + clock.MachineDate - note.Date);
+    }
+
     [Fact]
     public void A_vote_of_an_earlier_version_rules_the_wall_clock_out()
     {

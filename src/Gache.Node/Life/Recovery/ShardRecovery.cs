@@ -173,6 +173,7 @@ public sealed class ShardRecovery : IDisposable
             View.Who.Shard, clock(),
             [.. View.Configuration.Members.Select(member => member.ApiAddress).Where(address => address.Length > 0)]);
         recoveries.WriteSucceeded(shard, [old, .. recoveries.ReadSucceeded(View.Who.Shard).Take(SucceededShard.Most - 1)]);
+        KeepClock(folder, who.Node, start.Core.Term + raise.Terms);
         folder.WriteIdentity(who);
         recoveries.EndWish();
         return (who, settlement.GivenUp, settlement.Gained);
@@ -192,6 +193,7 @@ public sealed class ShardRecovery : IDisposable
         var who = new FolderIdentity(NodeId.New(random), ShardId.New(random), ClusterId.New(random));
         target.CreateNodeFolders(who.Node);
         MemberSeed.Write(disk, target, who, new Member(who.Node, "", ""), start.Core.Term, start.Store, logOptions);
+        KeepClock(target, who.Node, start.Core.Term);
         target.WriteIdentity(who);
     }
 
@@ -202,6 +204,13 @@ public sealed class ShardRecovery : IDisposable
     {
         start.Log.Dispose();
         start.Store.Dispose();
+    }
+
+    /// <summary>Gives the saved store time to the new member, in the term of its log. So TTLs can count the outage.</summary>
+    private void KeepClock(DataFolder target, NodeId node, ulong term)
+    {
+        if (ClockFile.Read(folder, View.Who.Node) is { } note && note.Term >= View.LastTerm)
+            ClockFile.Write(target, node, note with { Term = term });
     }
 
     /// <summary>Applies the whole log. Nobody can tell any more which of its last entries were committed.</summary>
