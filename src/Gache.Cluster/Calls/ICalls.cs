@@ -79,6 +79,9 @@ public readonly record struct Caller(NodeId Node, ClusterId Cluster, ulong Proce
 
     /// <summary>True for a release up to 0.2.0. It cannot read the codes of refusals, nor error kinds and run times in answers.</summary>
     public bool ReadsErrorsAsText { get; init; }
+
+    /// <summary>True for a release up to 0.5.0. It cannot read the answer that a command must yield to blocked clients.</summary>
+    public bool NeverYields { get; init; }
 }
 
 /// <summary>Handles the calls that arrive at this node's cluster port.</summary>

@@ -155,6 +155,9 @@ internal enum ShardResultKind : byte
 
     /// <summary>The first try of a blocking command has not run, because older commands wait for the same items.</summary>
     MustQueue,
+
+    /// <summary>A call has changed nothing, because it would remove items that are due to blocked commands. It comes again soon.</summary>
+    MustYield,
 }
 
 /// <summary>The result of an operation.</summary>
@@ -196,7 +199,8 @@ internal readonly record struct ShardResult(
     public bool IsUnknown => Answer.Refusal is { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost };
 
     /// <summary>True if the leader has handed a call back, because the client's node must execute it in another way.</summary>
-    public bool IsHandedBack => Kind is ShardResultKind.MustSplit or ShardResultKind.MustCompute or ShardResultKind.MustRunLong;
+    public bool IsHandedBack =>
+        Kind is ShardResultKind.MustSplit or ShardResultKind.MustCompute or ShardResultKind.MustRunLong or ShardResultKind.MustYield;
 
     /// <summary>True if the shard's level or its leader's version is too old to execute a call.</summary>
     public bool NeedsCompat => Kind == ShardResultKind.MustCompute || Answer.Refusal is { Code: RefusalCode.MemberTooOld };

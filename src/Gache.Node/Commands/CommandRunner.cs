@@ -139,6 +139,7 @@ internal sealed class CommandRunner
 
     private static bool UsesLeadersState(CommandCall call)
     {
+        if (call.Options.Arrival != 0) return true; // a woken XREAD has a turn, which its try must end
         for (int i = 0; i < call.Commands.Count; i++)
             if (call.Commands[i].Row.UsesLeadersState) return true;
 
@@ -197,6 +198,9 @@ internal sealed class CommandRunner
 
         // All ways from here may take long. A task that ended before it was awaited has left this method on the socket's thread.
         if (!isKnownOld) await router.Yield();
+        if (ends[at].Kind == ShardResultKind.MustYield)
+            ends[at] = await Blocking.YieldAsync(calls[at], AskAgainAsync, gone).ConfigureAwait(false);
+
         if (ends[at].Kind == ShardResultKind.MustRunLong)
             ends[at] = await (head.Deadline?.RunLongAsync(AskLongAsync) ?? AskLongAsync()).ConfigureAwait(false);
 
@@ -209,6 +213,13 @@ internal sealed class CommandRunner
                 .CopyTo(ends, at);
 
         return ends;
+
+        async Task<ShardResult> AskAgainAsync(CommandCall call)
+        {
+            if (head.Deadline?.MayStart() is false) return new ShardResult(ShardResultKind.Deferred);
+            ShardResult end = (await AskAsync([call], isLong: false).ConfigureAwait(false))[0];
+            return head.Deadline?.RenewIfBusy(end) ?? end;
+        }
 
         async Task<ShardResult> AskLongAsync()
         {

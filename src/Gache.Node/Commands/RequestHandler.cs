@@ -99,7 +99,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     /// <inheritdoc/>
     public void Handle(
         Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned) =>
-        _ = AnswerAsync(kind, body, tellsKinds: !from.ReadsErrorsAsText, answer, abandoned);
+        _ = AnswerAsync(from, kind, body, answer, abandoned);
 
     /// <summary>Returns the first calls that fit into a request together with their scripts, and adds these scripts.</summary>
     private static List<CommandCall> TakeWithTexts(List<CommandCall> calls, HashSet<Script> texts, long maxBytes)
@@ -118,8 +118,9 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         ((long)(call.Commands.Count + call.Watched.Count) * BytesOfCommand) + ((long)call.Arguments * BytesOfArgument);
 
     private async Task AnswerAsync(
-        CallKind kind, ReadOnlyMemory<byte> body, bool tellsKinds, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
+        Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
+        bool tellsKinds = !from.ReadsErrorsAsText;
         if (body.Length > SmallBytes) await router.Yield();
         IShard? own = shard();
 
@@ -150,7 +151,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         var request = new ShardRequest([.. forwarded.Calls], share, ReadLevel.Linearizable, forwarded.Term, forwarded.IsLong, abandoned)
         {
             Outdated = router.Cluster?.Outdated, Receipt = forwarded.Receipt, NoMemory = ShardWork.NoRoom, Parts = parts,
-            TellsKinds = tellsKinds,
+            TellsKinds = tellsKinds, MayYield = !from.NeverYields,
         };
         await request.RunAsync(own, Grant.Forwarded).ConfigureAwait(false);
         ShardResult[] ends = request.End();

@@ -24,6 +24,9 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>Below level 4 a transaction on strings of one slot has 40 budgets as released, and one for its keys.</summary>
     private const long MaxWorkOnStrings = 41 * AppliedKeys.MaxCommandWork;
 
+    /// <summary>This many keys of a call are checked for due items. The check counts as the call's own work.</summary>
+    private const int MaxCheckedKeys = 256;
+
     private static readonly Refusal NotServed = new(
         RefusalCode.NotServed, "this shard does not serve the slot of a key, or the slot is moving", RetryAfter: TimeSpan.FromSeconds(1));
 
@@ -71,6 +74,9 @@ internal sealed class ShardRequest : StoreRequest
 
     /// <summary>False if a released member has forwarded the request. It could not read the kinds of errors in its receipt.</summary>
     public bool TellsKinds { get; init; } = true;
+
+    /// <summary>False if the node that has forwarded the request does not know <see cref="ShardResultKind.MustYield"/>.</summary>
+    public bool MayYield { get; init; } = true;
 
     /// <summary>Has the subscribers, and logs faults.</summary>
     public required CommandParts Parts { get; init; }
@@ -176,7 +182,7 @@ internal sealed class ShardRequest : StoreRequest
     private ShardResult Execute(CommandCall call, AppliedKeys keys, CommandContext context, ReplyBuffer replies, Refusal? noSpace)
     {
         int from = replies.Length, maxBytes = MaxReplyBytesOf(call);
-        bool hasWatchedChanged = false, mustQueue = false;
+        bool hasWatchedChanged = false, mustQueue = false, mustYield = false;
         context.Refusal = null;
         replies.BeginReply(from, maxBytes);
         keys.BeginCommand(call.Slot, Outdated);
@@ -186,7 +192,10 @@ internal sealed class ShardRequest : StoreRequest
         try
         {
             mustQueue = MustStandInLine(call, keys);
+            List<DueItems>? due = FindDueItems(call, keys);
             if (!mustQueue && keys.Verdict == CommandEnd.Done) hasWatchedChanged = call.Execute(context);
+            for (int i = 0; i < due?.Count; i++) mustYield |= due[i].AreMissingIn(keys) && !keys.IsRefused;
+            if (mustYield) keys.Refuse(CommandEnd.EntryFull); // undoes the call
         }
         catch (Exception fault) when (fault is not InvariantBrokenException)
         {
@@ -210,7 +219,7 @@ internal sealed class ShardRequest : StoreRequest
         {
             (ShardResult refused, RespError? error) = RefusalOf(call, keys, context.Refusal, replies.State, from, noSpace);
             replies.BeginReply(from, maxBytes);
-            if (error is null) return refused;
+            if (error is null) return mustYield ? new ShardResult(ShardResultKind.MustYield) : refused;
             bool isTooLarge = error.Kind is ErrorKind.TooMuchWork or ErrorKind.TooMuchMemory or ErrorKind.TransactionTooLarge;
             context.Reply.Error(hasRenamed && isTooLarge ? error.FollowedBy(RedisErrors.RenameCure) : error);
             if (replies.State != ReplyState.Complete) return WithoutMemory(from);
@@ -234,6 +243,17 @@ internal sealed class ShardRequest : StoreRequest
     private bool MustStandInLine(CommandCall call, AppliedKeys keys) =>
         call.Options.Arrival == 0 && !IsLong && waits is { IsEmpty: false } && CommandWait.Of(call, Parts) is { } wait
         && waits.MustStandInLine(wait, keys);
+
+    /// <summary>Returns the items that a call must leave to blocked commands; null for none. A blocking one stands in line.</summary>
+    private List<DueItems>? FindDueItems(CommandCall call, AppliedKeys keys)
+    {
+        if (IsLong || !MayYield || call.IsReadOnly || call.Options.Arrival != 0 || waits is not { IsEmpty: false }) return null;
+        if ((call.NamesOneSlot && !waits.AreIn(call.Slot)) || Planted.Is(PlantedFault.DueItemsRemoved)) return null;
+        if (CommandWait.IsBlocking(call)) return null;
+        List<DueItems>? due = null;
+        foreach (ReadOnlyMemory<byte> key in call.Keys().Take(MaxCheckedKeys)) waits.FindDue(key.Span, keys, ref due);
+        return due;
+    }
 
     /// <summary>Ends a call whose reply finds no memory. If earlier replies hold some, the call waits until they are sent.</summary>
     private ShardResult WithoutMemory(int earlierBytes) => earlierBytes > 0 ? default : ShardResult.Refused(NoMemory);

@@ -159,15 +159,16 @@ internal sealed class PlainRun(SessionHost host)
     {
         ReadOnlyMemory<byte> key = command.Args[1];
         if (key.IsEmpty) return false; // the store has another key for it
+        int slot = Slot.Of(key.Span);
         if (command.Row.Plain is not { } plain)
         {
-            int slot = Slot.Of(key.Span);
             if (host.Router.RouteOf(slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return false;
             reads.Add(key, slot);
             return true;
         }
 
-        if (host.Router.Cluster is not null && host.Router.RouteOf(Slot.Of(key.Span)).Kind != RouteKind.Here) return false;
+        if (host.Router.Cluster is not null && host.Router.RouteOf(slot).Kind != RouteKind.Here) return false;
+        if (Own.ItemWaits?.AreIn(slot) is true) return false; // only a rehearsal finds the items that are due to blocked clients
         if (plain.Encode(command.Args, new PlainOptions(host.Settings.MaxValueBytes)) is not { } encoded) return false;
         if (writeCount == writes.Length) Array.Resize(ref writes, Math.Max(16, 2 * writeCount));
         writes[writeCount++].Command = encoded;

@@ -30,6 +30,9 @@ internal sealed class ItemLine(byte[] key, byte[] question)
 
     public bool IsDue { get; set; }
 
+    /// <summary>The command that this line woke last, with the index of the key among its own; null while nobody has a turn.</summary>
+    public (ItemWait Wait, int Index)? Woken { get; set; }
+
     /// <summary>Returns the oldest command, with the index of this key among its own. The line must not be empty.</summary>
     public (ItemWait Wait, int Index) FindFirst()
     {

@@ -17,6 +17,7 @@ internal sealed class ItemLines : IChangeObserver
     // A step may change a key or slots very often. Their lines are visited once.
     private readonly HashSet<Dictionary<byte[], ItemLine>> changedKeys = [];
     private readonly HashSet<int> leftSlots = [];
+    private int[]? keysOfSlot; // the number of keys that have lines; null until a command waits
 
     public bool IsEmpty => byKey.Count == 0;
 
@@ -34,6 +35,7 @@ internal sealed class ItemLines : IChangeObserver
         if (Find(awaited) is { } known) return known;
         var line = new ItemLine(awaited.Key.ToArray(), awaited.Question.ToArray());
         ref Dictionary<byte[], ItemLine>? lines = ref CollectionsMarshal.GetValueRefOrAddDefault(byKey, line.Key, out _);
+        if (lines is null) (keysOfSlot ??= new int[Slot.Count])[line.Slot]++;
         (lines ??= new(ByteKeys.Instance)).Add(line.Question, line);
         Bytes += BytesOf(awaited);
         return line;
@@ -43,6 +45,13 @@ internal sealed class ItemLines : IChangeObserver
     public ItemLine? Find(AwaitedKey awaited) =>
         byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(awaited.Key.Span, out Dictionary<byte[], ItemLine>? lines)
         && lines.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(awaited.Question.Span, out ItemLine? line) ? line : null;
+
+    /// <summary>Returns the lines of a key, or null.</summary>
+    public Dictionary<byte[], ItemLine>.ValueCollection? FindAll(ReadOnlySpan<byte> key) =>
+        byKey.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out Dictionary<byte[], ItemLine>? lines) ? lines.Values : null;
+
+    /// <summary>Returns true if a key of a slot has a line. Any thread may call it.</summary>
+    public bool AreIn(int slot) => keysOfSlot?[slot] > 0;
 
     /// <summary>Notes that a line must be checked.</summary>
     public void Check(ItemLine line)
@@ -62,7 +71,7 @@ internal sealed class ItemLines : IChangeObserver
             if (line.Turns > 0) continue;
             Bytes -= BytesOf(new AwaitedKey(line.Key, line.Question));
             byKey[line.Key].Remove(line.Question);
-            if (byKey[line.Key].Count == 0) byKey.Remove(line.Key);
+            if (byKey[line.Key].Count == 0 && byKey.Remove(line.Key)) keysOfSlot![line.Slot]--;
         }
 
         return null;

@@ -57,3 +57,17 @@ public enum ItemWaitEnd
 /// <param name="Key">The key, as the store names it.</param>
 /// <param name="Question">Equal for commands that wait for the same items of the key. They stand in one line. It is short.</param>
 public readonly record struct AwaitedKey(ReadOnlyMemory<byte> Key, ReadOnlyMemory<byte> Question);
+
+/// <summary>Items of a key that blocked commands are about to get.</summary>
+/// <param name="Wait">One of these commands.</param>
+/// <param name="Index">The index of the key among its own.</param>
+/// <param name="Count">The number of commands that the items serve; <see cref="long.MaxValue"/> if they serve all.</param>
+public readonly record struct DueItems(ItemWait Wait, int Index, long Count)
+{
+    /// <summary>Returns true if a state no longer has the items. A deleted stream serves all its consumers, but with an error.</summary>
+    public bool AreMissingIn(AppliedKeys keys)
+    {
+        long left = Wait.Available(keys, Index);
+        return left == long.MaxValue ? Count != long.MaxValue : left < Count;
+    }
+}

@@ -24,6 +24,9 @@ public sealed class ItemWaits
     /// <summary>A woken command with up to this many keys has its turn in all their lines. More would stop too many queues.</summary>
     private const int KeysInOrder = 8;
 
+    /// <summary>A write looks at this many lines of a key for due items (P10). Each reader of a stream may have a line.</summary>
+    private const int CheckedLines = 16;
+
     private readonly StepState state;
     private readonly Answers answers;
     private readonly Action<Action> postAfterPoll;
@@ -76,6 +79,28 @@ public sealed class ItemWaits
         }
 
         return false;
+    }
+
+    /// <summary>Returns true if a command waits or has a turn for a key of a slot. Any thread may call it.</summary>
+    /// <param name="slot">0 to 16,383.</param>
+    public bool AreIn(int slot) => lines.AreIn(slot);
+
+    /// <summary>Finds the items of a key that are due to waiting or woken commands. Call it in the step.</summary>
+    /// <param name="key">The key, as the store names it.</param>
+    /// <param name="keys">The state, within a command that has not run yet. It has the pushes that are not applied.</param>
+    /// <param name="due">Gets the items. It is created for the first ones.</param>
+    public void FindDue(ReadOnlySpan<byte> key, AppliedKeys keys, ref List<DueItems>? due)
+    {
+        if (lines.FindAll(key) is not { } all) return;
+        int linesLeft = CheckedLines;
+        foreach (ItemLine line in all)
+        {
+            if (linesLeft-- == 0) return;
+            if ((line.Count > 0 ? line.FindFirst() : line.Woken) is not var (wait, index)) continue;
+            long items = wait.Available(keys, index);
+            if (items != long.MaxValue) items = Math.Min(items, line.Count + line.Turns);
+            if (items > 0) (due ??= []).Add(new DueItems(wait, index, items));
+        }
     }
 
     /// <summary>Lets the try of a command begin, unless one that was woken earlier for the same items has yet to try.</summary>
@@ -173,7 +198,7 @@ public sealed class ItemWaits
         long available = first.Available(applied, index);
 
         // If the slot has left, the tries find its new owner.
-        if (applied.EndCommand(out _) != CommandEnd.Done || available == long.MaxValue)
+        if (applied.EndCommand(out _) != CommandEnd.Done)
         {
             while (line.Count > 0) End(line.FindFirst().Wait, ItemWaitEnd.Woken);
             return;
@@ -185,7 +210,7 @@ public sealed class ItemWaits
         bool isOrdered = available <= ItemsInOrder;
         while (line.Turns - line.MissedTurns < available && line.Count > 0)
         {
-            ItemWait next = line.FindFirst().Wait;
+            (ItemWait next, int indexOfKey) = line.FindFirst();
             End(next, isOrdered ? ItemWaitEnd.Woken : ItemWaitEnd.WokenInAnyOrder);
             EndTurn(next.Arrival); // two nodes may have chosen the same number
 
@@ -195,6 +220,7 @@ public sealed class ItemWaits
             var turn = new Turn(next.Arrival, held, places, state.NowTick + TurnTicks);
             turns.Add(next.Arrival, turnsByAge.AddLast(turn));
             foreach (ItemLine one in held) one.Turns++;
+            line.Woken = (next, indexOfKey);
         }
     }
 
@@ -205,7 +231,7 @@ public sealed class ItemWaits
         turn.Value.LeavePlaces();
         foreach (ItemLine line in turn.Value.Lines)
         {
-            line.Turns--;
+            if (--line.Turns == 0) line.Woken = null;
             line.MissedTurns = turn.Value.HasTried ? 0 : line.MissedTurns + 1;
             lines.Check(line);
         }

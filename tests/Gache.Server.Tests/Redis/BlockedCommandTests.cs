@@ -1,7 +1,10 @@
 using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Sessions;
 using Gache.Replication.Waiting;
+using Gache.Store.Effects;
+using Gache.Store.Slots;
 using Xunit;
 using static Gache.Server.Tests.Polling;
 
@@ -32,5 +35,32 @@ public sealed class BlockedCommandTests
         await producer.SendAsync(RespClient.Encode("RPUSH", "jobs", "a"));
 
         Assert.Equal(["*-1", ":1"], [await worker.ReadLineAsync(), await producer.ReadLineAsync()]);
+    }
+
+    [Fact]
+    public async Task A_removal_goes_on_if_blocked_clients_never_take_their_item()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using var piped = new PipedServer(node);
+        await using PipedClient client = piped.Connect();
+        await client.SendAsync(RespClient.Encode("SET", "k", "v"));
+        Assert.Equal("+OK", await client.ReadLineAsync());
+        ItemWaits waits = client.Connection.Session.Host.Shard!.ItemWaits!;
+        Task<ItemWaitEnd> waiting = waits.WaitAsync(Grant.Forwarded, new NeverWoken(), TestContext.Current.CancellationToken);
+        await UntilAsync(() => waits.AreIn(Slot.Of("k"u8)));
+
+        long began = TimeProvider.System.GetTimestamp();
+        await client.SendAsync(RespClient.Encode("DEL", "k"));
+
+        Assert.Equal((":1", false), (await client.ReadLineAsync(), waiting.IsCompleted));
+        Assert.True(TimeProvider.System.GetElapsedTime(began) > BlockedCalls.Pause / 2);
+    }
+
+    /// <summary>Each rehearsal finds the key due to this wait, as if dead clients were woken for it without end.</summary>
+    private sealed class NeverWoken() : ItemWait(arrival: 1, keyCount: 1, bytes: 0)
+    {
+        public override AwaitedKey KeyAt(int index) => new("k"u8.ToArray(), default);
+
+        public override long Available(AppliedKeys applied, int index) => applied is Rehearsal && applied.Find(KeyAt(0).Key).Exists ? 1 : 0;
     }
 }

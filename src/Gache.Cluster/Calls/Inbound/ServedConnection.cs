@@ -140,6 +140,7 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
                 Host = host,
                 Expected = preamble.ExpectedReceiver,
                 ReadsErrorsAsText = preamble.Version < CallPreamble.VersionWithErrorCodes,
+                NeverYields = preamble.Version < CallPreamble.VersionWithYielding,
             };
             options.Handler.Met(caller);
         }

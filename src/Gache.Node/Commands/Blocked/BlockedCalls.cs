@@ -1,6 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.Cluster.Slots;
 using Gache.Commands;
+using Gache.Node.Batches;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
@@ -111,6 +112,23 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
         // This thread may have run the replica's step. On their socket loop, woken commands share a batch with its other writes.
         if (!isWoken || leader.Peer is null) await router.ReturnTo(isWoken ? caller : null);
         return answer ?? ItemWaitEnd.NotWoken;
+    }
+
+    /// <summary>Repeats a call that must yield to blocked commands, until they have their items or <see cref="Pause"/> is over.</summary>
+    /// <param name="call">The call.</param>
+    /// <param name="ask">Sends a call to the leader.</param>
+    /// <param name="gone">Ends the wait. The call is then deferred.</param>
+    public async Task<ShardResult> YieldAsync(CommandCall call, Func<CommandCall, Task<ShardResult>> ask, CancellationToken gone)
+    {
+        long began = Time.GetTimestamp();
+        for (var pause = TimeSpan.FromMilliseconds(1); ; pause *= 2)
+        {
+            TimeSpan left = Pause - Time.GetElapsedTime(began);
+            await PauseAsync(pause < left ? pause : left, gone).ConfigureAwait(false);
+            if (gone.IsCancellationRequested) return new ShardResult(ShardResultKind.Deferred);
+            ShardResult end = await ask(pause < left ? call : call.AfterWait(NextArrival())).ConfigureAwait(false);
+            if (end.Kind != ShardResultKind.MustYield) return end;
+        }
     }
 
     /// <summary>Waits at a leader on another node. Returns null if that has not answered.</summary>

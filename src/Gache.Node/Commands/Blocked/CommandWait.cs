@@ -18,12 +18,16 @@ internal sealed class CommandWait : ItemWait
         : base(call.Options.Arrival, items.KeyIndexes.Count, call.Bytes + ((long)call.Commands[0].Args.Count * BytesOfArgument)) =>
         (command, this.items, this.parts) = (call.Commands[0], items, parts);
 
+    /// <summary>Returns true if a call is a single command that may wait.</summary>
+    public static bool IsBlocking(CommandCall call) =>
+        call is { IsTransaction: false, Commands: [({ Blocking: { } blocking }, var args)] } && blocking.TimeoutOf(args) is not null;
+
     /// <summary>Returns the wait of a call; null if it is no single command that waits for keys.</summary>
     public static CommandWait? Of(CommandCall call, CommandParts parts)
     {
-        if (call is not { IsTransaction: false, Commands: [({ Blocking: { } blocking } row, var args)] }) return null;
-        if (blocking.TimeoutOf(args) is null) return null;
-        return row.Keys.In(args) is { Count: > 0 } keys ? new CommandWait(call, blocking.ItemsOf(args, keys), parts) : null;
+        if (!IsBlocking(call)) return null;
+        (CommandRow row, RespArgs args) = call.Commands[0];
+        return row.Keys.In(args) is { Count: > 0 } keys ? new CommandWait(call, row.Blocking!.ItemsOf(args, keys), parts) : null;
     }
 
     /// <inheritdoc/>
