@@ -102,6 +102,8 @@ public class PlantedFaultsTests
         >= IncompleteGroupApplied and <= SnapshotInsideGroup => MixedWorld.Of(Features.LargeCommands),
         >= LeaseNotAwaited and <= LeaseCountedInTicks => LeaseSeedsTests.Options,
         >= RenewalExtendsGrant and <= LeasedReadIgnoresTime => LeaseSeedsTests.OfFollowers(seed: 0) with { Faults = [] },
+        LateHeartbeatTrusted => RedisSeedsTests.OfOutages,
+        DueItemsRemoved => RedisSeedsTests.OfLastItems,
         ChangeDuringReadMissed => MixedWorld.Of(Features.Tracking),
         RehearsalTakesWholeBatch => FairnessSeedsTests.Options,
         EventOvertakesDerived => MixedWorld.Of(Features.Notifications | Features.Upgrades | Features.Shards),

@@ -39,6 +39,19 @@ public class RedisSeedsTests
         Assert.InRange(reports.Total(RedisCounts.DroppedCaches), 0, reports.Total(RedisCounts.Invalidations) / 20);
     }
 
+    internal static WorldOptions OfLastItems { get; } =
+        MixedWorld.Of(Features.Shards, seconds: 5) with { Faults = [], MovesSlots = false, Plot = RedisPlot.LastItems };
+
+    internal static WorldOptions OfOutages { get; } =
+        MixedWorld.Of(Features.Downtime, seconds: 60) with { Faults = [], Plot = RedisPlot.Outages };
+
+    [Fact]
+    public void A_blocked_client_gets_an_item_that_is_removed_right_afterwards() =>
+        PlayedSeeds.Play(OfLastItems, 2).HaveEach(50, RedisCounts.LastItems);
+
+    [Fact]
+    public void A_TTL_counts_every_outage_once() => PlayedSeeds.Play(OfOutages, 4).HaveEach(3, RedisCounts.Outages);
+
     [Fact]
     public void No_seed_evicts_a_key_without_an_expiry()
     {

@@ -31,6 +31,8 @@ internal static class RedisCounts
     public const string FrozenReads = "old values from a frozen leader";
     public const string SickHolders = "followers that were hit with a lease";
     public const string FollowerLeaseReads = "reads under a follower's lease";
+    public const string LastItems = "items that a reader got before their removal";
+    public const string Outages = "TTLs that were checked after an outage";
     public const string Coups = "leaders deposed with a lease";
     public const string Interruptions = "workers that left or were unblocked";
     public const string SlowReads = "pipelines that were read slowly";

@@ -50,6 +50,8 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.FollowerLeases) && plot == RedisPlot.Coups)
             workloads.Add(new ExpiringKeys(this, random.Fork(), losses) { ReadsInARow = 8 });
 
+        if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
+        if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));
         if (!world.Has(Features.Commands)) return;
         modelled = new ModelledKeys(this, random.Fork());
         workloads.AddRange(
@@ -84,10 +86,13 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     /// <summary>True if all shards have feature level 4.</summary>
     public bool TakesLargeCommands => HasLevel(FeatureLevels.Fourth);
 
+    /// <summary>True if only the workload disturbs the world.</summary>
+    private bool IsScripted => plot is RedisPlot.LastItems or RedisPlot.Outages;
+
     /// <inheritdoc/>
     public void Begin() => World.Scheduler.After(random.Between(TimeSpan.Zero, MostGap), () =>
     {
-        if (plot is RedisPlot.Calm or RedisPlot.Races) World.Network.Conditions = NetworkConditions.Healed;
+        if (plot is RedisPlot.Calm or RedisPlot.Races || IsScripted) World.Network.Conditions = NetworkConditions.Healed;
         bool isHealing = World.IsHealed && Now < World.CalmSince; // with the default times, that may take minutes
         if (!isStopped && (!isHealing || random.Chance(0.1))) Burst();
         if (!isStopped || isBusy.Contains(true) || slowReader is { IsBusy: true }) Begin();
@@ -136,6 +141,14 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     /// <summary>Adds one to a count of <see cref="RedisCounts"/>.</summary>
     public void Count(string name) => World.Count(name);
 
+    /// <summary>Waits for a time of the world.</summary>
+    public Task DelayAsync(TimeSpan time)
+    {
+        var over = new TaskCompletionSource();
+        World.Scheduler.After(time, over.SetResult);
+        return over.Task;
+    }
+
     /// <summary>Starts work. If it throws, the world ends.</summary>
     public void Launch(Func<Task> work) => _ = work().ContinueWith(
         failed => World.Fail(new("a Redis request threw", $"{failed.Exception}")),
@@ -174,7 +187,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     {
         (IRedisWorkload common, int focus) = (random.Pick(workloads), random.Next());
         (bool meetsFault, TimeSpan delay) = (random.Chance(MeetsFault), random.Between(TimeSpan.Zero, MostUntilFault));
-        if (!meetsFault && random.Chance(MeetsTransfer)) World.Scheduler.After(delay, World.Nemesis.TransferLeadership);
+        if (!meetsFault && !IsScripted && random.Chance(MeetsTransfer)) World.Scheduler.After(delay, World.Nemesis.TransferLeadership);
         else if (meetsFault && losses is null) World.Scheduler.After(delay, World.Nemesis.CauseFault);
         else if (meetsFault) losses!.LoseLeaderAfter(delay);
 
@@ -230,4 +243,10 @@ internal enum RedisPlot
 
     /// <summary>As <see cref="Calm"/>, but each job comes just as its only worker begins to wait. No later job hides a miss.</summary>
     Races,
+
+    /// <summary>Nothing fails. Items are removed right after they were added for blocked clients.</summary>
+    LastItems,
+
+    /// <summary>Most machines are paused or killed together, and nothing else fails.</summary>
+    Outages,
 }

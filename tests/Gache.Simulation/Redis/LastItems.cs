@@ -1,0 +1,38 @@
+namespace Gache.Simulation.Redis;
+
+/// <summary>A client adds an item for a blocked reader, and removes it at once. As in Redis, the reader must get it.</summary>
+/// <param name="redis">The clients of the world.</param>
+/// <param name="random">The random source.</param>
+internal sealed class LastItems(RedisWorld redis, SeededRandom random) : IRedisWorkload
+{
+    private static readonly TimeSpan UntilBlocked = TimeSpan.FromMilliseconds(50);
+
+    /// <summary>A reader that answers must not cost the remover its whole wait of 100 ms.</summary>
+    private static readonly TimeSpan LongestRemoval = TimeSpan.FromMilliseconds(80);
+
+    /// <inheritdoc/>
+    public async Task ActAsync(RedisSocket connection, int focus)
+    {
+        string key = redis.NewKey();
+        (string wait, string add, string take) = random.Next(4) switch
+        {
+            0 => ($"BLPOP {key} 1", $"RPUSH {key} item", $"LPOP {key}"),
+            1 => ($"BZPOPMIN {key} 1", $"ZADD {key} 1 item", $"ZREM {key} item"),
+            2 => ($"XREAD BLOCK 1000 STREAMS {key} $", $"XADD {key} 1 f item", $"XTRIM {key} MAXLEN 0"),
+            _ => ($"XREADGROUP GROUP g c BLOCK 1000 STREAMS {key} >", $"XADD {key} 1 f item", $"XDEL {key} 1"),
+        };
+        string remove = random.Pick([take, $"DEL {key}", $"SET {key} v", $"PEXPIRE {key} 0"]);
+        if (redis.Connect(connection.Client) is not { } reader) return;
+        if (wait.EndsWith('>')) await connection.SendAsync($"XGROUP CREATE {key} g $ MKSTREAM").ConfigureAwait(false);
+        Task<RedisReply> reading = reader.BlockAsync(wait);
+        await redis.DelayAsync(UntilBlocked).ConfigureAwait(false);
+
+        TimeSpan began = redis.Now;
+        string[][] pipelines = random.Chance(0.5) ? [[add, remove]] : [[add], [remove]];
+        foreach (string[] pipeline in pipelines) await connection.SendAsync(pipeline).ConfigureAwait(false);
+        if (redis.Now - began > LongestRemoval) redis.World.Fail(new("a removal waits for nobody", $"{remove} after {wait}"));
+        RedisReply reply = await reading.ConfigureAwait(false);
+        if (reply.Wire.Contains("item", StringComparison.Ordinal)) redis.Count(RedisCounts.LastItems);
+        else redis.World.Fail(new("a blocked client missed its item", $"{wait} -> {reply}, before {remove}"));
+    }
+}
