@@ -30,6 +30,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [InlineData(ReleasedProgram.Third)]
     [InlineData(ReleasedProgram.Fourth)]
     [InlineData(ReleasedProgram.Fifth)]
+    [InlineData(ReleasedProgram.Sixth)]
     [InlineData(ReleasedProgram.Latest)]
     public Task A_node_by_itself(string version) => OpensWholeAsync(version, "one", [Node(1)]);
 
@@ -39,6 +40,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.Third)]
     [ThoroughData(ReleasedProgram.Fourth)]
     [ThoroughData(ReleasedProgram.Fifth)]
+    [ThoroughData(ReleasedProgram.Sixth)]
     [ThoroughData(ReleasedProgram.Latest)]
     public async Task Three_nodes_of_one_shard(string version)
     {
@@ -54,6 +56,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.Third)]
     [ThoroughData(ReleasedProgram.Fourth)]
     [ThoroughData(ReleasedProgram.Fifth)]
+    [ThoroughData(ReleasedProgram.Sixth)]
     [InlineData(ReleasedProgram.Latest)]
     public Task Three_shards_of_one_node(string version)
     {
@@ -71,6 +74,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.Third)]
     [ThoroughData(ReleasedProgram.Fourth)]
     [ThoroughData(ReleasedProgram.Fifth)]
+    [ThoroughData(ReleasedProgram.Sixth)]
     [InlineData(ReleasedProgram.Latest)]
     public async Task A_backup_of_three_shards(string version)
     {
@@ -137,18 +141,21 @@ public sealed class ReleasedFolderTests : IDisposable
 
     /// <summary>A node with the ACL user <c>Shop</c> has written the folder and its archive. One key changed near the end.</summary>
     [Theory]
-    [InlineData("data", null, "after")]
-    [InlineData("restored", null, "after")]
-    [ThoroughData("restored", "2027-01-02T03:14:19Z", "before")]
-    public async Task An_archive_and_its_folder_with_an_ACL_user(string data, string? moment, string state)
+    [InlineData(ReleasedProgram.Latest, "data", null, "after")]
+    [InlineData(ReleasedProgram.Latest, "restored", null, "after")]
+    [ThoroughData(ReleasedProgram.Latest, "restored", "2027-01-02T17:59:29Z", "before")]
+    [ThoroughData(ReleasedProgram.Sixth, "data", null, "after")]
+    [ThoroughData(ReleasedProgram.Sixth, "restored", null, "after")]
+    [ThoroughData(ReleasedProgram.Sixth, "restored", "2027-01-02T03:14:19Z", "before")]
+    public async Task An_archive_and_its_folder_with_an_ACL_user(string version, string data, string? moment, string state)
     {
-        ReleasedFiles.Unpack(ReleasedProgram.Latest, "archive", folder);
+        ReleasedFiles.Unpack(version, "archive", folder);
         string[] asOf = moment is null ? [] : ["--as-of", moment];
         if (data == "restored") await RunAsync(ServerBinary.Cli, ["restore", "archive", "--raft-dir", data, .. asOf]);
         await using var node = new Node("node", folder[data], null) { HasRaft = false, From = folder.Path };
         await node.StartReadyAsync();
 
-        await HasAllOfRedisAsync(node, ReleasedProgram.Latest, "archive");
+        await HasAllOfRedisAsync(node, version, "archive");
         using RespClient shop = await RespClient.OpenAsync(node.Port);
         Assert.Equal("OK", await shop.RepeatAsync("AUTH", "Shop", "secret"));
         Assert.Equal($"\"{state}\"", await shop.RepeatAsync("GET", "shop:state"));

@@ -47,6 +47,7 @@ public sealed partial class UpgradeTests
 
     [Theory]
     [InlineData(ReleasedProgram.Latest)]
+    [OlderVersionsData(ReleasedProgram.Sixth)]
     [OlderVersionsData(ReleasedProgram.Fifth)]
     [OlderVersionsData(ReleasedProgram.Fourth)]
     [OlderVersionsData(ReleasedProgram.Third)]
@@ -63,10 +64,10 @@ public sealed partial class UpgradeTests
     }
 
     /// <summary>0.4.0 knows neither <c>--redis-reads</c> nor <c>--count-downtime</c>. It must keep their settings unread.</summary>
-    [ThoroughFact]
+    [OlderVersionsFact]
     public async Task A_shard_takes_the_Redis_profile_node_by_node_and_a_released_node_follows_it_without_an_alarm()
     {
-        var released = ReleasedProgram.Named(ReleasedProgram.Latest);
+        var released = ReleasedProgram.Named(ReleasedProgram.Sixth);
         string[] known = [.. Shard.Steady, "--redis-mode", "standalone", "--redis-flush"];
         await using Shard shard = await released.StartAsync(() => Shard.StartAsync(3, known));
         foreach (Node node in shard.Nodes)
@@ -139,6 +140,7 @@ public sealed partial class UpgradeTests
     [OlderVersionsData(ReleasedProgram.Third, true)]
     [OlderVersionsData(ReleasedProgram.Fourth, true)]
     [OlderVersionsData(ReleasedProgram.Fifth, true)]
+    [OlderVersionsData(ReleasedProgram.Sixth, true)]
     [ThoroughData(ReleasedProgram.Latest, true)]
     public async Task Slots_move_between_nodes_of_a_released_and_the_present_version_under_load(string version, bool hasUsers)
     {
