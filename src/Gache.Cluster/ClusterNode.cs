@@ -133,7 +133,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
 
     /// <summary>
     /// True once <see cref="Outdated"/> rests on a comparison. <see cref="HasCompared"/> is also true for an empty folder, but the shard
-    /// that it joins may run from old copies. A learner does not compare.
+    /// that it joins may run from old copies. A learner compares as a voter does.
     /// </summary>
     public bool HasComparedAsVoter => hasComparedAsVoter;
 

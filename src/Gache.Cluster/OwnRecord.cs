@@ -42,15 +42,17 @@ internal sealed class OwnRecord(ClusterNodeOptions options, Lock gate, Action ch
     public Replica? Publish(ReplicaStatus status, Gossiper gossip)
     {
         Replica? own = options.Replica();
-        bool mayTellSlots = own is not null && status.AppliedIndex >= FoundingEntries
-            && status.Role is ReplicaRole.Leader or ReplicaRole.Follower or ReplicaRole.Candidate;
-        Replica? toRead = mayTellSlots && !IsReadingSlots && (own!.SlotsVersion != readVersion || IsNewLeader(status)) ? own : null;
+
+        // A learner reads its slots only to compare them. While it catches up, they are those of long ago.
+        bool knowsSlots = own is not null && status.AppliedIndex >= FoundingEntries
+            && (IsVoter(status) || status is { Role: ReplicaRole.Learner, HasCaughtUp: true });
+        Replica? toRead = knowsSlots && !IsReadingSlots && (own!.SlotsVersion != readVersion || IsNewLeader(status)) ? own : null;
         if (toRead is not null) IsReadingSlots = true;
         IReadOnlyList<ShardId> succeeds = options.Succeeds();
         bool isPublished = ReferenceEquals(status, publishedStatus) && gossip.Own.Options == options.Options();
         if (isPublished && succeeds.SequenceEqual(publishedSucceeds)) return toRead;
         (publishedStatus, publishedSucceeds) = (status, succeeds);
-        if (!mayTellSlots) (slots, isFoundingShard, readVersion) = ([], false, -1);
+        if (!knowsSlots) (slots, isFoundingShard, readVersion) = ([], false, -1);
         gossip.Update(Describe(status));
         gossip.UpdateLoad(new LoadRecord(
             (ulong)status.KeyCount, (ulong)status.StoreBytes, status.CommitIndex, status.AppliedIndex, status.IsLeaderHeard && status.MayServe));
@@ -63,13 +65,13 @@ internal sealed class OwnRecord(ClusterNodeOptions options, Lock gate, Action ch
         Node = status.Node,
         Cluster = status.Cluster,
         Shard = status.Shard,
-        IsFoundingShard = isFoundingShard,
+        IsFoundingShard = isFoundingShard && IsVoter(status),
         ApiAddress = options.ApiAddress,
         RaftAddress = options.RaftAddress,
         ClusterAddress = options.ClusterAddress,
         Role = IsNewLeader(status) || (status.Role == ReplicaRole.Leader && !hasCompared()) ? NodeRole.Candidate : RoleOf(status.Role),
         Term = status.Term,
-        Slots = options.HasGivenWay() ? [] : slots,
+        Slots = options.HasGivenWay() || !IsVoter(status) ? [] : slots,
         Succeeds = status.Shard.IsNone ? [] : options.Succeeds(), // what this node's last shard had replaced says nothing about the next one
         Revisions = Math.Min(status.Revision / RecoveryRaise.RevisionsASecond, GossipLimits.MaxRevisions),
         FeatureLevel = status.FeatureLevel,
@@ -127,6 +129,8 @@ internal sealed class OwnRecord(ClusterNodeOptions options, Lock gate, Action ch
 
         return ranges;
     }
+
+    private static bool IsVoter(ReplicaStatus status) => status.Role is ReplicaRole.Leader or ReplicaRole.Follower or ReplicaRole.Candidate;
 
     private static NodeRole RoleOf(ReplicaRole role) => role switch
     {

@@ -140,6 +140,9 @@ internal sealed record ApiSettings
     /// <summary>The Sentinel port; null if there is none.</summary>
     public SentinelOptions? Sentinel { get; init; }
 
+    /// <summary>The value of <c>--zone</c>; empty without that option.</summary>
+    public string Zone { get; init; } = "";
+
     /// <summary>A node that cannot serve for this long closes its Redis connections; zero for never.</summary>
     public TimeSpan CloseClientsAfter { get; init; }
 

@@ -361,6 +361,7 @@ internal sealed partial class ServerProcess(
         RedisMode = options.RedisMode,
         Defaults = options.Defaults,
         Sentinel = options.Sentinel,
+        Zone = options.Zone,
         CloseClientsAfter = options.CloseClientsAfter,
         HasStaleReplicaReads = options.HasStaleReplicaReads,
         IsJoinable = options.RaftListen is not null || options.ClusterListen is not null,

@@ -132,7 +132,8 @@ internal static class ConnectionCommands
         if (name is not null) session.Details.Name = name;
         reply.IsVersion3 = isVersion3;
         (bool isCluster, bool isReplica) = session.SeenAs(grant);
-        reply.Map(7);
+        string zone = session.Server.Settings.Zone;
+        reply.Map(zone.Length > 0 ? 8 : 7);
         Pair("server", "redis"); // redis-py refuses its own cache for any other name
         Pair("version", CommandTable.RedisVersion);
         reply.Bulk("proto");
@@ -143,6 +144,7 @@ internal static class ConnectionCommands
         Pair("role", isReplica ? "replica" : "master");
         reply.Bulk("modules");
         reply.Array(0);
+        if (zone.Length > 0) Pair("availability_zone", zone);
 
         void Pair(string key, string value)
         {

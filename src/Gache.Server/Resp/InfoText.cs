@@ -126,7 +126,7 @@ internal sealed class InfoText
         Line("server_time_usec", (server.Router.Time.GetUtcNow() - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
         Line("uptime_in_seconds", seconds);
         Line("uptime_in_days", seconds / TimeSpan.SecondsPerDay);
-        Line("availability_zone", status?.Own?.Zone ?? "");
+        Line("availability_zone", server.Settings.Zone is { Length: > 0 } zone ? zone : status?.Own?.Zone ?? "");
     }
 
     private void WriteClients()
