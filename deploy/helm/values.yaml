@@ -50,6 +50,8 @@ sentinel:
 
 # "redis": the defaults that Redis clients expect. It allows FLUSHALL, and their reads use the leader lease.
 profile: ""
+# True: clients reach a pod of their zone, which reads under a follower lease. Only false turns the leases off again.
+localReads: null
 closeClientsAfter: 2s
 # More options of all nodes, as in [--max-memory, 1GiB].
 extraArgs: []

@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 965d5b1effba88bd
+# Written by ./render from ../helm. Checksum: 424dc173ca602dd1
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.
@@ -108,14 +108,15 @@ spec:
       containers:
         - name: gache
           args:
+            # All addresses, of IPv4 and of IPv6.
             - --listen
-            - 0.0.0.0
+            - "::"
             - --port
             - "8000"
             - --advertise
             - $(POD_NAME).gache
             - --raft-addr
-            - 0.0.0.0:7000
+            - "[::]:7000"
             - --raft-dir
             - /data/gache
             - --raft-join

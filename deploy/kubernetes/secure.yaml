@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 6cf00d393b76a2c8
+# Written by ./render from ../helm. Checksum: 611343ea31ac6504
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.
@@ -108,14 +108,15 @@ spec:
       containers:
         - name: gache
           args:
+            # All addresses, of IPv4 and of IPv6.
             - --listen
-            - 0.0.0.0
+            - "::"
             - --port
             - "8000"
             - --advertise
             - $(POD_NAME).gache
             - --raft-addr
-            - 0.0.0.0:7000
+            - "[::]:7000"
             - --raft-dir
             - /data/gache
             - --raft-join

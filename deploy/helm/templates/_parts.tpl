@@ -44,6 +44,18 @@
 {{- end }}
 {{- end }}
 
+{{/* Refuses an upgrade that would delete an unfinished Job, or restart the pods that it restores. */}}
+{{- define "gache.checkJobs" -}}
+{{- range $kind := ternary (list "init" "restore") list (and .Release.IsUpgrade (not .Values.restore)) }}
+{{- $name := printf "%s-%s" $.Release.Name $kind }}
+{{- $job := lookup "batch/v1" "Job" $.Release.Namespace $name }}
+{{- if and $job (not (dig "status" "succeeded" 0 $job)) }}
+{{- $what := printf "Wait for it, or read its log. To go on without it, type: kubectl delete job/%s" $name }}
+{{- fail (printf "The Job %s has not succeeded. Nothing was changed. %s" $name $what) }}
+{{- end }}
+{{- end }}
+{{- end }}
+
 {{/* The settings of every pod. */}}
 {{- define "gache.pod" -}}
 # Otherwise gache would read the variables of a Service named gache as options.

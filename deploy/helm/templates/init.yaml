@@ -1,20 +1,33 @@
-{{- $from := .Values.initFrom | default "" }}
-{{- $isInBucket := hasPrefix "s3://" $from }}
-{{- if and (or .Values.init $from) (ne (toString .Values.bootstrap) "manual") }}
+{{- if and (or .Values.init .Values.initFrom) (ne (toString .Values.bootstrap) "manual") }}
 {{- fail "init=true and initFrom need bootstrap=manual. Without that, the pods create a cluster by themselves" }}
 {{- end }}
-{{- /* --reuse-values keeps init=true, and an upgrade must never create an empty cluster. */}}
-{{- if and (or .Values.init $from) .Release.IsInstall (not .Values.restore) }}
-{{- /* No user exists yet, so the Job logs in with the key or the password. */}}
-{{- $withoutUser := dict "Values" (set (omit .Values "backup") "backup" (dict "userSecret" "")) }}
-{{- $job := include "gache.backupContext" $withoutUser | fromJson }}
+{{- /*
+--reuse-values keeps init=true, and an upgrade must never create an empty cluster. But it must keep a Job that exists: otherwise
+a rollback to the first revision would run it again. A Job cannot change, so an annotation has the spec of the install.
+*/}}
+{{- $spec := "" }}
+{{- if not .Release.IsInstall }}
+{{- $spec = lookup "batch/v1" "Job" .Release.Namespace (printf "%s-init" .Release.Name) | dig "metadata" "annotations" "gache/spec" "" }}
+{{- else if and (or .Values.init .Values.initFrom) (not .Values.restore) }}
+{{- $spec = include "gache.initSpec" . }}
+{{- end }}
+{{- if $spec }}
 # This is no hook: helm install --wait would wait for the pods first, and Argo CD would run a hook again after the volumes are lost.
 apiVersion: batch/v1
 kind: Job
 metadata:
   name: {{ .Release.Name }}-init
   labels: {{ include "gache.labels" . }}
-spec:
+  annotations: {gache/spec: {{ quote $spec }}}
+spec: {{- $spec }}
+{{- end }}
+
+{{- define "gache.initSpec" }}
+{{- $from := .Values.initFrom | default "" }}
+{{- $isInBucket := hasPrefix "s3://" $from }}
+{{- /* No user exists yet, so the Job logs in with the key or the password. */}}
+{{- $withoutUser := dict "Values" (set (omit .Values "backup") "backup" (dict "userSecret" "")) }}
+{{- $job := include "gache.backupContext" $withoutUser | fromJson }}
   template:
     spec:
       {{- include "gache.pod" . | nindent 6 }}

@@ -23,6 +23,10 @@ metadata:
   name: {{ .Release.Name }}-client
   labels: {{ include "gache.labels" . }}
 spec:
+  {{- if .Values.localReads }}
+  {{- if semverCompare "<1.31-0" .Capabilities.KubeVersion.Version }}{{ fail "localReads needs Kubernetes 1.31 or later" }}{{ end }}
+  trafficDistribution: {{ ternary "PreferSameZone" "PreferClose" (semverCompare ">=1.35-0" .Capabilities.KubeVersion.Version) }}
+  {{- end }}
   selector: {{ include "gache.labels" . }}
   ports:
     - {name: api, port: 8000, targetPort: api}

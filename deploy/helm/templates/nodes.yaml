@@ -9,6 +9,7 @@ spec:
   selector:
     matchLabels: {{ include "gache.labels" . }}
 {{- include "gache.checkShards" . }}
+{{- include "gache.checkJobs" . }}
 {{- /* No shard's pods depend on the number of shards, so a higher number restarts none. */}}
 {{- range $shard := untilStep 1 (int (add1 (include "gache.shards" .))) 1 }}
 {{- with $ }}
@@ -56,14 +57,15 @@ spec:
       containers:
         - name: gache
           args:
+            # All addresses, of IPv4 and of IPv6.
             - --listen
-            - 0.0.0.0
+            - "::"
             - --port
             - "8000"
             - --advertise
             - $(POD_NAME).{{ include "gache.domain" . }}
             - --raft-addr
-            - 0.0.0.0:7000
+            - "[::]:7000"
             - --raft-dir
             - /data/gache
             - --raft-join
@@ -110,6 +112,16 @@ spec:
             - {name: GACHE_ALLOWED_HOSTS, value: "{{ .Release.Name }}-client,{{ $service }},{{ $service }}.svc,{{ $service }}.svc.cluster.local"}
             {{- else }}
             - {name: GACHE_INSECURE_CLUSTER, value: "true"}
+            {{- end }}
+            {{- if .Values.localReads }}
+            - {name: GACHE_REDIS_READS, value: follower-lease}
+            # Kubernetes 1.35 copies this label from the host. Without it the variable is empty, which means unset.
+            - name: GACHE_ZONE
+              valueFrom:
+                fieldRef: {fieldPath: "metadata.labels['topology.kubernetes.io/zone']"}
+            {{- else if and (kindIs "bool" .Values.localReads) (not .Values.profile) }}
+            # A pod without the option could inherit the leases from the cluster.
+            - {name: GACHE_REDIS_READS, value: quorum}
             {{- end }}
             {{- if eq (toString .Values.bootstrap) "manual" }}
             - {name: GACHE_BOOTSTRAP, value: manual}

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Net;
+using System.Net.Sockets;
 using System.Text;
 using Gache.Log;
 using Gache.Node.Clients;
@@ -46,6 +47,7 @@ internal static class OptionValues
                 return Addresses.Read(text, out _) is null ? $"{Form}, without a port; set the port with --port"
                     : text is "*" or "+" ? $"{Form}; 0.0.0.0 and :: mean all interfaces"
                     : Form;
+            if (IsAllWithoutIPv6(address)) address = IPAddress.Any;
             if (!addresses.Contains(address)) addresses.Add(address);
         }
 
@@ -85,6 +87,7 @@ internal static class OptionValues
     public static string? RaftAddress(OptionsDraft draft, string value)
     {
         if (Addresses.Read(value, out HostPort address) is { } wrong) return wrong;
+        if (IPAddress.TryParse(address.Host, out IPAddress? ip) && IsAllWithoutIPv6(ip)) address = address with { Host = "0.0.0.0" };
         draft.RaftAddress = address;
         return null;
     }
@@ -466,6 +469,9 @@ internal static class OptionValues
         set(known);
         return null;
     }
+
+    /// <summary>Returns true for <c>::</c> on a kernel without IPv6. It still means all interfaces, so one line fits any host.</summary>
+    private static bool IsAllWithoutIPv6(IPAddress address) => address.Equals(IPAddress.IPv6Any) && !Socket.OSSupportsIPv6;
 
     private static bool TryPort(string value, out int port) =>
         int.TryParse(value, NumberStyles.None, CultureInfo.InvariantCulture, out port) && port is >= 1 and <= IPEndPoint.MaxPort;

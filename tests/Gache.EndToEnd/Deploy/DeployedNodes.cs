@@ -14,7 +14,7 @@ internal sealed record DeployedNode(string Host, string[] Arguments, Dictionary<
 
 /// <summary>
 /// Runs the nodes of a deployment file as processes on this machine. Each node gets a loopback address for its name, so it can keep the
-/// ports of the file. <c>0.0.0.0</c> is replaced by that address, and each volume by a folder. Nothing else changes.
+/// ports of the file. A wildcard is replaced by that address, and each volume by a folder. Nothing else changes.
 /// </summary>
 internal sealed class DeployedNodes : IAsyncDisposable
 {
@@ -50,6 +50,7 @@ internal sealed class DeployedNodes : IAsyncDisposable
     public string Here(int node, string text)
     {
         if (text == keyPath) return folder["cluster.key"];
+        text = text == "::" ? Address(node) : text.Replace("[::]", Address(node), StringComparison.Ordinal);
         foreach (string volume in SharedVolumes) text = text.Replace(volume, folder.Path + volume, StringComparison.Ordinal);
         for (int i = 0; i < nodes.Length; i++) text = text.Replace(nodes[i].Host, Address(i), StringComparison.Ordinal);
         return text.Replace("0.0.0.0", Address(node), StringComparison.Ordinal).Replace("/data", folder[nodes[node].Host], StringComparison.Ordinal);

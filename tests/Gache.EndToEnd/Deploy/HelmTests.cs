@@ -125,6 +125,24 @@ public sealed class HelmTests
     }
 
     [Fact(Explicit = true)]
+    public async Task With_local_reads_each_pod_holds_a_lease_and_shows_the_zone_of_its_label()
+    {
+        await using DeployedNodes nodes = await StartAsync(await RenderAsync("profile=redis,localReads=true"), password: null);
+
+        for (int pod = 0; pod < 3; pod++)
+        {
+            using RespClient client = await RespClient.OpenAsync(IPEndPoint.Parse(nodes.Here(pod, "0.0.0.0:8000")));
+            Assert.EndsWith(pod == 0 ? "[]]" : $"\"zone-{pod}\"]", await client.AskAsync("HELLO"), StringComparison.Ordinal);
+            await Wait.UntilAsync("the pod reads under a lease", async () =>
+            {
+                for (int read = 0; read < 10; read++) await client.AskAsync("GET", "a");
+                return (await nodes.Client.SendAsync(HttpMethod.Get, $"{nodes.Url(pod)}/metrics")).Text.Split('\n')
+                    .Any(line => line.StartsWith("gache_server_leased_reads", StringComparison.Ordinal) && line.Split(' ')[1] != "0");
+            });
+        }
+    }
+
+    [Fact(Explicit = true)]
     public async Task A_pod_is_a_Sentinel_and_shows_its_metrics_only_after_a_login()
     {
         Manifest manifest = await RenderAsync(

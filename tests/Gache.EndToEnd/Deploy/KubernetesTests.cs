@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Gache.Primitives.Keys;
 
 namespace Gache.EndToEnd.Deploy;
 
@@ -81,7 +82,7 @@ public sealed class KubernetesTests
         Assert.Equal(["api", "cluster", "raft"], ports.Keys.Order(StringComparer.Ordinal));
         Assert.Equal(
             (ports["api"], ports["raft"], ports["cluster"]),
-            (int.Parse(After("--port"), null), int.Parse(After("--raft-addr").Split(':')[1], null), int.Parse(After("--cluster-port"), null)));
+            (int.Parse(After("--port"), null), int.Parse(After("--raft-addr").Split(':')[^1], null), int.Parse(After("--cluster-port"), null)));
 
         foreach (Yaml port in Objects.Where(one => one["kind"].Text == "Service").SelectMany(service => service["spec"]["ports"].Items))
             Assert.Equal(ports[port["targetPort"].Text], port["port"].Number);
@@ -93,6 +94,31 @@ public sealed class KubernetesTests
         Yaml inside = Assert.Single(rules, rule => rule.Has("from"));
         Assert.Equal(["raft", "cluster"], inside["ports"].Items.Select(port => port["port"].Text));
         Assert.Equal(Labels, Assert.Single(inside["from"].Items)["podSelector"]["matchLabels"].Pairs);
+    }
+
+    [Fact]
+    public void The_pods_listen_on_IPv6_too() => Assert.Equal(("::", "[::]:7000"), (After("--listen"), After("--raft-addr")));
+
+    [Fact]
+    public async Task Their_addresses_also_fit_a_host_without_IPv6()
+    {
+        using var folder = new TestFolder();
+        using var client = new Client();
+        int port = Ports.Free();
+        await File.WriteAllTextAsync(folder["key"], ClusterKey.Create().ToSecretPem(), TestContext.Current.CancellationToken);
+        string[] arguments =
+        [
+            "--listen", "::", "--port", $"{port}", "--raft-addr", $"[::]:{Ports.Free()}", "--cluster-port", $"{Ports.Free()}",
+            "--advertise", "127.0.0.1", "--raft-dir", "data", "--cluster-key", "key",
+        ];
+        Dictionary<string, string> variables = new() { ["DOTNET_SYSTEM_NET_DISABLEIPV6"] = "1" };
+        await using var node = new ChildProcess("node", ServerBinary.Path, arguments, folder.Path, variables);
+
+        await Wait.UntilAsync("it is ready, or has ended", async () =>
+            node.HasExited || (await client.SendAsync(HttpMethod.Get, $"http://127.0.0.1:{port}/readyz")).Status == 200);
+
+        Assert.False(node.HasExited, $"{node.Log}");
+        Assert.Equal(0, (await client.SendAsync(HttpMethod.Get, $"http://[::1]:{port}/readyz")).Status);
     }
 
     [Fact]

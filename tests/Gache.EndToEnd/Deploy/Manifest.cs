@@ -11,7 +11,12 @@ internal sealed class Manifest(IReadOnlyList<Yaml> objects)
     /// <summary>Returns the environment of a container. A value may refer to earlier variables.</summary>
     public static Dictionary<string, string> VariablesOf(Yaml container, string podName)
     {
-        Dictionary<string, string> fields = new() { ["metadata.name"] = podName, ["metadata.namespace"] = Namespace };
+        Dictionary<string, string> fields = new()
+        {
+            ["metadata.name"] = podName,
+            ["metadata.namespace"] = Namespace,
+            ["metadata.labels['topology.kubernetes.io/zone']"] = podName[^1] == '0' ? "" : $"zone-{podName[^1]}", // one has no label
+        };
         Dictionary<string, string> variables = [];
         foreach (Yaml one in container["env"].Items)
         {
