@@ -1,14 +1,22 @@
-// Adds 2 ms to each sync of a program: LD_PRELOAD=slow-sync.so LD_AUDIT=slow-sync.so PROGRAM.
-// The first reaches Valkey. The second reaches gache, which finds its functions with dlsym.
+// Delays each sync of a program: SLOW_SYNC_MS=2 LD_PRELOAD=slow-sync.so LD_AUDIT=slow-sync.so PROGRAM.
+// LD_PRELOAD reaches Valkey. LD_AUDIT reaches gache, which finds its functions with dlsym.
 #define _GNU_SOURCE
 #include <link.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
+static long milliseconds = 2;
+
+__attribute__((constructor)) static void read_delay(void) {
+    const char *text = getenv("SLOW_SYNC_MS");
+    if (text) milliseconds = atol(text);
+}
+
 static int sync_late(long call, int file) {
-    syscall(SYS_nanosleep, &(struct timespec){.tv_nsec = 2000000}, NULL);
+    syscall(SYS_nanosleep, &(struct timespec){milliseconds / 1000, milliseconds % 1000 * 1000000}, NULL);
     return syscall(call, file);
 }
 

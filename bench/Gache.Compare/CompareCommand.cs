@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Compare.Commands;
+using Gache.Compare.Leases;
 using Gache.Compare.Modes;
 using Gache.Compare.Network;
 using Gache.Compare.Shards;
@@ -39,7 +40,7 @@ internal static class CompareCommand
             HelpName = "NAMES",
             Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]; "
                 + "with three nodes [set,get,get16,get1,zrange,hgetall,getlarge,setlarge,window]; backup [writes,dump]; "
-                + "web [disk,slowdisk]; failover [kill,pause]; commands [keys,strings,hashes,…]",
+                + "web [disk,slowdisk,near]; leases [get,set,faults]; failover [kill,pause]; commands [keys,strings,hashes,…]",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
         var profile = new Option<bool>("--profile") { Description = "starts the nodes of this build with --profile redis" };
@@ -72,7 +73,7 @@ internal static class CompareCommand
             if (name is "large" or "backup") word.Options.Add(items);
             if (name == "commands") Array.ForEach<Option>([items, works, beside], word.Options.Add);
             if (name == "network") word.Options.Add(roundTrips);
-            if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup" or "web" or "failover")
+            if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup" or "web" or "leases" or "failover")
                 word.Options.Add(works);
             if (name is "redis" or "deployed" or "secured" or "followers" or "stalls" or "web" or "failover") word.Options.Add(beside);
             if (name is "deployed" or "secured" or "slowdisk" or "failover") word.Options.Add(profile);
@@ -105,6 +106,7 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word(
             "redis", "Compares gache with Valkey and Redis, command by command.", 5, RedisServerMode.RunAsync, 1));
         compare.Subcommands.Add(Word("web", "Compares a web request in three zones with Valkey. Needs root.", 5, WebMode.RunAsync, 2));
+        compare.Subcommands.Add(Word("leases", "Measures what follower leases give, and what they cost.", 5, LeasesMode.RunAsync, 1));
         compare.Subcommands.Add(Word("followers", "Compares clients at a follower and at the leader.", 5, FollowersMode.RunAsync, 1));
         compare.Subcommands.Add(Word("deployed", "Compares three nodes with Valkey and two replicas.", 5, DeployedMode.RunAsync, 1));
         compare.Subcommands.Add(Word("secured", "Like deployed, with TLS, a password and job queues.", 5, SecuredMode.RunAsync, 1));

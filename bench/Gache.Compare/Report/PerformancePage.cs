@@ -7,6 +7,9 @@ namespace Gache.Compare.Report;
 /// </summary>
 internal static class PerformancePage
 {
+    /// <summary>The page with the details of reads in zones.</summary>
+    public const string Zones = "docs/zones.md";
+
     /// <summary>Prints the figures of a mode and puts them into the page.</summary>
     public static void Write(Workbench bench, CompareOptions options, string mode, string text, string name = "docs/performance.md")
     {

@@ -13,6 +13,10 @@ internal readonly record struct Spread(double Median, double Least, double Most)
             : new Spread((sorted[(sorted.Length - 1) / 2] + sorted[sorted.Length / 2]) / 2, sorted[0], sorted[^1]);
     }
 
+    /// <summary>Returns the spread of the ratios of two figures, taken within each round.</summary>
+    public static Spread OfRatios(IEnumerable<double> values, IEnumerable<double> bases) =>
+        Of(values.Zip(bases, static (mine, theirs) => mine / theirs));
+
     /// <summary>Formats only the median.</summary>
     public string ShowMedian(string format) => Median.ToString(format, CultureInfo.InvariantCulture);
 

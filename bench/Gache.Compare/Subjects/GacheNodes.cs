@@ -36,6 +36,9 @@ internal sealed class GacheNodes
     /// <summary>The options that choose the profile for applications of Redis.</summary>
     public static string[] RedisProfile => ["--profile", "redis"];
 
+    /// <summary>That profile, with leases for followers.</summary>
+    public static string[] FollowerLeases => [.. RedisProfile, "--redis-reads", "follower-lease"];
+
     /// <summary>The API address of each node, as HOST:PORT.</summary>
     public IReadOnlyList<string> Addresses { get; }
 
@@ -57,10 +60,11 @@ internal sealed class GacheNodes
         return nodes;
     }
 
-    /// <summary>Starts or restarts one node and waits until it is ready.</summary>
+    /// <summary>Starts or restarts one node with the present launcher, and waits until it is ready.</summary>
     public async Task StartAsync(int number, CancellationToken stop)
     {
-        processes[number] = processes[number] is { } old ? bench.Restart(old) : bench.Start(name, program, arguments[number]);
+        if (processes[number] is { } old) bench.Remove(old);
+        processes[number] = bench.Start(name, program, arguments[number]);
         await bench.AnswersAsync(processes[number], $"http://{Addresses[number]}/readyz", stop).ConfigureAwait(false);
     }
 

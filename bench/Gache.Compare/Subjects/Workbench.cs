@@ -33,11 +33,11 @@ internal sealed class Workbench : IDisposable
     /// <summary>A command that starts each server, and becomes its process; empty for none.</summary>
     public string[] Launcher { get; set; } = [];
 
-    /// <summary>Adds 2 ms to each sync of the servers that start from now on, as on a cloud's disk.</summary>
-    public void SlowDownSyncs()
+    /// <summary>Delays each sync of the servers that start from now on. The default is usual for a cloud's disk.</summary>
+    public void SlowDownSyncs(int milliseconds = 2)
     {
         string library = Built("GACHE_COMPARE_SLOW_SYNC");
-        Launcher = ["env", $"LD_PRELOAD={library}", $"LD_AUDIT={library}"];
+        Launcher = ["env", $"LD_PRELOAD={library}", $"LD_AUDIT={library}", $"SLOW_SYNC_MS={milliseconds}"];
     }
 
     /// <summary>Returns the path of a program that the script has built.</summary>

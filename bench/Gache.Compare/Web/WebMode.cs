@@ -1,6 +1,4 @@
 using System.Globalization;
-using Gache.Compare.Loads;
-using Gache.Compare.Network;
 using Gache.Compare.Network.Clusters;
 using Gache.Compare.Network.Hosts;
 using Gache.Compare.Report;
@@ -9,45 +7,54 @@ using Gache.Compare.Wires;
 
 namespace Gache.Compare.Web;
 
-/// <summary>Compares the time of a web request in three zones with Valkey's, on this disk and on a slower one.</summary>
+/// <summary>Compares the time of a web request in three zones with Valkey's, also with closer zones and with a slower disk.</summary>
 internal static class WebMode
 {
-    private const string SlowDisk = "slowdisk";
+    private static readonly string[] Names = ["stale", "leases", "local", "profile", "defaults"];
 
-    private static readonly TimeSpan RoundTrip = TimeSpan.FromMilliseconds(1);
-    private static readonly string[] Names = ["profile", "defaults", "local"];
-    private static readonly (string Name, string Title)[] Disks = [("disk", "this disk"), (SlowDisk, "2 ms more for each fsync")];
+    private static readonly Variant[] Variants =
+    [
+        new("disk", "zones 1 ms apart", TimeSpan.FromMilliseconds(1), HasSlowDisk: false),
+        new("slowdisk", "2 ms more for each fsync", TimeSpan.FromMilliseconds(1), HasSlowDisk: true),
+        new("near", "zones 0.5 ms apart", TimeSpan.FromMilliseconds(0.5), HasSlowDisk: false),
+    ];
 
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
         NetworkHost.CheckMachine();
-        options.CheckWorks([.. Disks.Select(static disk => disk.Name)]);
+        options.CheckWorks([.. Variants.Select(static variant => variant.Name)]);
         if (options.Only?.Except(Names).FirstOrDefault() is { } unknown)
             throw new CompareException($"web has no contestant \"{unknown}\". Choose from {string.Join(", ", Names)}");
 
         string circumstances = bench.Circumstances(options);
-
-        // Carrying a packet takes time, too. The network holds each packet for that much less.
-        TimeSpan overhead = await MeasureRoundTripAsync(RoundTrip, stop).ConfigureAwait(false) - RoundTrip;
-        TimeSpan delay = RoundTrip - (overhead < RoundTrip / 2 ? overhead : RoundTrip / 2);
-        TimeSpan measured = await MeasureRoundTripAsync(delay, stop).ConfigureAwait(false);
-
-        List<(string Disk, WebTrial[] Trials)> results = [];
-        foreach ((string name, string title) in Disks.Where(disk => options.Works?.Contains(disk.Name) ?? true))
+        List<(string Variant, WebTrial[] Trials)> results = [];
+        List<string> roundTrips = [];
+        foreach ((string name, string title, TimeSpan roundTrip, bool hasSlowDisk) in Variants)
         {
-            if (name == SlowDisk) bench.SlowDownSyncs();
+            if (options.Works?.Contains(name) is false) continue;
+
+            // Carrying a packet takes time, too. The network holds each packet for that much less.
+            TimeSpan overhead = await MeasureRoundTripAsync(roundTrip, stop).ConfigureAwait(false) - roundTrip;
+            TimeSpan delay = roundTrip - (overhead < roundTrip / 2 ? overhead : roundTrip / 2);
+            TimeSpan measured = await MeasureRoundTripAsync(delay, stop).ConfigureAwait(false);
+            roundTrips.Add(measured.TotalMilliseconds.ToString("0.00", CultureInfo.InvariantCulture));
+
+            if (hasSlowDisk) bench.SlowDownSyncs();
             results.Add((title, await MeasureAsync(bench, options, delay, stop).ConfigureAwait(false)));
+            bench.Launcher = [];
         }
 
         if (options.Other is not null) // Its figures are only printed.
-            Console.WriteLine(Tables([.. results.Select(static each => (each.Disk, new[] { each.Trials[0], each.Trials[^1] }))]));
+        {
+            Console.WriteLine($"{RequestTable(results)}\n{CommandTable(results[0].Trials)}");
+            results = [.. results.Select(static each => (each.Variant, each.Trials[..^1]))];
+        }
 
         var others = Spread.Of(results.SelectMany(static each => each.Trials).SelectMany(static trial => trial.OtherRates));
-        string load = string.Create(
-            CultureInfo.InvariantCulture,
-            $"The round trip is {measured.TotalMilliseconds:0.00} ms. Other clients send {others.Show("N0")} commands a second.");
-        string tables = Tables([.. results.Select(each => (each.Disk, options.Other is null ? each.Trials : each.Trials[..^1]))]);
-        PerformancePage.Write(bench, options, "web", $"{circumstances} {load}\n\n{tables}");
+        string load = $"Measured round trips: {string.Join(", ", roundTrips)} ms. "
+            + $"Other clients send {others.Show("N0")} commands a second.";
+        PerformancePage.Write(bench, options, "web", $"{circumstances} {load}\n\n{RequestTable(results)}");
+        PerformancePage.Write(bench, options, "web", $"{CommandTable(results[0].Trials)}", PerformancePage.Zones);
     }
 
     private static async Task<TimeSpan> MeasureRoundTripAsync(TimeSpan delay, CancellationToken stop)
@@ -62,18 +69,21 @@ internal static class WebMode
         RedisProgram peer = RedisProgram.FindFirst();
         string own = Workbench.Built("GACHE_COMPARE_NODE");
         using var valkey = new ReplicasOnHosts(bench, peer.File, delay, "everysec");
+        using GacheOnHosts? leases = options.Wants("leases") ? new(bench, own, delay, GacheNodes.FollowerLeases) : null;
         using GacheOnHosts? profile =
             options.Wants("profile") || options.Wants("local") ? new(bench, own, delay, GacheNodes.RedisProfile) : null;
         using GacheOnHosts? defaults = options.Wants("defaults") ? new(bench, own, delay) : null;
         using GacheOnHosts? other = options.Other is null ? null : new(bench, options.Other, delay);
-        NetworkCluster?[] clusters = [valkey, profile, defaults, other];
+        NetworkCluster?[] clusters = [valkey, leases, profile, defaults, other];
         await Task.WhenAll(clusters.OfType<NetworkCluster>().Select(cluster => StartAsync(cluster, stop))).ConfigureAwait(false);
 
-        List<WebTrial> trials = [new(peer.Title, valkey, usesLocalNode: false)];
-        if (options.Wants("profile")) trials.Add(new("gache's leader with the profile", profile!, usesLocalNode: false));
-        if (defaults is not null) trials.Add(new("the leader without the profile", defaults, usesLocalNode: false));
-        if (options.Wants("local")) trials.Add(new("the local node with the profile", profile!, usesLocalNode: true));
-        if (other is not null) trials.Add(new("the other build's leader", other, usesLocalNode: false));
+        List<WebTrial> trials = [new(peer.Title, valkey, WebRoute.Leader)];
+        if (options.Wants("stale")) trials.Add(new($"{peer.Title}, stale reads at the local replica", valkey, WebRoute.LocalReads));
+        if (leases is not null) trials.Add(new("gache, `follower-lease`, at the local node", leases, WebRoute.Local));
+        if (options.Wants("local")) trials.Add(new("gache, `lease`, at the local node", profile!, WebRoute.Local));
+        if (options.Wants("profile")) trials.Add(new("gache, `lease`, at the leader", profile!, WebRoute.Leader));
+        if (defaults is not null) trials.Add(new("gache, `quorum`, at the leader", defaults, WebRoute.Leader));
+        if (other is not null) trials.Add(new("the other build's leader", other, WebRoute.Leader));
         for (int round = 0; round <= options.Rounds; round++)
         {
             Console.Error.WriteLine(round == 0 ? "bench/compare: warming up" : $"bench/compare: round {round} of {options.Rounds}");
@@ -90,34 +100,42 @@ internal static class WebMode
         await cluster.StartAsync(stop).ConfigureAwait(false);
         NetworkHost leader = cluster.Network.Servers[await cluster.LeaderAsync(NetworkCluster.AllHosts, stop).ConfigureAwait(false)];
         using var connection = new RespConnection(await leader.ConnectAsync(leader.Address, cluster.Port, stop).ConfigureAwait(false));
-        await connection.SetAsync(AppClient.KeyCount, static n => (RedisWork.KeyOf(n), SpeedTrial.ValueOf(RedisWork.KeyOf(n))), stop)
-            .ConfigureAwait(false);
+        await AppClient.SetKeysAsync(connection, stop).ConfigureAwait(false);
+        await connection.AskAsync(["WAIT", "2", "30000"], stop).ConfigureAwait(false); // a stale read must find its key, too
     }
 
-    private static string Tables(List<(string Disk, WebTrial[] Trials)> results)
+    private static MarkdownTable RequestTable(List<(string Variant, WebTrial[] Trials)> results)
     {
-        string[] titles = [.. results[0].Trials.Select(static trial => trial.Title)];
-        var ratios = new MarkdownTable(
-            ["the web request, mean of three zones", $"{titles[0]}, ms", .. titles[1..].Select(static title => $"{title}, relative")]);
-        var times = new MarkdownTable(["ms in the leader's zone; in another zone", .. titles]);
-        foreach ((string disk, WebTrial[] trials) in results)
+        (string first, WebTrial[] trials) = results[0];
+        var requests = new MarkdownTable(
+        [
+            $"the web request, {first}", "ms in the leader's zone", "ms in another zone", "mean of three zones, relative",
+            .. results[1..].Select(static result => $"with {result.Variant}"),
+        ]);
+        foreach ((int row, WebTrial trial) in trials.Index())
         {
-            double[] peer = [.. trials[0].Milliseconds(WebWork.Request, ..)];
-            IEnumerable<Spread> relative = trials[1..].Select(trial =>
-                Spread.Of(trial.Milliseconds(WebWork.Request, ..).Zip(peer, static (mine, theirs) => mine / theirs)));
-            ratios.Add([disk, Spread.Of(peer).ShowMedian("0.0"), .. relative.Select(static ratio => ratio.Show("0.00"))]);
+            IEnumerable<string> ratios = results.Select(result => row == 0 ? "1" : Ratio(result.Trials[row], result.Trials[0]));
+            requests.Add([trial.Title, Time(trial, WebWork.Request, ..1), Time(trial, WebWork.Request, 1..), .. ratios]);
         }
 
-        // Only the web request has a row for each disk.
-        foreach (WebWork work in WebWork.All)
-        {
-            foreach ((string disk, WebTrial[] trials) in work == WebWork.Request ? results : results[..1])
-                times.Add([$"{work.Title}, {disk}", .. trials.Select(trial => $"{Time(trial, work, ..1)}; {Time(trial, work, 1..)}")]);
-        }
-
-        return $"{ratios}\n{times}";
+        return requests;
     }
+
+    private static MarkdownTable CommandTable(WebTrial[] trials)
+    {
+        WebWork[] commands = [.. WebWork.All.Where(static work => work != WebWork.Request)];
+        var times = new MarkdownTable(["ms in the leader's zone; in another zone", .. commands.Select(static work => work.Title)]);
+        foreach (WebTrial trial in trials)
+            times.Add([trial.Title, .. commands.Select(work => $"{Time(trial, work, ..1)}; {Time(trial, work, 1..)}")]);
+
+        return times;
+    }
+
+    private static string Ratio(WebTrial trial, WebTrial peer) =>
+        Spread.OfRatios(trial.Milliseconds(WebWork.Request, ..), peer.Milliseconds(WebWork.Request, ..)).Show("0.00");
 
     private static string Time(WebTrial trial, WebWork work, Range zones) =>
         Spread.Of(trial.Milliseconds(work, zones)).ShowMedian(work == WebWork.Request ? "0.0" : "0.00");
+
+    private sealed record Variant(string Name, string Title, TimeSpan RoundTrip, bool HasSlowDisk);
 }

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Net;
-using System.Net.Sockets;
 using Gache.Compare.Network.Clusters;
 using Gache.Compare.Report;
 
@@ -20,18 +19,34 @@ internal sealed record WebWork(string Title, double Share, Action<AppClient> Run
     ];
 }
 
-/// <summary>Measures one client in each zone in turn, while other clients of all zones send commands at a fixed rate.</summary>
-/// <param name="title">The title of its column.</param>
-/// <param name="cluster">The servers.</param>
-/// <param name="usesLocalNode">True if each client connects to the server of its zone, and false if all connect to the leader.</param>
-internal sealed class WebTrial(string title, NetworkCluster cluster, bool usesLocalNode)
+/// <summary>The servers that an application uses.</summary>
+internal enum WebRoute
 {
-    private const int OtherCommandsPerSecond = 1_500;
+    /// <summary>All commands go to the leader or primary.</summary>
+    Leader,
+
+    /// <summary>All commands go to the server of its zone.</summary>
+    Local,
+
+    /// <summary>Reads go to the server of its zone, and writes to the primary.</summary>
+    LocalReads,
+}
+
+/// <summary>Measures one client in each zone at once, while other clients of all zones send commands at a fixed rate.</summary>
+/// <param name="title">The title of its row.</param>
+/// <param name="cluster">The servers.</param>
+/// <param name="route">The servers that each client uses.</param>
+internal sealed class WebTrial(string title, NetworkCluster cluster, WebRoute route)
+{
+    private const double OtherCommandsPerSecond = 1_500;
+    private const double ShareOfWrites = 1.0 / (AppClient.ReadsPerWrite + 1);
     private const int OtherClients = 18;
     private const int MinRepeats = 3;
 
-    /// <summary>For each round and work, the median milliseconds of each zone. The leader's zone is the first.</summary>
-    private readonly List<Dictionary<WebWork, double[]>> rounds = [];
+    private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(0.3);
+
+    /// <summary>For each round and zone, the median milliseconds of each work. The leader's zone is the first.</summary>
+    private readonly List<Dictionary<WebWork, double>[]> rounds = [];
     private readonly List<double> otherRates = [];
 
     public string Title => title;
@@ -40,7 +55,7 @@ internal sealed class WebTrial(string title, NetworkCluster cluster, bool usesLo
     public IReadOnlyList<double> OtherRates => otherRates;
 
     /// <summary>Returns the milliseconds of each round as the mean of some zones. Zone 0 is the leader's.</summary>
-    public IEnumerable<double> Milliseconds(WebWork work, Range zones) => rounds.Select(round => round[work][zones].Average());
+    public IEnumerable<double> Milliseconds(WebWork work, Range zones) => rounds.Select(round => round[zones].Average(zone => zone[work]));
 
     /// <summary>Runs one round. The figures are kept if it counts.</summary>
     /// <exception cref="CompareException">An answer was wrong or missing, so no figure counts.</exception>
@@ -48,77 +63,51 @@ internal sealed class WebTrial(string title, NetworkCluster cluster, bool usesLo
     {
         int leader = await cluster.LeaderAsync(NetworkCluster.AllHosts, stop).ConfigureAwait(false);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(stop);
-        Task<double>[] others = [.. Enumerable.Range(0, OtherClients).Select(n => OnThread(() => SendOthers(leader, n, end.Token)))];
-        Task<Dictionary<WebWork, double[]>> measured = OnThread(() => Measure(leader, duration, stop));
+        Task<double[]> others = Task.WhenAll(Enumerable.Range(0, OtherClients).Select(n => AppClient.RunAsync(
+            () => Connect(leader, n), client => client.SendAtRate(OtherCommandsPerSecond / OtherClients, ShareOfWrites, end.Token))));
+        Task<Dictionary<WebWork, double>[]> measured = Task.WhenAll(NetworkCluster.AllHosts.Select(zone => AppClient.RunAsync(
+            () => Connect(leader, zone), client => Measure(client, duration, stop))));
         await Task.WhenAny(measured).ConfigureAwait(false);
         await end.CancelAsync().ConfigureAwait(false);
-        try
-        {
-            await Task.WhenAll([measured, .. others]).ConfigureAwait(false);
-        }
-        catch (SocketException fault)
-        {
-            throw new CompareException($"{title}: a command failed: {fault.Message}");
-        }
+        await Task.WhenAll(measured, others).ConfigureAwait(false);
 
         if (await cluster.LeaderAsync(NetworkCluster.AllHosts, stop).ConfigureAwait(false) != leader)
             Console.Error.WriteLine($"bench/compare: {title} changed its leader without a fault");
 
         if (!counts) return;
         rounds.Add(await measured.ConfigureAwait(false));
-        otherRates.Add((await Task.WhenAll(others).ConfigureAwait(false)).Sum());
+        otherRates.Add((await others.ConfigureAwait(false)).Sum());
     }
 
-    private static Task<T> OnThread<T>(Func<T> run) =>
-        Task.Factory.StartNew(run, CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
-
-    private Dictionary<WebWork, double[]> Measure(int leader, TimeSpan duration, CancellationToken stop)
+    private static Dictionary<WebWork, double> Measure(AppClient client, TimeSpan duration, CancellationToken stop)
     {
-        int zones = NetworkCluster.AllHosts.Count;
-        Dictionary<WebWork, double[]> medians = WebWork.All.ToDictionary(static work => work, _ => new double[zones]);
-        for (int zone = 0; zone < zones; zone++)
+        client.Pause = Pause;
+        Dictionary<WebWork, double> medians = [];
+        foreach (WebWork work in WebWork.All)
         {
-            using AppClient client = Connect(leader, zone);
-            foreach (WebWork work in WebWork.All)
+            List<double> times = [];
+            for (var clock = Stopwatch.StartNew(); clock.Elapsed < duration * work.Share || times.Count < MinRepeats;)
             {
-                List<double> times = [];
-                for (var clock = Stopwatch.StartNew(); clock.Elapsed < duration * work.Share / zones || times.Count < MinRepeats;)
-                {
-                    stop.ThrowIfCancellationRequested();
-                    TimeSpan before = clock.Elapsed;
-                    work.Run(client);
-                    times.Add((clock.Elapsed - before).TotalMilliseconds);
-                }
-
-                medians[work][zone] = Spread.Of(times).Median;
+                stop.ThrowIfCancellationRequested();
+                TimeSpan before = client.Waited;
+                work.Run(client);
+                times.Add((client.Waited - before).TotalMilliseconds);
             }
+
+            medians[work] = Spread.Of(times).Median;
         }
 
         return medians;
     }
 
-    /// <summary>Sends the mix of a web request at random times, and returns the commands a second.</summary>
-    private double SendOthers(int leader, int number, CancellationToken end)
-    {
-        using AppClient client = Connect(leader, number);
-        var clock = Stopwatch.StartNew();
-        int count = 0;
-        for (TimeSpan due = default; !end.IsCancellationRequested; count++)
-        {
-            // The times do not depend on the replies, so a slow server gets as many commands as a fast one.
-            due += TimeSpan.FromSeconds(2 * Random.Shared.NextDouble() * OtherClients / OtherCommandsPerSecond);
-            if (due - clock.Elapsed is { Ticks: > 0 } wait) Thread.Sleep(wait); // paces the load
-            if (Random.Shared.Next(AppClient.ReadsPerWrite + 1) == 0) client.Set();
-            else client.Get();
-        }
-
-        return count / clock.Elapsed.TotalSeconds;
-    }
-
     private AppClient Connect(int leader, int zonesAfterLeader)
     {
-        int host = (leader + zonesAfterLeader) % NetworkCluster.AllHosts.Count;
-        var server = IPAddress.Parse(cluster.Network.Servers[usesLocalNode ? host : leader].Address);
-        return new AppClient(cluster.Network.Servers[host], new IPEndPoint(server, cluster.Port));
+        int zone = (leader + zonesAfterLeader) % NetworkCluster.AllHosts.Count;
+        return new AppClient(
+            cluster.Network.Applications[zone],
+            forWrites: ServerOf(route == WebRoute.Local ? zone : leader),
+            forReads: ServerOf(route == WebRoute.Leader ? leader : zone));
     }
+
+    private IPEndPoint ServerOf(int zone) => new(IPAddress.Parse(cluster.Network.Servers[zone].Address), cluster.Port);
 }

@@ -98,7 +98,7 @@ internal abstract class NetworkCluster : IDisposable
         throw new CompareException($"{this}: gave up waiting until {what}. {lastFailure}\n{logs}");
     }
 
-    public override string ToString() => $"{name} with round trips of {Network.RoundTrip.TotalMilliseconds:0} ms";
+    public override string ToString() => $"{name} with round trips of {Network.RoundTrip.TotalMilliseconds:0.#} ms";
 
     public virtual void Dispose()
     {

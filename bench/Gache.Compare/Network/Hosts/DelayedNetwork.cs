@@ -6,13 +6,15 @@ using Gache.Compare.Report;
 
 namespace Gache.Compare.Network.Hosts;
 
-/// <summary>Three hosts for servers and one for a client, and the thread that carries their packets.</summary>
-/// <remarks>A packet between two servers waits for half of the round trip. The client's packets do not wait.</remarks>
+/// <summary>Three zones with a server and an application each, a client, and the thread that carries their packets.</summary>
+/// <remarks>A packet between two zones waits for half of the round trip. The client's packets do not wait.</remarks>
 internal sealed class DelayedNetwork : IDisposable
 {
     public const int ServerCount = 3;
 
     private const int ClientNumber = ServerCount;
+    private const int FirstApplication = ClientNumber + 1;
+    private const int HostCount = FirstApplication + ServerCount;
     private const int Nobody = -1;
 
     /// <summary>More packets than these are dropped, as in a router. TCP's windows are smaller.</summary>
@@ -24,7 +26,7 @@ internal sealed class DelayedNetwork : IDisposable
     /// <summary>The longest wait. After it the thread checks whether it must end.</summary>
     private static readonly TimeSpan IdleWait = TimeSpan.FromMilliseconds(50);
 
-    private readonly NetworkHost[] hosts = [.. Enumerable.Range(0, ServerCount + 1).Select(number => new NetworkHost(number))];
+    private readonly NetworkHost[] hosts = [.. Enumerable.Range(0, HostCount).Select(number => new NetworkHost(number))];
     private readonly Queue<Packet> delayed = new();
     private readonly long delayTicks;
     private readonly Thread thread;
@@ -42,6 +44,9 @@ internal sealed class DelayedNetwork : IDisposable
     public TimeSpan RoundTrip { get; }
 
     public IReadOnlyList<NetworkHost> Servers => hosts[..ServerCount];
+
+    /// <summary>One more host in the zone of each server.</summary>
+    public IReadOnlyList<NetworkHost> Applications => hosts[FirstApplication..];
 
     /// <summary>The host that reaches each server without delay.</summary>
     public NetworkHost Client => hosts[ClientNumber];
@@ -77,6 +82,8 @@ internal sealed class DelayedNetwork : IDisposable
         thread.Join();
         foreach (NetworkHost host in hosts) host.Dispose();
     }
+
+    private static int ZoneOf(int host) => host % FirstApplication;
 
     private void Forward()
     {
@@ -123,7 +130,7 @@ internal sealed class DelayedNetwork : IDisposable
 
             var packet = new Packet(from, to, ArrayPool<byte>.Shared.Rent(length), length, Stopwatch.GetTimestamp() + delayTicks);
             bytes[..length].CopyTo(packet.Bytes);
-            if (from == ClientNumber || to == ClientNumber) Deliver(packet);
+            if (from == ClientNumber || to == ClientNumber || ZoneOf(from) == ZoneOf(to)) Deliver(packet);
             else delayed.Enqueue(packet);
         }
     }
