@@ -120,8 +120,8 @@ public sealed class CommandCall
         _ => true,
     };
 
-    /// <summary>Returns a copy with an <see cref="CallOptions.Arrival"/>. It has waited enough, so it yields to no other call.</summary>
-    public CommandCall AfterWait(long arrival) =>
+    /// <summary>Returns a copy with another <see cref="CallOptions.Arrival"/>.</summary>
+    public CommandCall WithArrival(long arrival) =>
         new(commands, watched) { IsTransaction = IsTransaction, Options = Options with { Arrival = arrival } };
 
     /// <summary>Lists the stored keys that the call names. A key may come several times.</summary>
@@ -204,6 +204,7 @@ public readonly record struct CallOptions(bool IsVersion3, int MaxValueBytes, in
     /// <summary>True if a lease may confirm the call, provided that it only reads. Otherwise a quorum must.</summary>
     public bool MayUseLease { get; init; }
 
-    /// <summary>For a command that has waited: when it came to its node, in ticks of the date. Otherwise 0.</summary>
+    /// <summary>The place in line of a call that has waited; otherwise 0.</summary>
+    /// <remarks>For a blocking command, when it came to its node, in ticks of the date. For others, the last turn to yield to.</remarks>
     public long Arrival { get; init; }
 }

@@ -219,6 +219,9 @@ internal readonly record struct ShardResult(
     public static ShardResult Error(RespError error) =>
         new(ShardResultKind.Replied, Value: Replies.Error(error.Text)) { Kinds = ReplyKinds.Add(null, ReplyKinds.WholeReply, error) };
 
+    /// <summary>Returns the result of a call that must yield to the turns up to a number. Its answer has that number.</summary>
+    public static ShardResult Yielding(long lastTurn) => new(ShardResultKind.MustYield, new WriteAnswer(null, Number: lastTurn));
+
     /// <summary>Returns the result of a call that may have had an effect.</summary>
     public static ShardResult Unknown(string detail) => Refused(new Refusal(RefusalCode.Timeout, detail));
 

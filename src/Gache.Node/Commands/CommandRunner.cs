@@ -124,6 +124,7 @@ internal sealed class CommandRunner
             calls[i] = operations[i].Call!;
             if (router.RouteOf(operations[i].Slot, isStaleRead: level == ReadLevel.Stale).Kind != RouteKind.Here) return;
             if (level == ReadLevel.LinearizableAtAnyMember && UsesLeadersState(calls[i])) return;
+            if (level == ReadLevel.LinearizableAtAnyMember && operations[i].MayBeHeld) return; // the try of an XREAD must end its turn
             if (RequestWire.IsLarge(calls[i])) return;
         }
 
@@ -139,7 +140,6 @@ internal sealed class CommandRunner
 
     private static bool UsesLeadersState(CommandCall call)
     {
-        if (call.Options.Arrival != 0) return true; // a woken XREAD has a turn, which its try must end
         for (int i = 0; i < call.Commands.Count; i++)
             if (call.Commands[i].Row.UsesLeadersState) return true;
 
@@ -199,7 +199,7 @@ internal sealed class CommandRunner
         // All ways from here may take long. A task that ended before it was awaited has left this method on the socket's thread.
         if (!isKnownOld) await router.Yield();
         if (ends[at].Kind == ShardResultKind.MustYield)
-            ends[at] = await Blocking.YieldAsync(calls[at], AskAgainAsync, gone).ConfigureAwait(false);
+            ends[at] = await Blocking.YieldAsync(calls[at], ends[at].Answer.Number, AskAgainAsync, gone).ConfigureAwait(false);
 
         if (ends[at].Kind == ShardResultKind.MustRunLong)
             ends[at] = await (head.Deadline?.RunLongAsync(AskLongAsync) ?? AskLongAsync()).ConfigureAwait(false);

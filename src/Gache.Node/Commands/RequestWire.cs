@@ -42,7 +42,7 @@ internal sealed record ForwardedCalls(IReadOnlyList<CommandCall> Calls, ulong Te
 /// number 65,535 is followed by the real one (4). The hash of a function's library follows the arguments, as a blob.
 /// Answers and receipts have for each call the kind of its result (1). A reply follows with flags (1) and a blob, and a refusal with its
 /// code (1) and a blob. A reply may end with <see cref="ReplyKinds"/>, and an answer with each call's run time in microseconds (4),
-/// unless a released node sends or reads it.
+/// unless a released node sends or reads it. A call that must yield has the number of a turn (8).
 /// </remarks>
 internal static class RequestWire
 {
@@ -211,7 +211,9 @@ internal static class RequestWire
             if (!whole.HasChanged) capacityOfReads = fits ? capacityOfReads - bytes : -1;
             ref readonly ShardResult substitute = ref whole.HasChanged ? ref ReplyLost : ref NoEffect;
             ref readonly ShardResult end = ref fits || whole.Kind != ShardResultKind.Replied ? ref whole : ref substitute;
+            if (end.Kind == ShardResultKind.MustYield && !fits) end = ref NoEffect;
             writer.WriteByte((byte)end.Kind);
+            if (end.Kind == ShardResultKind.MustYield) writer.WriteUInt64((ulong)end.Answer.Number);
             if (end.Answer.Refusal is { } refusal)
             {
                 writer.WriteByte((byte)refusal.Code);
@@ -233,6 +235,7 @@ internal static class RequestWire
         return writer.WrittenMemory;
 
         static int SizeOf(in ShardResult end) => BytesOfEnd + end.Value.Length + (end.Kinds?.Bytes ?? 0)
+            + (end.Kind == ShardResultKind.MustYield ? sizeof(long) : 0)
             + (end.Answer.Refusal is { } refusal ? System.Text.Encoding.UTF8.GetByteCount(refusal.Detail) : 0);
     }
 
@@ -266,6 +269,7 @@ internal static class RequestWire
                 Kinds = (second & KindsFlag) != 0 ? ReplyKinds.Read(ref reader) : null,
                 LacksKinds = kind == ShardResultKind.Replied && (second & TellsKindsFlag) == 0,
             };
+            if (kind == ShardResultKind.MustYield) ends[i] = ShardResult.Yielding((long)reader.ReadUInt64());
             if (ends[i].Value.Span.SequenceEqual(Queued.Value.Span) && calls[i].Commands is [{ Row.Blocking: not null }])
                 ends[i] = new ShardResult(ShardResultKind.MustQueue); // a script may give any reply, but a blocking command cannot
         }

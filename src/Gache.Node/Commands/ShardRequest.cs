@@ -103,6 +103,11 @@ internal sealed class ShardRequest : StoreRequest
     {
         if (IsLong) Parts.Stops.Ended(calls[0], StoppedFor, EffectBytes, ends[0].Value.Length, hasRenamed);
         if (trace is not null && Refusal is null) trace.Show();
+
+        // The pushes before a call that yields are applied by now. So the commands that they have woken have their turns.
+        if (DeferredCount > 0 && ends[^DeferredCount].Kind == ShardResultKind.MustYield)
+            ends[^DeferredCount] = ShardResult.Yielding(waits!.LastTurn);
+
         if (Refusal is not { } refusal) return ends;
         if (IsFatal) return [.. ends.Select(static _ => ShardResult.Error(RedisErrors.EndedLeader))];
 
@@ -195,7 +200,7 @@ internal sealed class ShardRequest : StoreRequest
             List<DueItems>? due = FindDueItems(call, keys);
             if (!mustQueue && keys.Verdict == CommandEnd.Done) hasWatchedChanged = call.Execute(context);
             for (int i = 0; i < due?.Count; i++) mustYield |= due[i].AreMissingIn(keys) && !keys.IsRefused;
-            if (mustYield) keys.Refuse(CommandEnd.EntryFull); // undoes the call
+            if (mustYield) keys.Refuse(CommandEnd.Failed);
         }
         catch (Exception fault) when (fault is not InvariantBrokenException)
         {
@@ -219,7 +224,8 @@ internal sealed class ShardRequest : StoreRequest
         {
             (ShardResult refused, RespError? error) = RefusalOf(call, keys, context.Refusal, replies.State, from, noSpace);
             replies.BeginReply(from, maxBytes);
-            if (error is null) return mustYield ? new ShardResult(ShardResultKind.MustYield) : refused;
+            if (mustYield) return ShardResult.Yielding(lastTurn: 0);
+            if (error is null) return refused;
             bool isTooLarge = error.Kind is ErrorKind.TooMuchWork or ErrorKind.TooMuchMemory or ErrorKind.TransactionTooLarge;
             context.Reply.Error(hasRenamed && isTooLarge ? error.FollowedBy(RedisErrors.RenameCure) : error);
             if (replies.State != ReplyState.Complete) return WithoutMemory(from);
@@ -241,15 +247,15 @@ internal sealed class ShardRequest : StoreRequest
 
     /// <summary>Returns true for the first try of a blocking command that would take the item of an older one.</summary>
     private bool MustStandInLine(CommandCall call, AppliedKeys keys) =>
-        call.Options.Arrival == 0 && !IsLong && waits is { IsEmpty: false } && CommandWait.Of(call, Parts) is { } wait
+        call.Options.Arrival == 0 && !IsLong && waits is { IsEmpty: false } && CommandWait.Of(call, Parts, isQueued: false) is { } wait
         && waits.MustStandInLine(wait, keys);
 
     /// <summary>Returns the items that a call must leave to blocked commands; null for none. A blocking one stands in line.</summary>
     private List<DueItems>? FindDueItems(CommandCall call, AppliedKeys keys)
     {
-        if (IsLong || !MayYield || call.IsReadOnly || call.Options.Arrival != 0 || waits is not { IsEmpty: false }) return null;
+        if (IsLong || !MayYield || call.IsReadOnly || waits is not { IsEmpty: false }) return null;
         if ((call.NamesOneSlot && !waits.AreIn(call.Slot)) || Planted.Is(PlantedFault.DueItemsRemoved)) return null;
-        if (CommandWait.IsBlocking(call)) return null;
+        if ((call.Options.Arrival != 0 && waits.HaveEnded(call.Options.Arrival)) || CommandWait.IsBlocking(call)) return null;
         List<DueItems>? due = null;
         foreach (ReadOnlyMemory<byte> key in call.Keys().Take(MaxCheckedKeys)) waits.FindDue(key.Span, keys, ref due);
         return due;

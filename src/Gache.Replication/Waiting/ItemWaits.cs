@@ -37,6 +37,7 @@ public sealed class ItemWaits
     private readonly LinkedList<Turn> turnsByAge = [];
     private long bytes;
     private long numbers;
+    private long lastTurn;
     private bool isObserving;
 
     internal ItemWaits(StepState state, Answers answers, Action<Action> postAfterPoll)
@@ -47,6 +48,9 @@ public sealed class ItemWaits
 
     /// <summary>True if no command waits or has a turn. Read it in the step.</summary>
     public bool IsEmpty => lines.IsEmpty;
+
+    /// <summary>The number of the turn that began last; 0 before the first. Any thread may read it.</summary>
+    public long LastTurn => Volatile.Read(ref lastTurn);
 
     /// <summary>True if a woken command has yet to try. Read it in the step.</summary>
     internal bool HasTurns => turns.Count > 0;
@@ -84,6 +88,9 @@ public sealed class ItemWaits
     /// <summary>Returns true if a command waits or has a turn for a key of a slot. Any thread may call it.</summary>
     /// <param name="slot">0 to 16,383.</param>
     public bool AreIn(int slot) => lines.AreIn(slot);
+
+    /// <summary>Returns true if all turns up to a <see cref="LastTurn"/> have ended. Call it in the step.</summary>
+    public bool HaveEnded(long turn) => turnsByAge.First?.Value is not { } oldest || oldest.Number > turn;
 
     /// <summary>Finds the items of a key that are due to waiting or woken commands. Call it in the step.</summary>
     /// <param name="key">The key, as the store names it.</param>
@@ -207,7 +214,7 @@ public sealed class ItemWaits
         // A dead machine may have very many workers in the line. Each missed turn lets one more command be woken for the same items.
         // So their number doubles with each round, and the first living worker is reached after few rounds.
         if (available == 0) line.MissedTurns = 0;
-        bool isOrdered = available <= ItemsInOrder;
+        bool isOrdered = (available == long.MaxValue ? line.Count : available) <= ItemsInOrder;
         while (line.Turns - line.MissedTurns < available && line.Count > 0)
         {
             (ItemWait next, int indexOfKey) = line.FindFirst();
@@ -217,7 +224,7 @@ public sealed class ItemWaits
             // The command may take from any of its keys. So no later command may pass it through the line of another key.
             ItemLine[] held = next.KeyCount is > 1 and <= KeysInOrder ? [.. next.Lines.OfType<ItemLine>()] : [line];
             LinkedListNode<long>[] places = isOrdered ? Array.ConvertAll(held, one => one.Awaited.AddLast(next.Arrival)) : [];
-            var turn = new Turn(next.Arrival, held, places, state.NowTick + TurnTicks);
+            var turn = new Turn(++lastTurn, next.Arrival, held, places, state.NowTick + TurnTicks);
             turns.Add(next.Arrival, turnsByAge.AddLast(turn));
             foreach (ItemLine one in held) one.Turns++;
             line.Woken = (next, indexOfKey);
@@ -260,7 +267,7 @@ public sealed class ItemWaits
     }
 
     /// <summary>The time in which a woken command may try before another one is woken for its item.</summary>
-    private sealed record Turn(long Arrival, ItemLine[] Lines, LinkedListNode<long>[] Places, long EndTick)
+    private sealed record Turn(long Number, long Arrival, ItemLine[] Lines, LinkedListNode<long>[] Places, long EndTick)
     {
         /// <summary>True once the command's try has reached the leader.</summary>
         public bool HasTried { get; set; }

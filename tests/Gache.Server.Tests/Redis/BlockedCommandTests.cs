@@ -1,3 +1,4 @@
+using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Node.Commands.Blocked;
@@ -35,6 +36,16 @@ public sealed class BlockedCommandTests
         await producer.SendAsync(RespClient.Encode("RPUSH", "jobs", "a"));
 
         Assert.Equal(["*-1", ":1"], [await worker.ReadLineAsync(), await producer.ReadLineAsync()]);
+    }
+
+    [Fact]
+    public void A_queued_wait_outlasts_the_buffer_of_its_connection()
+    {
+        byte[] buffer = [.. "BLPOPk0"u8];
+        var command = new Invocation(CommandTable.Find("BLPOP"u8)!, new RespArgs(buffer, [new(0, 5), new(5, 1), new(6, 1)], 0, 3));
+        CommandWait wait = CommandWait.Of(new CommandCall([command]) { Options = default }, parts: null!, isQueued: true)!;
+        Array.Clear(buffer);
+        Assert.Equal("k"u8, wait.KeyAt(0).Key.Span);
     }
 
     [Fact]

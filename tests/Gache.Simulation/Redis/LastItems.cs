@@ -14,6 +14,7 @@ internal sealed class LastItems(RedisWorld redis, SeededRandom random) : IRedisW
     public async Task ActAsync(RedisSocket connection, int focus)
     {
         string key = redis.NewKey();
+        if (random.Chance(0.05)) await PopBesideWorkersAsync(connection).ConfigureAwait(false);
         (string wait, string add, string take) = random.Next(4) switch
         {
             0 => ($"BLPOP {key} 1", $"RPUSH {key} item", $"LPOP {key}"),
@@ -34,5 +35,22 @@ internal sealed class LastItems(RedisWorld redis, SeededRandom random) : IRedisW
         RedisReply reply = await reading.ConfigureAwait(false);
         if (reply.Wire.Contains("item", StringComparison.Ordinal)) redis.Count(RedisCounts.LastItems);
         else redis.World.Fail(new("a blocked client missed its item", $"{wait} -> {reply}, before {remove}"));
+    }
+
+    /// <summary>In a busy queue some job is always due to a worker. A plain pop must wait only for those that were due before it.</summary>
+    private async Task PopBesideWorkersAsync(RedisSocket connection)
+    {
+        (string key, bool isBusy) = (redis.NewKey(), true);
+        for (int i = 0; i < 24; i++) redis.Launch(() => RepeatAsync(i < 4 ? $"RPUSH {key} job" : $"BLPOP {key} 1"));
+        await redis.DelayAsync(UntilBlocked).ConfigureAwait(false);
+        TimeSpan began = redis.Now;
+        await connection.SendAsync($"LPOP {key}").ConfigureAwait(false);
+        isBusy = false;
+        if (redis.Now - began > LongestRemoval) redis.World.Fail(new("a pop starves beside workers", $"{redis.Now - began}"));
+
+        async Task RepeatAsync(string command)
+        {
+            while (isBusy && redis.Connect(connection.Client) is { } own) await own.BlockAsync(command).ConfigureAwait(false);
+        }
     }
 }

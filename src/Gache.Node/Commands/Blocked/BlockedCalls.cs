@@ -98,7 +98,7 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
         if (operation is { IsDone: true, Error: null } && leader.Nowhere is null)
         {
             answer = leader.Peer is { } peer ? await WaitAtAsync(peer, call, ended.Token).ConfigureAwait(false)
-                : own.ItemWaits is { } waits && CommandWait.Of(call, parts) is { } wait
+                : own.ItemWaits is { } waits && CommandWait.Of(call, parts, isQueued: true) is { } wait
                     ? await waits.WaitAsync(operation.Permit, wait, ended.Token).ConfigureAwait(false)
                     : null;
         }
@@ -116,17 +116,20 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
 
     /// <summary>Repeats a call that must yield to blocked commands, until they have their items or <see cref="Pause"/> is over.</summary>
     /// <param name="call">The call.</param>
+    /// <param name="lastTurn">The call yields only to the turns up to this one. A busy queue always has later ones.</param>
     /// <param name="ask">Sends a call to the leader.</param>
     /// <param name="gone">Ends the wait. The call is then deferred.</param>
-    public async Task<ShardResult> YieldAsync(CommandCall call, Func<CommandCall, Task<ShardResult>> ask, CancellationToken gone)
+    public async Task<ShardResult> YieldAsync(
+        CommandCall call, long lastTurn, Func<CommandCall, Task<ShardResult>> ask, CancellationToken gone)
     {
+        const long BeforeAllTurns = -1;
         long began = Time.GetTimestamp();
         for (var pause = TimeSpan.FromMilliseconds(1); ; pause *= 2)
         {
             TimeSpan left = Pause - Time.GetElapsedTime(began);
             await PauseAsync(pause < left ? pause : left, gone).ConfigureAwait(false);
             if (gone.IsCancellationRequested) return new ShardResult(ShardResultKind.Deferred);
-            ShardResult end = await ask(pause < left ? call : call.AfterWait(NextArrival())).ConfigureAwait(false);
+            ShardResult end = await ask(call.WithArrival(pause < left ? lastTurn : BeforeAllTurns)).ConfigureAwait(false);
             if (end.Kind != ShardResultKind.MustYield) return end;
         }
     }

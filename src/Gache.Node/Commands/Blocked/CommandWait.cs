@@ -14,20 +14,24 @@ internal sealed class CommandWait : ItemWait
     private readonly CommandParts parts;
     private CommandContext? context; // one for all keys
 
-    private CommandWait(CommandCall call, AwaitedItems items, CommandParts parts)
-        : base(call.Options.Arrival, items.KeyIndexes.Count, call.Bytes + ((long)call.Commands[0].Args.Count * BytesOfArgument)) =>
-        (command, this.items, this.parts) = (call.Commands[0], items, parts);
+    private CommandWait(CommandCall call, RespArgs args, AwaitedItems items, CommandParts parts)
+        : base(call.Options.Arrival, items.KeyIndexes.Count, call.Bytes + ((long)args.Count * BytesOfArgument)) =>
+        (command, this.items, this.parts) = (call.Commands[0] with { Args = args }, items, parts);
 
     /// <summary>Returns true if a call is a single command that may wait.</summary>
     public static bool IsBlocking(CommandCall call) =>
         call is { IsTransaction: false, Commands: [({ Blocking: { } blocking }, var args)] } && blocking.TimeoutOf(args) is not null;
 
     /// <summary>Returns the wait of a call; null if it is no single command that waits for keys.</summary>
-    public static CommandWait? Of(CommandCall call, CommandParts parts)
+    /// <param name="call">The call.</param>
+    /// <param name="parts">Logs faults.</param>
+    /// <param name="isQueued">True to copy the arguments. A line may use them after their connection has reused its buffer.</param>
+    public static CommandWait? Of(CommandCall call, CommandParts parts, bool isQueued)
     {
         if (!IsBlocking(call)) return null;
         (CommandRow row, RespArgs args) = call.Commands[0];
-        return row.Keys.In(args) is { Count: > 0 } keys ? new CommandWait(call, row.Blocking!.ItemsOf(args, keys), parts) : null;
+        if (isQueued) args = args.Keep();
+        return row.Keys.In(args) is { Count: > 0 } keys ? new CommandWait(call, args, row.Blocking!.ItemsOf(args, keys), parts) : null;
     }
 
     /// <inheritdoc/>

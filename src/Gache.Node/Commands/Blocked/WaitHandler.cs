@@ -32,7 +32,7 @@ internal sealed class WaitHandler(Func<IShard?> shard, Router router, CommandPar
     private async Task AnswerAsync(ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
     {
         ItemWaitEnd end = RequestWire.ReadRequest(body, parts.Scripts) is { Calls: [var call] }
-            && CommandWait.Of(call, parts) is { } wait
+            && CommandWait.Of(call, parts, isQueued: true) is { } wait
             && shard()?.ItemWaits is { } waits
                 ? await waits.WaitAsync(Grant.Forwarded, wait, abandoned).ConfigureAwait(false)
                 : ItemWaitEnd.NotWoken;
