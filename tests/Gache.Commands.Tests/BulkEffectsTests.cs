@@ -11,14 +11,8 @@ public sealed class BulkEffectsTests : IDisposable
     private const string Claim = "XREADGROUP GROUP g bob COUNT 1 CLAIM 10 STREAMS x >";
 
     private readonly TestKeys keys = new() { IsLong = true };
-    private readonly TestKeys earlier = new() { IsLong = true };
+    private readonly TestKeys earlier = new(FeatureLevels.Sixth) { IsLong = true };
     private readonly Random dice = new(1);
-
-    public BulkEffectsTests()
-    {
-        keys.Apply(FeatureLevels.Encode(FeatureLevels.Seventh));
-        earlier.Apply(FeatureLevels.Encode(FeatureLevels.Sixth));
-    }
 
     public void Dispose()
     {

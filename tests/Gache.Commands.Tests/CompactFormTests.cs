@@ -32,13 +32,8 @@ public sealed class CompactFormTests : IDisposable
     private static readonly string[] OddNames = ["", "0", "-0", "007", "-1", "127", "128", "-129", "9223372036854775807",
         "-9223372036854775808", "9223372036854775808", "\u0001", "m", "m1m1", new('x', 127)];
 
-    private readonly TestKeys released = new(), latest = new();
+    private readonly TestKeys released = new(FeatureLevels.Fourth), latest = new(FeatureLevels.Fourth);
     private string padding = ""; // makes the keys of the latest store long
-
-    public CompactFormTests()
-    {
-        foreach (TestKeys keys in (TestKeys[])[released, latest]) keys.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
-    }
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, Repeats.Of(Thorough.IsOn ? 6 : 3))];
 
@@ -326,7 +321,7 @@ public sealed class CompactFormTests : IDisposable
         foreach (string line in lines) Assert.Equal(Ask(released, line.Split(' ')), Ask(latest, line.Split(' ')));
     }
 
-    private void Upgrade() => latest.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
+    private void Upgrade() => latest.Apply(FeatureLevels.Encode(FeatureLevels.Latest));
 
     private void AssertSameThroughSnapshotAndDump()
     {

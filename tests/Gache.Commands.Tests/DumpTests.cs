@@ -13,8 +13,6 @@ public sealed class DumpTests : IDisposable
 
     private readonly TestKeys keys = new() { AllowsLongStrings = true };
 
-    public DumpTests() => keys.Apply(FeatureLevels.Encode(FeatureLevels.Latest));
-
     [Theory]
     [InlineData(1, "SET k #", "GET k")]
     [InlineData(9, "SETRANGE k #000000 x", "BITCOUNT k", "STRLEN k", "GETRANGE k 4999999 5000001")]
@@ -56,7 +54,7 @@ public sealed class DumpTests : IDisposable
         keys.Pass(10, 10);
         Assert.Equal(("+OK", ":0"), (keys.Ask("RESTORE", "k", "0", payload, "REPLACE"), keys.Ask("EXISTS k")));
 
-        using var old = new TestKeys();
+        using var old = new TestKeys(FeatureLevels.Third);
         Assert.Equal($"-{CommandErrors.FieldExpiryAfterUpgrade}", old.Ask("RESTORE", "k", "0", payload));
     }
 

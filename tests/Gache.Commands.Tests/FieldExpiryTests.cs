@@ -15,11 +15,7 @@ public sealed class FieldExpiryTests : IDisposable
 
     private readonly TestKeys keys = new() { IsLong = true };
 
-    public FieldExpiryTests()
-    {
-        keys.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
-        keys.Ask("HSET h a 1 b 2 c 3");
-    }
+    public FieldExpiryTests() => keys.Ask("HSET h a 1 b 2 c 3");
 
     [Theory]
     [InlineData("HPEXPIRE h 1001 FIELDS 2 a x => *2 :1 :-2 | HTTL h FIELDS 3 a b x => *3 :2 :-1 :-2 | HGETALL h => *6 a 1 b 2 c 3")]
@@ -94,7 +90,7 @@ public sealed class FieldExpiryTests : IDisposable
     [Fact]
     public void Below_level_4_no_field_gets_an_expiry()
     {
-        using var old = new TestKeys();
+        using var old = new TestKeys(FeatureLevels.Third);
         string error = $"-{CommandErrors.FieldExpiryAfterUpgrade}";
         old.Play($"HSETEX h FIELDS 1 a 1 => :1 | HEXPIRE h 5 FIELDS 1 a => {error} | HSETEX h EX 5 FIELDS 1 a 2 => {error}");
         old.Play("HTTL h FIELDS 1 a => *1 :-1 | HGETDEL h FIELDS 1 a => *1 1");

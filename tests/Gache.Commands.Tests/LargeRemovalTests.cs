@@ -5,13 +5,13 @@ using Xunit;
 namespace Gache.Commands.Tests;
 
 /// <summary>Each way of a large removal leaves the right items, also when memory is full, and frees the others.</summary>
-public sealed class LargeRemovalTests : IDisposable
+public abstract class LargeRemovalTests(uint level) : IDisposable
 {
     private const int Count = 3_000;
     private const string AddMember = "'ZADD', 'k', math.floor(i / 7), string.format('%05d', i)";
     private const string AddElement = "'RPUSH', 'k', i";
 
-    private readonly TestKeys keys = new();
+    private readonly TestKeys keys = new(level);
 
     public static TheoryData<int, int> Ranges => new() { { 0, 2_899 }, { 50, 2_949 }, { 1_000, 2_500 }, { 3, 300 }, { 100, 2_999 } };
 
@@ -30,10 +30,13 @@ public sealed class LargeRemovalTests : IDisposable
         long before = keys.Store.Bytes;
         keys.HasSpace = false;
         keys.Ask(line);
-        Assert.InRange(keys.LoggedBytes, 1, 1_000);
+
+        // Runs take few bytes for an element, and LREM edits them in place.
+        bool hasRuns = level >= FeatureLevels.Fifth && counting == "LLEN";
+        Assert.InRange(keys.LoggedBytes, 1, hasRuns && line.StartsWith("LREM", StringComparison.Ordinal) ? 16_000 : 1_000);
         Sweep();
         keys.Play($"{counting} k => :10 | TTL k => :100");
-        Assert.InRange(before - keys.Store.Bytes, 35_000 * 8, before);
+        Assert.InRange(before - keys.Store.Bytes, 35_000 * (hasRuns ? 1 : 8), before);
     }
 
     [Theory]
@@ -112,7 +115,11 @@ public sealed class LargeRemovalTests : IDisposable
         Assert.InRange(keys.LoggedBytes, 1, 200);
     }
 
-    public void Dispose() => keys.Dispose();
+    public void Dispose()
+    {
+        keys.Dispose();
+        GC.SuppressFinalize(this);
+    }
 
     private string[] List(string line) => keys.Ask(line).Split(' ')[1..];
 
@@ -128,3 +135,7 @@ public sealed class LargeRemovalTests : IDisposable
         while (keys.Store.IsBehind) keys.Pass(0, 0);
     }
 }
+
+public sealed class LatestLargeRemovalTests() : LargeRemovalTests(FeatureLevels.Latest);
+
+public sealed class ThirdLevelLargeRemovalTests() : LargeRemovalTests(FeatureLevels.Third);

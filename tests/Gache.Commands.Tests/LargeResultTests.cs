@@ -11,8 +11,6 @@ public sealed class LargeResultTests : IDisposable
 
     private readonly TestKeys keys = new() { IsLong = true };
 
-    public LargeResultTests() => keys.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
-
     [Fact]
     public void A_union_is_stored_renamed_and_sorted()
     {
@@ -41,7 +39,7 @@ public sealed class LargeResultTests : IDisposable
     {
         RespArgs script = RandomLines.ArgsOf("EVAL", "for i = 1, 2000 do local s = ('x'):rep(5e4) end return 1", "0");
         Assert.Equal((CommandEnd.Done, ":1\r\n"), keys.Run(script));
-        using var older = new TestKeys { IsLong = true };
+        using var older = new TestKeys(FeatureLevels.Third) { IsLong = true };
         Assert.Equal(CommandEnd.Failed, older.Run(script).End);
     }
 

@@ -26,12 +26,7 @@ public sealed class ListRunTests : IDisposable
     private static readonly string[] OddElements =
         ["", "0", "-0", "007", "-129", "-9223372036854775808", "9223372036854775808", new('x', 64), new('x', 65), new('y', 2_100)];
 
-    private readonly TestKeys released = new(), latest = new();
-
-    public ListRunTests()
-    {
-        foreach (TestKeys keys in (TestKeys[])[released, latest]) keys.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
-    }
+    private readonly TestKeys released = new(FeatureLevels.Fourth), latest = new(FeatureLevels.Fourth);
 
     public static TheoryData<int> Seeds => [.. Enumerable.Range(0, Repeats.Of(Thorough.IsOn ? 6 : 3))];
 
@@ -170,5 +165,5 @@ public sealed class ListRunTests : IDisposable
 
     private void AskBoth(params string[] words) => Assert.Equal(released.Ask(words), latest.Ask(words));
 
-    private void Upgrade() => latest.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
+    private void Upgrade() => latest.Apply(FeatureLevels.Encode(FeatureLevels.Latest));
 }

@@ -9,7 +9,7 @@ public sealed class LongStringTests : IDisposable
 {
     private const string TooLong = "-ERR string exceeds maximum allowed size (proto-max-bulk-len)";
 
-    private readonly TestKeys keys = Upgraded(new() { AllowsLongStrings = true });
+    private readonly TestKeys keys = new() { AllowsLongStrings = true };
 
     [Theory]
     [InlineData("SETBIT k 4000000 1")]
@@ -41,7 +41,7 @@ public sealed class LongStringTests : IDisposable
     [Fact]
     public void A_string_stays_within_a_chosen_limit_and_within_the_default_below_level_4()
     {
-        using TestKeys chosen = Upgraded(new()), old = new() { AllowsLongStrings = true };
+        using TestKeys chosen = new(), old = new(FeatureLevels.Third) { AllowsLongStrings = true };
         Assert.EndsWith("(--max-value)", chosen.Ask("SETBIT k 8388608 1"), StringComparison.Ordinal);
         Assert.Contains("cluster upgrade", old.Ask("SETBIT k 8388608 1"), StringComparison.Ordinal);
         old.Ask("SETBIT k 8388607 1");
@@ -54,7 +54,7 @@ public sealed class LongStringTests : IDisposable
     [InlineData(600, 0)]
     public void Items_answer_as_one_value_does(int maxValueBytes, int farOffset)
     {
-        using TestKeys whole = new(), items = Upgraded(new() { AllowsLongStrings = true, MaxValueBytes = maxValueBytes });
+        using TestKeys whole = new(FeatureLevels.Third), items = new() { AllowsLongStrings = true, MaxValueBytes = maxValueBytes };
         whole.IsLong = items.IsLong = true;
         var random = new Random(1);
         for (int round = 0; round < 1_000; round++)
@@ -92,10 +92,4 @@ public sealed class LongStringTests : IDisposable
     }
 
     public void Dispose() => keys.Dispose();
-
-    private static TestKeys Upgraded(TestKeys keys)
-    {
-        keys.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
-        return keys;
-    }
 }

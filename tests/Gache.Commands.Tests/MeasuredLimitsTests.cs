@@ -1,10 +1,12 @@
 using Gache.Primitives;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Xunit;
 
 namespace Gache.Commands.Tests;
 
 /// <summary>A clock and the allocated bytes end a command whose counted work is still small (P10).</summary>
+/// <remarks>Long commands have a budget of allocations only below level 4. Later levels measure their live memory.</remarks>
 public sealed class MeasuredLimitsTests
 {
     private const string Loop = "redis.call('SET', 'k', 1) for i = 1, 100000 do local x = i * i end";
@@ -43,7 +45,7 @@ public sealed class MeasuredLimitsTests
     {
         var memory = new ByteBudget(16 << 20);
         memory.Take(takenMebibytes << 20);
-        using var keys = new TestKeys { IsLong = true, Limits = LimitsOf(memory, 0) };
+        using var keys = new TestKeys(FeatureLevels.Third) { IsLong = true, Limits = LimitsOf(memory, 0) };
         RespArgs script = RandomLines.ArgsOf(["EVAL", Text + " return redis.call('APPEND', 'k', string.sub(s, 1, 1))", "0"]);
 
         Assert.Equal(expected, keys.Run([.. Enumerable.Repeat(script, scripts)]).End);
@@ -51,10 +53,21 @@ public sealed class MeasuredLimitsTests
         Assert.Equal(takenMebibytes << 20, memory.Taken);
     }
 
+    [Theory]
+    [InlineData(true, CommandEnd.Done)]
+    [InlineData(false, CommandEnd.TooMuchMemory)]
+    public void A_large_command_needs_free_memory_and_no_budget(bool hasFreeMemory, CommandEnd expected)
+    {
+        CommandLimits limits = LimitsOf(new ByteBudget(1 << 20), 0) with { HasFreeMemory = _ => hasFreeMemory };
+        using var keys = new TestKeys { IsLong = true, Limits = limits };
+        Assert.Equal(expected, keys.Run(RandomLines.ArgsOf(["EVAL", Text, "0"])).End);
+        Assert.Equal(hasFreeMemory ? ":1" : ":0", keys.Ask("EXISTS k"));
+    }
+
     [Fact]
     public void Many_changes_of_one_large_string_share_a_buffer()
     {
-        using var keys = new TestKeys { IsLong = true, Limits = LimitsOf(new ByteBudget(4 << 20), 0) };
+        using var keys = new TestKeys(FeatureLevels.Third) { IsLong = true, Limits = LimitsOf(new ByteBudget(4 << 20), 0) };
         keys.Ask("SETRANGE k 100000 x");
         Assert.Equal(CommandEnd.Done, keys.Run([.. Enumerable.Repeat(RandomLines.ArgsOf(["APPEND", "k", "y"]), 100)]).End);
     }

@@ -1,4 +1,3 @@
-using Gache.Store.Commands;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -26,7 +25,6 @@ public sealed class MemoryUsageTests
     public void The_reply_is_within_a_fifth_of_the_memory_of_a_key(int keyBytes, int rounds, params string[] lines)
     {
         using var keys = new TestKeys();
-        keys.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
         (long empty, long reported) = (keys.Store.Bytes, 0);
 
         // The keys share a slot, so that their blocks have little free space.

@@ -1,4 +1,3 @@
-using Gache.Store.Commands;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -31,7 +30,6 @@ public sealed class OwnSourceTests
     public void The_result_is_that_of_another_target_and_the_log_gets_only_the_difference(string key, string line, bool isSmallChange)
     {
         using var keys = new TestKeys();
-        keys.Apply(FeatureLevels.Encode(FeatureLevels.Latest));
         keys.Ask(["ZADD", "z", .. Scored(0, 300)]);
         keys.Ask(["ZADD", "few", .. Scored(298, 4)]);
         keys.Ask(["SADD", "s", .. Names(0, 300)]);

@@ -32,7 +32,6 @@ public sealed class ScriptBoundsTests
     public void A_script_counts_all_keys_without_listing_them_and_counts_no_others_than_its_caller_may_read()
     {
         using var keys = new TestKeys();
-        keys.Apply(Store.Commands.FeatureLevels.Encode(Store.Commands.FeatureLevels.Latest));
         keys.Ask(["MSET", .. Enumerable.Range(0, 2_000).SelectMany(static i => new[] { $"{(i < 5 ? 'a' : 'b')}{i}", "v" })]);
         const string Count = "redis.call('SADD', 'aset', 1) local n for i = 1, 100 do n = redis.call('DBSIZE') end return n";
         Assert.Equal(":2001", keys.Ask("EVAL", Count, "0"));

@@ -9,12 +9,10 @@ public sealed class ShortListTests : IDisposable
 {
     private const int JobBytes = 200;
 
-    private readonly TestKeys released = new(), latest = new();
+    private readonly TestKeys released = new(FeatureLevels.Fifth), latest = new();
 
     public ShortListTests()
     {
-        released.Apply(FeatureLevels.Encode(FeatureLevels.Fifth));
-        latest.Apply(FeatureLevels.Encode(FeatureLevels.Sixth));
         foreach (TestKeys keys in (TestKeys[])[released, latest]) keys.Ask(["RPUSH", "q", .. "abcdefghij".Select(Job)]);
     }
 

@@ -1,17 +1,18 @@
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Xunit;
 
 namespace Gache.Commands.Tests;
 
 /// <summary>Commands on strings, where the comparison with a real Redis does not reach or does not run.</summary>
-public sealed class StringTests : IDisposable
+public abstract class StringTests(uint level) : IDisposable
 {
     private const string WrongType = "-" + CommandErrors.WrongType;
 
     /// <summary>A list with the item "a", as its bytes.</summary>
     private const string PackedList = "\u00FFgache\u00FE\u0001\u0002\u0001\0\0\0a";
 
-    private readonly TestKeys keys = new();
+    private readonly TestKeys keys = new(level);
 
     [Theory]
     [InlineData("MSETEX 2 a 1 b 2 EX 9 => :1 | TTL b => :9 | MSETEX 1 b 3 KEEPTTL XX => :1 | TTL b => :9 | GET b => 3")]
@@ -23,7 +24,7 @@ public sealed class StringTests : IDisposable
     [InlineData("SADD a b => :1 | DELEX a IFNE c => -ERR Key should be of string type if conditions are specified | DELEX a => :1")]
     public void Conditions_decide_which_keys_are_set_or_removed(string story)
     {
-        using var own = new TestKeys();
+        using var own = new TestKeys(level);
         own.Play(story);
     }
 
@@ -84,7 +85,7 @@ public sealed class StringTests : IDisposable
     {
         keys.Ask("SET k a");
         Assert.NotEqual('-', keys.Ask(line)[0]);
-        Assert.Equal(1ul, keys.Store.AppliedIndex);
+        Assert.Equal(0, keys.LoggedBytes);
     }
 
     [Theory]
@@ -139,7 +140,8 @@ public sealed class StringTests : IDisposable
         keys.Ask("MSET", "large", new string('\0', 1 << 20), "text", new string('a', 2_000), "almost", almost);
         RespArgs args = RandomLines.ArgsOf(line.Split(' '));
         Assert.Equal(CommandEnd.Done, keys.Run(args).End);
-        Assert.Equal(CommandEnd.TooMuchWork, keys.Run([.. Enumerable.Repeat(args, 200)]).End);
+        bool touchesOneItem = level >= FeatureLevels.Fourth && args.Is(0, "BITFIELD"u8);
+        Assert.Equal(touchesOneItem ? CommandEnd.Done : CommandEnd.TooMuchWork, keys.Run([.. Enumerable.Repeat(args, 200)]).End);
     }
 
     [Fact]
@@ -155,7 +157,7 @@ public sealed class StringTests : IDisposable
     [Fact]
     public void Changes_in_place_do_what_single_commands_do()
     {
-        using TestKeys together = new() { MaxValueBytes = 9_000 }, single = new() { MaxValueBytes = 9_000 };
+        using TestKeys together = new(level) { MaxValueBytes = 9_000 }, single = new(level) { MaxValueBytes = 9_000 };
         var random = new Random(1);
         for (int round = 0; round < 300; round++)
         {
@@ -183,12 +185,21 @@ public sealed class StringTests : IDisposable
     }
 
     [Fact]
-    public void LCS_compares_strings_up_to_its_bound()
+    public void LCS_has_a_small_bound_only_below_level_4()
     {
         keys.Ask("MSET", "a", new string('a', 7_999) + "b", "b", "b" + new string('a', 7_999), "long", new string('a', 9_000));
         Assert.Equal(":7999", keys.Ask("LCS a b LEN"));
-        Assert.StartsWith("-ERR these strings are too long", keys.Ask("LCS a long LEN"), StringComparison.Ordinal);
+        string beyond = level < FeatureLevels.Fourth ? "-ERR these strings are too long" : ":7999";
+        Assert.StartsWith(beyond, keys.Ask("LCS a long LEN"), StringComparison.Ordinal);
     }
 
-    public void Dispose() => keys.Dispose();
+    public void Dispose()
+    {
+        keys.Dispose();
+        GC.SuppressFinalize(this);
+    }
 }
+
+public sealed class LatestStringTests() : StringTests(FeatureLevels.Latest);
+
+public sealed class ThirdLevelStringTests() : StringTests(FeatureLevels.Third);

@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Commands.Scripts;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Time;
 using Xunit;
@@ -14,6 +15,9 @@ internal sealed class TestKeys : IDisposable
     private const int MaxReplyBytes = 16 << 20;
 
     private readonly Random random = new(1);
+
+    /// <summary>Creates an empty store of a feature level. Name an earlier one to test the forms and limits that it had.</summary>
+    public TestKeys(uint level = FeatureLevels.Latest) => Apply(FeatureLevels.Encode(level));
 
     /// <summary>The store.</summary>
     public KeyValueStore Store { get; } = new();
