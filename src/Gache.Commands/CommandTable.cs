@@ -4,12 +4,6 @@ using Gache.Commands.Scripts;
 using Gache.Commands.Scripts.Functions;
 using Gache.Commands.Types;
 using Gache.Commands.Types.Dumps;
-using Gache.Commands.Types.Geo;
-using Gache.Commands.Types.Hashes;
-using Gache.Commands.Types.HyperLogLogs;
-using Gache.Commands.Types.Lists;
-using Gache.Commands.Types.Sets;
-using Gache.Commands.Types.SortedSets;
 using Gache.Commands.Types.Sorting;
 using Gache.Commands.Types.Streams;
 
@@ -24,10 +18,7 @@ public static class CommandTable
     /// <summary>The commands, in the order of the manual.</summary>
     public static IReadOnlyList<CommandRow> All { get; } =
     [
-        .. StringCommands.All, .. CounterCommands.All, .. RangeCommands.All, LcsCommand.Row, .. BitCommands.All, .. BitFieldCommands.All,
-        .. HyperLogLogCommands.All, .. HashCommands.All, .. ListCommands.All, .. SetCommands.All,
-        .. SortedSetCommands.All, .. GeoCommands.All,
-        .. StreamCommands.All,
+        .. DataType.All.SelectMany(static type => type.Rows),
         .. KeyCommands.All, .. CopyCommands.All, .. DumpCommands.All, .. ObjectCommands.All, .. SortCommands.All,
         .. ScriptCommands.All, .. ChannelCommands.All,
     ];

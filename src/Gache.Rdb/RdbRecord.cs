@@ -1,38 +1,20 @@
+using Gache.Store;
+
 namespace Gache.Rdb;
 
-/// <summary>The types of values, whatever their encoding is.</summary>
-public enum RdbKind
-{
-    /// <summary>A string. Its items are pieces: one <see cref="RdbElement"/>, or several if it has more than 8 MiB.</summary>
-    Bytes,
-
-    /// <summary>A hash. Each item is an <see cref="RdbField"/>.</summary>
-    Hash,
-
-    /// <summary>A list. Each item is an <see cref="RdbElement"/>.</summary>
-    List,
-
-    /// <summary>A set. Each item is an <see cref="RdbElement"/>.</summary>
-    Set,
-
-    /// <summary>A sorted set. Each item is an <see cref="RdbMember"/>.</summary>
-    SortedSet,
-
-    /// <summary>A stream: its entries, its counters, and then each group with its consumers and their pending entries.</summary>
-    Stream,
-
-    /// <summary>A type that is only passed over, such as that of a module. It has no items.</summary>
-    Other,
-}
-
 /// <summary>The value of a key.</summary>
-/// <param name="Kind">Its type.</param>
+/// <remarks>
+/// A string has one <see cref="RdbElement"/>, or several pieces if it has more than 8 MiB. Lists and sets have elements, too.
+/// The items of a hash are <see cref="RdbField"/>s, and those of a sorted set are <see cref="RdbMember"/>s.
+/// A stream has its entries, its counters, and then each group with its consumers and their pending entries.
+/// </remarks>
+/// <param name="Kind">Its type; null for one that gache lacks, such as that of a module. Such a value has no items.</param>
 /// <param name="Items">
 /// Its content. A reader decodes it during the one enumeration, which may throw an <see cref="RdbException"/>.
 /// A reader does not look for a name that comes twice, and a collection may be empty.
 /// </param>
-/// <param name="OtherType">The name of the type if it is <see cref="RdbKind.Other"/>.</param>
-public readonly record struct RdbValue(RdbKind Kind, IEnumerable<RdbItem> Items, string? OtherType = null)
+/// <param name="OtherType">The name of the type if gache lacks it.</param>
+public readonly record struct RdbValue(ValueKind? Kind, IEnumerable<RdbItem> Items, string? OtherType = null)
 {
     /// <summary>False if no field of the hash expires. A writer then saves a pass over the items.</summary>
     public bool MayHaveExpiringFields { get; init; } = true;

@@ -3,6 +3,7 @@ using System.Diagnostics.CodeAnalysis;
 namespace Gache.Store;
 
 /// <summary>The type of a value for clients of the Redis protocol. The numbers are part of the state's format.</summary>
+/// <remarks>A switch over the types has no default arm, so the compiler finds each place that lacks a new type.</remarks>
 public enum ValueKind : byte
 {
     /// <summary>Bytes.</summary>
@@ -25,17 +26,11 @@ public enum ValueKind : byte
     Stream,
 }
 
-/// <summary>The names of the types.</summary>
+/// <summary>Checks the numbers of types.</summary>
 public static class ValueKinds
 {
-    /// <summary>Returns the name that Redis's <c>TYPE</c> gives.</summary>
-    public static ReadOnlySpan<byte> Name(this ValueKind kind) => kind switch
-    {
-        ValueKind.Hash => "hash"u8,
-        ValueKind.List => "list"u8,
-        ValueKind.Set => "set"u8,
-        ValueKind.SortedSet => "zset"u8,
-        ValueKind.Stream => "stream"u8,
-        _ => "string"u8,
-    };
+    private static readonly int Count = Enum.GetValues<ValueKind>().Length;
+
+    /// <summary>Returns true if this version has the type. Check each number from outside: switches throw for an unknown one.</summary>
+    public static bool IsKnown(this ValueKind kind) => (int)kind < Count;
 }

@@ -55,7 +55,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
     private static IEnumerable<byte[]> ValuesOf(byte[] file)
     {
         var reader = new RdbReader(new MemoryStream(file));
-        foreach (RdbKey key in reader.ReadAll().OfType<RdbKey>().Where(key => key.Value.Kind != RdbKind.Other))
+        foreach (RdbKey key in reader.ReadAll().OfType<RdbKey>().Where(key => key.Value.Kind is not null))
         {
             int start = (int)reader.Offset;
             yield return RdbPayload.Write(Kept(key.Value))[..^10];
@@ -96,7 +96,7 @@ public sealed class FuzzTests(ITestOutputHelper output)
 
     private static void CheckRoundTrip(RdbValue value)
     {
-        if (value.Kind == RdbKind.Other) return;
+        if (value.Kind is null) return;
         string again = Show(RdbPayload.Read(RdbPayload.Write(value)));
 
         // The writer sorts groups and consumers by their names.

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Store;
 
 namespace Gache.Rdb.Tests;
 
@@ -40,12 +41,13 @@ internal static class RdbSamples
 
     public static IEnumerable<RdbKey> KeysOf(byte[] file) => new RdbReader(new MemoryStream(file)).ReadAll().OfType<RdbKey>();
 
-    public static string Show(RdbKey key) => $"{key.Database} {Text(key.Name)}{At(key.ExpiresAt)} {key.Value.Kind}: {Show(key.Value)}";
+    public static string Show(RdbKey key) =>
+        $"{key.Database} {Text(key.Name)}{At(key.ExpiresAt)} {key.Value.Kind?.ToString() ?? "Other"}: {Show(key.Value)}";
 
     public static string Show(RdbValue value)
     {
         IEnumerable<string> items = value.Items.Select(Show);
-        return value.OtherType ?? string.Join(", ", value.Kind == RdbKind.Hash ? items.Order(StringComparer.Ordinal) : items);
+        return value.OtherType ?? string.Join(", ", value.Kind == ValueKind.Hash ? items.Order(StringComparer.Ordinal) : items);
     }
 
     private static string Show(RdbItem item) => item switch

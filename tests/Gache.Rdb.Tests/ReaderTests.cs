@@ -19,7 +19,7 @@ public sealed class ReaderTests
         string counters = server == "Redis 6.2" ? "added 2 deleted 0-0, g at 3-0 read 2" : "added 3 deleted 2-0, g at 3-0 read 3";
         HashSet<string> expected =
         [
-            $"0 text Bytes: {Wide}", "0 number@4102444800000 Bytes: -70000", "0 integers Set: -70000, 1", "0 set Set: a",
+            $"0 text String: {Wide}", "0 number@4102444800000 String: -70000", "0 integers Set: -70000, 1", "0 set Set: a",
             $"0 list List: 0, 13, -100, 4000, -30000, 8000000, -2000000000, 9223372036854775807, {Wide}",
             "0 hash Hash: a=1, b=c", $"0 wide Hash: a={Wide}", "0 scores SortedSet: a:-Infinity, b:1.5, c:2",
             $"0 long SortedSet: {Wide}:0.1", $"0 stream Stream: 1-5 a 1, 3-0 b 3 c 4, last 3-0 {counters}, g/ann, g/ann 3-0@1000 x7",
@@ -50,7 +50,7 @@ public sealed class ReaderTests
     }
 
     [Theory]
-    [InlineData("REDIS0017", "F1 00 0178 0161", "Bytes: a")]
+    [InlineData("REDIS0017", "F1 00 0178 0161", "String: a")]
     [InlineData("REDIS0017", "21 0178 09 020000", "Other: bitmap")]
     [InlineData("REDIS0017", "22 0178 0500000000000000 0C 0C000000 0200 816102 0501 FF", "Other: set with expiring members")]
     [InlineData("REDIS0017", "23 0178 0500000000000000 02 01 0161 00 0162", "Other: set with expiring members")]
@@ -58,7 +58,7 @@ public sealed class ReaderTests
     [InlineData("VALKEY081", "16 0178 01 0161 0162 0500000000000000", "Hash: a=b@5")]
     [InlineData("VALKEY081", "17 0178 02 0170 01 0161 0162 00 02 0161 0162 0163 C001", "Other: path hash")]
     public void The_newest_formats_are_read_past_the_types_that_gache_lacks(string head, string record, string value) => Assert.Equal(
-        [$"0 x {value}", "0 y Bytes: b"],
+        [$"0 x {value}", "0 y String: b"],
         KeysOf([.. Bytes(head), .. Hex($"{record} 00 0179 0162 FF 0000000000000000")]).Select(Show).ToList());
 
     [Fact]

@@ -1,3 +1,4 @@
+using Gache.Store;
 using Xunit;
 using static Gache.Rdb.Tests.RdbSamples;
 
@@ -16,7 +17,7 @@ public sealed class WriterTests
         Assert.True(RdbPayload.IsIntact(payload));
         Assert.False(RdbPayload.IsIntact([.. payload, 1]));
         Assert.Equal(Show(key.Value), Show(RdbPayload.Read(payload)));
-        Assert.Equal(key.Database == 3 ? 12 : key.Value.Kind == RdbKind.Stream ? 10 : 9, payload[^10]);
+        Assert.Equal(key.Database == 3 ? 12 : key.Value.Kind == ValueKind.Stream ? 10 : 9, payload[^10]);
     });
 
     [Fact]
@@ -50,7 +51,7 @@ public sealed class WriterTests
         Assert.Equal(Enumerable.Range(1 << 20, 18), read.Select(one => one.Length));
         Assert.InRange(read[0].Position, 0, 2 << 20);
 
-        static RdbKey ListOf(int count) => new(0, [1], null, new RdbValue(RdbKind.List, Enumerable.Range(0, count).Select(Element)));
+        static RdbKey ListOf(int count) => new(0, [1], null, new RdbValue(ValueKind.List, Enumerable.Range(0, count).Select(Element)));
         static RdbItem Element(int index) => index < 18 ? new RdbElement(new byte[(1 << 20) + index]) : throw new TimeoutException();
     }
 
@@ -61,7 +62,7 @@ public sealed class WriterTests
         byte[] newer = Sealed([.. Hex("14 8000004008 08400000 0100 F0FA3F0000"), .. text, .. Hex("7FFF FF")]);
         Assert.Equal(text, ((RdbElement)RdbPayload.Read(newer).Items.Single()).Bytes);
 
-        var stream = new RdbValue(RdbKind.Stream, [new RdbEntry(1, [[], text]), new RdbCounters(1, 1, 0)]);
+        var stream = new RdbValue(ValueKind.Stream, [new RdbEntry(1, [[], text]), new RdbCounters(1, 1, 0)]);
         Assert.Equal(Show(stream), Show(RdbPayload.Read(RdbPayload.Write(stream))));
         Assert.Equal(RdbLoss.NewerServers, new RdbWriter(Stream.Null.Write, () => Stream.Null).Write(new RdbKey(0, [], null, stream)));
     }

@@ -19,7 +19,7 @@ public sealed class RoomsTests
         ["Gache.Replication"] = ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store"],
         ["Gache.Cluster"] = ["Gache.Primitives", "Gache.Store", "Gache.Replication"],
         ["Gache.Lua"] = [],
-        ["Gache.Rdb"] = [],
+        ["Gache.Rdb"] = ["Gache.Store"], // only for ValueKind
         ["Gache.Commands"] = ["Gache.Primitives", "Gache.Store", "Gache.Lua", "Gache.Rdb"],
         ["Gache.Node"] =
             ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Commands", "Gache.Replication", "Gache.Cluster"],

@@ -19,7 +19,8 @@ internal static class KeyCommands
         Counting("UNLINK", "works like `DEL`", Write, Remove, Fast | Removes) with { Plain = PlainRemove },
         Counting("EXISTS", "counts how many of the given keys exist", Read, Count, Fast),
         Counting("TOUCH", "works like `EXISTS`", Read, Count, Fast),
-        Row("TYPE", "key", 2, "returns `string`, `hash`, `list`, `set`, `zset`, `stream` or `none`", Read, Type, Fast),
+        Row("TYPE", "key", 2,
+            $"returns `{string.Join("`, `", DataType.All.Select(static type => type.Name))}` or `none`", Read, Type, Fast),
         Expiring("EXPIRE", "s", "sets a key's TTL in seconds", ExpiryUnit.Seconds),
         Expiring("PEXPIRE", "ms", "sets a key's TTL in milliseconds", ExpiryUnit.Milliseconds),
         Expiring("EXPIREAT", "time", "sets the time at which a key expires, in seconds since 1970", ExpiryUnit.AtSecond),
@@ -62,7 +63,8 @@ internal static class KeyCommands
     }
 
     /// <summary>Returns the name of a key's type.</summary>
-    public static ReadOnlySpan<byte> TypeOf(CommandContext context, StoredKey key) => key.Exists ? context.KindOf(key).Name() : "none"u8;
+    public static ReadOnlySpan<byte> TypeOf(CommandContext context, StoredKey key) =>
+        key.Exists ? DataType.Of(context.KindOf(key)).Utf8Name : "none"u8;
 
     private static CommandRow Counting(string name, string summary, KeyAccess access, CommandFunction run, CommandTraits traits) =>
         Row(name, "key…", -2, summary, access, run, traits) with { Keys = KeyPositions.All, Merge = ReplyMerge.Sum, IgnoresValues = true };

@@ -1,6 +1,4 @@
-using Gache.Store;
 using Gache.Store.Effects;
-using Gache.Store.Items;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.KeyCommands;
 
@@ -38,22 +36,8 @@ internal static class ObjectCommands
         else if (!key.Exists) context.Reply.Null();
         else if (isOfAccess) context.Reply.Error(new(ErrorKind.Unsupported, "ERR access time and frequency are not tracked per key"));
         else if (args.Is(1, "REFCOUNT"u8)) context.Reply.Number(1);
-        else context.Reply.Bulk(EncodingOf(context.KindOf(key), IsPacked(key.Head)));
+        else context.Reply.Bulk(DataType.Of(context.KindOf(key)).EncodingOf(key.Head));
     }
-
-    private static bool IsPacked(CollectionHead? head) =>
-        head is null or { IsCompact: true } or { IsSmallList: true, Bytes: <= PackedValue.MaxSmallBytes };
-
-    /// <summary>Returns the name of the form that Redis has for such a value.</summary>
-    private static ReadOnlySpan<byte> EncodingOf(ValueKind kind, bool isPacked) => kind switch
-    {
-        ValueKind.String => "raw"u8,
-        _ when isPacked => "listpack"u8,
-        ValueKind.List => "quicklist"u8,
-        ValueKind.SortedSet => "skiplist"u8,
-        ValueKind.Stream => "stream"u8,
-        _ => "hashtable"u8,
-    };
 
     private static void Measure(CommandContext context, in RespArgs args)
     {

@@ -1,4 +1,5 @@
 using System.Text.Json;
+using Gache.Commands.Types;
 using Gache.Store;
 using Gache.Store.Items;
 
@@ -10,7 +11,7 @@ internal static class JsonSize
     /// <summary>Writes the properties <c>type</c> and <c>count</c>.</summary>
     public static void Write(Utf8JsonWriter json, CollectionSize size)
     {
-        json.WriteString("type"u8, size.Kind.Name());
+        json.WriteString("type"u8, DataType.Of(size.Kind).Utf8Name);
         json.WriteNumber("count"u8, size.Count);
     }
 

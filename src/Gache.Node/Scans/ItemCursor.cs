@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Commands.Types;
 using Gache.Store;
 
 namespace Gache.Node.Scans;
@@ -12,7 +13,7 @@ internal readonly record struct ItemCursor(ValueKind Kind, ulong Position = 0, u
     /// <summary>Reads the text that <see cref="Encode"/> returns. Returns null for any other.</summary>
     public static ItemCursor? Parse(string text)
     {
-        if (text.Split('.') is not [[>= '1' and <= '5' and var digit], var first, var second]
+        if (text.Split('.') is not [[>= '1' and <= '9' and var digit], var first, var second]
             || !ulong.TryParse(first, NumberStyles.None, CultureInfo.InvariantCulture, out ulong position)
             || !ulong.TryParse(second, NumberStyles.None, CultureInfo.InvariantCulture, out ulong within))
         {
@@ -20,11 +21,12 @@ internal readonly record struct ItemCursor(ValueKind Kind, ulong Position = 0, u
         }
 
         var cursor = new ItemCursor((ValueKind)(digit - '0'), position, within);
-        bool isValid = cursor.Kind switch
+        bool isValid = cursor.Kind.IsKnown() && DataType.Of(cursor.Kind).Paging switch
         {
-            ValueKind.List or ValueKind.SortedSet => position <= long.MaxValue / 2 && within == 0,
-            ValueKind.Hash or ValueKind.Set => within <= StoreLimits.MaxValueBytes,
-            _ => true,
+            Paging.None => false,
+            Paging.ByRank => position <= long.MaxValue / 2 && within == 0,
+            Paging.ByScan => within <= StoreLimits.MaxValueBytes,
+            Paging.ById => true,
         };
         return isValid ? cursor : null;
     }

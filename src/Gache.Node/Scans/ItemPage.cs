@@ -1,40 +1,37 @@
 using System.Globalization;
 using System.Text;
 using Gache.Commands;
-using Gache.Store;
+using Gache.Commands.Types;
 using Gache.Store.Items;
 using Gache.Store.Scans;
 
 namespace Gache.Node.Scans;
 
-/// <summary>Some items of a key, of one moment. This type knows which Redis commands read them, and how their replies look.</summary>
+/// <summary>Some items of a key, of one moment. They are read with the commands that its <see cref="DataType"/> names.</summary>
 /// <param name="Size">The type and size of the whole key. A string has one item.</param>
 /// <param name="Items">The parts of each item: a value; a field and its value; a member and its score; an id, fields and values.</param>
 /// <param name="Next">Where the next page begins; null on the last page.</param>
 internal sealed record ItemPage(CollectionSize Size, List<ReadOnlyMemory<byte>[]> Items, ItemCursor? Next)
 {
     /// <summary>Returns the commands that read the size of a key, and about so many items from a cursor on.</summary>
-    public static Invocation[] CommandsFor(ReadOnlyMemory<byte> key, ItemCursor start, int count)
+    public static Invocation[] CommandsFor(byte[] key, ItemCursor start, int count)
     {
-        string first = Text(start.Position), last = Text(start.Position + (ulong)count - 1);
-        string scanned = Text((ulong)count + Math.Min(start.Within, ScanQuery.MaxKeysOfPage));
-        return start.Kind switch
+        DataType type = DataType.Of(start.Kind);
+        CommandTemplate size = type.Shape == ItemShape.Whole ? new("EXISTS") : type.SizeCommand;
+        CommandTemplate page = type.Paging switch
         {
-            ValueKind.Hash => [Command("HLEN", key), Command("HSCAN", key, first, "COUNT", scanned)],
-            ValueKind.Set => [Command("SCARD", key), Command("SSCAN", key, first, "COUNT", scanned)],
-            ValueKind.List => [Command("LLEN", key), Command("LRANGE", key, first, last)],
-            ValueKind.SortedSet => [Command("ZCARD", key), Command("ZRANGE", key, first, last, "WITHSCORES")],
-            ValueKind.Stream =>
-                [Command("XLEN", key), Command("XRANGE", key, $"{first}-{Text(start.Within)}", "+", "COUNT", Text((ulong)count + 1))],
-            _ => [Command("EXISTS", key), Command("GETRANGE", key, "0", Text(StoreLimits.MaxValueBytes))],
+            Paging.None or Paging.ByRank => type.PageCommand(start.Position, (uint)count),
+            Paging.ByScan => type.PageCommand(start.Position, (uint)count + (uint)Math.Min(start.Within, ScanQuery.MaxKeysOfPage)),
+            Paging.ById => type.PageCommand(new UInt128(start.Position, start.Within), (uint)count + 1), // one more for the next cursor
         };
+        return [Command(size, key), Command(page, key)];
     }
 
     /// <summary>Returns a command on a key.</summary>
-    public static Invocation Command(string name, ReadOnlyMemory<byte> key, params string[] words)
+    public static Invocation Command(CommandTemplate template, byte[] key)
     {
-        byte[] bytes = Encoding.ASCII.GetBytes(name);
-        return new(CommandTable.Find(bytes)!, RespArgs.Of([bytes, key, .. words.Select(Encoding.ASCII.GetBytes)]));
+        byte[][] arguments = template.For(key);
+        return new(CommandTable.Find(arguments[0])!, RespArgs.Of([.. arguments]));
     }
 
     /// <summary>Makes the page from the replies to <see cref="CommandsFor"/>, in version 2 of the protocol.</summary>
@@ -45,19 +42,29 @@ internal sealed record ItemPage(CollectionSize Size, List<ReadOnlyMemory<byte>[]
     public static ItemPage Of(ReadOnlyMemory<byte> replies, ItemCursor start, int count, int limit)
     {
         var size = new CollectionSize(start.Kind, TakeNumber(ref replies));
-        if (start.Kind == ValueKind.String) return new(size, [[TakeBulk(ref replies)]], null);
-        long length = TakeNumber(ref replies);
-        if (start.Kind == ValueKind.Stream) return OfStream(size, replies, length, count);
-
-        int parts = start.Kind is ValueKind.Hash or ValueKind.SortedSet ? 2 : 1;
-        List<ReadOnlyMemory<byte>[]> items = [];
-        if (start.Kind is ValueKind.List or ValueKind.SortedSet)
+        DataType type = DataType.Of(start.Kind);
+        return type.Paging switch
         {
-            while (items.Count < length / parts) items.Add(TakeBulks(ref replies, parts));
-            ulong next = start.Position + (ulong)items.Count;
-            return new(size, items, next < (ulong)size.Count ? start with { Position = next } : null);
-        }
+            Paging.None => new(size, [[TakeBulk(ref replies)]], null),
+            Paging.ByRank => OfRange(size, replies, start, type.PartNames.Count),
+            Paging.ByScan => OfScan(size, replies, start, type.PartNames.Count, limit),
+            Paging.ById => OfEntries(size, replies, count),
+        };
+    }
 
+    private static ItemPage OfRange(CollectionSize size, ReadOnlyMemory<byte> replies, ItemCursor start, int parts)
+    {
+        long length = TakeNumber(ref replies);
+        List<ReadOnlyMemory<byte>[]> items = [];
+        while (items.Count < length / parts) items.Add(TakeBulks(ref replies, parts));
+        ulong next = start.Position + (ulong)items.Count;
+        return new(size, items, next < (ulong)size.Count ? start with { Position = next } : null);
+    }
+
+    private static ItemPage OfScan(CollectionSize size, ReadOnlyMemory<byte> replies, ItemCursor start, int parts, int limit)
+    {
+        TakeNumber(ref replies);
+        List<ReadOnlyMemory<byte>[]> items = [];
         ulong scan = ulong.Parse(TakeBulk(ref replies).Span, CultureInfo.InvariantCulture);
         ulong all = (ulong)(TakeNumber(ref replies) / parts), at = 0;
         for (; at < all && items.Count < limit; at++)
@@ -69,8 +76,9 @@ internal sealed record ItemPage(CollectionSize Size, List<ReadOnlyMemory<byte>[]
         return new(size, items, at < all ? start with { Within = at } : scan != 0 ? new ItemCursor(start.Kind, scan) : null);
     }
 
-    private static ItemPage OfStream(CollectionSize size, ReadOnlyMemory<byte> entries, long length, int count)
+    private static ItemPage OfEntries(CollectionSize size, ReadOnlyMemory<byte> entries, int count)
     {
+        long length = TakeNumber(ref entries);
         List<ReadOnlyMemory<byte>[]> items = [];
         while (items.Count < length)
         {
@@ -111,6 +119,4 @@ internal sealed record ItemPage(CollectionSize Size, List<ReadOnlyMemory<byte>[]
         for (int i = 0; i < count; i++) bulks[i] = TakeBulk(ref replies);
         return bulks;
     }
-
-    private static string Text(ulong number) => number.ToString(CultureInfo.InvariantCulture);
 }

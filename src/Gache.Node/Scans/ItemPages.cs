@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Commands.Types;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
@@ -51,7 +52,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         {
             int maxBytes = count == 1 ? settings.MaxHeldBytes : Math.Min(settings.MaxHeldBytes, ScanQuery.MaxBytesOfPage);
             Invocation[] reading = from is { } known ? ItemPage.CommandsFor(key, known, count) : [];
-            var call = new CommandCall([ItemPage.Command("TYPE", key), .. reading])
+            var call = new CommandCall([ItemPage.Command(new("TYPE"), key), .. reading])
             {
                 IsTransaction = true, Options = new CallOptions(IsVersion3: false, settings.MaxValueBytes, maxBytes),
             };
@@ -90,10 +91,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         Replies.TakeHead(ref rest);
         ReadOnlySpan<byte> name = Replies.Take(ref rest)[1..^2];
         replies = replies[^rest.Length..];
-        foreach (ValueKind kind in Enum.GetValues<ValueKind>())
-            if (name.SequenceEqual(kind.Name())) return kind;
-
-        return null;
+        return DataType.Find(name)?.Kind;
     }
 
     private static Declined DeclinedOf(RespError error) => error.Text.Split(' ', 2) switch

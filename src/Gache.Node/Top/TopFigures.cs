@@ -26,7 +26,7 @@ internal readonly record struct TopFigures(
     public static TopFigures Read(ref ByteReader reader) => new(
         reader.ReadVarUInt64() / Precision, reader.ReadVarUInt64() / Precision, reader.ReadVarUInt64() / Precision,
         (long)reader.ReadVarUInt64(), (long)reader.ReadVarUInt64(), (long)reader.ReadVarUInt64(), (long)reader.ReadVarUInt64(),
-        (ValueKind)reader.ReadByte());
+        (ValueKind)reader.ReadByte() is var kind && kind.IsKnown() ? kind : ValueKind.String); // a later version may have more types
 
     /// <summary>Returns the figures of both together.</summary>
     public TopFigures Plus(in TopFigures other) => new(

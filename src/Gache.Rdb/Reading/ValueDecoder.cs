@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Store;
 
 namespace Gache.Rdb.Reading;
 
@@ -22,34 +23,34 @@ internal sealed class ValueDecoder(RdbInput input, bool isValkey)
     /// <summary>Begins the value that follows. Returns null if its encoding is unknown.</summary>
     public RdbValue? Open(RdbCode code) => code switch
     {
-        RdbCode.HashWithWholeDates when isValkey => new(RdbKind.Hash, Hashes.ReadPlain(endsWithDates: true)),
-        RdbCode.EarlyHashListpackWithDates when isValkey => new(RdbKind.Other, [], ForeignValues.SkipPathHash(input)),
+        RdbCode.HashWithWholeDates when isValkey => new(ValueKind.Hash, Hashes.ReadPlain(endsWithDates: true)),
+        RdbCode.EarlyHashListpackWithDates when isValkey => new(null, [], ForeignValues.SkipPathHash(input)),
         > RdbCode.HashWithWholeDates when isValkey => null,
-        RdbCode.String => new(RdbKind.Bytes, ReadPieces()),
-        RdbCode.List => new(RdbKind.List, ReadElements()),
-        RdbCode.ListZiplist => new(RdbKind.List, ReadElements(PackedForm.Ziplist)),
-        RdbCode.ListOfZiplists => new(RdbKind.List, ReadNodes(PackedForm.Ziplist)),
-        RdbCode.ListOfListpacks => new(RdbKind.List, ReadNodes(PackedForm.Listpack)),
-        RdbCode.Set => new(RdbKind.Set, ReadElements()),
-        RdbCode.SetOfIntegers => new(RdbKind.Set, ReadElements(PackedForm.Intset)),
-        RdbCode.SetListpack => new(RdbKind.Set, ReadElements(PackedForm.Listpack)),
-        RdbCode.SortedSet or RdbCode.SortedSetWithTextScores => new(RdbKind.SortedSet, ReadMembers(isText: code != RdbCode.SortedSet)),
-        RdbCode.SortedSetZiplist => new(RdbKind.SortedSet, ReadMembers(PackedForm.Ziplist)),
-        RdbCode.SortedSetListpack => new(RdbKind.SortedSet, ReadMembers(PackedForm.Listpack)),
-        RdbCode.Hash => new(RdbKind.Hash, Hashes.ReadPlain(endsWithDates: false)),
-        RdbCode.HashZipmap => new(RdbKind.Hash, Hashes.ReadPacked(PackedForm.Zipmap, code)),
-        RdbCode.HashZiplist => new(RdbKind.Hash, Hashes.ReadPacked(PackedForm.Ziplist, code)),
+        RdbCode.String => new(ValueKind.String, ReadPieces()),
+        RdbCode.List => new(ValueKind.List, ReadElements()),
+        RdbCode.ListZiplist => new(ValueKind.List, ReadElements(PackedForm.Ziplist)),
+        RdbCode.ListOfZiplists => new(ValueKind.List, ReadNodes(PackedForm.Ziplist)),
+        RdbCode.ListOfListpacks => new(ValueKind.List, ReadNodes(PackedForm.Listpack)),
+        RdbCode.Set => new(ValueKind.Set, ReadElements()),
+        RdbCode.SetOfIntegers => new(ValueKind.Set, ReadElements(PackedForm.Intset)),
+        RdbCode.SetListpack => new(ValueKind.Set, ReadElements(PackedForm.Listpack)),
+        RdbCode.SortedSet or RdbCode.SortedSetWithTextScores => new(ValueKind.SortedSet, ReadMembers(isText: code != RdbCode.SortedSet)),
+        RdbCode.SortedSetZiplist => new(ValueKind.SortedSet, ReadMembers(PackedForm.Ziplist)),
+        RdbCode.SortedSetListpack => new(ValueKind.SortedSet, ReadMembers(PackedForm.Listpack)),
+        RdbCode.Hash => new(ValueKind.Hash, Hashes.ReadPlain(endsWithDates: false)),
+        RdbCode.HashZipmap => new(ValueKind.Hash, Hashes.ReadPacked(PackedForm.Zipmap, code)),
+        RdbCode.HashZiplist => new(ValueKind.Hash, Hashes.ReadPacked(PackedForm.Ziplist, code)),
         RdbCode.HashListpack or RdbCode.EarlyHashListpackWithDates or RdbCode.HashListpackWithDates =>
-            new(RdbKind.Hash, Hashes.ReadPacked(PackedForm.Listpack, code)),
-        RdbCode.HashWithWholeDates or RdbCode.HashWithDates => new(RdbKind.Hash, Hashes.ReadWithDates(code)),
-        >= RdbCode.HashListpackWithTemplate and <= RdbCode.HashOfTemplate => new(RdbKind.Hash, Hashes.ReadByTemplate(code)),
+            new(ValueKind.Hash, Hashes.ReadPacked(PackedForm.Listpack, code)),
+        RdbCode.HashWithWholeDates or RdbCode.HashWithDates => new(ValueKind.Hash, Hashes.ReadWithDates(code)),
+        >= RdbCode.HashListpackWithTemplate and <= RdbCode.HashOfTemplate => new(ValueKind.Hash, Hashes.ReadByTemplate(code)),
         RdbCode.Stream or RdbCode.StreamWithCounters or RdbCode.StreamWithActiveDates or RdbCode.StreamWithProducers
-            or RdbCode.StreamWithReleases => new(RdbKind.Stream, new StreamDecoder(input, code).Read()),
-        RdbCode.Module => new(RdbKind.Other, [], ForeignValues.SkipModule(input)),
-        RdbCode.Array => new(RdbKind.Other, [], ForeignValues.SkipArray(input)),
-        RdbCode.Bitmap => new(RdbKind.Other, [], ForeignValues.SkipBitmap(input)),
-        RdbCode.SetListpackWithDates or RdbCode.SetWithDates => new(RdbKind.Other, [], ForeignValues.SkipSetWithDates(input, code)),
-        RdbCode.RateLimiter => new(RdbKind.Other, [], ForeignValues.SkipRateLimiter(input)),
+            or RdbCode.StreamWithReleases => new(ValueKind.Stream, new StreamDecoder(input, code).Read()),
+        RdbCode.Module => new(null, [], ForeignValues.SkipModule(input)),
+        RdbCode.Array => new(null, [], ForeignValues.SkipArray(input)),
+        RdbCode.Bitmap => new(null, [], ForeignValues.SkipBitmap(input)),
+        RdbCode.SetListpackWithDates or RdbCode.SetWithDates => new(null, [], ForeignValues.SkipSetWithDates(input, code)),
+        RdbCode.RateLimiter => new(null, [], ForeignValues.SkipRateLimiter(input)),
         _ => null,
     };
 

@@ -1,12 +1,14 @@
+using Gache.Store;
+
 namespace Gache.Rdb.Writing;
 
 /// <summary>Encodes one value. Its head is known last, and belongs before the body.</summary>
 /// <param name="kind">The type.</param>
 /// <param name="body">Takes the items. The caller may empty it between them.</param>
 /// <param name="earliestFieldExpiry">The earliest expiry among the fields of a hash; null writes none of them.</param>
-internal sealed class ValueEncoder(RdbKind kind, RdbOutput body, long? earliestFieldExpiry)
+internal sealed class ValueEncoder(ValueKind? kind, RdbOutput body, long? earliestFieldExpiry)
 {
-    private readonly StreamEncoder? stream = kind == RdbKind.Stream ? new StreamEncoder(body) : null;
+    private readonly StreamEncoder? stream = kind == ValueKind.Stream ? new StreamEncoder(body) : null;
     private long count; // of the items, or of a string's bytes
 
     /// <summary>The part of the value that was left out.</summary>
@@ -14,7 +16,7 @@ internal sealed class ValueEncoder(RdbKind kind, RdbOutput body, long? earliestF
 
     /// <summary>Returns the earliest expiry among the fields of a hash; null if there is none. It enumerates the items.</summary>
     public static long? EarliestExpiryOf(RdbValue value) =>
-        value is { Kind: RdbKind.Hash, MayHaveExpiringFields: true } ? value.Items.Min(static item => ((RdbField)item).ExpiresAt) : null;
+        value is { Kind: ValueKind.Hash, MayHaveExpiringFields: true } ? value.Items.Min(static item => ((RdbField)item).ExpiresAt) : null;
 
     /// <summary>Returns the oldest version that has an encoding of <see cref="Finish"/>.</summary>
     public static int VersionOf(RdbCode code) => code == RdbCode.HashWithDates ? RdbVersions.WithFieldExpiry
@@ -26,24 +28,24 @@ internal sealed class ValueEncoder(RdbKind kind, RdbOutput body, long? earliestF
     {
         switch (kind, item)
         {
-            case (RdbKind.Bytes, RdbElement piece):
+            case (ValueKind.String, RdbElement piece):
                 body.Write(piece.Bytes);
                 count += piece.Bytes.Length;
                 return;
-            case (RdbKind.List or RdbKind.Set, RdbElement element):
+            case (ValueKind.List or ValueKind.Set, RdbElement element):
                 body.WriteString(element.Bytes);
                 break;
-            case (RdbKind.Hash, RdbField field):
+            case (ValueKind.Hash, RdbField field):
                 if (earliestFieldExpiry is { } earliest) body.WriteNumber((field.ExpiresAt - earliest + 1) ?? 0);
                 else if (field.ExpiresAt is not null) Loss = RdbLoss.FieldExpiry;
                 body.WriteString(field.Name);
                 body.WriteString(field.Value);
                 break;
-            case (RdbKind.SortedSet, RdbMember member):
+            case (ValueKind.SortedSet, RdbMember member):
                 body.WriteString(member.Name);
                 body.WriteInt64(BitConverter.DoubleToInt64Bits(member.Score));
                 break;
-            case (RdbKind.Stream, _):
+            case (ValueKind.Stream, _):
                 stream!.Add(item);
                 break;
             default:
@@ -55,31 +57,30 @@ internal sealed class ValueEncoder(RdbKind kind, RdbOutput body, long? earliestF
 
     /// <summary>Ends the body, and returns the encoding.</summary>
     /// <param name="keepsCounters">True if a stream may have the encoding of Redis 7.0.</param>
-    public RdbCode Finish(bool keepsCounters)
+    public RdbCode Finish(bool keepsCounters) => kind switch
     {
-        if (stream is null)
-        {
-            return kind switch
-            {
-                RdbKind.Bytes => RdbCode.String,
-                RdbKind.List => RdbCode.List,
-                RdbKind.Set => RdbCode.Set,
-                RdbKind.SortedSet => RdbCode.SortedSet,
-                _ => earliestFieldExpiry is null ? RdbCode.Hash : RdbCode.HashWithDates,
-            };
-        }
-
-        if (stream.NeedsCounters && !keepsCounters) Loss = RdbLoss.StreamCounters;
-        bool hasCounters = stream.NeedsCounters && keepsCounters;
-        count = stream.Finish(hasCounters);
-        if (stream.HasDisputedLength) Loss = RdbLoss.NewerServers;
-        return hasCounters ? RdbCode.StreamWithCounters : RdbCode.Stream;
-    }
+        ValueKind.String => RdbCode.String,
+        ValueKind.Hash => earliestFieldExpiry is null ? RdbCode.Hash : RdbCode.HashWithDates,
+        ValueKind.List => RdbCode.List,
+        ValueKind.Set => RdbCode.Set,
+        ValueKind.SortedSet => RdbCode.SortedSet,
+        ValueKind.Stream => FinishStream(keepsCounters),
+        null => throw new InvalidOperationException("A value of an unknown type cannot be written."),
+    };
 
     /// <summary>Writes the bytes before the body. Call it after <see cref="Finish"/>.</summary>
     public void WriteHead(RdbOutput head)
     {
         if (earliestFieldExpiry is { } earliest) head.WriteInt64(earliest);
         head.WriteNumber(count);
+    }
+
+    private RdbCode FinishStream(bool keepsCounters)
+    {
+        if (stream!.NeedsCounters && !keepsCounters) Loss = RdbLoss.StreamCounters;
+        bool hasCounters = stream.NeedsCounters && keepsCounters;
+        count = stream.Finish(hasCounters);
+        if (stream.HasDisputedLength) Loss = RdbLoss.NewerServers;
+        return hasCounters ? RdbCode.StreamWithCounters : RdbCode.Stream;
     }
 }

@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.Commands;
+using Gache.Commands.Types;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
@@ -92,7 +93,7 @@ internal static class ScanCommands
         {
             if (i + 1 == args.Count) return CommandErrors.Syntax;
             if (args.Is(i, "MATCH"u8)) pattern = args.Span(i + 1).ToArray();
-            else if (args.Is(i, "TYPE"u8)) kind = KindOf(args, i + 1);
+            else if (args.Is(i, "TYPE"u8)) kind = DataType.Find(args.Span(i + 1))?.Kind ?? NoType;
             else if (args.Is(i, "PARTIAL"u8) && args.Is(i + 1, "NO"u8)) mustBeWhole = true;
             else if (!args.Is(i, "COUNT"u8)) return CommandErrors.Syntax;
             else if (!Numbers.TryParse(args.Span(i + 1), out count)) return CommandErrors.NotANumber;
@@ -100,14 +101,6 @@ internal static class ScanCommands
         }
 
         return null;
-    }
-
-    private static ValueKind KindOf(in RespArgs args, int at)
-    {
-        foreach (ValueKind kind in Enum.GetValues<ValueKind>())
-            if (System.Text.Ascii.EqualsIgnoreCase(args.Span(at), kind.Name())) return kind;
-
-        return NoType;
     }
 
     private static Task ListAsync(RedisSession session, RespArgs args, RespWriter reply) =>

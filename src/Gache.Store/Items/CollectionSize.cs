@@ -19,7 +19,7 @@ public readonly record struct CollectionSize(ValueKind Kind, long Count)
     public bool IsString => Kind == ValueKind.String;
 
     /// <summary>True if a head can have this size.</summary>
-    internal bool IsValid => IsString ? Count is > 0 and <= StoreLimits.MaxStringBytes : Kind <= ValueKind.Stream && Count >= 0;
+    internal bool IsValid => IsString ? Count is > 0 and <= StoreLimits.MaxStringBytes : Kind.IsKnown() && Count >= 0;
 
     /// <summary>Returns the size of a packed hash or list; null for a string.</summary>
     public static CollectionSize? Of(in PackedValue value) =>

@@ -38,12 +38,7 @@ public static class CompactFormat
     private const byte NumberFlag = 0x80;
 
     /// <summary>Returns the most items of a type; 0 if it has no compact form.</summary>
-    public static int MaxItemsOf(ValueKind kind) => kind switch
-    {
-        ValueKind.Set or ValueKind.Hash => 512,
-        ValueKind.SortedSet => 128,
-        _ => 0,
-    };
+    public static int MaxItemsOf(ValueKind kind) => kind is ValueKind.Set or ValueKind.Hash ? 512 : kind == ValueKind.SortedSet ? 128 : 0;
 
     /// <summary>Returns the bytes that a name or a value takes, with its tag.</summary>
     public static int BytesOf(ReadOnlySpan<byte> text) => 1 + (IsNumber(text, out long number) ? BytesOf(number) : text.Length);

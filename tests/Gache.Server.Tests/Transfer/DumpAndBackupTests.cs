@@ -138,7 +138,7 @@ public sealed class DumpAndBackupTests
         var terminal = new Terminal(TextReader.Null, TextWriter.Null, TextWriter.Null, IsScreen: false, CanAsk: false, HasColour: false);
         using var report = new TransferReport(terminal, TimeProvider.System, TransferMode.Export);
         using var file = new MemoryStream();
-        SourceKey key = new(0, "{t}a"u8.ToArray(), KeyType.String, null, [new(KeyItemKind.Plain, "v"u8.ToArray())]);
+        SourceKey key = new(0, "{t}a"u8.ToArray(), ValueKind.String, null, [new(KeyItemKind.Plain, "v"u8.ToArray())]);
         SourceKey[] scanned = [key, key with { Name = "{t}b"u8.ToArray() }, key, key with { Database = 1 }];
         RdbExport.Write(scanned, file.Write, report, TimeProvider.System);
         Assert.Equal(3, new RdbKeys(new MemoryStream(file.ToArray()), "the file").ReadAll().Count());

@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using Gache.Commands.Types;
 using Gache.Primitives;
 using Gache.Server.Ui;
 using Xunit;
@@ -95,6 +96,16 @@ public sealed partial class UiPageTests
         string[] groups = [.. AskedGroup().Matches(sources).Select(match => match.Groups[1].Value).Distinct(), "command.", "label."]; // t(`role.${role}`)
         Assert.All(texts, name => Assert.True(sources.Contains($"'{name}'", StringComparison.Ordinal) || sources.Contains($"\"{name}\"", StringComparison.Ordinal)
             || groups.Any(group => name.StartsWith(group, StringComparison.Ordinal)), $"nothing shows the text '{name}'"));
+    }
+
+    [Fact]
+    public void The_page_has_a_filter_a_name_and_columns_for_each_type()
+    {
+        Assert.Contains($"['{string.Join("', '", DataType.All.Select(type => type.Name))}']", Read("search.js"), StringComparison.Ordinal);
+        Assert.All(DataType.All, type => Assert.Contains($"type.{type.Name}", TextsOf("en.js").Keys));
+        Assert.All(
+            DataType.All.Where(type => type.Shape != ItemShape.Whole),
+            type => Assert.Matches($@" {type.Name}: \[('index', )?'{string.Join("', '", type.PartNames)}'\]", Read("items.js")));
     }
 
     private static bool IsNoSingular(string name) => !name.EndsWith(".1", StringComparison.Ordinal);

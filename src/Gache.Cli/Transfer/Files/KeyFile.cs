@@ -1,6 +1,7 @@
 using Gache.Cli.Transfer.Files.AppendOnly;
 using Gache.Cli.Transfer.Model;
 using Gache.Rdb;
+using Gache.Store;
 using Gache.Store.Backups;
 
 namespace Gache.Cli.Transfer.Files;
@@ -71,7 +72,7 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
     }
 
     private SourceKey Comparable(SourceKey key) =>
-        IsCompared && key.Type == KeyType.Stream ? key with { Items = WithoutLostEntries(key.Items) } : key;
+        IsCompared && key.Type == ValueKind.Stream ? key with { Items = WithoutLostEntries(key.Items) } : key;
 
     private static FileStream Spool(Stream pipe)
     {

@@ -2,6 +2,7 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Unicode;
 using Gache.Cli.Transfer.Model;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Files;
 
@@ -26,7 +27,7 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
         {
             ahead = null;
             SourceKey key = line.Key;
-            IEnumerable<KeyItem> items = key.Type == KeyType.Stream ? StreamRules.Check(ItemsFrom(line)) : ItemsFrom(line);
+            IEnumerable<KeyItem> items = key.Type == ValueKind.Stream ? StreamRules.Check(ItemsFrom(line)) : ItemsFrom(line);
             if (line.Part == 1) yield return key with { Items = items };
             else if (!IsSameKey(last, key))
                 yield return Bad(key, $"this line is part {line.Part} of the key, but the earlier parts are missing");
@@ -44,7 +45,7 @@ internal sealed class KeyFileReader(Stream file, TransferReport report, long? le
     private static KeyLine StringOf(byte[] name, JsonElement? base64, long? expiresAt = null)
     {
         KeyItem value = new(KeyItemKind.Plain, base64 is { } text ? KeyLine.FromBase64(text, "value") : []);
-        return new KeyLine(new SourceKey(0, name, KeyType.String, expiresAt, [value]) { IsExpiryAssumed = expiresAt is not null });
+        return new KeyLine(new SourceKey(0, name, ValueKind.String, expiresAt, [value]) { IsExpiryAssumed = expiresAt is not null });
     }
 
     private IEnumerable<KeyItem> ItemsFrom(KeyLine line)

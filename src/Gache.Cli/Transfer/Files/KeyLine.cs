@@ -3,6 +3,8 @@ using System.Runtime.InteropServices;
 using System.Text;
 using System.Text.Json;
 using Gache.Cli.Transfer.Model;
+using Gache.Commands.Types;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Files;
 
@@ -24,22 +26,22 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
     /// <exception cref="BadKeyException">It is not valid.</exception>
     public static KeyLine Parse(JsonElement line)
     {
-        KeyType type = Field(line, "type") is not { } name ? KeyType.String
-            : KeyTypes.Find(name.ToString().Trim().ToLowerInvariant()) ?? throw Wrong("type", "string, hash, list, set, zset or stream");
+        DataType type = Field(line, "type") is not { } name ? DataType.Of(ValueKind.String)
+            : DataType.Find(Encoding.UTF8.GetBytes(name.ToString().Trim())) ?? throw Wrong("type", ListTypes());
         foreach (JsonProperty field in line.EnumerateObject())
         {
-            if (!IsAmong(field, CommonFields) && !(type == KeyType.Stream && IsAmong(field, FieldsOfStreams)))
+            if (!IsAmong(field, CommonFields) && !(type.Kind == ValueKind.Stream && IsAmong(field, FieldsOfStreams)))
                 throw new BadKeyException($"the field \"{field.Name}\" is unknown. Valid fields are {string.Join(", ", CommonFields)}");
         }
 
         byte[] key = BytesOf(Required(line, "key"), "key");
         long database = Field(line, "db") is { } number ? NumberOf(number, "db") : 0;
         List<KeyItem> items = ItemsOf(type, Required(line, "value"));
-        if (type == KeyType.Stream) items.AddRange(StreamFields.All.SelectMany(kind => StreamItemsOf(kind, line)));
-        if (items.Count == 0) throw new BadKeyException($"the {type.Name()} is empty, and an empty collection cannot be stored");
+        if (type.Kind == ValueKind.Stream) items.AddRange(StreamFields.All.SelectMany(kind => StreamItemsOf(kind, line)));
+        if (items.Count == 0) throw new BadKeyException($"the {type.Name} is empty, and an empty collection cannot be stored");
         long? expiresAt = Field(line, "expires") is { } date ? DateOf(date, "\"expires\"") : null;
         return new KeyLine(
-            new SourceKey((int)Math.Min(database, int.MaxValue), key, type, expiresAt, items),
+            new SourceKey((int)Math.Min(database, int.MaxValue), key, type.Kind, expiresAt, items),
             Field(line, "part") is { } part ? NumberOf(part, "part") : 1,
             Field(line, "more")?.ValueKind switch
             {
@@ -65,6 +67,9 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
 
         return false;
     }
+
+    private static string ListTypes() =>
+        $"{string.Join(", ", DataType.All.SkipLast(1).Select(static type => type.Name))} or {DataType.All[^1].Name}";
 
     private static BadKeyException Wrong(string name, string form) => new($"\"{name}\" must be {form}");
 
@@ -95,33 +100,43 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
                 $"{name} must be a date with its time zone, as in \"2030-01-31T12:00:00Z\", or milliseconds since 1970");
     }
 
-    private static List<KeyItem> ItemsOf(KeyType type, JsonElement value) => (type, value.ValueKind) switch
+    private static List<KeyItem> ItemsOf(DataType type, JsonElement value) => (type.Shape, value.ValueKind) switch
     {
-        (KeyType.String, _) => [new KeyItem(KeyItemKind.Plain, BytesOf(value, "value"))],
-        (KeyType.Hash or KeyType.SortedSet, JsonValueKind.Object) =>
+        (ItemShape.Whole, _) => [ItemOf(type, value)],
+        (ItemShape.Pair or ItemShape.Scored, JsonValueKind.Object) =>
             [.. value.EnumerateObject().Select(field => PairOf(type, Encoding.UTF8.GetBytes(field.Name), field.Value))],
         (_, JsonValueKind.Array) => [.. value.EnumerateArray().Select(item => ItemOf(type, item))],
-        _ => throw Wrong("value", $"an array, because the key is a {type.Name()}"),
+        _ => throw Wrong("value", $"an array, because the key is a {type.Name}"),
     };
 
-    private static KeyItem ItemOf(KeyType type, JsonElement item)
+    private static KeyItem ItemOf(DataType type, JsonElement item)
     {
-        if (type is KeyType.List or KeyType.Set) return new KeyItem(KeyItemKind.Plain, BytesOf(item, "value"));
         int length = item.ValueKind == JsonValueKind.Array ? item.GetArrayLength() : 0;
-        if (type == KeyType.Hash && length == 3)
+        if (type.Kind == ValueKind.Hash && length == 3)
         {
             long? date = item[2].ValueKind == JsonValueKind.Null ? null : DateOf(item[2], "the expiry of a hash field (its third element)");
             return PairOf(type, BytesOf(item[0], "value"), item[1]) with { ExpiresAt = date };
         }
 
-        if (type != KeyType.Stream) return length == 2 ? PairOf(type, BytesOf(item[0], "value"), item[1]) : throw Wrong("value", "pairs");
+        return type.Shape switch
+        {
+            ItemShape.Whole or ItemShape.Element => new KeyItem(KeyItemKind.Plain, BytesOf(item, "value")),
+            ItemShape.Pair or ItemShape.Scored =>
+                length == 2 ? PairOf(type, BytesOf(item[0], "value"), item[1]) : throw Wrong("value", "pairs"),
+            ItemShape.Entry => EntryOf(item, length),
+        };
+    }
+
+    private static KeyItem EntryOf(JsonElement item, int length)
+    {
         if (length < 3 || length % 2 == 0) throw Wrong("value", "entries, as in [[\"1-0\",\"field\",\"value\"]]");
         return new KeyItem(
             KeyItemKind.Entry, [IdOf(item[0]), .. item.EnumerateArray().Skip(1).Select(static one => BytesOf(one, "value"))]);
     }
 
-    private static KeyItem PairOf(KeyType type, byte[] name, JsonElement value) =>
-        type == KeyType.Hash ? new KeyItem(KeyItemKind.Plain, name, BytesOf(value, "value")) : KeyItem.Scored(name, value.ToString());
+    private static KeyItem PairOf(DataType type, byte[] name, JsonElement value) => type.Shape == ItemShape.Pair
+        ? new KeyItem(KeyItemKind.Plain, name, BytesOf(value, "value"))
+        : KeyItem.Scored(name, value.ToString());
 
     private static byte[] IdOf(JsonElement id) => EntryId.Format(EntryId.Parse(Encoding.UTF8.GetBytes(id.ToString())));
 

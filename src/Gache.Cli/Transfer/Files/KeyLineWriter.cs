@@ -4,6 +4,8 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Gache.Cli.Transfer.Model;
+using Gache.Commands.Types;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Files;
 
@@ -46,11 +48,12 @@ internal sealed class KeyLineWriter : IDisposable
     public void Write(KeyPart part)
     {
         SourceKey key = part.Key;
+        DataType type = DataType.Of(key.Type);
         json.WriteStartObject();
         json.WritePropertyName("key");
         WriteBytes(json, key.Name);
         if (key.Database != 0) json.WriteNumber("db", key.Database);
-        json.WriteString("type", key.Type.Name());
+        json.WriteString("type", type.Name);
         if (key.ExpiresAt is { } expiry)
         {
             json.WritePropertyName("expires");
@@ -60,11 +63,11 @@ internal sealed class KeyLineWriter : IDisposable
         if (!part.IsWhole) json.WriteNumber("part", part.Index + 1);
         if (!part.IsLast) json.WriteBoolean("more", true);
         json.WritePropertyName("value");
-        if (key.Type == KeyType.String) WriteBytes(json, part.Items[0].Values[0]);
-        else if (key.Type == KeyType.Hash && part.Items.TrueForAll(static item => IsText(item.Values[0]) && item.ExpiresAt is null))
+        if (type.Shape == ItemShape.Whole) WriteBytes(json, part.Items[0].Values[0]);
+        else if (type.Shape == ItemShape.Pair && part.Items.TrueForAll(static item => IsText(item.Values[0]) && item.ExpiresAt is null))
             WriteFields(part.Items);
-        else WriteItems(key.Type, part.Items);
-        if (key.Type == KeyType.Stream) WriteStreamState(part.Items);
+        else WriteItems(type.Shape, part.Items);
+        if (key.Type == ValueKind.Stream) WriteStreamState(part.Items);
         json.WriteEndObject();
         json.Flush();
         json.Reset();
@@ -108,16 +111,16 @@ internal sealed class KeyLineWriter : IDisposable
         json.WriteEndObject();
     }
 
-    private void WriteItems(KeyType type, List<KeyItem> items)
+    private void WriteItems(ItemShape shape, List<KeyItem> items)
     {
         json.WriteStartArray();
         foreach (KeyItem item in items.Where(static item => item.Kind <= KeyItemKind.Entry))
         {
-            bool isRow = type is not (KeyType.List or KeyType.Set);
+            bool isRow = shape != ItemShape.Element;
             if (isRow) json.WriteStartArray();
             for (int i = 0; i < item.Values.Length; i++)
             {
-                bool isFiniteScore = type == KeyType.SortedSet && i == 1 && item.Values[i][^1] != 'f';
+                bool isFiniteScore = shape == ItemShape.Scored && i == 1 && item.Values[i][^1] != 'f';
                 if (isFiniteScore) json.WriteRawValue(item.Values[i]);
                 else WriteBytes(json, item.Values[i]);
             }

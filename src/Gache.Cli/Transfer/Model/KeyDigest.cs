@@ -1,4 +1,6 @@
 using System.IO.Hashing;
+using Gache.Commands.Types;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Model;
 
@@ -34,7 +36,7 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
     /// <exception cref="BadKeyException">The key cannot be read.</exception>
     public static KeyDigest Of(SourceKey key)
     {
-        if (key.Type == KeyType.String) return OfString(key);
+        if (key.Type == ValueKind.String) return OfString(key);
         (long count, UInt128 sum, UInt128 unreplicated, UInt128 lastId, long endsAt) = (0, 0, 0, 0, 0);
         Dictionary<byte, (long Fields, double Sum)>? dates = null;
         foreach (KeyItem item in key.Items)
@@ -52,7 +54,7 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
 
             if (item.Kind is KeyItemKind.Entry or KeyItemKind.Counters) lastId = EntryId.Parse(item.Values[0]);
             if (item.Kind == KeyItemKind.Counters) continue;
-            UInt128 ofItem = HashOf(item, key.Type == KeyType.List ? count : (long)item.Kind);
+            UInt128 ofItem = HashOf(item, key.Type == ValueKind.List ? count : (long)item.Kind);
             if (item.Kind == KeyItemKind.Consumer) unreplicated += ofItem;
             else sum += ofItem;
             if (item.Kind == KeyItemKind.Pending) unreplicated += XxHash128.HashToUInt128(item.Values[4], (long)(ulong)ofItem);
@@ -67,7 +69,8 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
     /// <summary>Returns how the target's key differs from this one, or null.</summary>
     public string? DifferenceTo(KeyDigest target) => (Key.ExpiresAt, target.Key.ExpiresAt) switch
     {
-        _ when Key.Type != target.Key.Type => $"the key is a {Key.Type.Name()} in the source, and a {target.Key.Type.Name()} in the target",
+        _ when Key.Type != target.Key.Type =>
+            $"the key is a {DataType.Of(Key.Type).Name} in the source, and a {DataType.Of(target.Key.Type).Name} in the target",
         _ when Sum != target.Sum && Count != target.Count => $"the key has {Count} items in the source, and {target.Count} in the target",
         _ when Sum != target.Sum && (FieldDates ?? target.FieldDates) is not null => "the content or the expiry of a field differs",
         _ when Sum != target.Sum => "the content differs",

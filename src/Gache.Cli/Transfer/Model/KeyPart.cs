@@ -30,7 +30,7 @@ internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bo
     /// <param name="onBad">Gets the reason if the key cannot be read to its end. No part follows then.</param>
     public static IEnumerable<KeyPart> Split(SourceKey key, Action<SourceKey, string> onBad)
     {
-        bool isString = key.Type == KeyType.String;
+        bool isString = key.Type == ValueKind.String;
         using IEnumerator<KeyItem> source = (isString ? PiecesOf(key.Items) : key.Items).GetEnumerator();
         key = key with { Items = [] }; // a part that waits must not keep the readers of its items alive
         List<KeyItem> items = new(isString ? 1 : 8);
@@ -65,7 +65,7 @@ internal sealed record KeyPart(SourceKey Key, int Index, List<KeyItem> Items, bo
     /// <param name="now">The present date, in milliseconds since 1970.</param>
     /// <remarks>A stream keeps its items, because a payload adds the counters that the source has left out.</remarks>
     public KeyPart Pack(long now) =>
-        this with { Payload = RdbPayload.Write(RdbItems.ToValue(Key.Type, Items, now)), Items = Key.Type == KeyType.Stream ? Items : [] };
+        this with { Payload = RdbPayload.Write(RdbItems.ToValue(Key.Type, Items, now)), Items = Key.Type == ValueKind.Stream ? Items : [] };
 
     /// <summary>Returns the part as it was before <see cref="Pack"/>.</summary>
     public KeyPart Unpack() =>

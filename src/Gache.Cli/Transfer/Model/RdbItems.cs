@@ -1,25 +1,24 @@
 using System.Globalization;
+using Gache.Commands.Types;
 using Gache.Rdb;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Model;
 
 /// <summary>Converts between the keys of a transfer and those of RDB.</summary>
 internal static class RdbItems
 {
-    /// <summary>The kind of each <see cref="KeyType"/>.</summary>
-    private static readonly RdbKind[] Kinds = [RdbKind.Bytes, RdbKind.Hash, RdbKind.List, RdbKind.Set, RdbKind.SortedSet, RdbKind.Stream];
-
     /// <summary>Returns a key of RDB as one of a transfer.</summary>
-    public static SourceKey ToKey(RdbKey key) => key.Value.OtherType is { } type
-        ? SourceKey.Bad(key.Database, key.Name, $"gache does not have the type {type}") with { ExpiresAt = key.ExpiresAt }
-        : new(key.Database, key.Name, (KeyType)Array.IndexOf(Kinds, key.Value.Kind), key.ExpiresAt, key.Value.Items.Select(ToKeyItem));
+    public static SourceKey ToKey(RdbKey key) => key.Value.Kind is { } kind
+        ? new(key.Database, key.Name, kind, key.ExpiresAt, key.Value.Items.Select(ToKeyItem))
+        : SourceKey.Bad(key.Database, key.Name, $"gache does not have the type {key.Value.OtherType}") with { ExpiresAt = key.ExpiresAt };
 
     /// <summary>Returns items as a value of RDB.</summary>
     /// <param name="type">The type of their key.</param>
     /// <param name="items">The items.</param>
     /// <param name="now">The date at which consumers count as last seen, in milliseconds since 1970.</param>
-    public static RdbValue ToValue(KeyType type, IEnumerable<KeyItem> items, long now) =>
-        new(Kinds[(int)type], items.Select(item => ToRdbItem(type, item, now)));
+    public static RdbValue ToValue(ValueKind type, IEnumerable<KeyItem> items, long now) =>
+        new(type, items.Select(item => ToRdbItem(DataType.Of(type).Shape, item, now)));
 
     /// <summary>Returns an item of RDB as one of a transfer.</summary>
     public static KeyItem ToKeyItem(RdbItem item) => item switch
@@ -36,14 +35,19 @@ internal static class RdbItems
         _ => throw new ArgumentOutOfRangeException(nameof(item)),
     };
 
-    private static RdbItem ToRdbItem(KeyType type, KeyItem item, long now)
+    private static RdbItem ToRdbItem(ItemShape shape, KeyItem item, long now) => shape switch
+    {
+        ItemShape.Whole or ItemShape.Element => new RdbElement(item.Values[0]),
+        ItemShape.Pair => new RdbField(item.Values[0], item.Values[1], item.ExpiresAt),
+        ItemShape.Scored => new RdbMember(item.Values[0], ScoreOf(item.Values[1])),
+        ItemShape.Entry => ToStreamItem(item, now),
+    };
+
+    private static RdbItem ToStreamItem(KeyItem item, long now)
     {
         byte[][] values = item.Values;
         return item.Kind switch
         {
-            KeyItemKind.Plain when type == KeyType.Hash => new RdbField(values[0], values[1], item.ExpiresAt),
-            KeyItemKind.Plain when type == KeyType.SortedSet => new RdbMember(values[0], ScoreOf(values[1])),
-            KeyItemKind.Plain => new RdbElement(values[0]),
             KeyItemKind.Entry => new RdbEntry(IdOf(values[0]), values[1..]),
             KeyItemKind.Counters => new RdbCounters(IdOf(values[0]), NumberOf(values[1]) ?? 0, IdOf(values[2])),
             KeyItemKind.Group => new RdbGroup(values[0], IdOf(values[1]), NumberOf(values[2])),

@@ -1,29 +1,7 @@
 using Gache.Primitives;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Model;
-
-/// <summary>The types of keys that can be moved.</summary>
-internal enum KeyType
-{
-    String,
-    Hash,
-    List,
-    Set,
-    SortedSet,
-    Stream,
-}
-
-/// <summary>The names that Redis's <c>TYPE</c> and the JSON lines give to the types.</summary>
-internal static class KeyTypes
-{
-    private static readonly string[] Names = ["string", "hash", "list", "set", "zset", "stream"];
-
-    /// <summary>Returns the name of a type.</summary>
-    public static string Name(this KeyType type) => Names[(int)type];
-
-    /// <summary>Returns the type with this name, or null.</summary>
-    public static KeyType? Find(string name) => Array.IndexOf(Names, name) is >= 0 and int index ? (KeyType)index : null;
-}
 
 /// <summary>A key of a file or a server, on its way to the other side.</summary>
 /// <param name="Database">The number of its database.</param>
@@ -33,7 +11,7 @@ internal static class KeyTypes
 /// <param name="Items">
 /// Its content. Enumerate it at most once, and before the source's next key. That may throw a <see cref="BadKeyException"/>.
 /// </param>
-internal sealed record SourceKey(int Database, byte[] Name, KeyType Type, long? ExpiresAt, IEnumerable<KeyItem> Items)
+internal sealed record SourceKey(int Database, byte[] Name, ValueKind Type, long? ExpiresAt, IEnumerable<KeyItem> Items)
 {
     /// <summary>The line of the file at which the key begins; 0 if it comes from a server.</summary>
     public long Line { get; init; }
@@ -55,7 +33,7 @@ internal sealed record SourceKey(int Database, byte[] Name, KeyType Type, long? 
     /// <param name="onAllExpired">Called at the end of the items if all have expired.</param>
     public SourceKey WithoutExpiredFields(long now, Action onAllExpired)
     {
-        return Type == KeyType.Hash ? this with { ReadAt = now, Items = Living() } : this;
+        return Type == ValueKind.Hash ? this with { ReadAt = now, Items = Living() } : this;
 
         IEnumerable<KeyItem> Living()
         {
@@ -72,7 +50,7 @@ internal sealed record SourceKey(int Database, byte[] Name, KeyType Type, long? 
     }
 
     /// <summary>Returns a key that cannot be moved. The reason is reported if somebody reads its items.</summary>
-    public static SourceKey Bad(int database, byte[] name, string reason) => new(database, name, KeyType.String, null, Failing(reason));
+    public static SourceKey Bad(int database, byte[] name, string reason) => new(database, name, ValueKind.String, null, Failing(reason));
 
     private static IEnumerable<KeyItem> Failing(string reason) =>
         Enumerable.Range(0, 1).Select<int, KeyItem>(_ => throw new BadKeyException(reason));

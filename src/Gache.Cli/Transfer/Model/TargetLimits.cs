@@ -37,7 +37,7 @@ internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
     private IEnumerable<KeyItem> CheckedItems(SourceKey key)
     {
         if (FaultOfName(key.Database, key.Name) is { } fault) throw new BadKeyException(fault);
-        bool isString = key.Type == KeyType.String;
+        bool isString = key.Type == ValueKind.String;
         long maxBytes = isString && maxValueBytes >= StoreLimits.ReleasedMaxValueBytes ? StoreLimits.MaxStringBytes : maxValueBytes;
         long stringBytes = 0;
         foreach (KeyItem item in key.Items)

@@ -1,6 +1,7 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Commands;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Servers;
 
@@ -32,7 +33,7 @@ internal sealed class FieldExpiryReader(RespSession session)
             || RespErrors.KindOf(error) == ErrorKind.FeatureLevel);
 
     private static Question[] QuestionsOf(SourceKey? key) =>
-        key is { Type: KeyType.Hash } ? [.. key.Items.Chunk(KeyPart.MaxItems).Select(fields => new Question(key, fields))] : [];
+        key is { Type: ValueKind.Hash } ? [.. key.Items.Chunk(KeyPart.MaxItems).Select(fields => new Question(key, fields))] : [];
 
     private static IEnumerable<KeyItem> Dated(Question[] questions)
     {

@@ -1,5 +1,6 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Servers;
 
@@ -17,24 +18,24 @@ internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKe
     /// <summary>Returns the items of the key. The enumeration may throw a <see cref="BadKeyException"/>.</summary>
     public IEnumerable<KeyItem> ReadItems()
     {
-        if (key.Type == KeyType.String && ReadWholeString() is { } whole)
+        if (key.Type == ValueKind.String && ReadWholeString() is { } whole)
         {
             foreach (KeyItem item in KeyReplies.ItemsOf(key.Type, whole)) yield return item;
             yield break;
         }
 
-        bool isPaged = key.Type != KeyType.Stream; // the ids of a stream keep its pages together
+        bool isPaged = key.Type != ValueKind.Stream; // the ids of a stream keep its pages together
         if (isPaged) session.Run([OnConnection("UNWATCH"), OnConnection("WATCH", key.Name)]);
         long length = session.Run(KeyReplies.ReadLength(key)).OrBadKey().Number ?? 0;
         pageItems = Math.Clamp(length * KeyPart.MaxBytes / estimatedBytes, 1, KeyPart.MaxItems);
         IEnumerable<KeyItem> items = key.Type switch
         {
-            KeyType.String => ReadPieces(length),
-            KeyType.Hash => Scan("HSCAN"),
-            KeyType.Set => Scan("SSCAN"),
-            KeyType.SortedSet => Scan("ZSCAN"),
-            KeyType.List => ReadList(),
-            _ => ReadStream(),
+            ValueKind.String => ReadPieces(length),
+            ValueKind.Hash => Scan("HSCAN"),
+            ValueKind.Set => Scan("SSCAN"),
+            ValueKind.SortedSet => Scan("ZSCAN"),
+            ValueKind.List => ReadList(),
+            ValueKind.Stream => ReadStream(),
         };
         foreach (KeyItem item in items) yield return item;
         if (isPaged && HasChanged(length))

@@ -1,5 +1,6 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Commands.Types;
 
 namespace Gache.Cli.Transfer.Servers;
 
@@ -72,7 +73,7 @@ internal sealed class KeyReader(RespSession session, TimeProvider clock)
             {
                 outlines.Add(default);
             }
-            else if (KeyTypes.Find(type.Text) is { } known)
+            else if (DataType.Find(type.Bytes)?.Kind is { } known)
             {
                 var key = new SourceKey(database, names[i], known, expiry.Number >= 0 ? origin + expiry.Number : null, [])
                 {
@@ -90,7 +91,7 @@ internal sealed class KeyReader(RespSession session, TimeProvider clock)
         session.Run([.. unsized.Select(static one => one.Length)]);
         foreach ((int index, RespCommand length) in unsized)
         {
-            long itemBytes = outlines[index].Key!.Type == KeyType.String ? 1 : AssumedItemBytes;
+            long itemBytes = DataType.Of(outlines[index].Key!.Type).Shape == ItemShape.Whole ? 1 : AssumedItemBytes;
             outlines[index] = outlines[index] with { Bytes = 1 + ((length.Reply.Number ?? 0) * itemBytes) };
         }
 

@@ -1,5 +1,7 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Commands.Types;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Servers;
 
@@ -7,52 +9,24 @@ namespace Gache.Cli.Transfer.Servers;
 internal static class KeyReplies
 {
     /// <summary>Returns the command that reads a whole key.</summary>
-    public static RespCommand ReadWhole(SourceKey key) => key.Type switch
-    {
-        KeyType.String => RespCommand.On(key.Database, "GET", key.Name),
-        KeyType.Hash => RespCommand.On(key.Database, "HGETALL", key.Name),
-        KeyType.List => RespCommand.On(key.Database, "LRANGE", key.Name, "0", "-1"),
-        KeyType.Set => RespCommand.On(key.Database, "SMEMBERS", key.Name),
-        KeyType.SortedSet => RespCommand.On(key.Database, "ZRANGE", key.Name, "0", "-1", "WITHSCORES"),
-        _ => new RespCommand(key.Name, "XINFO", "STREAM", key.Name, "FULL", "COUNT", "0") { Database = key.Database },
-    };
+    public static RespCommand ReadWhole(SourceKey key) => On(key, DataType.Of(key.Type).ReadCommand);
 
     /// <summary>Returns the command that counts the items of a key, or the bytes of a string.</summary>
-    public static RespCommand ReadLength(SourceKey key) => RespCommand.On(
-        key.Database,
-        key.Type switch
-        {
-            KeyType.String => "STRLEN",
-            KeyType.Hash => "HLEN",
-            KeyType.List => "LLEN",
-            KeyType.Set => "SCARD",
-            KeyType.SortedSet => "ZCARD",
-            _ => "XLEN",
-        },
-        key.Name);
+    public static RespCommand ReadLength(SourceKey key) => On(key, DataType.Of(key.Type).SizeCommand);
 
     /// <summary>Returns the key with the items of the reply to <see cref="ReadWhole"/>.</summary>
     public static SourceKey Fill(SourceKey key, RespValue reply) =>
-        key with { Items = key.Type == KeyType.Stream ? ItemsOfStream(reply) : ItemsOf(key.Type, reply) };
+        key with { Items = key.Type == ValueKind.Stream ? ItemsOfStream(reply) : ItemsOf(key.Type, reply) };
 
     /// <summary>Returns the items of a string, or of a page of a collection.</summary>
-    public static IEnumerable<KeyItem> ItemsOf(KeyType type, RespValue reply)
+    public static IEnumerable<KeyItem> ItemsOf(ValueKind type, RespValue reply) => DataType.Of(type).Shape switch
     {
-        if (type == KeyType.String && !reply.IsNull) yield return new KeyItem(KeyItemKind.Plain, reply.Bytes);
-        RespValue[] items = reply.Items;
-        int width = type is KeyType.Hash or KeyType.SortedSet ? 2 : 1;
-        for (int i = 0; i + width <= items.Length; i += width)
-        {
-            yield return (type, items[i].Items) switch
-            {
-                (KeyType.Hash, _) => new KeyItem(KeyItemKind.Plain, items[i].Bytes, items[i + 1].Bytes),
-                (KeyType.SortedSet, _) => KeyItem.Scored(items[i].Bytes, items[i + 1].Text),
-                (KeyType.Stream, [var id, var fields]) =>
-                    new KeyItem(KeyItemKind.Entry, [id.Bytes, .. fields.Items.Select(static field => field.Bytes)]),
-                _ => new KeyItem(KeyItemKind.Plain, items[i].Bytes),
-            };
-        }
-    }
+        ItemShape.Whole => reply.IsNull ? [] : [new KeyItem(KeyItemKind.Plain, reply.Bytes)],
+        ItemShape.Element => reply.Items.Select(static one => new KeyItem(KeyItemKind.Plain, one.Bytes)),
+        ItemShape.Pair => PairsOf(reply.Items, static (name, value) => new KeyItem(KeyItemKind.Plain, name.Bytes, value.Bytes)),
+        ItemShape.Scored => PairsOf(reply.Items, static (name, score) => KeyItem.Scored(name.Bytes, score.Text)),
+        ItemShape.Entry => reply.Items.Select(EntryOf),
+    };
 
     /// <summary>Returns the counters in a reply to <c>XINFO STREAM</c>.</summary>
     public static KeyItem CountersOf(RespValue stream) =>
@@ -62,11 +36,23 @@ internal static class KeyReplies
     public static KeyItem GroupOf(RespValue group) =>
         new(KeyItemKind.Group, group["name"].Bytes, group["last-delivered-id"].Bytes, group["entries-read"].Bytes);
 
+    private static RespCommand On(SourceKey key, CommandTemplate command) =>
+        new(key.Name, [.. command.For(key.Name)]) { Database = key.Database };
+
+    private static IEnumerable<KeyItem> PairsOf(RespValue[] values, Func<RespValue, RespValue, KeyItem> join)
+    {
+        for (int i = 0; i + 1 < values.Length; i += 2) yield return join(values[i], values[i + 1]);
+    }
+
+    private static KeyItem EntryOf(RespValue entry) => entry.Items is [var id, var fields]
+        ? new KeyItem(KeyItemKind.Entry, [id.Bytes, .. fields.Items.Select(static field => field.Bytes)])
+        : throw new BadKeyException("the server sent a stream entry that is not valid");
+
     private static IEnumerable<KeyItem> ItemsOfStream(RespValue stream)
     {
         RespValue[] groups = stream["groups"].Items;
         HashSet<UInt128> ids = [];
-        foreach (KeyItem entry in ItemsOf(KeyType.Stream, stream["entries"]))
+        foreach (KeyItem entry in ItemsOf(ValueKind.Stream, stream["entries"]))
         {
             if (groups.Length > 0) ids.Add(EntryId.Parse(entry.Values[0]));
             yield return entry;

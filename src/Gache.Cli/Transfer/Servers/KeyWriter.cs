@@ -1,5 +1,6 @@
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Store;
 
 namespace Gache.Cli.Transfer.Servers;
 
@@ -27,7 +28,9 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
 
     /// <summary>Gives a small collection its payload, which is faster than a script. Another thread may call this.</summary>
     public KeyPart Prepare(KeyPart part) =>
-        restores && part is { IsWhole: true, Key.Type: not KeyType.String } ? part.Pack(clock.GetUtcNow().ToUnixTimeMilliseconds()) : part;
+        restores && part is { IsWhole: true, Key.Type: not ValueKind.String }
+            ? part.Pack(clock.GetUtcNow().ToUnixTimeMilliseconds())
+            : part;
 
     /// <summary>Begins to write the next parts. The parts of one key come in their order.</summary>
     /// <remarks>Nobody else may use the session until <see cref="Finish"/>.</remarks>
@@ -96,7 +99,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
         // Each change of the database costs a round trip, and a node is faster if keys of one type follow each other.
         // A name that comes twice must keep its order, so the type of its first key counts.
         // Strings come last: at the start of a pipeline they would get a sync of their own.
-        var types = new Dictionary<uint, KeyType>(unordered.Count);
+        var types = new Dictionary<uint, ValueKind>(unordered.Count);
         foreach (KeyPart part in unordered) types.TryAdd(part.Key.HashOfName, part.Key.Type);
         KeyPart[] parts = [.. unordered.OrderBy(part => ((long)part.Key.Database << 8) - (int)types[part.Key.HashOfName])];
         RespCommand[] commands = [.. parts.Select(part => PartCommands.WriteWhole(part, overwrites, scriptHash))];
@@ -199,7 +202,7 @@ internal sealed class KeyWriter(RespSession session, TimeProvider clock, Transfe
 
     private void Refuse(SourceKey key, string error)
     {
-        bool lacksFieldExpiry = key.Type == KeyType.Hash && error.Contains("command called from script", StringComparison.Ordinal);
+        bool lacksFieldExpiry = key.Type == ValueKind.Hash && error.Contains("command called from script", StringComparison.Ordinal);
         string advice = lacksFieldExpiry
             ? ". Hash fields with an expiry need Redis 7.4 or Valkey 9. To export the fields without their expiry, use --format rdb"
             : "";

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Commands.Types;
 using Gache.Store;
 
 namespace Gache.Cli.Transfer.Servers;
@@ -80,7 +81,7 @@ internal static class PartCommands
     public static RespCommand WriteWhole(KeyPart part, bool overwrites, byte[]? scriptHash)
     {
         SourceKey key = part.Key;
-        if (key.Type == KeyType.String && !overwrites)
+        if (key.Type == ValueKind.String && !overwrites)
         {
             RespArgument[] expiry = key.ExpiresAt is { } at ? ["PXAT", at] : [];
             return RespCommand.On(key.Database, "SET", key.Name, [part.Items[0].Values[0], "NX", .. expiry]);
@@ -128,8 +129,8 @@ internal static class PartCommands
 
     private static void AddItems(List<RespArgument> arguments, KeyPart part)
     {
-        KeyType type = part.Key.Type;
-        if (type == KeyType.Stream)
+        DataType type = DataType.Of(part.Key.Type);
+        if (type.Kind == ValueKind.Stream)
         {
             if (part.Index == 0 && part.Items[0].Kind != KeyItemKind.Entry)
             {
@@ -141,20 +142,14 @@ internal static class PartCommands
             return;
         }
 
-        arguments.Add(type switch
-        {
-            KeyType.String => part.Index == 0 ? "SET" : "APPEND",
-            KeyType.Hash => "HSET",
-            KeyType.List => "RPUSH",
-            KeyType.Set => "SADD",
-            _ => "ZADD",
-        });
-        arguments.Add(part.Items.Count * part.Items[0].Values.Length);
+        CommandTemplate add = type.Kind == ValueKind.String && part.Index > 0 ? new("APPEND") : type.AddCommand;
+        arguments.Add(add.Name);
+        arguments.Add(add.Arguments.Count + (part.Items.Count * part.Items[0].Values.Length));
+        foreach (string argument in add.Arguments) arguments.Add(argument);
         foreach (KeyItem item in part.Items)
         {
-            if (type == KeyType.SortedSet) arguments.Add(item.Values[1]);
-            arguments.Add(item.Values[0]);
-            if (type == KeyType.Hash) arguments.Add(item.Values[1]);
+            if (type.Shape == ItemShape.Scored) arguments.AddRange(item.Values[1], item.Values[0]);
+            else foreach (byte[] value in item.Values) arguments.Add(value);
         }
 
         foreach (KeyItem item in part.Items)
@@ -166,7 +161,7 @@ internal static class PartCommands
         byte[][] values = item.Values;
         (string name, RespArgument[] rest) = item.Kind switch
         {
-            KeyItemKind.Entry => ("XADD", [.. values]),
+            KeyItemKind.Entry => (DataType.Of(ValueKind.Stream).AddCommand.Name, [.. values]),
             KeyItemKind.Counters => ("XSETID", [values[0], .. Option("ENTRIESADDED", values[1]), .. Option("MAXDELETEDID", values[2])]),
             KeyItemKind.Group => ("XGROUP", ["CREATE", values[0], values[1], .. Option("ENTRIESREAD", values[2])]),
             KeyItemKind.Consumer => ("XGROUP", ["CREATECONSUMER", values[0], values[1]]),

@@ -61,7 +61,7 @@ internal sealed class SourceSurvey(RespSession source, RespSession target)
             long before = size.Bytes;
             size.Add(item);
             storeBytes += size.Bytes - before;
-            largestValueBytes = Math.Max(largestValueBytes, key.Type == KeyType.String ? stringBytes += bytes : bytes);
+            largestValueBytes = Math.Max(largestValueBytes, key.Type == ValueKind.String ? stringBytes += bytes : bytes);
             return item;
         }
     }

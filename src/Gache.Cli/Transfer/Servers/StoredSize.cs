@@ -1,5 +1,6 @@
 using System.Buffers.Text;
 using Gache.Cli.Transfer.Model;
+using Gache.Commands.Types;
 using Gache.Store;
 using Gache.Store.Items;
 
@@ -25,14 +26,14 @@ internal sealed class StoredSize(SourceKey key)
     private const int EntryIdBytes = 9;
 
     private readonly int keyBytes = key.Name.Length + Databases.PrefixOf(Math.Clamp(key.Database, 0, Databases.Count - 1)).Length;
-    private readonly int headBytes = key.Type == KeyType.Stream ? StreamHeadBytes : HeadBytes;
-    private readonly bool mayBePacked = key.Type is KeyType.List or KeyType.Hash;
+    private readonly int headBytes = key.Type == ValueKind.Stream ? StreamHeadBytes : HeadBytes;
+    private readonly bool mayBePacked = key.Type is ValueKind.List or ValueKind.Hash;
     private long count;
     private long packedBytes = PackedValue.HeadBytes;
     private long compactBytes = CompactFormat.HeadBytes;
     private long itemBytes;
     private int freeRunBytes; // in the last run of a list
-    private bool mayBeCompact = key.Type is KeyType.Set or KeyType.SortedSet or KeyType.Hash;
+    private bool mayBeCompact = CompactFormat.MaxItemsOf(key.Type) > 0;
     private byte sharedTag; // of all members of a set; 0 if they differ
     private bool hasExpiringFields;
     private byte[][]? firstEntry;
@@ -43,7 +44,7 @@ internal sealed class StoredSize(SourceKey key)
         + (hasExpiringFields ? FieldDuesBytes + KeyMemory.OfDueKey(keyBytes) : 0);
 
     /// <summary>The length of the key's value; null if its items are records of their own.</summary>
-    private long? OneValueBytes => key.Type == KeyType.String ? itemBytes
+    private long? OneValueBytes => DataType.Of(key.Type).Shape == ItemShape.Whole ? itemBytes
         : hasExpiringFields || IsBetterAsRuns ? null
         : IsPacked ? packedBytes
         : mayBeCompact && count <= MaxCompactItems && compactBytes <= CompactFormat.MaxBytes ? compactBytes - SharedTagBytes
@@ -54,10 +55,10 @@ internal sealed class StoredSize(SourceKey key)
 
     private long SharedTagBytes => sharedTag > 0 ? count - 1 : 0;
 
-    private bool IsBetterAsRuns => key.Type == KeyType.List && count >= ListRun.SmallListStep
+    private bool IsBetterAsRuns => key.Type == ValueKind.List && count >= ListRun.SmallListStep
         && ListRun.SavesMuch(compactBytes - CompactFormat.HeadBytes, packedBytes);
 
-    private int MaxCompactItems => CompactFormat.MaxItemsOf(key.Type == KeyType.SortedSet ? ValueKind.SortedSet : ValueKind.Set);
+    private int MaxCompactItems => CompactFormat.MaxItemsOf(key.Type);
 
     /// <summary>Counts the next item.</summary>
     public void Add(KeyItem item)
@@ -66,22 +67,22 @@ internal sealed class StoredSize(SourceKey key)
         count++;
         packedBytes += bytes + (values.Length * PackedValue.ItemHeadBytes);
         mayBeCompact &= values.All(static value => value.Length <= CompactFormat.MaxPartBytes);
-        compactBytes += key.Type == KeyType.SortedSet ? CompactFormat.BytesOf(values[0]) + 1 + ScoreBytes(values[1])
-            : key.Type == KeyType.Set && mayBeCompact ? AddMember(values[0])
+        compactBytes += key.Type == ValueKind.SortedSet ? CompactFormat.BytesOf(values[0]) + 1 + ScoreBytes(values[1])
+            : key.Type == ValueKind.Set && mayBeCompact ? AddMember(values[0])
             : values.Sum(static value => CompactFormat.BytesOf(value));
         hasExpiringFields |= item.ExpiresAt is not null;
         itemBytes += key.Type switch
         {
-            KeyType.String => bytes,
-            KeyType.List => AddElement(values[0]),
-            KeyType.Set => Record(ItemName.ScatterBytes + bytes),
-            KeyType.Hash => Record(ItemName.ScatterBytes + 1 + ((int)long.Log2(count - 1) / 7) + bytes)
+            ValueKind.String => bytes,
+            ValueKind.List => AddElement(values[0]),
+            ValueKind.Set => Record(ItemName.ScatterBytes + bytes),
+            ValueKind.Hash => Record(ItemName.ScatterBytes + 1 + ((int)long.Log2(count - 1) / 7) + bytes)
                 + (item.ExpiresAt is null ? 0 : Record(ItemName.ScatterBytes + (2 * sizeof(ulong)) + values[0].Length)),
-            KeyType.SortedSet => Record(1 + sizeof(double) + values[0].Length)
+            ValueKind.SortedSet => Record(1 + sizeof(double) + values[0].Length)
                 + Record(1 + ItemName.ScatterBytes + Math.Min(values[0].Length, ItemName.MaxBytes) + ScoreBytes(values[1])),
-            _ when item.Kind == KeyItemKind.Entry => Record(EntryIdBytes + 1 + EntryBytes(values)),
-            _ when item.Kind == KeyItemKind.Counters => 0, // the head has them
-            _ => 2 * Record(bytes), // groups, consumers and pending entries have two records
+            ValueKind.Stream when item.Kind == KeyItemKind.Entry => Record(EntryIdBytes + 1 + EntryBytes(values)),
+            ValueKind.Stream when item.Kind == KeyItemKind.Counters => 0, // the head has them
+            ValueKind.Stream => 2 * Record(bytes), // groups, consumers and pending entries have two records
         };
     }
 

@@ -31,7 +31,7 @@ internal static class CheckedPayload
             List<RdbItem> kept = new(8);
             foreach (RdbItem item in value.Items)
             {
-                bool fits = value.Kind == RdbKind.Bytes ? Fits(context, ((RdbElement)item).Bytes, ref stringBytes) : Fits(context, item);
+                bool fits = value.Kind == ValueKind.String ? Fits(context, ((RdbElement)item).Bytes, ref stringBytes) : Fits(context, item);
                 if (!fits) return null;
                 if (usedBytes <= MaxKeptBytes) kept.Add(item);
                 isEmpty = false;

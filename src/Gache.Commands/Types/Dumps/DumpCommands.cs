@@ -45,7 +45,7 @@ internal static class DumpCommands
         error ??= exists && !replaces ? "BUSYKEY Target key name already exists." : ReadExpiry(args, isDate, keys.Date, out expiry);
         if (!context.Passes(error) || CheckedPayload.Read(context, args[3]) is not { } value) return;
         if (exists) keys.Remove(key);
-        if (expiry.RemainingAt(keys.Date) == 0 || !RestoredValue.TryStore(context, key, value))
+        if (expiry.RemainingAt(keys.Date) == 0 || !TryStore(context, key, value))
         {
             if (exists) keys.Notify(KeyEvents.Generic, "del"u8, key);
         }
@@ -57,6 +57,20 @@ internal static class DumpCommands
         }
 
         context.Reply.Ok();
+    }
+
+    /// <summary>Creates a missing key. Returns false if all its items have expired, or if the command is refused.</summary>
+    private static bool TryStore(CommandContext context, ReadOnlyMemory<byte> key, RdbValue value)
+    {
+        try
+        {
+            bool isValid = DataType.Of(value.Kind!.Value).TryRestore(context, key, value.Items, out bool isCreated);
+            return isValid ? isCreated : context.Refuse(CheckedPayload.BadFormat);
+        }
+        catch (RdbException) when (context.Keys.IsRefused)
+        {
+            return false;
+        }
     }
 
     /// <summary>Returns the error, or null. Redis, too, only checks the two hints unless its way of eviction needs them.</summary>

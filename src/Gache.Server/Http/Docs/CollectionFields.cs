@@ -1,3 +1,4 @@
+using Gache.Commands.Types;
 using Gache.Server.Http.Parameters;
 
 namespace Gache.Server.Http.Docs;
@@ -7,7 +8,9 @@ internal static class CollectionFields
 {
     private const string Bytes = "string|object";
 
-    private static readonly string[] Types = ["hash", "list", "set", "zset", "stream", "string"];
+    private static readonly string[] Types =
+        [.. DataType.All.OrderBy(static type => type.Shape == ItemShape.Whole).Select(static type => type.Name)];
+
     private static readonly Field Name = new("field", Bytes, "for a hash: the field name");
     private static readonly Field Value = new("value", Bytes, "for a hash, list or string: the value");
 

@@ -1,4 +1,4 @@
-using System.Text;
+using Gache.Commands.Types;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Primitives;
@@ -7,7 +7,6 @@ using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
-using Gache.Store;
 using Gache.Store.Items;
 
 namespace Gache.Server.Http.Keys;
@@ -28,7 +27,7 @@ internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, Slo
     /// <summary>Returns the text of that problem.</summary>
     public static string WordsOf(CollectionSize size) => size.IsString
         ? $"the key holds a string of {size.Count} bytes, which exceeds --max-value. Read it with GET or GETRANGE from a Redis client"
-        : $"the key holds a {Encoding.ASCII.GetString(size.Kind.Name())}"
+        : $"the key holds a {DataType.Of(size.Kind).Name}"
             + (size.HasPackedForm ? " that is too large to return as one value" : "")
             + ". Read it page by page with GET /key/{key}?format=json";
 

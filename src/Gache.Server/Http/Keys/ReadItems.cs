@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text.Json;
+using Gache.Commands.Types;
 using Gache.Node.Clients;
 using Gache.Node.Json;
 using Gache.Node.Problems;
@@ -51,41 +52,42 @@ internal sealed class ReadItems(ItemPages pages, ByteBudget answers, SlowClients
             JsonBytes.Write(json, "key"u8, Databases.NameOf(key));
             JsonSize.Write(json, page.Size);
             json.WriteStartArray("items"u8);
-            foreach (ReadOnlyMemory<byte>[] item in page.Items) Write(json, page.Size.Kind, item);
+            foreach (ReadOnlyMemory<byte>[] item in page.Items) Write(json, DataType.Of(page.Size.Kind), item);
             json.WriteEndArray();
             if (page.Next is { } next) json.WriteString("next"u8, next.Encode());
         });
 
-    private static void Write(Utf8JsonWriter json, ValueKind kind, ReadOnlySpan<ReadOnlyMemory<byte>> parts)
+    private static void Write(Utf8JsonWriter json, DataType type, ReadOnlySpan<ReadOnlyMemory<byte>> parts)
     {
-        json.WriteStartObject();
-        switch (kind)
+        Action<Utf8JsonWriter, ReadOnlySpan<ReadOnlyMemory<byte>>>? writeRest = type.Shape switch
         {
-            case ValueKind.Hash:
-                JsonBytes.Write(json, "field"u8, parts[0].Span);
-                JsonBytes.Write(json, "value"u8, parts[1].Span);
-                break;
-            case ValueKind.Set or ValueKind.SortedSet:
-                JsonBytes.Write(json, "member"u8, parts[0].Span);
-                if (kind == ValueKind.SortedSet) WriteScore(json, parts[1].Span);
-                break;
-            case ValueKind.Stream:
-                json.WriteString("id"u8, parts[0].Span);
-                json.WriteStartArray("fields"u8);
-                for (int i = 1; i < parts.Length; i += 2) Write(json, ValueKind.Hash, parts.Slice(i, 2));
-                json.WriteEndArray();
-                break;
-            default:
-                JsonBytes.Write(json, "value"u8, parts[0].Span);
-                break;
+            ItemShape.Whole or ItemShape.Element => null,
+            ItemShape.Pair => static (json, rest) => JsonBytes.Write(json, rest[0].Span),
+            ItemShape.Scored => static (json, rest) => WriteScore(json, rest[0].Span),
+            ItemShape.Entry => WriteFields,
+        };
+        json.WriteStartObject();
+        json.WritePropertyName(type.PartNames[0]);
+        JsonBytes.Write(json, parts[0].Span);
+        if (writeRest is not null)
+        {
+            json.WritePropertyName(type.PartNames[1]);
+            writeRest(json, parts[1..]);
         }
 
         json.WriteEndObject();
     }
 
+    private static void WriteFields(Utf8JsonWriter json, ReadOnlySpan<ReadOnlyMemory<byte>> pairs)
+    {
+        json.WriteStartArray();
+        for (int i = 0; i < pairs.Length; i += 2) Write(json, DataType.Of(ValueKind.Hash), pairs.Slice(i, 2));
+        json.WriteEndArray();
+    }
+
     private static void WriteScore(Utf8JsonWriter json, ReadOnlySpan<byte> score)
     {
-        if (score.EndsWith("inf"u8)) json.WriteString("score"u8, score); // JSON has no number for it
-        else json.WriteNumber("score"u8, double.Parse(score, CultureInfo.InvariantCulture));
+        if (score.EndsWith("inf"u8)) json.WriteStringValue(score); // JSON has no number for it
+        else json.WriteNumberValue(double.Parse(score, CultureInfo.InvariantCulture));
     }
 }
