@@ -68,6 +68,7 @@ public sealed class World
         Seed = seed;
         this.options = options ?? new WorldOptions();
         random = new SeededRandom(seed);
+        EarlierLevel = this.options.EarlierLevel ?? UpgradeOperator.DrawEarlierLevel(seed);
         History = new History { FastestClock = FastestClock };
         if (traces) Trace = new Trace(Scheduler, this.options.TraceLines);
         Network = new SimulatedNetwork(Scheduler, random.Fork());
@@ -99,6 +100,9 @@ public sealed class World
 
     /// <summary>The seed.</summary>
     public ulong Seed { get; }
+
+    /// <summary>The feature level of the machines and shards that begin with an earlier version.</summary>
+    internal uint EarlierLevel { get; }
 
     internal EventScheduler Scheduler { get; } = new();
 

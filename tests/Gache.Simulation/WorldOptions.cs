@@ -16,6 +16,9 @@ public sealed record WorldOptions
     /// <summary>The features. <see cref="MixedWorld.Of"/> also sets the other options that they need.</summary>
     public Features Features { get; init; } = Features.Upgrades;
 
+    /// <summary>The feature level from which <see cref="Features.Upgrades"/> begin; null to draw it from the seed.</summary>
+    public uint? EarlierLevel { get; init; }
+
     /// <summary>How long faults happen, in the world's time.</summary>
     public TimeSpan Duration { get; init; } = TimeSpan.FromMinutes(10);
 

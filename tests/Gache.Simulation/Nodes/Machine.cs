@@ -51,7 +51,7 @@ internal sealed class Machine : IEndpoint
         Speed = new DiskSpeed(random.Fork());
         Disk = new SimulatedFileSystem(random.Fork());
         leavesOutList = random.Chance(0.4);
-        KnownLevel = isOfTheBeginning && random.Chance(0.2) && MayBeEarlier ? FeatureLevels.First : FeatureLevels.Latest;
+        KnownLevel = isOfTheBeginning && random.Chance(0.2) && MayBeEarlier ? world.EarlierLevel : FeatureLevels.Latest;
     }
 
     /// <summary>The name for traces, which is also the host in the machine's addresses.</summary>
@@ -140,7 +140,7 @@ internal sealed class Machine : IEndpoint
     public TimeSpan? RestartedAt { get; private set; }
 
     /// <summary>The feature level of a shard that is founded here. Half of the shards are founded as by an earlier version.</summary>
-    public uint FoundsAt => random.Chance(0.5) && MayBeEarlier ? FeatureLevels.First : KnownLevel;
+    public uint FoundsAt => random.Chance(0.5) && MayBeEarlier ? world.EarlierLevel : KnownLevel;
 
     /// <summary>False for the shard that a lone one grows by. Its <c>--add-to</c> waits until the first shard is upgraded.</summary>
     private bool MayBeEarlier => world.Has(Features.Upgrades) && (Shard.Number == 1 || !world.Has(Features.Growth));
