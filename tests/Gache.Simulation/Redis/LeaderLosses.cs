@@ -25,6 +25,9 @@ internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
         World world = redis.World;
         if (world.IsHealed || absent is not null || !world.IsWhole()) return;
         if (world.Machines.Exists(static machine => machine.Run!.Replica!.Status.FeatureLevel < FeatureLevels.Third)) return;
+
+        // A machine of an earlier version will restart for its upgrade. Its clients would see that, and it could be a second loss.
+        if (world.Machines.Exists(static machine => machine.KnownLevel < FeatureLevels.Latest)) return;
         if (judgedSince == TimeSpan.MaxValue) (judgedSince, world.Network.Conditions) = (redis.Now, NetworkConditions.Healed);
         Machine leader = absent = (world.IsCluster ? random.Pick(world.Shards) : world.Shards[0]).Leader!;
         backSince[leader] = TimeSpan.MaxValue;
