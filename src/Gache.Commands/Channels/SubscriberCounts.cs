@@ -11,7 +11,8 @@ public sealed class SubscriberCounts
 
     private readonly Lock gate = new();
     private readonly Dictionary<byte[], long> channels = new(ByteKeys.Instance);
-    private readonly Dictionary<byte[], long> patterns = new(ByteKeys.Instance);
+    private readonly PatternIndex<long> patterns = new();
+    private readonly List<KeyValuePair<byte[], long>> candidates = [];
 
     /// <summary>Counts that stay empty, for commands that run where no channel exists.</summary>
     internal static SubscriberCounts None { get; } = new();
@@ -30,9 +31,18 @@ public sealed class SubscriberCounts
     /// <param name="change">The number of subscribers; negative for those who have left.</param>
     public void Add(byte[] topic, long change)
     {
-        Dictionary<byte[], long> counts = Topics.KindOf(topic) == TopicKind.Pattern ? patterns : channels;
         lock (gate)
-            if ((CollectionsMarshal.GetValueRefOrAddDefault(counts, topic, out _) += change) == 0) counts.Remove(topic);
+        {
+            if (Topics.KindOf(topic) != TopicKind.Pattern)
+            {
+                if ((CollectionsMarshal.GetValueRefOrAddDefault(channels, topic, out _) += change) == 0) channels.RemoveAndShrink(topic);
+                return;
+            }
+
+            long count = patterns.Find(topic) + change;
+            if (count == 0) patterns.Remove(topic);
+            else patterns.Set(topic, count);
+        }
     }
 
     /// <summary>Returns the number of subscribers of a channel, without those of patterns.</summary>
@@ -41,14 +51,16 @@ public sealed class SubscriberCounts
         lock (gate) return channels.GetValueOrDefault(topic);
     }
 
-    /// <summary>Returns the number of subscriptions that get a message. The running command pays for the patterns.</summary>
+    /// <summary>Returns the number of subscriptions that get a message. The running command pays for the patterns it tries.</summary>
     internal long ReceiversOf(byte[] topic, Keyspace keys)
     {
         lock (gate)
         {
             long count = channels.GetValueOrDefault(topic);
             if (Topics.KindOf(topic) == TopicKind.Shard) return count;
-            foreach ((byte[] pattern, long subscribers) in patterns)
+            candidates.Clear();
+            patterns.FindCandidates(Topics.NameOf(topic), candidates);
+            foreach ((byte[] pattern, long subscribers) in candidates)
                 if (Glob.IsMatch(Topics.NameOf(pattern), Topics.NameOf(topic), keys)) count += subscribers;
 
             return count;

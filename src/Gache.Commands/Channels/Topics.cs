@@ -24,6 +24,9 @@ public static class Topics
     /// <summary>The longest name of a channel or a pattern, in bytes.</summary>
     public const int MaxNameBytes = StoreLimits.MaxTopicBytes - 1;
 
+    private const int BytesOfIndexedPattern = 384;
+    private const int KeptCapacity = 16;
+
     /// <summary>The error for a longer name.</summary>
     public static readonly RespError TooLong = new(ErrorKind.NameLength, $"ERR a channel has at most {MaxNameBytes} bytes");
 
@@ -35,4 +38,17 @@ public static class Topics
 
     /// <summary>Returns the name of a topic.</summary>
     public static ReadOnlySpan<byte> NameOf(ReadOnlySpan<byte> topic) => topic[1..];
+
+    /// <summary>Returns the memory that a topic takes in a <see cref="PatternIndex{T}"/>, in bytes; 0 for a channel.</summary>
+    public static int IndexBytesOf(ReadOnlySpan<byte> topic) =>
+        KindOf(topic) == TopicKind.Pattern ? BytesOfIndexedPattern + topic.Length : 0;
+
+    /// <summary>Removes a topic, and shrinks a mostly empty table, because no budget counts its free places (P10).</summary>
+    /// <returns>False if the topic was missing.</returns>
+    public static bool RemoveAndShrink<T>(this Dictionary<byte[], T> table, byte[] topic)
+    {
+        if (!table.Remove(topic)) return false;
+        if (table.Capacity > KeptCapacity + (4 * table.Count)) table.TrimExcess(2 * table.Count);
+        return true;
+    }
 }

@@ -18,14 +18,15 @@ internal sealed partial class ChannelHub
     /// <summary>The error of a subscription that needs a shard without a leader.</summary>
     public const string NoShard = "CLUSTERDOWN cannot subscribe: a shard does not answer, so messages could be missed";
 
-    private const long MaxBytes = 128 << 20; // of all subscriptions, and again of all waiting messages
+    private const long MaxBytes = 128 << 20; // of all waiting messages
 
     private static readonly RespError NoMemory =
         new(ErrorKind.TooManySubscriptions, "OOM cannot subscribe: this node has too many subscriptions");
 
     private static readonly RespError TooManyPatterns =
         new(ErrorKind.TooManySubscriptions,
-            "ERR this node has too many pattern subscriptions. Subscribe to channels instead, or use patterns that have * only at the end");
+            "ERR this node has too many pattern subscriptions with the same prefix. "
+            + "Use patterns that differ before their first wildcard, or that have * only at the end");
 
     private static readonly SlotPlace[] FromStart = [default];
 
@@ -33,7 +34,7 @@ internal sealed partial class ChannelHub
     private readonly Router router;
     private readonly Func<NodeWatches?> watches = static () => null;
     private readonly ILogger log;
-    private readonly ByteBudget subscriptionBytes;
+    private readonly SubscriptionBudget subscriptionBytes;
     private readonly ByteBudget messageBytes;
     private readonly MessageQueues queues;
     private readonly SlotSubscriptions ofSlots;
@@ -48,14 +49,15 @@ internal sealed partial class ChannelHub
     /// <param name="counts">This node's counts of all subscribers.</param>
     /// <param name="memory">The node's memory for requests.</param>
     /// <param name="log">Is told of subscribers that are disconnected.</param>
-    public ChannelHub(Router router, Func<NodeWatches?> watches, SubscriberCounts counts, ByteBudget memory, ILogger log)
-        : this(router, memory, log) => (this.watches, reports) = (watches, new OwnSubscribers(router, counts));
+    /// <param name="spare">The memory that connections may lend to subscriptions; null for none.</param>
+    public ChannelHub(Router router, Func<NodeWatches?> watches, SubscriberCounts counts, ByteBudget memory, ILogger log, ByteBudget? spare)
+        : this(router, memory, log, spare) => (this.watches, reports) = (watches, new OwnSubscribers(router, counts));
 
     /// <summary>Creates a hub that <see cref="IsLocal"/>.</summary>
-    public ChannelHub(Router router, ByteBudget memory, ILogger log)
+    public ChannelHub(Router router, ByteBudget memory, ILogger log, ByteBudget? spare = null)
     {
         (this.router, this.log) = (router, log);
-        subscriptionBytes = memory.Part(Math.Min(MaxBytes, memory.LargestPartBytes / 2));
+        subscriptionBytes = new SubscriptionBudget(memory, spare);
         messageBytes = memory.Part(MaxBytes);
         queues = new MessageQueues(messageBytes, router.Time);
         ofSlots = new SlotSubscriptions(router, EndMoved);
@@ -158,7 +160,8 @@ internal sealed partial class ChannelHub
         {
             foreach (byte[] topic in topics ?? [.. subscriber.Subscriptions.Keys])
             {
-                if (!subscriber.Subscriptions.Remove(topic, out Subscription? removed)) continue;
+                if (!subscriber.Subscriptions.TryGetValue(topic, out Subscription? removed)) continue;
+                subscriber.Subscriptions.RemoveAndShrink(topic);
                 queues.Remove(removed);
                 ofSlots.Remove(removed);
                 subscriptionBytes.Return(removed.Bytes);
@@ -253,12 +256,17 @@ internal sealed partial class ChannelHub
             if (haveFeedsEnded) return NoShard;
             Subscription[] added = [.. topics.Distinct(ByteKeys.Instance).Where(topic => !subscriber.Subscriptions.ContainsKey(topic))
                 .Select(topic => new Subscription(subscriber, topic, since))];
-            if (!queues.HasSpaceFor(added.Select(static one => one.Topic))) return TooManyPatterns;
-            if (!subscriptionBytes.TryTake(added.Sum(static one => (long)one.Bytes))) return NoMemory;
+            long bytes = added.Sum(static one => (long)one.Bytes);
+            if (!subscriptionBytes.TryTake(bytes)) return NoMemory;
+            if (!queues.TryAdd(added))
+            {
+                subscriptionBytes.Return(bytes);
+                return TooManyPatterns;
+            }
+
             foreach (Subscription one in added)
             {
                 subscriber.Subscriptions.Add(one.Topic, one);
-                queues.Add(one);
                 ofSlots.Add(one);
                 Count(one, 1);
             }

@@ -10,17 +10,16 @@ namespace Gache.Node.Channels;
 /// <param name="time">The clock of the soft limit.</param>
 internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
 {
-    /// <summary>The bound on the weights of all patterns. Every message is compared with each, which then takes milliseconds.</summary>
+    /// <summary>The bound on the weights of the patterns that one message is compared with. That then takes milliseconds.</summary>
     private const int MaxPatternWeight = 1 << 20;
 
-    private const int WeightOfPattern = 32;
-    private const int WeightOfBacktracking = 64; // for each byte of a pattern that goes on after a star
     private const int KeptDeliveries = 256;
 
-    private readonly Dictionary<byte[], Dictionary<Subscriber, Subscription>> channels = new(ByteKeys.Instance);
-    private readonly Dictionary<byte[], Dictionary<Subscriber, Subscription>> patterns = new(ByteKeys.Instance);
+    // Both tables hold the oldest subscription of each topic, which leads to the others.
+    private readonly Dictionary<byte[], Subscription> channels = new(ByteKeys.Instance);
+    private readonly PatternIndex<Subscription> patterns = new();
+    private readonly List<KeyValuePair<byte[], Subscription>> candidates = [];
     private readonly HashSet<Subscriber> behind = []; // those that hold messages
-    private long patternWeight;
 
     /// <summary>The limits of each subscriber. As in Redis, they are checked when it gets a message.</summary>
     public SubscriberBuffer Buffer { get; set; } = SubscriberBuffer.Default;
@@ -35,7 +34,7 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
     public int Patterns => patterns.Count;
 
     /// <summary>All subscriptions.</summary>
-    public IEnumerable<Subscription> All => channels.Values.Concat(patterns.Values).SelectMany(static ofTopic => ofTopic.Values);
+    public IEnumerable<Subscription> All => channels.Values.Concat(patterns.Values).SelectMany(ListFrom);
 
     /// <summary>The topics of all channels and shard channels with subscribers.</summary>
     public IEnumerable<byte[]> ChannelTopics => channels.Keys;
@@ -43,27 +42,23 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
     /// <summary>Returns the number of subscribers of a channel or a shard channel.</summary>
     public int SubscribersOf(byte[] topic) => channels.GetValueOrDefault(topic)?.Count ?? 0;
 
-    /// <summary>Returns true if the patterns among these topics are few and simple enough to be added.</summary>
-    public bool HasSpaceFor(IEnumerable<byte[]> topics) =>
-        patternWeight + topics.Where(topic => !patterns.ContainsKey(topic)).Sum(WeightOf) <= MaxPatternWeight;
-
-    /// <summary>Adds a subscription.</summary>
-    public void Add(Subscription added)
+    /// <summary>Adds subscriptions. Adds none and returns false if some message would have to try too many patterns.</summary>
+    public bool TryAdd(params ReadOnlySpan<Subscription> added)
     {
-        Dictionary<byte[], Dictionary<Subscriber, Subscription>> topics = TableOf(added);
-        if (!topics.TryGetValue(added.Topic, out Dictionary<Subscriber, Subscription>? ofTopic)) topics.Add(added.Topic, ofTopic = []);
-        if (ofTopic.Count == 0) patternWeight += WeightOf(added.Topic);
-        ofTopic.Add(added.Subscriber, added);
+        for (int i = 0; i < added.Length; i++)
+        {
+            if (FirstOf(added[i].Topic) is { } first) first.Append(added[i]);
+            else SetFirst(added[i].Topic, added[i]);
+            if (patterns.HeaviestPath <= MaxPatternWeight) continue;
+            foreach (Subscription one in added[..(i + 1)]) Remove(one);
+            return false;
+        }
+
+        return true;
     }
 
     /// <summary>Removes a subscription. Its waiting messages are skipped.</summary>
-    public void Remove(Subscription removed)
-    {
-        Dictionary<byte[], Dictionary<Subscriber, Subscription>> topics = TableOf(removed);
-        if (!topics[removed.Topic].Remove(removed.Subscriber) || topics[removed.Topic].Count > 0) return;
-        topics.Remove(removed.Topic);
-        patternWeight -= WeightOf(removed.Topic);
-    }
+    public void Remove(Subscription removed) => SetFirst(removed.Topic, FirstOf(removed.Topic)!.Remove(removed));
 
     /// <summary>Returns true if a message on this topic may have a receiver.</summary>
     public bool MayHaveReceiver(ReadOnlySpan<byte> topic) =>
@@ -76,16 +71,17 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
     /// <param name="isOfOtherShard">True if it is from the log of a shard that this node is no member of.</param>
     public void Deliver(ChannelMessage message, int slot, ulong revision, bool isOfOtherShard = false)
     {
-        if (channels.TryGetValue(message.Topic, out Dictionary<Subscriber, Subscription>? exact)) Queue(exact);
-        if (Topics.KindOf(message.Topic) == TopicKind.Channel)
-        {
-            foreach ((byte[] pattern, Dictionary<Subscriber, Subscription> matching) in patterns)
-                if (Glob.IsMatch(Topics.NameOf(pattern), Topics.NameOf(message.Topic))) Queue(matching);
-        }
+        Queue(channels.GetValueOrDefault(message.Topic));
+        if (Topics.KindOf(message.Topic) != TopicKind.Channel) return;
+        patterns.FindCandidates(Topics.NameOf(message.Topic), candidates);
+        foreach ((byte[] pattern, Subscription matching) in candidates)
+            if (Glob.IsMatch(Topics.NameOf(pattern), Topics.NameOf(message.Topic))) Queue(matching);
 
-        void Queue(Dictionary<Subscriber, Subscription> subscriptions)
+        candidates.Clear();
+
+        void Queue(Subscription? first)
         {
-            foreach (Subscription one in subscriptions.Values)
+            for (Subscription? one = first; one is not null; one = one.Next)
             {
                 if (one.Subscriber.IsCutOff || one.HasMoved || !one.Includes(slot, revision)) continue;
                 bool isHeardElsewhere = isOfOtherShard && message.IsOfRedirectedKey && one.Subscriber.IsRedirected;
@@ -106,8 +102,7 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
     /// <summary>Queues a message that is in no log, for the subscribers of exactly its channel.</summary>
     public void Announce(ChannelMessage message)
     {
-        if (!channels.TryGetValue(message.Topic, out Dictionary<Subscriber, Subscription>? exact)) return;
-        foreach (Subscription one in exact.Values)
+        foreach (Subscription one in ListFrom(channels.GetValueOrDefault(message.Topic)))
             if (!one.Subscriber.IsCutOff) Enqueue(new Delivery(message, one));
     }
 
@@ -146,8 +141,10 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
         Release(subscriber);
     }
 
-    private static long WeightOf(byte[] topic) => Topics.KindOf(topic) != TopicKind.Pattern ? 0
-        : WeightOfPattern + (topic.Length * (topic.AsSpan().TrimEnd((byte)'*').Contains((byte)'*') ? WeightOfBacktracking : 1));
+    private static IEnumerable<Subscription> ListFrom(Subscription? first)
+    {
+        for (Subscription? one = first; one is not null; one = one.Next) yield return one;
+    }
 
     private void Enqueue(Delivery delivery)
     {
@@ -175,6 +172,15 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
         return (long)time.GetElapsedTime(subscriber.AboveSoftLimitSince.Value).TotalSeconds > Buffer.SoftSeconds;
     }
 
-    private Dictionary<byte[], Dictionary<Subscriber, Subscription>> TableOf(Subscription subscription) =>
-        Topics.KindOf(subscription.Topic) == TopicKind.Pattern ? patterns : channels;
+    private Subscription? FirstOf(byte[] topic) =>
+        Topics.KindOf(topic) == TopicKind.Pattern ? patterns.Find(topic) : channels.GetValueOrDefault(topic);
+
+    private void SetFirst(byte[] topic, Subscription? first)
+    {
+        bool isPattern = Topics.KindOf(topic) == TopicKind.Pattern;
+        if (first is null && isPattern) patterns.Remove(topic);
+        else if (first is null) channels.RemoveAndShrink(topic);
+        else if (isPattern) patterns.Set(topic, first);
+        else channels[topic] = first;
+    }
 }

@@ -37,7 +37,7 @@ internal sealed class OwnSubscribers(Router router, SubscriberCounts counts)
         lock (gate)
         {
             counts.Add(topic, change);
-            if ((topics[topic] = topics.GetValueOrDefault(topic) + change) == 0) topics.Remove(topic);
+            if ((topics[topic] = topics.GetValueOrDefault(topic) + change) == 0) topics.RemoveAndShrink(topic);
             version++;
             foreach (Member member in members.Values)
             {
@@ -104,6 +104,7 @@ internal sealed class OwnSubscribers(Router router, SubscriberCounts counts)
         (byte[] Topic, int Count)[] taken = [.. (member.Changed ?? []).TakeWhile(topic => (bytes += topic.Length + 8) <= MaxReportBytes)
             .Select(topic => (topic, topics.GetValueOrDefault(topic)))];
         foreach ((byte[] topic, _) in taken) member.Changed!.Remove(topic);
+        if (member.Changed is { Count: 0, Capacity: > MaxExtraChanges }) member.Changed.TrimExcess();
         (member.IsCalled, member.CalledAt, told) = (true, router.Time.GetTimestamp(), member.Changed is { Count: 0 } ? version : 0);
         TimeSpan lease = LeastLease + (2 * renewal);
         return new SubscriberReport(++reports, (uint)lease.TotalMilliseconds, IsFirst: member.Changed is null, taken);

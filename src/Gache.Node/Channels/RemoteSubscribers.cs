@@ -9,7 +9,7 @@ namespace Gache.Node.Channels;
 /// <param name="router">Has the clock.</param>
 /// <param name="counts">The counts.</param>
 /// <param name="budget">Limits the memory of all lists (P10). A topic that does not fit is not counted, but gets its messages.</param>
-internal sealed class RemoteSubscribers(Router router, SubscriberCounts counts, ByteBudget budget) : ICallHandler
+internal sealed class RemoteSubscribers(Router router, SubscriberCounts counts, SubscriptionBudget budget) : ICallHandler
 {
     private const int BytesOfTopic = 128; // beside its own
 
@@ -53,9 +53,10 @@ internal sealed class RemoteSubscribers(Router router, SubscriberCounts counts, 
     private void Set(NodeList list, byte[] topic, int count)
     {
         int before = list.Topics.GetValueOrDefault(topic);
-        if (count == before || (before == 0 && !budget.TryTake(BytesOfTopic + topic.Length))) return;
+        int bytes = BytesOfTopic + topic.Length + Topics.IndexBytesOf(topic);
+        if (count == before || (before == 0 && !budget.TryTake(bytes))) return;
         if (count > 0) list.Topics[topic] = count;
-        else if (list.Topics.Remove(topic)) budget.Return(BytesOfTopic + topic.Length);
+        else if (list.Topics.RemoveAndShrink(topic)) budget.Return(bytes);
         counts.Add(topic, count - before);
     }
 

@@ -58,13 +58,22 @@ internal sealed class Subscriber(Action disconnect, Action? close = null)
 }
 
 /// <summary>One client's subscription to one topic.</summary>
+/// <remarks>Those of a topic form a linked list. Most topics have one subscriber, and a table for each would double their memory.</remarks>
 /// <param name="subscriber">The client.</param>
 /// <param name="topic">The topic.</param>
 /// <param name="since">The places of all slots when it began. This node may get earlier messages later than that.</param>
 internal sealed class Subscription(Subscriber subscriber, byte[] topic, SlotPlace[] since)
 {
-    private const int FixedBytes = 512;
+    private const int FixedBytes = 320;
     private const int BytesOfPlace = 24;
+
+    private Subscription? previous; // the first of a list has the last one here, or null if it was always alone
+
+    /// <summary>The next subscription to the same topic; null for the last.</summary>
+    public Subscription? Next { get; private set; }
+
+    /// <summary>The length of the list. Only its first subscription knows it.</summary>
+    public int Count { get; private set; } = 1;
 
     public Subscriber Subscriber => subscriber;
 
@@ -78,7 +87,30 @@ internal sealed class Subscription(Subscriber subscriber, byte[] topic, SlotPlac
     public bool HasMoved { get; set; }
 
     /// <summary>The memory that it takes here and in the counts, in bytes.</summary>
-    public int Bytes => FixedBytes + Topic.Length + (since.Length * BytesOfPlace);
+    public int Bytes => FixedBytes + Topic.Length + (2 * Topics.IndexBytesOf(topic)) + (since.Length * BytesOfPlace);
+
+    /// <summary>Appends a subscription to the list that begins with this one.</summary>
+    public void Append(Subscription added)
+    {
+        Subscription last = previous ?? this;
+        (last.Next, added.previous, previous) = (added, last, added);
+        Count++;
+    }
+
+    /// <summary>Removes a subscription from the list that begins with this one. Returns the first one that is left, or null.</summary>
+    public Subscription? Remove(Subscription removed)
+    {
+        Subscription? first = removed == this ? Next : this;
+        if (removed != this) removed.previous!.Next = removed.Next;
+        if (first is not null)
+        {
+            (removed.Next ?? first).previous = removed.previous;
+            first.Count = Count - 1;
+        }
+
+        (removed.previous, removed.Next) = (null, null);
+        return first;
+    }
 
     /// <summary>Returns true if a change came after the subscription began. The revisions of a slot rise, also when it moves.</summary>
     public bool Includes(int slot, ulong revision)

@@ -52,6 +52,9 @@ internal sealed record ApiSettings
     /// </summary>
     public int BufferBytes { get; init; } = LargestBufferBytes;
 
+    /// <summary>The memory for all connections, and for subscriptions beyond their own budget. Null if nothing counts it.</summary>
+    public ByteBudget? ConnectionMemory { get; init; }
+
     /// <summary>The clock of routing, and of the times at which connections close.</summary>
     public TimeProvider Time { get; init; } = TimeProvider.System;
 

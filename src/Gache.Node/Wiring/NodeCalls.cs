@@ -50,7 +50,7 @@ internal sealed class NodeCalls : ICallHandler
             [CallKind.ChangedKeys] = new ChangedKeysHandler(router, () => parts.Shard),
             [CallKind.KillScript] = new KillHandler(parts.Commands.LongScript),
             [CallKind.AwaitItems] = new WaitHandler(() => parts.Shard, router, parts.Commands),
-            [CallKind.Subscribers] = new RemoteSubscribers(router, parts.Commands.Subscribers, memory.Part(memory.LimitBytes / 4)),
+            [CallKind.Subscribers] = new RemoteSubscribers(router, parts.Commands.Subscribers, new(memory, parts.SpareMemory)),
         };
     }
 

@@ -55,7 +55,8 @@ internal class NodeParts
             Random = runtime.Random,
             Top = Top,
         };
-        Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log);
+        SpareMemory = settings.ConnectionMemory?.Part(long.MaxValue);
+        Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log, SpareMemory);
         Live = settings.Live ?? new LiveSettings(settings.Defaults);
         Live.Follow(Use);
         SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
@@ -115,6 +116,9 @@ internal class NodeParts
 
     /// <summary>The scripts, and the counts of subscribers.</summary>
     public CommandParts Commands { get; }
+
+    /// <summary>The half of the connections' memory that subscriptions may borrow; null for none.</summary>
+    public ByteBudget? SpareMemory { get; }
 
     /// <summary>The subscriptions of this node's clients.</summary>
     public ChannelHub Channels { get; }

@@ -98,7 +98,10 @@ internal sealed class ApiHost : IAsyncDisposable
         MetricsPage.AddTo(builder.Services, settings.Version, meter);
         if (security is not null) TlsMetrics.AddTo(meter, security);
         var counters = new HttpCounters();
-        var clients = new ClientConnections(meter, counters, log.CreateLogger<ClientConnections>(), TimeProvider.System, mostConnections);
+        var clients = new ClientConnections(meter, counters, log.CreateLogger<ClientConnections>(), TimeProvider.System, mostConnections)
+        {
+            Memory = settings.ConnectionMemory, BytesOfEach = MemoryPlan.HeapOfConnection(settings.BufferBytes),
+        };
         RedisPorts? redis = null; // set before the first connection is accepted
         builder.WebHost.UseKestrelCore();
         builder.WebHost.UseSockets(sockets =>

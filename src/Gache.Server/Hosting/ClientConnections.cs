@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Diagnostics.Metrics;
 using Gache.Node.Problems;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Server.Http;
 using Gache.Server.Http.Health;
@@ -62,6 +63,12 @@ internal sealed partial class ClientConnections : IDisposable
     /// <summary>The most connections that the memory allows. A lower limit closes none.</summary>
     public int Limit { get; set; }
 
+    /// <summary>The memory of all connections. Subscriptions may borrow from it. Null if only <see cref="Limit"/> counts.</summary>
+    public ByteBudget? Memory { get; init; }
+
+    /// <summary>The bytes that a connection takes from <see cref="Memory"/>.</summary>
+    public long BytesOfEach { get; init; }
+
     /// <summary>The connections that have sent no line yet, with the <see cref="Environment.TickCount64"/> of their start.</summary>
     public ConcurrentDictionary<ConnectionContext, long> SilentSince { get; } = new();
 
@@ -70,21 +77,26 @@ internal sealed partial class ClientConnections : IDisposable
     {
         get
         {
-            (long count, long most) = (Interlocked.Read(ref open), Math.Min(Limit, OpenFiles.ForClients));
+            (long count, long most) = (Interlocked.Read(ref open), Math.Min(PresentLimit, OpenFiles.ForClients));
             if (count * 5 < most * 4) return null;
             return new Alarm(
                 AlarmCode.ConnectionsLow,
                 $"{count} clients are connected, and this node's limit is about {most}. Look for a connection leak with gache top, "
                 + "close idle connections with CONFIG SET timeout, "
-                + $"or {(most < Limit ? "raise ulimit -n" : "spread the clients over more nodes")}");
+                + $"or {(most == OpenFiles.ForClients ? "raise ulimit -n" : "spread the clients over more nodes")}");
         }
     }
+
+    /// <summary>The limit without the places that subscriptions have borrowed.</summary>
+    private int PresentLimit =>
+        Memory is null ? Limit : (int)Math.Min(Limit, Interlocked.Read(ref open) + ((Memory.LimitBytes - Memory.Taken) / BytesOfEach));
 
     /// <summary>Decides about a connection that was just accepted.</summary>
     /// <returns>False if the connection must be closed at once. Otherwise call <see cref="Left"/> at its end.</returns>
     public async ValueTask<bool> AdmitAsync(ConnectionContext connection)
     {
-        if (Interlocked.Increment(ref open) <= Limit && !OpenFiles.IsReserved(connection)) return true;
+        bool isWithinLimits = Interlocked.Increment(ref open) <= Limit && !OpenFiles.IsReserved(connection);
+        if (isWithinLimits && Memory?.TryTake(BytesOfEach) is not false) return true;
 
         Interlocked.Decrement(ref open);
         CountRefusal();
@@ -108,6 +120,7 @@ internal sealed partial class ClientConnections : IDisposable
         }
         else
         {
+            Memory?.Return(BytesOfEach);
             Interlocked.Decrement(ref open);
         }
     }
@@ -170,7 +183,7 @@ internal sealed partial class ClientConnections : IDisposable
         Interlocked.Increment(ref refused);
         long now = clock.GetTimestamp();
         long last = Interlocked.Exchange(ref lastRefusal, now);
-        if (last == 0 || clock.GetElapsedTime(last, now) > BetweenBursts) LogFull(log, Interlocked.Read(ref open), Limit, OpenFiles.Limit);
+        if (last == 0 || clock.GetElapsedTime(last, now) > BetweenBursts) LogFull(log, Interlocked.Read(ref open), PresentLimit, OpenFiles.Limit);
     }
 
     [LoggerMessage(EventId = 510, Level = LogLevel.Warning,

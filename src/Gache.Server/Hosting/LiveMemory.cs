@@ -33,6 +33,7 @@ internal sealed class LiveMemory : IDisposable
         if (plan.Replica.MaxStoreBytes == present.Replica.MaxStoreBytes) return;
         present = plan;
         host.Settings.Memory.LimitBytes = plan.RequestBytes;
+        host.Settings.ConnectionMemory?.LimitBytes = plan.ConnectionHeapBytes;
         host.Parts.Connections.Limit = plan.Connections;
         host.Parts.Commands.Limits = host.Parts.Commands.Limits! with
         {

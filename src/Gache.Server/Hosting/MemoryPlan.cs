@@ -154,8 +154,13 @@ internal sealed class MemoryPlan
     /// <summary>Says what does not fit into the memory, and what to do; null if all fits.</summary>
     public string? Warning { get; private set; }
 
-    /// <summary>The memory of a busy connection: a buffer for each direction, and the commands that it runs without a budget.</summary>
-    private long ConnectionBytes => (4L * BufferBytes) + tlsBytes;
+    /// <summary>The heap of all connections, in bytes (<see cref="ApiSettings.ConnectionMemory"/>).</summary>
+    public long ConnectionHeapBytes => Connections * HeapOfConnection(BufferBytes);
+
+    private long ConnectionBytes => HeapOfConnection(BufferBytes) + tlsBytes;
+
+    /// <summary>Returns the bytes of a busy connection: a buffer for each direction, and the commands it runs without a budget.</summary>
+    public static long HeapOfConnection(int bufferBytes) => 4L * bufferBytes;
 
     /// <summary>Makes the plan for a node of this program.</summary>
     /// <param name="limitBytes">The memory that the process may have.</param>

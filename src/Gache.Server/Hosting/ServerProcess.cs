@@ -140,6 +140,7 @@ internal sealed partial class ServerProcess(
             IsTemporary = options.IsTemporary,
             UnixSocket = options.UnixSocket,
             BufferBytes = memory.BufferBytes,
+            ConnectionMemory = new ByteBudget(memory.ConnectionHeapBytes),
             LargeCommandMemory = (memory.Replica.MaxStoreBytes, memory.LargeCommandHeapBytes),
             RequiredPasswords = files.Required,
             ConfiguredUsers = StandIn?.Users,

@@ -36,7 +36,9 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
         new("too-many-watched-keys", "the connection watches too many keys. Watch fewer keys, or give the nodes more memory",
             ErrorKind.TooManyWatchedKeys),
         new("too-many-listed-keys", "KEYS finds too many keys, or takes too long. Use SCAN", ErrorKind.TooManyListedKeys),
-        new("too-many-subscriptions", "the node has too many subscriptions or patterns. Reduce their number, or give the node more memory",
+        new("too-many-subscriptions",
+            "the node has too many subscriptions or patterns. After OOM, reduce their number, or give the node more memory. "
+            + "After ERR, use patterns that differ before their first wildcard",
             ErrorKind.TooManySubscriptions),
         new("memory-full", "the memory limit is reached. Delete keys, give them a TTL, allow eviction with --evict, or raise --max-memory",
             ErrorKind.MemoryFull),

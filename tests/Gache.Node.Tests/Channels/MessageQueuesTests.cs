@@ -1,3 +1,4 @@
+using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Channels;
 using Gache.Primitives;
@@ -82,13 +83,61 @@ public sealed class MessageQueuesTests
     {
         var queues = new MessageQueues(budget, time);
         int count = 0;
-        for (; queues.HasSpaceFor([Pattern(count)]); count++) Subscribe(queues, Pattern(count));
+        while (queues.TryAdd(Pattern(count))) count++;
         Assert.InRange(count, least, 2 * least);
-        Assert.True(queues.HasSpaceFor([Pattern(0), News]));
-        queues.Remove(queues.All.First());
-        Assert.True(queues.HasSpaceFor([Pattern(count)]));
+        Assert.True(queues.TryAdd(Pattern(0), To(News), ToPattern("other/*/set")));
+        Assert.False(queues.TryAdd(ToPattern("new/*"), ToPattern($"sa?{count,1910}{form}"))); // a shorter prefix meets the same messages
+        Assert.Equal(count + 1, queues.Patterns);
+        queues.Remove(queues.All.First(one => one.Topic.AsSpan().SequenceEqual(Pattern(1).Topic)));
+        Assert.True(queues.TryAdd(Pattern(count)));
 
-        byte[] Pattern(int number) => Topics.Of(TopicKind.Pattern, System.Text.Encoding.ASCII.GetBytes($"{number,1900}{form}"));
+        Subscription Pattern(int number) => ToPattern($"same/?{number,1900}{form}");
+    }
+
+    [Fact]
+    public void Patterns_with_different_prefixes_do_not_add_up()
+    {
+        var queues = new MessageQueues(budget, time);
+        Subscription[] all = [.. Enumerable.Range(0, 50_000).Select(static i => ToPattern($"devices/{i:D36}/*/set"))];
+        Assert.True(queues.TryAdd(all));
+        queues.Deliver(new ChannelMessage(TopicOf(TopicKind.Channel, $"devices/{4_711:D36}/lamp/set"), [], key: null), 0, 100);
+        Assert.Same(all[4_711].Subscriber, Assert.Single(queues.Changed));
+    }
+
+    [Fact]
+    public void A_message_reaches_exactly_the_matching_subscriptions_while_they_come_and_go()
+    {
+        var queues = new MessageQueues(budget, time);
+        var random = new Random(1);
+        List<Subscription> present = [];
+        for (int i = 0; i < 8_000; i++)
+        {
+            bool isGrowing = i % 1_000 < 400;
+            if (present.Count == 0 || random.Next(10) < (isGrowing ? 8 : 2))
+            {
+                present.Add(i % 4 == 0 ? To(TopicOf(TopicKind.Channel, Text("ab"))) : ToPattern(Text(@"aaaabbbb**?[]\")));
+                Assert.True(queues.TryAdd(present[^1]));
+            }
+            else
+            {
+                Subscription leaving = present[random.Next(present.Count)];
+                present.Remove(leaving);
+                queues.Remove(leaving);
+            }
+
+            byte[] topic = TopicOf(TopicKind.Channel, Text(@"aaaabbbb*\"));
+            queues.Deliver(new ChannelMessage(topic, [], key: null), 0, 100);
+            IEnumerable<Subscription> matching = present.Where(one => Glob.IsMatch(Topics.NameOf(one.Topic), Topics.NameOf(topic)));
+            Assert.True(matching.Select(static one => one.Subscriber).ToHashSet().SetEquals(queues.Changed));
+            Assert.Equal(present.Count(one => one.Topic.AsSpan().SequenceEqual(topic)), queues.SubscribersOf(topic));
+            queues.Changed.ForEach(queues.Drop);
+            queues.Changed.Clear();
+        }
+
+        present.ForEach(queues.Remove);
+        Assert.Equal((0, 0), (queues.Channels, queues.Patterns));
+
+        string Text(string letters) => random.GetString(letters, random.Next(6));
     }
 
     [Fact]
@@ -107,10 +156,16 @@ public sealed class MessageQueuesTests
 
     private static Subscriber Subscribe(MessageQueues queues, byte[]? topic = null)
     {
-        var subscriber = new Subscriber(static () => { });
-        queues.Add(new Subscription(subscriber, topic ?? News, Since));
-        return subscriber;
+        Subscription added = To(topic ?? News);
+        Assert.True(queues.TryAdd(added));
+        return added.Subscriber;
     }
+
+    private static Subscription To(byte[] topic) => new(new Subscriber(static () => { }), topic, Since);
+
+    private static Subscription ToPattern(string pattern) => To(TopicOf(TopicKind.Pattern, pattern));
+
+    private static byte[] TopicOf(TopicKind kind, string name) => Topics.Of(kind, System.Text.Encoding.ASCII.GetBytes(name));
 
     private sealed class MovedClock : TimeProvider
     {

@@ -169,7 +169,8 @@ public sealed class SubscriptionPipelineTests
         {
             (Leader, Follower) = (leader, follower);
             watches = new LoneWatches(shard.Node, this, watchBytes: 1 << 20, SystemThreads.Instance);
-            counts = new RemoteSubscribers(TestNode.LoneRouter, leader.Host.Parts.Commands.Subscribers, new ByteBudget(long.MaxValue));
+            var budget = new SubscriptionBudget(new ByteBudget(long.MaxValue));
+            counts = new RemoteSubscribers(TestNode.LoneRouter, leader.Host.Parts.Commands.Subscribers, budget);
             commands = LeaderCalls.Follow(follower, leader.Served, leaderParts: leader.Host.Parts.Commands);
             ReplicaStatus status = follower.Shard.Status;
             follower.Host.Parts.Router.Attach(null, this, () => status);
