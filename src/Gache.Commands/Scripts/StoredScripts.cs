@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
@@ -7,8 +8,9 @@ namespace Gache.Commands.Scripts;
 
 /// <summary>Keeps the texts of <c>SCRIPT LOAD</c> under reserved keys, so that every node finds them.</summary>
 /// <remarks>
-/// Only nodes send these commands. Each text has a key that ends with its hash. The index lists the texts, oldest first: the hash
-/// (40 bytes) and the length (4).
+/// Only nodes send these commands. Each text has a key that ends with its hash. Each also has an entry: the hash (40 bytes) and
+/// the length (4). Below feature level 8 the index holds all entries, oldest first, so each new script rewrites them all. From that
+/// level on they are in the <see cref="Ring"/>. The first new script moves them there.
 /// </remarks>
 public static class StoredScripts
 {
@@ -61,7 +63,22 @@ public static class StoredScripts
         if (args.Span(1).Length != Script.HashBytes || context.Stored.Find(key).Value.SequenceEqual(args.Span(2))) return;
         byte[] length = new byte[sizeof(int)];
         BinaryPrimitives.WriteInt32LittleEndian(length, args.Span(2).Length);
-        Span<byte> entries = (byte[])[.. EntriesOf(context), .. args.Span(1), .. length];
+        byte[] entries = [.. EntriesOf(context), .. args.Span(1), .. length];
+        if (context.Stored.HasScriptRing) MoveToRing(context, entries);
+        else WriteIndex(context, entries);
+        context.Stored.Put(key, args.Span(2), Expiry.Never);
+    }
+
+    private static void MoveToRing(CommandContext context, ReadOnlySpan<byte> entries)
+    {
+        var ring = new Ring(context.Stored);
+        for (int at = 0; at < entries.Length; at += EntryBytes) ring.Add(entries.Slice(at, EntryBytes));
+        ring.Save();
+        context.Stored.Remove(Index);
+    }
+
+    private static void WriteIndex(CommandContext context, ReadOnlySpan<byte> entries)
+    {
         long bytes = 0;
         for (int at = 0; at < entries.Length; at += EntryBytes) bytes += LengthOf(entries[at..]);
         for (; entries.Length > EntryBytes && (bytes > MaxBytes || entries.Length > MaxCount * EntryBytes); entries = entries[EntryBytes..])
@@ -70,7 +87,6 @@ public static class StoredScripts
             context.Stored.Remove(KeyOf(entries));
         }
 
-        context.Stored.Put(key, args.Span(2), Expiry.Never);
         context.Stored.Put(Index, entries, Expiry.Never);
     }
 
@@ -92,6 +108,7 @@ public static class StoredScripts
         byte[] entries = EntriesOf(context).ToArray();
         for (int at = 0; at < entries.Length; at += EntryBytes) context.Stored.Remove(KeyOf(entries.AsSpan(at)));
         context.Stored.Remove(Index);
+        if (context.Stored.HasScriptRing) new Ring(context.Stored).Clear();
         context.Reply.Ok();
     }
 
@@ -103,4 +120,65 @@ public static class StoredScripts
     }
 
     private static uint LengthOf(ReadOnlySpan<byte> entry) => BinaryPrimitives.ReadUInt32LittleEndian(entry[Script.HashBytes..]);
+
+    /// <summary>A queue of entries, with a key for each of its <see cref="MaxCount"/> positions.</summary>
+    /// <remarks>The head has the oldest position (2 bytes), the number of entries (2), and the length of their texts (8).</remarks>
+    private sealed class Ring
+    {
+        private static readonly byte[] Head = KeyOf("ring"u8);
+
+        private readonly Keyspace keys;
+        private int oldest;
+        private int count;
+        private long bytes;
+
+        public Ring(Keyspace keys)
+        {
+            this.keys = keys;
+            var head = new ByteReader(keys.Find(Head).Value); // a missing head reads as zeros
+            oldest = head.ReadUInt16() % MaxCount;
+            count = Math.Min((int)head.ReadUInt16(), MaxCount);
+            bytes = (long)head.ReadUInt64();
+        }
+
+        /// <summary>Appends an entry, and removes the oldest scripts until it fits.</summary>
+        public void Add(ReadOnlySpan<byte> entry)
+        {
+            bytes += LengthOf(entry);
+            while (count == MaxCount || (count > 0 && bytes > MaxBytes)) RemoveOldest();
+            keys.Put(KeyAt((oldest + count) % MaxCount), entry, Expiry.Never);
+            count++;
+        }
+
+        public void Save()
+        {
+            var head = new ByteWriter();
+            head.WriteUInt16((ushort)oldest);
+            head.WriteUInt16((ushort)count);
+            head.WriteUInt64((ulong)bytes);
+            keys.Put(Head, head.WrittenMemory.Span, Expiry.Never);
+        }
+
+        /// <summary>Removes the ring and its scripts.</summary>
+        public void Clear()
+        {
+            while (count > 0) RemoveOldest();
+            keys.Remove(Head);
+        }
+
+        private static byte[] KeyAt(int position) => [.. Head, (byte)(position >> 8), (byte)position];
+
+        private void RemoveOldest()
+        {
+            byte[] key = KeyAt(oldest);
+            if (keys.Find(key).Value is { Length: EntryBytes } entry)
+            {
+                bytes -= LengthOf(entry);
+                keys.Remove(KeyOf(entry));
+            }
+
+            keys.Remove(key);
+            (oldest, count) = ((oldest + 1) % MaxCount, count - 1);
+        }
+    }
 }

@@ -67,6 +67,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public override bool TakesBulkEffects => store.FeatureLevel >= FeatureLevels.Seventh;
 
+    /// <inheritdoc/>
+    public override bool HasScriptRing => store.FeatureLevel >= FeatureLevels.Eighth;
+
     /// <summary>True if no further command may begin now, because the store's owner has other work.</summary>
     public virtual bool IsFull => work >= MaxWork || meter.IsFull;
 

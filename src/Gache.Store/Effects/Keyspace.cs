@@ -42,6 +42,9 @@ public abstract class Keyspace
     /// <summary>True from feature level 7 on. Then a group of a stream may list its oldest pending entries.</summary>
     public bool ListsIdleEntries => TakesBulkEffects;
 
+    /// <summary>True from feature level 8 on. Then the list of stored scripts has a key for each entry.</summary>
+    public virtual bool HasScriptRing => false;
+
     /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
     public KeyEvents Events { get; protected set; }
 
