@@ -103,9 +103,6 @@ public sealed class CommandCall
     /// <summary>The size of the call in bytes.</summary>
     public int Bytes { get => field + (Options.Rights?.Bytes ?? 0); private init; }
 
-    /// <summary>The number of leaders that were lost while they had this call as a long request.</summary>
-    public int LostLeaders { get; set; }
-
     /// <summary>How long the call has held its shard, in its longest try. The wait for disks and other nodes does not count.</summary>
     public long RunMicroseconds { get; set; }
 

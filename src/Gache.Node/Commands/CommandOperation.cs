@@ -29,6 +29,9 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     /// <summary>True if this node's replica has found the call too long for its step. The next try is a long request.</summary>
     public bool MustRunLong { get; set; }
 
+    /// <summary>The leaders that got the call as a long request, and may have died of it. Null before its first long request.</summary>
+    public List<LostLeader>? LostLeaders { get; set; }
+
     /// <summary>True for a try of a blocking command that the leader may hold until older commands have tried.</summary>
     public bool MayBeHeld { get; set; }
 

@@ -44,6 +44,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>The clock in microseconds that measures <see cref="Gache.Commands.CommandCall.RunMicroseconds"/>.</summary>
     public Func<long> Clock { get; init; } = static () => 0;
 
+    /// <summary>Asks the leaders that long requests have lost; null in a node that asks no questions.</summary>
+    public LeaderSurvival? Survival { get; set; }
+
     /// <summary>Stops the long script that runs at this node.</summary>
     public ScriptKill LongScript { get; } = new();
 

@@ -194,7 +194,8 @@ internal sealed class CommandRunner
         Array.Copy(first, ends, at);
         if (at == first.Length) return ends;
         ends[at] = reason;
-        ((CommandOperation)operations[at]).MustRunLong = false; // another leader may be quicker
+        var handedBack = (CommandOperation)operations[at];
+        handedBack.MustRunLong = false; // another leader may be quicker
 
         // All ways from here may take long. A task that ended before it was awaited has left this method on the socket's thread.
         if (!isKnownOld) await router.Yield();
@@ -205,7 +206,7 @@ internal sealed class CommandRunner
             ends[at] = await (head.Deadline?.RunLongAsync(AskLongAsync) ?? AskLongAsync()).ConfigureAwait(false);
 
         // Two leaders have died while they ran this call. It may have killed them, so a third one must not get it.
-        if (ends[at].MayGoElsewhere && calls[at].LostLeaders > 1) ends[at] = ShardResult.Error(RedisErrors.EndedLeader);
+        if (ends[at].MayGoElsewhere && handedBack.LostLeaders?.Count > 1) ends[at] = ShardResult.Error(RedisErrors.EndedLeader);
         if (ends[at].Kind == ShardResultKind.MustSplit)
             ends[at] = await SplitCall.RunAsync(this, own, operations[at], SplitCall.BySlot(calls[at]), gone).ConfigureAwait(false);
         else if (ends[at].NeedsCompat)
@@ -224,16 +225,21 @@ internal sealed class CommandRunner
         async Task<ShardResult> AskLongAsync()
         {
             calls[at].Client = head.Deadline?.Client;
-            return (await AskAsync([calls[at]], isLong: true).ConfigureAwait(false))[0];
+            List<LostLeader> lost = handedBack.LostLeaders ??= [];
+            ShardResult end = (await AskAsync([calls[at]], isLong: true, lost).ConfigureAwait(false))[0];
+            if (end.MayGoElsewhere && lost.Count > 1 && parts.Survival is { } survival)
+                await survival.RemoveSurvivorAsync(lost).ConfigureAwait(false);
+
+            return end;
         }
 
-        async Task<ShardResult[]> AskAsync(List<CommandCall> asked, bool isLong)
+        async Task<ShardResult[]> AskAsync(List<CommandCall> asked, bool isLong, List<LostLeader>? lost = null)
         {
             // The reply to a write cannot be refused when it has arrived, so it may exceed the budget. Then no further call is sent (P10).
             if (peer is not null && Replies.Taken > Replies.LimitBytes) return [.. asked.Select(static _ => NoMemory)];
             TimeSpan limit = isLong ? LongTimeout + timeout : timeout;
             if (peer is not null)
-                return await RequestHandler.CallAsync(router, own, peer, asked, isLong, limit, gone).ConfigureAwait(false);
+                return await RequestHandler.CallAsync(router, own, peer, asked, isLong, limit, gone, lost).ConfigureAwait(false);
 
             ShardResult[] here =
                 await RunHereAsync(own, head.Permit, [.. asked], ReadLevel.Linearizable, isLong, gone).ConfigureAwait(false);

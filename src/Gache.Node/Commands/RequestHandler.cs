@@ -40,9 +40,13 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     public static ShardResult NotCompiled { get; } = ShardResult.Error(ScriptCache.Busy);
 
     /// <summary>Sends calls to a leader. If its answer does not come, the log of its shard tells their outcome.</summary>
-    /// <remarks>Scripts go as their hashes. If the leader lacks one, the calls go again with the texts.</remarks>
+    /// <remarks>
+    /// Scripts go as their hashes. If the leader lacks one, the calls go again with the texts. A leader that does not answer is added
+    /// to <paramref name="lost"/>.
+    /// </remarks>
     public static async Task<ShardResult[]> CallAsync(
-        Router router, IShard own, ClusterPeer peer, List<CommandCall> calls, bool isLong, TimeSpan timeout, CancellationToken gone)
+        Router router, IShard own, ClusterPeer peer, List<CommandCall> calls, bool isLong, TimeSpan timeout, CancellationToken gone,
+        List<LostLeader>? lost = null)
     {
         HashSet<Script> texts = [];
         (long began, TimeSpan left) = (router.Time.GetTimestamp(), timeout);
@@ -79,7 +83,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
             }
 
             if (result.IsTooLarge && calls.Count == 1) return [ShardResult.Error(RedisErrors.TooLargeForLeader(result.Detail))];
-            if (isLong && result.Outcome == CallOutcome.Unknown) calls[0].LostLeaders++;
+            if (result.Outcome == CallOutcome.Unknown) lost?.Add(new LostLeader(peer, began));
             if (result.Outcome == CallOutcome.Answered && result.Body.Span.SequenceEqual(RequestWire.ScriptsWanted.Span))
             {
                 if (texts.Count > 0) return [NotCompiled];

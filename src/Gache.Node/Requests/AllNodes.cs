@@ -48,6 +48,9 @@ internal enum NodeQuestion : byte
     /// <summary>Returns the outcome of a request that the asking node has sent to the leader of the node's shard.</summary>
     FindReceipt = 45,
 
+    /// <summary>Returns the node's uptime in milliseconds, as soon as no long request holds its store.</summary>
+    AwaitStore = 47,
+
     /// <summary>Gives invalidations to a Redis client that another one redirects to.</summary>
     Invalidate = 48,
 

@@ -59,6 +59,7 @@ internal class NodeParts
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log, SpareMemory);
         Live = settings.Live ?? new LiveSettings(settings.Defaults);
         Live.Follow(Use);
+        Commands.Survival = new LeaderSurvival(Router, AllNodes, () => Shard, () => Live.Values.MaxCommandTime);
         SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
         Alarms = new NodeAlarms(Router, () => Shard, OtherAlarms, log);
         ClusterAlarms = new ClusterAlarms(Alarms, AllNodes, Router);
