@@ -1,4 +1,5 @@
 using System.Collections;
+using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
 using Gache.Server.Options;
 using Xunit;
@@ -47,6 +48,18 @@ public sealed class RedisProfileTests
     public void Another_profile_is_refused_with_the_known_ones() => Assert.Equal(
         "gache: --profile 'valkey' is not valid: use redis or none\n",
         CommandLine.Read(["--profile", "valkey"], new Hashtable(), "1.2.3").Text);
+
+    [Theory]
+    [InlineData("--profile redis", "redis", "lease")]
+    [InlineData("--profile none", "none", "quorum")]
+    public async Task Info_shows_the_profile_and_the_read_mode(string line, string profile, string reads)
+    {
+        await using var nodes = new ServerGroup();
+        await nodes.Start(0, line.Split(' ')).IsReadyAsync();
+        using RespClient client = await nodes.ConnectAsync(0);
+        string info = await client.AskLineAsync("INFO server");
+        Assert.Contains($"gache_profile:{profile}\r\ngache_redis_reads:{reads}\r\n", info, StringComparison.Ordinal);
+    }
 
     private static string Describe(ServerOptions options) => string.Join(
         '\n',

@@ -125,6 +125,9 @@ internal sealed record ApiSettings
     /// </summary>
     public bool MovesRedisClients { get => Live is null ? field : Live.Values is { Redirects: true, IsStandalone: false }; init; }
 
+    /// <summary>True if this node was started with <c>--profile redis</c>.</summary>
+    public bool HasRedisProfile { get; init; }
+
     /// <summary>How this node appears to clients of the Redis protocol.</summary>
     public RedisMode RedisMode { get => Live is { Values.IsStandalone: true } ? RedisMode.Standalone : field; init; }
 

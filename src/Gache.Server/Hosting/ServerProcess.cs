@@ -360,6 +360,7 @@ internal sealed partial class ServerProcess(
         AllowedOrigins = options.AllowedOrigins,
         Routing = options.Routing,
         RedisMode = options.RedisMode,
+        HasRedisProfile = options.HasRedisProfile,
         Defaults = options.Defaults,
         Sentinel = options.Sentinel,
         Zone = options.Zone,

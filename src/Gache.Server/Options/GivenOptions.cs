@@ -48,6 +48,9 @@ internal abstract record GivenOptions
     /// <summary>Cluster addresses of other nodes. This node's own may be among them.</summary>
     public IReadOnlyList<HostPort> ClusterMembers { get; set; } = [];
 
+    /// <summary>True with <c>--profile redis</c>.</summary>
+    public bool HasRedisProfile { get; set; }
+
     /// <summary>How this node appears to clients of the Redis protocol.</summary>
     public RedisMode RedisMode { get; set; }
 

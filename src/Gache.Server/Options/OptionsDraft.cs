@@ -30,9 +30,6 @@ internal sealed record OptionsDraft : GivenOptions
     /// <summary>The time for <see cref="CloseClientsAfter"/> that a Sentinel port or the profile implies.</summary>
     public TimeSpan TenElectionTimeouts => 10 * ElectionTimeout;
 
-    /// <summary>True with <c>--profile redis</c>.</summary>
-    public bool HasRedisProfile { get; set; }
-
     public RoutingMode Routing { get; set; }
 
     /// <summary>The options that were given, also with their default, as in <c>--routing</c>.</summary>

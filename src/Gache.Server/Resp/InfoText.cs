@@ -9,6 +9,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Server.Resp.Sentinel;
 using Gache.Store.Scans;
+using Gache.Store.Settings;
 
 namespace Gache.Server.Resp;
 
@@ -117,6 +118,8 @@ internal sealed class InfoText
         long seconds = server.UptimeMilliseconds / 1_000;
         Line("redis_version", CommandTable.RedisVersion);
         Line("gache_version", server.Settings.Version);
+        Line("gache_profile", server.Settings.HasRedisProfile ? "redis" : "none");
+        Line("gache_redis_reads", ClusterOption.Reads.Write(server.Live.Values));
         Line("redis_mode", server.Sentinel is not null ? "sentinel" : isCluster ? "cluster" : "standalone");
         Line("os", RuntimeInformation.RuntimeIdentifier);
         Line("arch_bits", 8 * IntPtr.Size);
