@@ -17,11 +17,13 @@ internal static class RedisBind
     public static void Apply(OptionsDraft draft, Directive? bind, Directive? protection, bool needsLogin)
     {
         if (bind is { Items: [] }) draft.Port = 0;
-        bool isLocal = protection is not { IsOn: false } && !needsLogin && !draft.HasPassword && draft.ClusterKeyFile is null;
+        bool listensByVariable = bind is null && draft.Given.Contains("--listen"); // it wins over a default, but never over a line
+        draft.IsProtected = (protection?.IsOn ?? !listensByVariable) && draft.ClusterKeyFile is null;
+        bool isLocal = draft.IsProtected && !needsLogin && !draft.HasPassword;
         if (draft.Port == 0) return;
-        if (bind is null && draft.Given.Contains("--listen"))
+        if (listensByVariable)
         {
-            if (protection is null || !isLocal) return; // the variable wins over a default, but never over a line
+            if (!isLocal) return;
             bind = new Directive("GACHE_LISTEN", "bind", [.. draft.Listen.Select(static address => $"{address}")]);
         }
 

@@ -59,6 +59,19 @@ internal sealed class Authenticator(AccessKeeper keeper, RequiredPasswords? requ
     /// <summary>The number of slow hashes that logins have needed.</summary>
     public int SlowHashes => Volatile.Read(ref slowHashes);
 
+    /// <summary>True in Redis's protected mode: only local clients get in while the user <c>default</c> needs no password.</summary>
+    public bool IsProtected { get; init; }
+
+    /// <summary>Returns true if protected mode keeps a client out at present.</summary>
+    /// <remarks>Call it after finding the client's rights. Otherwise <c>default</c> could become open between the two.</remarks>
+    /// <param name="address">The client's address; null for a Unix socket.</param>
+    public bool KeepsOut(IPAddress? address)
+    {
+        if (!IsProtected || address is null) return false;
+        bool isOpen = Required?.Current.IsOptional ?? (keeper.Rules?.FindWithoutPassword(Passwords.DefaultUser) is not null);
+        return isOpen && !IPAddress.IsLoopback(address.IsIPv4MappedToIPv6 ? address.MapToIPv4() : address);
+    }
+
     /// <summary>Returns the rights of a client that has sent no login: those of its certificate's user, or <see cref="Anyone"/>.</summary>
     /// <param name="certifiedName">The name in the client's checked certificate; null if there is none.</param>
     public Grant? FindWithoutLogin(string? certifiedName) =>

@@ -27,6 +27,12 @@ internal static class Refused
     public static readonly Declined NoPassword = new(
         ProblemTable.LoginRequired, "this request needs the password of the node's --requirepass, as with curl -u default");
 
+    /// <summary>Refuses a client on another machine. Libraries know the first words from Redis.</summary>
+    public static readonly Declined Protected = new(
+        ProblemTable.Forbidden,
+        "Redis is running in protected mode, and the user 'default' has no password, so gache accepts only clients on its own machine. "
+        + "Give that user a password, turn it off, or restart with protected-mode no");
+
     /// <summary>Says that a password was not checked.</summary>
     public static readonly Declined Busy = new(
         ProblemTable.Overloaded, "too many logins are waiting, because other clients are sending wrong passwords: try again");

@@ -125,6 +125,9 @@ internal sealed record ApiSettings
     /// </summary>
     public bool MovesRedisClients { get => Live is null ? field : Live.Values is { Redirects: true, IsStandalone: false }; init; }
 
+    /// <inheritdoc cref="Authenticator.IsProtected"/>
+    public bool IsProtected { get; init; }
+
     /// <summary>True if this node was started with <c>--profile redis</c>.</summary>
     public bool HasRedisProfile { get; init; }
 

@@ -28,6 +28,8 @@ internal sealed class RedisLogin(
     public const string RightsUnknown =
         "LOADING this node has just started, and is waiting for the shard that stores the permissions. Try again";
 
+    private static readonly string Denied = $"DENIED {Refused.Protected.Detail}";
+
     private Grant? login;
     private Grant? accepted; // the result of the last login; for a password of the node it differs from `login`
     private int failures;
@@ -97,11 +99,13 @@ internal sealed class RedisLogin(
 
         if (hasClusterKey) grant = Grant.Administrator;
         else if (AdmitsGuests) grant = Grant.Guest;
-        else if (certified is { } named) return ErrorOf(grant = named);
+        else if (certified is { } named) grant = named;
         else if (logins.FindWithoutLogin(trust?.CertifiedName) is { } anyone) grant = anyone;
         else return RightsUnknown;
         if (grant.Token == AccessRules.Certificate) certified = grant;
-        return null;
+        if (!logins.KeepsOut(address)) return grant == certified ? ErrorOf(grant) : null;
+        grant = Grant.Nobody;
+        return Denied;
 
         static string? ErrorOf(Grant grant) => grant.HasEnded ? $"NOAUTH {Refused.Ended.Detail}" : null;
     }
@@ -114,6 +118,7 @@ internal sealed class RedisLogin(
     {
         if (trust?.Refusal is not null)
             return trust.IsEncrypted ? Identify(out _) : $"{OnlyTls}. Your token or password was sent unencrypted, so replace it";
+        if (logins?.KeepsOut(address) is true) return Denied;
         bool isNeedless = name is null && logins?.Anyone?.Name == Passwords.DefaultUser && logins.Keeper.Rules!.Find(secret) is null;
         if (logins is null || logins.Keeper.IsDormant || isNeedless)
         {
@@ -124,6 +129,7 @@ internal sealed class RedisLogin(
         }
 
         LoginResult result = await logins.CheckAsync(name, secret, address).ConfigureAwait(false);
+        if (logins.KeepsOut(address)) return Denied; // the user default may have become open meanwhile
         if (result.Grant is { } grant)
         {
             LogInAs(result.OfConnection ?? grant);

@@ -71,7 +71,7 @@ internal class NodeParts
             KnowsLevels = () => settings.ConfiguredUsers is not null || settings.Levels.AreKnown,
             IsBelowLevel = level => settings.ConfiguredUsers is null && settings.Levels.IsAnyBelow(level),
         };
-        Logins = new Authenticator(keeper, settings.RequiredPasswords, settings.Time);
+        Logins = new Authenticator(keeper, settings.RequiredPasswords, settings.Time) { IsProtected = settings.IsProtected };
         AccessLog = new AccessLog(log, settings.LoggedKeys, settings.Time);
         AllNodes.ReplyLaterTo(NodeQuestion.AwaitUsers, async revision =>
         {

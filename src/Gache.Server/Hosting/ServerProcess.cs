@@ -361,6 +361,7 @@ internal sealed partial class ServerProcess(
         Routing = options.Routing,
         RedisMode = options.RedisMode,
         HasRedisProfile = options.HasRedisProfile,
+        IsProtected = options.IsProtected,
         Defaults = options.Defaults,
         Sentinel = options.Sentinel,
         Zone = options.Zone,

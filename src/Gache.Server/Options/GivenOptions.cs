@@ -48,6 +48,9 @@ internal abstract record GivenOptions
     /// <summary>Cluster addresses of other nodes. This node's own may be among them.</summary>
     public IReadOnlyList<HostPort> ClusterMembers { get; set; } = [];
 
+    /// <summary>True for a <c>gache redis-server</c> in protected mode.</summary>
+    public bool IsProtected { get; set; }
+
     /// <summary>True with <c>--profile redis</c>.</summary>
     public bool HasRedisProfile { get; set; }
 

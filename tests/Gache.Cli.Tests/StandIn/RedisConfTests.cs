@@ -208,6 +208,18 @@ public sealed class RedisConfTests : IDisposable
         Assert.Equal(addresses, string.Join(',', Translate(line.Split(' ')).Options.Listen));
     }
 
+    [Theory]
+    [InlineData("OTHER", "", "--port 1", true)]
+    [InlineData("OTHER", "", "--protected-mode no", false)]
+    [InlineData("GACHE_PROTECTED_MODE", "no", "--port 1", false)]
+    [InlineData("GACHE_LISTEN", "0.0.0.0", "--port 1", false)]
+    [InlineData("GACHE_LISTEN", "0.0.0.0", "--protected-mode yes", true)]
+    public void A_server_stays_protected_if_only_its_login_lets_it_leave_loopback(string variable, string value, string line, bool stays)
+    {
+        environment[variable] = value;
+        Assert.Equal(stays, Translate($"{line} --requirepass x".Split(' ')).Options.IsProtected);
+    }
+
     [Fact]
     public void Includes_have_a_bound_in_all()
     {

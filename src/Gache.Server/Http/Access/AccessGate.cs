@@ -45,6 +45,9 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         ConnectionLogin login = ConnectionLogin.Of(context);
         Declined? fault = Identify(context, login, out grant, out Task<LoginResult>? pending);
         if (pending is not null) return RouteAfterAsync(context, pending);
+        if (logins.IsProtected && logins.KeepsOut(context.Connection.RemoteIpAddress))
+            (fault, grant) = (Refused.Protected, login.Keep(null, Grant.Nobody));
+
         login.Permit = grant.Present;
         // Nodes repeat this request until they have joined.
         bool isJoin = (login.Trust.HasClusterKey || !logins.Keeper.HasKey) && path.StartsWith("/join", StringComparison.Ordinal);
