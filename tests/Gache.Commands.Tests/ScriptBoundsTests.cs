@@ -105,6 +105,33 @@ public sealed class ScriptBoundsTests
         }
     }
 
+    [Fact]
+    public void A_new_script_logs_little_from_level_8_on_and_the_scripts_of_level_7_keep_their_order()
+    {
+        const int Earlier = 100, All = StoredScripts.MaxCount + 50;
+        using var keys = new TestKeys();
+        keys.Apply(Store.Commands.FeatureLevels.Encode(Store.Commands.FeatureLevels.Seventh));
+        for (int i = 0; i < Earlier; i++) Keep(i);
+        Assert.Equal(Earlier + 1, keys.Store.KeyCount); // the texts and one index, as released versions expect
+
+        keys.Apply(Store.Commands.FeatureLevels.Encode(Store.Commands.FeatureLevels.Eighth));
+        Keep(Earlier);
+        for (int i = Earlier + 1; i < All; i++)
+        {
+            Keep(i);
+            Assert.InRange(keys.LoggedBytes, 1, 500);
+        }
+
+        Assert.Equal("*3 :0 :1 :1", keys.Ask("SCRIPT.HAS", HashOf(49), HashOf(50), HashOf(All - 1)));
+        keys.IsLong = true;
+        keys.Ask("SCRIPT.CLEAR");
+        Assert.Equal(0, keys.Store.KeyCount);
+
+        void Keep(int number) => keys.Ask("SCRIPT.KEEP", HashOf(number), $"return {number}");
+
+        static string HashOf(int number) => Encoding.ASCII.GetString(Script.HashOf(Text(number)));
+    }
+
     private static void Run(AppliedKeys keys, string text, int times)
     {
         var command = new Invocation(CommandTable.Find("EVAL"u8)!, RandomLines.ArgsOf("EVAL", text, "0"))
