@@ -117,7 +117,7 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word(
             "collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));
         compare.Subcommands.Add(Word("memory", "Compares the memory for data of many shapes with Valkey's.", 1, MemoryMode.RunAsync, 60));
-        compare.Subcommands.Add(Word("large", "Compares single large commands with Valkey. Only prints.", 3, LargeMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("large", "Compares single large commands with Valkey.", 3, LargeMode.RunAsync, 1));
         compare.Subcommands.Add(Word("growth", "Measures many keys, many connections and large values.", 3, GrowthMode.RunAsync, 2));
         compare.Subcommands.Add(Word("stalls", "Measures the slowest writes at a steady rate.", 1, StallsMode.RunAsync, 120));
         compare.Subcommands.Add(Word("past", "Measures the cost of --keep-log, and import --as-of.", 11, PastMode.RunAsync, 3));

@@ -22,6 +22,9 @@ internal static class ChannelsMode
 
     private static readonly string Value = new('v', 100);
 
+    private static readonly Work FewPatterns = ToDevices(100);
+    private static readonly Work ManyPatterns = ToDevices(50_000);
+
     private static readonly Work[] Works =
     [
         new("16 in a pipeline, SET and GET in turn", 16, 24, static random => string.Concat(Enumerable.Range(0, 8).Select(_ =>
@@ -30,6 +33,8 @@ internal static class ChannelsMode
         {
             First = Encode("SUBSCRIBE", "news"), HasLimit = true,
         },
+        FewPatterns,
+        ManyPatterns,
     ];
 
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
@@ -56,11 +61,13 @@ internal static class ChannelsMode
             }
         }
 
-        var table = new MarkdownTable("who", "what", "commands/s", $"by {peer.Title}");
+        var table = new MarkdownTable("who", "what", "commands/s", $"by {peer.Title}", "by 100 patterns");
         foreach ((WireSubject subject, Work work, List<double> rates) in cases)
         {
             List<double>? ofRedis = Array.Find(cases, other => other.Subject.Name == peer.Name && other.Work == work).Rates;
-            table.Add(subject.Name, work.Name, Spread.Of(rates).Show("0"), Ratio(rates, ofRedis));
+            List<double>? ofFew =
+                work == ManyPatterns ? Array.Find(cases, other => other.Subject == subject && other.Work == FewPatterns).Rates : null;
+            table.Add(subject.Name, work.Name, Spread.Of(rates).Show("0"), Ratio(rates, ofRedis), Ratio(rates, ofFew));
         }
 
         Console.WriteLine(table);
@@ -72,6 +79,18 @@ internal static class ChannelsMode
         }
 
         Console.WriteLine(broadcasts);
+    }
+
+    /// <summary>Returns the work of an MQTT broker: each device has a pattern, and each message matches one of them.</summary>
+    private static Work ToDevices(int count)
+    {
+        string[] devices = [.. Enumerable.Range(0, count).Select(static _ => $"devices/{Guid.NewGuid()}")];
+        return new($"PUBLISH to one of {count} patterns", 1, 1, Next)
+        {
+            First = Encode(["PSUBSCRIBE", .. devices.Select(static device => $"{device}/*/set")]),
+        };
+
+        string Next(Random random) => Encode("PUBLISH", $"{devices[random.Next(count)]}/lamp/set", Value);
     }
 
     private static string Ratio(List<double> rates, List<double>? others) =>
