@@ -51,6 +51,7 @@ public sealed class RedisProfileTests
 
     [Theory]
     [InlineData("--profile redis", "redis", "lease")]
+    [InlineData("--profile redis --redis-reads follower-lease", "redis", "follower-lease")]
     [InlineData("--profile none", "none", "quorum")]
     public async Task Info_shows_the_profile_and_the_read_mode(string line, string profile, string reads)
     {
