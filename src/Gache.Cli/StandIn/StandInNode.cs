@@ -9,6 +9,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
+using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Gache.Cli.StandIn;
 
@@ -86,6 +87,10 @@ internal sealed record StandInNode(ServerOptions Options)
     /// <summary>Fills the data folder. Returns null for a temporary node, which loads the dump at each start.</summary>
     private async Task<FolderTurn?> LoadAsync(RedisFolder folder, string data, RedisLogFile? log)
     {
+        // The node's own notices follow, and report a manager that cannot be reached.
+        using var notices = new ServiceNotices(
+            Environment.GetEnvironmentVariable(ServiceNotices.Variable), TimeProvider.System, NullLogger.Instance);
+        notices.TellLoading();
         try
         {
             if (Options.IsTemporary)

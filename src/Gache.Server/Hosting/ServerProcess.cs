@@ -222,6 +222,7 @@ internal sealed partial class ServerProcess(
     {
         using HttpClient http = JoinClient.CreateHttpClient(security, host.Settings.RequiredPasswords);
         using var liveMemory = new LiveMemory(memory, host);
+        notices.TellLoading();
         WiredNode? opened = null;
         try
         {
@@ -248,12 +249,14 @@ internal sealed partial class ServerProcess(
         LogServing(events, addresses, options.AdvertisedApi, options.RaftDir, Version);
         if (options.Sentinel is { } sentinel) LogSentinel(events, sentinel.Name, sentinel.Port, sentinel.Advertised);
         wired.Serve(events);
-        notices.TellReady(host.ReadyLine);
 
         Task end = Task.WhenAny(stop, node.Ended);
         TimeSpan poll = StandIn is null ? SlowReadyPoll : ReadyPoll;
         while (!end.IsCompleted && !host.Dispatcher.JudgeReadiness().IsReady)
+        {
+            if (DependsOnOthers(node.Status)) notices.TellReady(host.ReadyLine);
             await Task.WhenAny(end, Task.Delay(poll)).ConfigureAwait(false);
+        }
 
         if (!end.IsCompleted)
         {
@@ -261,6 +264,7 @@ internal sealed partial class ServerProcess(
             string limit = ByteSize.Describe(node.Status.MaxStoreBytes is > 0 and var bytes ? bytes : memory.Replica.MaxStoreBytes);
             LogReady(events, where, options.RaftDir, limit);
             StandIn?.OnReady();
+            notices.TellReady(host.ReadyLine);
         }
 
         // This waits for readiness, because a start passes through all earlier settings in its log.
@@ -268,6 +272,17 @@ internal sealed partial class ServerProcess(
         host.Parts.Live.Follow(values => Array.ForEach(overridden.FindNew(values), warning => LogWithoutEffect(events, warning)));
         await end.ConfigureAwait(false);
         return await (node.Ended.IsCompleted ? EndAsync(host, node) : StopAsync(host, calls, wired, stop.Result)).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns true if readiness may need other machines or an operator. A boot must not wait for them.</summary>
+    private bool DependsOnOthers(ReplicaStatus status)
+    {
+        bool namesOthers = options.RaftJoin.Count > 0 || options.AddTo.Count > 0 || options.ClusterMembers.Count > 0;
+        if (namesOthers || options.ClusterListen is not null || options.BootstrapsManually) return true;
+        if (status.Members.Count > 1) return true;
+
+        // The only member of a shard may be fenced, or wait for other shards after it has loaded its data.
+        return options.RaftListen is not null && !status.Shard.IsNone && (!status.MayServe || status.HasCaughtUp);
     }
 
     /// <summary>Returns the addresses as a client types them. Those that the node listens on may be wildcards.</summary>

@@ -10,6 +10,9 @@ internal sealed partial class ServiceNotices : IDisposable
     /// <summary>The variable that names the socket: a path, or <c>@</c> and a name in the abstract namespace.</summary>
     public const string Variable = "NOTIFY_SOCKET";
 
+    /// <summary>Gives the start another minute from now. It never shortens the unit's own timeout.</summary>
+    private const string Loading = "EXTEND_TIMEOUT_USEC=60000000\nSTATUS=loading the data";
+
     /// <summary>How often the status is checked. A notice is sent only if the status has changed.</summary>
     private static readonly TimeSpan StatusInterval = TimeSpan.FromSeconds(1);
 
@@ -21,6 +24,7 @@ internal sealed partial class ServiceNotices : IDisposable
     private readonly TimeProvider clock;
     private readonly ILogger log;
     private ITimer? timer;
+    private Func<string>? status; // null until the start is complete
     private string told = "";
     private bool isStopping;
 
@@ -33,16 +37,25 @@ internal sealed partial class ServiceNotices : IDisposable
         else LogNotSent(log, address, "the address is neither a path nor a name that begins with @");
     }
 
-    /// <summary>Says that the API serves. From now on, each change of the status is sent.</summary>
-    /// <param name="status">Returns the status of the node in one line.</param>
-    public void TellReady(Func<string> status)
+    /// <summary>Extends the timeout of the start each second, until <see cref="TellReady"/>, a stop or the disposal.</summary>
+    public void TellLoading()
+    {
+        if (address is null) return;
+        Poll();
+        timer = clock.CreateTimer(_ => Poll(), null, StatusInterval, StatusInterval);
+    }
+
+    /// <summary>Ends what <see cref="TellLoading"/> began, at its first call. From now on, each change of the status is sent.</summary>
+    /// <param name="readStatus">Returns the status of the node in one line.</param>
+    public void TellReady(Func<string> readStatus)
     {
         if (address is null) return;
         lock (gate)
         {
+            if (status is not null) return;
+            status = readStatus;
             told = Line(status());
             Send($"READY=1\nSTATUS={told}");
-            timer = clock.CreateTimer(_ => TellStatus(status), null, StatusInterval, StatusInterval);
         }
     }
 
@@ -61,11 +74,19 @@ internal sealed partial class ServiceNotices : IDisposable
     /// <inheritdoc/>
     public void Dispose() => timer?.Dispose();
 
-    private void TellStatus(Func<string> status)
+    private void Poll()
     {
         lock (gate)
         {
-            if (isStopping || Line(status()) is var now && now == told) return;
+            if (isStopping) return;
+            if (status is null)
+            {
+                Send(Loading);
+                return;
+            }
+
+            string now = Line(status());
+            if (now == told) return;
             told = now;
             Send($"STATUS={now}");
         }

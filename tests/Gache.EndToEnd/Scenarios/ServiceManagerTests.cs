@@ -31,9 +31,41 @@ public sealed class ServiceManagerTests
         node.Send(UnixSignal.Terminate);
         Assert.Equal(0, await node.ExitAsync());
         await Wait.UntilAsync("it said that it stops", () => Task.FromResult(manager.WasTold("STOPPING=1")));
-        Assert.StartsWith("READY=1\n", manager.Told[0], StringComparison.Ordinal);
+        Assert.StartsWith("EXTEND_TIMEOUT_USEC=", manager.Told[0], StringComparison.Ordinal);
         Assert.StartsWith("STOPPING=1\n", manager.Told[^1], StringComparison.Ordinal);
         Assert.Equal("SIGTERM: stopping", manager.Status);
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_single_node_says_ready_only_when_it_has_loaded_its_data(bool hasRaft)
+    {
+        using var folder = new TestFolder();
+        using var manager = new NotifyListener(folder["notify"]);
+        await using var node = new Node("node", folder["data"]) { HasRaft = hasRaft };
+        await node.StartReadyAsync();
+        byte[] value = new byte[1 << 20];
+        for (int n = 0; n < 20; n++) Assert.Equal(200, (await node.Client.SendAsync(HttpMethod.Post, node.Key($"k{n}"), value)).Status);
+        await node.Process.KillAsync();
+
+        node.Start("env", $"NOTIFY_SOCKET={manager.Address}");
+
+        Assert.StartsWith("READY=1\nSTATUS=ready", await ReadyNoticeAsync(manager), StringComparison.Ordinal);
+    }
+
+    /// <summary>The first node has no <c>--raft-join</c>. Only its data says that it needs the others.</summary>
+    [Fact]
+    public async Task A_member_says_ready_without_a_majority()
+    {
+        using var folder = new TestFolder();
+        using var manager = new NotifyListener(folder["notify"]);
+        await using Shard shard = await Shard.StartAsync();
+        foreach (Node node in shard.Nodes) await node.Process.KillAsync();
+
+        shard.Nodes[0].Start("env", $"NOTIFY_SOCKET={manager.Address}");
+
+        Assert.DoesNotContain("STATUS=ready", await ReadyNoticeAsync(manager), StringComparison.Ordinal);
     }
 
     /// <summary>Two of three nodes stop. The third reports the change by itself.</summary>
@@ -81,6 +113,12 @@ public sealed class ServiceManagerTests
         node.Send(UnixSignal.Terminate);
         Assert.Equal(0, await node.ExitAsync());
         Assert.Contains(folder["nobody"], node.Errors.ToString(), StringComparison.Ordinal);
+    }
+
+    private static async Task<string> ReadyNoticeAsync(NotifyListener manager)
+    {
+        await Wait.UntilAsync("it says that it has started", () => Task.FromResult(manager.WasTold("READY=1")));
+        return Assert.Single(manager.Told, static notice => notice.StartsWith("READY=1\n", StringComparison.Ordinal));
     }
 
     private static string[] UnitCommand(string data)
