@@ -21,6 +21,10 @@ public sealed class BackupUnitTests
         Assert.Equal(["10min", "6", "12h"], [.. Settings["RestartSec"], .. Settings["StartLimitBurst"], .. Settings["StartLimitIntervalSec"]]);
     }
 
+    /// <summary><c>.ci/guest</c> checks the effect with a real systemd.</summary>
+    [Fact]
+    public void A_success_resets_the_start_limit() => Assert.Equal(["-+/bin/systemctl reset-failed %n"], Settings["ExecStartPost"]);
+
     [Theory]
     [InlineData("", "backup tonight.gache")]
     [InlineData("10.0.0.2:8001", "backup tonight.gache --at 10.0.0.2:8001")]

@@ -210,11 +210,10 @@ public sealed class BackupTests
         {
             foreach (string[] words in isContainer ? [NightInContainer(api)] : NightOfUnit(api))
             {
-                bool mayFail = words[0][0] == '-';
-                string program = words[0].TrimStart('-');
+                string program = words[0];
                 await using var step = new ChildProcess(program, program == "/usr/bin/gache" ? ServerBinary.Path : program, words[1..], folder.Path);
                 int code = await step.ExitAsync(LongWait);
-                Assert.True(code == 0 || mayFail, step.Log.ToString());
+                Assert.True(code == 0 && !step.Log.Contains("mv:"), step.Log.ToString());
             }
         }
     }
