@@ -34,8 +34,8 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   healthcheck:
-    # The image has no curl.
-    test: ["CMD", "bash", "-c", "exec 3<>/dev/tcp/127.0.0.1/8000; printf 'GET /readyz HTTP/1.1\\r\\nHost: localhost\\r\\nConnection: close\\r\\n\\r\\n' >&3; read -r _ status _ <&3; [ $$status = 200 ]"]
+    # No argument may contain a space: podman 4.3 splits it there.
+    test: ["CMD", "gache", "ready", "--at", "127.0.0.1:8000"]
     interval: 5s
     timeout: 3s
     retries: 6

@@ -36,7 +36,8 @@ RUN mkdir /data && chown 1654:1654 /data
 COPY --from=build /app /app
 # For operators: docker exec CONTAINER gache cluster show
 RUN ln -s /app/gache /usr/local/bin/gache
-ENV DOTNET_EnableDiagnostics=0
+# A restore needs temporary files, and /tmp may be read-only or in memory.
+ENV DOTNET_EnableDiagnostics=0 TMPDIR=/data
 USER 1654:1654
 EXPOSE 8000 7000 9000
 ENTRYPOINT ["/app/gache"]

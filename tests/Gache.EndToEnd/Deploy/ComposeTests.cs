@@ -61,16 +61,14 @@ public sealed class ComposeTests
             Services.Select(service => new DeployedNode(
                 service.Key, service.Value["command"].Texts, service.Value["environment"].Fields.ToDictionary(field => field.Key, field => field.Value.Text))),
             apiPort: 8000);
-        string[] check = [.. Services["gache1"]["healthcheck"]["test"].Texts.Select(text => text.Replace("$$", "$", StringComparison.Ordinal))];
-        Assert.Equal("CMD", check[0]);
 
         await nodes.StartAsync();
         await nodes.AllServeAsync();
 
         await nodes.OneShardAsync(voters: 3);
-        await Wait.UntilAsync("it is found healthy", async () => await nodes.RunAsync(1, OfNode(check, "0.0.0.0")) == 0);
+        await Wait.UntilAsync("it is found healthy", async () => await nodes.RunAsync(1, HealthCheck()) == 0);
         Assert.All(await nodes.StopAsync(TimeSpan.FromSeconds(30)), code => Assert.Equal(0, code));
-        Assert.NotEqual(0, await nodes.RunAsync(1, OfNode(check, "0.0.0.0")));
+        Assert.NotEqual(0, await nodes.RunAsync(1, HealthCheck()));
     }
 
     [Fact]
@@ -116,6 +114,8 @@ public sealed class ComposeTests
         await nodes.AllServeAsync();
         using var stranger = new Client();
         Assert.Equal(401, (await stranger.SendAsync(HttpMethod.Get, $"{nodes.Url(0)}/key/a")).Status);
+        Dictionary<string, string> variables = Merged(Services["gache1"], secure["services"]["gache1"]);
+        await Wait.UntilAsync("it is found healthy", async () => await nodes.RunAsync(0, HealthCheck(), variables) == 0);
 
         static Dictionary<string, string> Merged(Yaml first, Yaml second)
         {
@@ -127,5 +127,11 @@ public sealed class ComposeTests
     }
 
     /// <summary>Replaces 127.0.0.1, which means the node itself in its container, by the node's address in this test.</summary>
-    private static string[] OfNode(string[] check, string address) => [.. check[1..].Select(text => text.Replace("127.0.0.1", address, StringComparison.Ordinal))];
+    private static string[] HealthCheck()
+    {
+        string[] check = Services["gache1"]["healthcheck"]["test"].Texts;
+        Assert.Equal(["CMD", "gache"], check[..2]);
+        Assert.DoesNotContain(check, static argument => argument.Contains(' ', StringComparison.Ordinal)); // podman 4.3 would split it
+        return [ServerBinary.Path, .. check[2..].Select(static text => text.Replace("127.0.0.1", "0.0.0.0", StringComparison.Ordinal))];
+    }
 }

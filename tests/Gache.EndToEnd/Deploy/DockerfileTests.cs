@@ -34,6 +34,9 @@ public sealed class DockerfileTests
         Assert.Contains($"RUN mkdir /data && chown {User} /data", Lines);
     }
 
+    [Fact]
+    public void Temporary_files_go_to_the_volume() => Assert.Contains("TMPDIR=/data", One("ENV ").Split(' '));
+
     /// <summary>Otherwise an ARM image would get an x64 program.</summary>
     [Fact]
     public void It_compiles_on_the_platform_of_the_builder_for_that_of_the_image()
