@@ -63,6 +63,29 @@ public sealed class BucketTests
         Assert.Equal(TimeSpan.Zero, clock.Passed);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("<Contents><Key>shop/backup-2</Key></Contents>")]
+    public async Task A_denied_object_is_missing_if_the_listing_of_its_name_lacks_it(string listed)
+    {
+        DenyAllButListing(listed);
+
+        Assert.Null(await Open().OpenAsync("backup", Cancel));
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("<Contents><Key>shop/backup</Key></Contents>")]
+    [InlineData("<IsTruncated>true</IsTruncated>")]
+    public async Task A_denied_object_that_may_exist_is_an_error_that_names_both_permissions(string? listed)
+    {
+        DenyAllButListing(listed);
+
+        ArchiveException denial = await Assert.ThrowsAsync<ArchiveException>(() => Open().OpenAsync("backup", Cancel));
+
+        Assert.EndsWith("s3:GetObject, or s3:ListBucket if the object does not exist", denial.Message, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task The_name_moves_into_the_host_if_the_bucket_asks_and_delete_markers_are_reported_once()
     {
@@ -116,6 +139,11 @@ public sealed class BucketTests
 
     private static HttpResponseMessage Xml(int status, string text) =>
         new((HttpStatusCode)status) { Content = new StringContent(text, Encoding.UTF8, "application/xml") };
+
+    private void DenyAllButListing(string? listed) => answer = request =>
+        listed is not null && request.RequestUri!.Query.Contains("prefix=shop%2Fbackup", StringComparison.Ordinal)
+            ? Xml(200, $"<ListBucketResult>{listed}</ListBucketResult>")
+            : Error(403, "AccessDenied");
 
     private S3Store Open(bool failsQuickly = false)
     {

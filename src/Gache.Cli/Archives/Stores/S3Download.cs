@@ -6,7 +6,7 @@ namespace Gache.Cli.Archives.Stores;
 /// <summary>Reads an object. After a broken connection it asks for the rest of the same version, so a long restore goes on.</summary>
 internal sealed class S3Download(S3Bucket bucket, string key) : Stream
 {
-    private const string Right = "s3:GetObject";
+    private const string Right = "s3:GetObject, or s3:ListBucket if the object does not exist";
 
     private static readonly TimeSpan LongestSilence = TimeSpan.FromSeconds(15);
 

@@ -61,9 +61,7 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
         if (after.Length > 0) request.StartAfter = request.Prefix + after;
         do
         {
-            ListObjectsV2Response page = await bucket
-                .AskAsync(new("s3:ListBucket", request.Prefix, TimeToList), (s3, limit) => s3.ListObjectsV2Async(request, limit), cancel)
-                .ConfigureAwait(false);
+            ListObjectsV2Response page = await ListPageAsync(request, cancel).ConfigureAwait(false);
             IEnumerable<string> keys = (page.S3Objects ?? []).Select(static one => one.Key).Concat(page.CommonPrefixes ?? []);
             foreach (string key in keys.Order(StringComparer.Ordinal))
                 if (string.CompareOrdinal(key, request.Prefix + after) > 0) yield return key[request.Prefix.Length..];
@@ -84,6 +82,12 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
         {
             return null;
         }
+        catch (ArchiveException failure) when (failure.Fault == ArchiveFault.Refused)
+        {
+            // S3 answers 403 for a missing object unless the caller may list the whole bucket. Many may list only their own path.
+            if (await IsListedAsMissingAsync(KeyOf(name), cancel).ConfigureAwait(false)) return null;
+            throw;
+        }
     }
 
     /// <inheritdoc/>
@@ -98,6 +102,25 @@ internal sealed class S3Store(S3Bucket bucket, string path) : IObjectStore
         bool leavesMarker = string.Equals(deleted.DeleteMarker, "true", StringComparison.OrdinalIgnoreCase);
         if (leavesMarker && !Interlocked.Exchange(ref hasVersions, true)) bucket.Tell(KeepsVersions);
     }
+
+    /// <summary>Returns true if a listing proves that there is no such object. A refused listing proves nothing.</summary>
+    private async Task<bool> IsListedAsMissingAsync(string key, CancellationToken cancel)
+    {
+        try
+        {
+            // A key is the first of all keys that begin with it.
+            var request = new ListObjectsV2Request { BucketName = bucket.Name, Prefix = key, MaxKeys = 1 };
+            ListObjectsV2Response page = await ListPageAsync(request, cancel).ConfigureAwait(false);
+            return page.S3Objects is [var first, ..] ? first.Key != key : page.IsTruncated != true;
+        }
+        catch (ArchiveException failure) when (failure.Fault == ArchiveFault.Refused)
+        {
+            return false;
+        }
+    }
+
+    private Task<ListObjectsV2Response> ListPageAsync(ListObjectsV2Request request, CancellationToken cancel) =>
+        bucket.AskAsync(new("s3:ListBucket", request.Prefix, TimeToList), (s3, limit) => s3.ListObjectsV2Async(request, limit), cancel);
 
     private string KeyOf(string name) => name.Length > 0 ? prefix + name : path;
 }
