@@ -22,7 +22,8 @@ internal sealed class ChildProcess : IAsyncDisposable
         start.RedirectStandardInput = start.RedirectStandardOutput = start.RedirectStandardError = true;
         foreach ((string variable, string value) in environment ?? new Dictionary<string, string>()) start.Environment[variable] = value;
 
-        Log.Add($"[{name}] {file} {string.Join(' ', start.ArgumentList)}");
+        string layout = start.Environment.TryGetValue(ManyProcessors.Variable, out string? count) ? $", {count} processors" : "";
+        Log.Add($"[{name}{layout}] {file} {string.Join(' ', start.ArgumentList)}");
         process = Process.Start(start)!;
         lock (Alive) Alive.Add(this);
         // Also waits for the last line of output, so that its last messages are known.
@@ -55,6 +56,7 @@ internal sealed class ChildProcess : IAsyncDisposable
         var start = new ProcessStartInfo(file, arguments) { WorkingDirectory = folder };
         foreach (string variable in start.Environment.Keys.Where(IsOurs).ToArray()) start.Environment.Remove(variable);
         start.Environment["DOTNET_ROOT"] = DotnetRoot;
+        if (ManyProcessors.AreForThisTest) start.Environment.TryAdd(ManyProcessors.Variable, ManyProcessors.Count);
 
         // Programs that are not native compile code while they run. They end too soon to gain from a profile or from early optimization.
         start.Environment["DOTNET_EnableWriteXorExecute"] = "0";
