@@ -34,7 +34,7 @@ x-node: &node
   cap_drop: [ALL]
   security_opt: ["no-new-privileges:true"]
   healthcheck:
-    # No argument may contain a space: podman 4.3 splits it there.
+    # Keep spaces out of the arguments: a check with them failed in podman 4.3.
     test: ["CMD", "gache", "ready", "--at", "127.0.0.1:8000"]
     interval: 5s
     timeout: 3s

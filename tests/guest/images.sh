@@ -31,7 +31,7 @@ stop() { # stop <name>
 }
 
 check_gache() {
-    # Compose sends the check to podman's API, which joins the arguments in this way.
+    # The check is that of the Compose file, as one line.
     local health
     health=$(sed -n 's/^ *test: //p' /in/deploy/compose/compose.yaml | python3 -c 'import json, sys; print(*json.load(sys.stdin))')
     local options=(--cap-drop ALL --security-opt no-new-privileges --health-cmd "$health" --health-interval disable)

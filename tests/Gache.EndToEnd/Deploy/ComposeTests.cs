@@ -131,7 +131,7 @@ public sealed class ComposeTests
     {
         string[] check = Services["gache1"]["healthcheck"]["test"].Texts;
         Assert.Equal(["CMD", "gache"], check[..2]);
-        Assert.DoesNotContain(check, static argument => argument.Contains(' ', StringComparison.Ordinal)); // podman 4.3 would split it
+        Assert.DoesNotContain(check, static argument => argument.Contains(' ', StringComparison.Ordinal)); // for podman 4.3
         return [ServerBinary.Path, .. check[2..].Select(static text => text.Replace("127.0.0.1", "0.0.0.0", StringComparison.Ordinal))];
     }
 }
