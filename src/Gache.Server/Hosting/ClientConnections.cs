@@ -183,7 +183,8 @@ internal sealed partial class ClientConnections : IDisposable
         Interlocked.Increment(ref refused);
         long now = clock.GetTimestamp();
         long last = Interlocked.Exchange(ref lastRefusal, now);
-        if (last == 0 || clock.GetElapsedTime(last, now) > BetweenBursts) LogFull(log, Interlocked.Read(ref open), PresentLimit, OpenFiles.Limit);
+        if (last == 0 || clock.GetElapsedTime(last, now) > BetweenBursts)
+            LogFull(log, Interlocked.Read(ref open), PresentLimit, OpenFiles.Limit);
     }
 
     [LoggerMessage(EventId = 510, Level = LogLevel.Warning,
