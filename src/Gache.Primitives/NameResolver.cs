@@ -18,7 +18,7 @@ enum NameFallback
     /// <summary>The last good one, unless DNS has since said that the name does not exist.</summary>
     WhileNameExists,
 
-    /// <summary>The last good one. This is for Raft, which checks whom it meets.</summary>
+    /// <summary>The last good one. This is for Raft and for calls, which check whom they meet.</summary>
     Always,
 }
 
@@ -49,7 +49,7 @@ sealed class NameResolver(Func<string, Task<IPAddress[]>> lookUp, TimeProvider t
     /// <summary>The resolver that asks the system. Each look-up has a thread of its own, because it blocks and cannot be stopped.</summary>
     public static NameResolver Shared { get; } = new(
         static host => Task.Factory.StartNew(
-            () => Dns.GetHostAddresses(host), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default),
+            () => AskSystem(host), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default),
         TimeProvider.System);
 
     /// <summary>Returns true if a name has had an address, so that a slow name server does not hold up a connection to it.</summary>
@@ -79,6 +79,12 @@ sealed class NameResolver(Func<string, Task<IPAddress[]>> lookUp, TimeProvider t
                 : new SocketException((int)SocketError.TryAgain, "the name servers do not answer");
         }
     }
+
+#if GACHE_CLIENT
+    private static IPAddress[] AskSystem(string host) => Dns.GetHostAddresses(host);
+#else
+    private static IPAddress[] AskSystem(string host) => SystemNames.LookUp(host);
+#endif
 
     /// <summary>Starts a look-up if one is due. Returns null if the caller need not wait for it.</summary>
     private Waiter? StartLookUp(string host, Name name, NameFallback fallback, TimeSpan limit)

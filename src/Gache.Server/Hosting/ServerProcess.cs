@@ -1,3 +1,4 @@
+using System.Net;
 using System.Reflection;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
@@ -160,6 +161,12 @@ internal sealed partial class ServerProcess(
             if (closed is not null) return Refuse(ServerExitCode.Usage, closed);
             settings = settings with { HasSavedUsers = hasUsers };
         }
+
+        bool hasLogins = settings.HasLogins || options.HasTls;
+        (ServerOptions? usable, string? ofName) = OwnHostName.Apply(options, hasLogins, Dns.GetHostName(), SystemNames.LookUpExactly);
+        if (usable is null) return Refuse(ServerExitCode.Usage, ofName!);
+        if (ofName is not null) LogLoopbackName(events, ofName);
+        options = usable;
 
         ApiHost host;
         try
@@ -418,6 +425,9 @@ internal sealed partial class ServerProcess(
 
     [LoggerMessage(EventId = 531, Level = LogLevel.Warning, Message = "{Warning}")]
     private static partial void LogWithoutEffect(ILogger log, string warning);
+
+    [LoggerMessage(EventId = 586, Level = LogLevel.Warning, Message = "{Warning}")]
+    private static partial void LogLoopbackName(ILogger log, string warning);
 
     [LoggerMessage(EventId = 532, Level = LogLevel.Information, Message = "stopped by SHUTDOWN")]
     private static partial void LogShutdown(ILogger log);

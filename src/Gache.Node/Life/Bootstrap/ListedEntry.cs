@@ -5,7 +5,24 @@ namespace Gache.Node.Life.Bootstrap;
 /// <summary>One entry of <c>--raft-join</c> with the answers from it.</summary>
 /// <param name="Address">The entry as written, <c>host:port</c>.</param>
 /// <param name="Answers">One answer for each address of the name; empty if the name is not known.</param>
-internal sealed record ListedEntry(string Address, IReadOnlyList<ListedAnswer> Answers);
+internal sealed record ListedEntry(string Address, IReadOnlyList<ListedAnswer> Answers)
+{
+    /// <summary>Leaves out the silent addresses that belong to nodes which have answered at another address.</summary>
+    /// <remarks>Any other silence stays, because it may hide a node with data (P8).</remarks>
+    public ListedEntry WithoutUnusedAddresses()
+    {
+        ListedAnswer[] heard = [.. Answers.Where(static answer => answer.Report is not null)];
+        ListedAnswer[] silent = [.. Answers.Where(static answer => answer.Report is null)];
+        if (heard is [] || silent is []) return this;
+        bool isNameOfOneNode = Array.TrueForAll(heard, answer => BootstrapRule.Same(answer.Report!.ApiAddress, Address));
+
+        // A name has an A and an AAAA record for each node, and the nodes listen on only one of the two.
+        bool isOtherFamily = silent.Length <= heard.Length && !silent.Select(IsIPv6).Intersect(heard.Select(IsIPv6)).Any();
+        return isNameOfOneNode || isOtherFamily ? this with { Answers = heard } : this;
+
+        static bool IsIPv6(ListedAnswer answer) => answer.Address.StartsWith('[');
+    }
+}
 
 /// <summary>The answer from one address.</summary>
 /// <param name="Address">The address that was asked.</param>

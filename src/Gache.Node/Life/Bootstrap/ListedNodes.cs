@@ -38,9 +38,8 @@ internal sealed class ListedNodes(IJoinClient client)
     {
         IReadOnlyList<string> addresses = await client.ResolveAsync(entry, fallback, cancel).ConfigureAwait(false);
         if (addresses.Count > MaxAddressesOfAName) addresses = [];
-        return new ListedEntry(
-            entry,
-            await Task.WhenAll(addresses.Select(async address =>
-                new ListedAnswer(address, await ask(entry, address).ConfigureAwait(false)))).ConfigureAwait(false));
+        ListedAnswer[] answers = await Task.WhenAll(addresses.Select(async address =>
+            new ListedAnswer(address, await ask(entry, address).ConfigureAwait(false)))).ConfigureAwait(false);
+        return new ListedEntry(entry, answers).WithoutUnusedAddresses();
     }
 }

@@ -116,6 +116,23 @@ public sealed class BootstrapRuleTests
     public void Only_the_first_node_of_the_list_founds(string heard, string step, string words) =>
         Is(step, words, Decide(heard, "n2:8000 n1:8000 n3:8000"));
 
+    [Theory]
+    [InlineData("n2:8000", "10.0.0.2=n2 [fd00::2]=silent", "Create")]
+    [InlineData("n2:8000", "10.0.0.2=n2 10.1.0.2=silent [fd00::2]=silent", "Create")]
+    [InlineData("n2:8000", "10.0.0.2=silent [fd00::2]=silent", "Wait")]
+    [InlineData("n2:8000", "10.0.0.2=n2 [fd00::2]=no-http", "Wait")]
+    [InlineData("all:8000", "10.0.0.2=n2 10.0.0.3=n3 [fd00::2]=silent [fd00::3]=silent", "Create")]
+    [InlineData("all:8000", "10.0.0.2=silent 10.0.0.3=silent [fd00::2]=n2 [fd00::3]=n3", "Create")]
+    [InlineData("all:8000", "10.0.0.2=n2 10.0.0.3=silent [fd00::2]=n2 [fd00::3]=silent", "Wait")]
+    [InlineData("all:8000", "10.0.0.2=n2 [fd00::2]=silent [fd00::3]=silent", "Wait")]
+    public void A_silent_address_holds_a_bootstrap_up_unless_its_node_has_answered_elsewhere(string name, string heard, string step)
+    {
+        var entry = new ListedEntry(
+            name, [.. heard.Split(' ').Select(one => one.Split('=')).Select(one => new ListedAnswer($"{one[0]}:8000", Heard[one[1]]))]);
+
+        Is(step, "", new BootstrapRule(Own, Self, Shard).Decide([Entry(Own, "self"), entry.WithoutUnusedAddresses()], [], null));
+    }
+
     [Fact]
     public void A_list_with_a_single_address_never_founds()
     {
