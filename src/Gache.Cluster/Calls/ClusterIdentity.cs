@@ -16,10 +16,16 @@ public readonly record struct ClusterIdentity(NodeId Node, ClusterId Cluster, ul
 
     /// <summary>
     /// Which earlier answer of DNS the node's calls take, and how long they wait for a fresh one. A node without a cluster could not
-    /// notice that an earlier address leads to a stranger, whose answer would decide its bootstrap.
+    /// notice that an earlier address leads to a stranger, whose answer would decide its bootstrap. A member does not believe
+    /// "no such name": with <c>myhostname</c> in nsswitch.conf, the system also says that when the name servers are down.
     /// </summary>
     public (NameFallback Fallback, TimeSpan Limit) NameLookUp =>
-        Cluster.IsNone ? (NameFallback.None, NameResolver.LongestWait) : (NameFallback.WhileNameExists, CallTimes.Connect);
+        Cluster.IsNone ? (NameFallback.None, NameResolver.LongestWait) : (NameFallback.Always, CallTimes.Connect);
+
+    /// <summary>Returns true if this node may introduce itself to the node that it has probed at an earlier address of a name.</summary>
+    /// <param name="met">The node that is there.</param>
+    /// <param name="expected">The node that this node expected. None if any node will do.</param>
+    public bool Recognizes(in ClusterIdentity met, NodeId expected) => expected.IsNone ? met.Cluster == Cluster : met.Node == expected;
 
     /// <summary>Returns why the dialler must not be served here, in words that name both sides. Returns null if it may be served.</summary>
     /// <param name="dialler">The node that dialled.</param>

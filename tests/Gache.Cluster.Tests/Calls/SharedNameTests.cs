@@ -69,21 +69,25 @@ public sealed class SharedNameTests
     }
 
     [Theory]
-    [InlineData(true, CallOutcome.Answered)]
-    [InlineData(false, CallOutcome.NotSent)]
-    public async Task Only_a_node_with_a_cluster_calls_the_last_good_address(bool hasCluster, CallOutcome outcome)
+    [InlineData(true, true, SocketError.TryAgain, CallOutcome.Answered)]
+    [InlineData(true, true, SocketError.HostNotFound, CallOutcome.Answered)]
+    [InlineData(true, false, SocketError.HostNotFound, CallOutcome.NotSent)]
+    [InlineData(false, true, SocketError.TryAgain, CallOutcome.NotSent)]
+    public async Task The_last_good_address_serves_only_between_nodes_of_one_cluster(
+        bool hasCluster, bool hasPeerCluster, SocketError failure, CallOutcome outcome)
     {
-        await using var other = new Port(2);
+        await using var other = new Port(2, hasPeerCluster ? Port.Cluster : default(ClusterId));
         var time = new ManualTime();
         Task<IPAddress[]> lookUp = Task.FromResult<IPAddress[]>([First]);
         var names = new NameResolver(_ => lookUp, time);
         await names.ResolveAsync("other", NameFallback.None, NameResolver.LongestWait, TestContext.Current.CancellationToken);
-        lookUp = Task.FromException<IPAddress[]>(new SocketException((int)SocketError.TryAgain));
+        lookUp = Task.FromException<IPAddress[]>(new SocketException((int)failure));
         time.Advance(NameResolver.Grace);
         ClusterIdentity own = hasCluster ? Calling.Me : Calling.Me with { Cluster = default };
         await using var client = new CallClient(new CallClientOptions { Identity = () => own, Time = PatientTime.Instance, Names = names });
 
         Assert.Equal(outcome, (await client.CallAsync($"other:{PortOf(other)}", CallKind.FolderState, default)).Outcome);
+        Assert.Equal(outcome == CallOutcome.Answered, other.Met.Any(caller => !caller.Cluster.IsNone));
     }
 
     private static int PortOf(Port port) => IPEndPoint.Parse(port.Address).Port;

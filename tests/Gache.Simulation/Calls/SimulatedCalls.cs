@@ -71,6 +71,8 @@ internal sealed class SimulatedCalls : ICalls
             (NameFallback fallback, TimeSpan limit) = identity().NameLookUp;
             string? reached = await Resolve(address, fallback, limit).ConfigureAwait(false);
             SimulatedCalls? found = reached is null ? null : network.CallsAt(reached);
+            if (reached != address && fallback != NameFallback.None && found is not null)
+                found = identity().Recognizes(found.identity(), expectedReceiver) ? found : null; // the probe of an earlier address
             if (found is not null) connected[address] = found;
             if (reached is not null && reached != address) network.Trace?.Invoke($"{process.Name} calls {address} and reaches {reached}");
             if (call.IsPending) Send(found, address, call, expectedReceiver, kind, kept);

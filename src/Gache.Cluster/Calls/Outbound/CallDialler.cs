@@ -38,11 +38,15 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
         var best = new CallDialled(null, $"{target.Host} has no address");
         try
         {
-            IPAddress[] found = await ResolveAsync(target.Host, own, turn, cancel).ConfigureAwait(false);
+            (IPAddress[] found, bool isFresh) = await ResolveAsync(target.Host, own, turn, cancel).ConfigureAwait(false);
             foreach (IPAddress ip in found)
             {
                 bool isOneOfMany = found.Count(other => other.AddressFamily == ip.AddressFamily) > 1;
-                CallDialled next = await DialOneAsync(address, new IPEndPoint(ip, target.Port), isOneOfMany, own, expected, cancel).ConfigureAwait(false);
+                var endPoint = new IPEndPoint(ip, target.Port);
+                string? doubt = isFresh ? null : await CheckOldAddressAsync(address, endPoint, own, expected, cancel).ConfigureAwait(false);
+                CallDialled next = doubt is null
+                    ? await DialOneAsync(address, endPoint, isOneOfMany, own, expected, cancel).ConfigureAwait(false)
+                    : new CallDialled(null, doubt);
                 (best, CallDialled other) = IsBetter(next, best, own) ? (next, best) : (best, next);
                 other.Connection?.End("another node answered at the same host name");
                 if (best.Connection is { } met && met.Met.Node != own.Node) return best;
@@ -60,11 +64,28 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
     private static bool IsBetter(in CallDialled next, in CallDialled best, ClusterIdentity own) =>
         next.Connection is { } met ? best.Connection is null || met.Met.Node != own.Node : best.Connection is null && (next.IsRefused || !best.IsRefused);
 
-    private async Task<IPAddress[]> ResolveAsync(string host, ClusterIdentity own, int turn, CancellationToken cancel)
+    private async Task<(IPAddress[] Addresses, bool IsFresh)> ResolveAsync(
+        string host, ClusterIdentity own, int turn, CancellationToken cancel)
     {
         (NameFallback fallback, TimeSpan limit) = own.NameLookUp;
-        (IPAddress[] found, _) = await options.Names.ResolveAsync(host, fallback, limit, cancel).ConfigureAwait(false);
-        return [.. found.GroupBy(ip => ip.AddressFamily).OrderBy(family => family.Key).SelectMany(family => InTurn([.. family], turn))];
+        (IPAddress[] found, bool isFresh) = await options.Names.ResolveAsync(host, fallback, limit, cancel).ConfigureAwait(false);
+        return ([.. found.GroupBy(ip => ip.AddressFamily).OrderBy(one => one.Key).SelectMany(one => InTurn([.. one], turn))], isFresh);
+    }
+
+    /// <summary>Returns why this node must not introduce itself at an earlier address of a name; null if it may.</summary>
+    /// <remarks>
+    /// The address may belong to an empty node by now, which creates no cluster after another cluster has called. The probe names none.
+    /// </remarks>
+    private async Task<string?> CheckOldAddressAsync(
+        string address, IPEndPoint endPoint, ClusterIdentity own, NodeId expected, CancellationToken cancel)
+    {
+        var prober = new ClusterIdentity(own.Node, default, own.ProcessNonce);
+        CallDialled probed = await DialOneAsync(address, endPoint, isOneOfMany: false, prober, default, cancel).ConfigureAwait(false);
+        if (probed.Connection is not { } connection) return probed.Fault;
+        connection.End("the probe is done");
+        return own.Recognizes(probed.Met, expected)
+            ? null
+            : $"DNS returns no address for the peer, and its last known IP address ({endPoint.Address}) now belongs to another node";
     }
 
     private static IEnumerable<IPAddress> InTurn(IPAddress[] addresses, int turn)
