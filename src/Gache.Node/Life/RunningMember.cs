@@ -15,6 +15,7 @@ internal sealed class RunningMember : IDisposable
     private readonly ReplicaStart start;
     private readonly RecoveryFiles recoveries;
     private readonly DataFolder folder;
+    private long freeDiskBytes;
 
     /// <summary>Loads the member's data. The replica does nothing before <see cref="Start"/>.</summary>
     public RunningMember(
@@ -62,7 +63,7 @@ internal sealed class RunningMember : IDisposable
             RememberAdopted = rememberAdopted,
             FindMissingFile = () => options.Files.Exists(folder.IdentityPath) ? start.Log.FindMissing() : folder.IdentityPath,
             CreateHistoryFile = () => folder.CreateHistory(node),
-            FreeDiskBytes = () => options.Files.FreeBytes(options.Folder),
+            FreeDiskBytes = ReadFreeDiskBytes,
         });
     }
 
@@ -113,6 +114,20 @@ internal sealed class RunningMember : IDisposable
 
     private async Task WaitAsync(Task done, TimeSpan within) =>
         await options.Threads.AfterAsync(done).WaitAsync(within, options.Time).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+
+    private long ReadFreeDiskBytes()
+    {
+        try
+        {
+            Volatile.Write(ref freeDiskBytes, options.Files.FreeBytes(options.Folder));
+        }
+        catch (FileFailedException) when (!options.Files.Exists(folder.IdentityPath))
+        {
+            // The folder was deleted. The replica notices that, and must keep running: its memory may have the only copy.
+        }
+
+        return Volatile.Read(ref freeDiskBytes);
+    }
 
     private void RefuseUnreachable()
     {

@@ -33,7 +33,8 @@ internal sealed class MissingFiles(
         stopWrites(new Alarm(
             AlarmCode.FileDeleted,
             $"{what}, so this node refuses new writes: they would be lost when this process exits. "
-            + "The existing data is only in memory. Copy it, for example with GET /keys?values=true, before you stop the node"));
+            + "The existing data is only in memory. Before you stop the node, save it with gache backup FILE"
+            + (state.HasOtherVoters ? ". If the shard has no leader, download /backup?min-index=1 from this node instead" : "")));
 
         // If another member can lead, this one can end. Each second time only: if the other lacks files too, the two would hand leadership to and fro for ever.
         if (looks % 2 == 1) transfer.TryNow();

@@ -7,12 +7,15 @@ namespace Gache.EndToEnd.Scenarios;
 /// </summary>
 public sealed class DeletedFilesTests
 {
-    [Fact]
-    public async Task A_lone_node_whose_files_are_deleted_takes_no_more_writes_and_still_has_all_data()
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_lone_node_whose_files_are_deleted_takes_no_more_writes_and_still_has_all_data(bool isFolderDeleted)
     {
         await using Shard shard = await Shard.StartAsync(size: 1);
         await shard.WriteAsync(shard.First, "key", "value");
-        Empty(shard.First.Folder);
+        if (isFolderDeleted) Directory.Delete(shard.First.Folder, recursive: true);
+        else Empty(shard.First.Folder);
 
         Answer? refused = null;
         await Wait.UntilAsync("writes are refused", async () => (refused = await shard.Client.SendAsync(HttpMethod.Post, shard.First.Key("later"), "1"u8.ToArray())).Status != 200);
@@ -20,6 +23,11 @@ public sealed class DeletedFilesTests
         Assert.Contains("was deleted while the node was running", refused.Text, StringComparison.Ordinal);
         Assert.Equal("value", await shard.ReadAsync(shard.First, "key"));
         Assert.True(await shard.First.HasAlarmAsync("file-deleted"));
+
+        Assert.Contains("gache backup FILE", refused.Text, StringComparison.Ordinal);
+        using var elsewhere = new TestFolder();
+        await using var backup = new ChildProcess("backup", ServerBinary.Path, ["backup", "copy", "--at", shard.First.Api], elsewhere.Path);
+        Assert.True(await backup.ExitAsync() == 0, $"{backup.Log}");
     }
 
     [Fact]

@@ -30,7 +30,7 @@ public sealed class RecoveryFiles(DataFolder folder)
     /// Writes a file, unless the disk is full. That must not end a node, because reads and deletes continue (P10). The caller tries again
     /// later.
     /// </summary>
-    /// <returns>False if the disk is full.</returns>
+    /// <returns>False if the disk is full, or the folder was deleted. The replica reports both.</returns>
     internal static bool TryUnlessFull(Action write)
     {
         try
@@ -38,7 +38,7 @@ public sealed class RecoveryFiles(DataFolder folder)
             write();
             return true;
         }
-        catch (FileFailedException failure) when (failure.IsDiskFull)
+        catch (FileFailedException failure) when (failure.IsDiskFull || failure.ErrorNumber == ErrorNumbers.NotFound)
         {
             return false;
         }
