@@ -1,5 +1,6 @@
 using System.Text.RegularExpressions;
 using Gache.Cli.Operate.View;
+using Gache.Store.Commands;
 using Xunit;
 using static Gache.Cli.Tests.Operate.CannedPages;
 
@@ -209,16 +210,32 @@ public sealed partial class MemberTests : IDisposable
     [Fact]
     public async Task An_upgrade_asks_every_shard_and_fails_if_one_refuses()
     {
-        node.Answers("POST /cluster/upgrade", (200, """{"before":1,"after":2}"""), (503, """{"title":"Upgrade first","code":"member-too-old","detail":"node 4 is old"}"""), (200, """{"before":2,"after":2}"""));
+        node.Answers(
+            "POST /cluster/upgrade",
+            (200, $$"""{"before":1,"after":{{FeatureLevels.Latest}}}"""),
+            (503, """{"title":"Upgrade first","code":"member-too-old","detail":"node 4 is old"}"""),
+            (200, $$"""{"before":{{FeatureLevels.Latest}},"after":{{FeatureLevels.Latest}}}"""));
 
         Said said = await TypeAsync("upgrade", "--yes");
 
         Assert.Equal(1, said.ExitCode);
         Assert.Equal([.. new[] { A, B, C }.Select(shard => $$"""POST /cluster/upgrade {"shard":"{{shard}}"}""")], node.Changes);
-        Assert.Contains("shard aaaa0000 (slots 0-5000): upgraded from feature level 1 to 2", said.Output, StringComparison.Ordinal);
+        Assert.Contains("shard aaaa0000 (slots 0-5000): upgraded from feature level 1 to ", said.Output, StringComparison.Ordinal);
         Assert.Contains("shard abbb0000 (slots 5001-10000) did not confirm the upgrade", said.Errors, StringComparison.Ordinal);
         Assert.Contains("node 4 is old", said.Errors, StringComparison.Ordinal);
         Assert.Contains("shard cccc0000 (slots 10001-16383): already upgraded", said.Output, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_upgrade_fails_for_a_shard_of_old_nodes()
+    {
+        node.Answers("POST /cluster/upgrade", 200, """{"before":7,"after":7}""");
+
+        Said said = await TypeAsync("upgrade", "--yes");
+
+        Assert.Equal(1, said.ExitCode);
+        Assert.Contains($"level 7, not {FeatureLevels.Latest}: its leader runs an older version", said.Errors, StringComparison.Ordinal);
+        Assert.DoesNotContain("already upgraded", said.Output, StringComparison.Ordinal);
     }
 
     [Theory]

@@ -8,7 +8,11 @@ namespace Gache.Cli.Operate.Act;
 /// <param name="DescribeDone">Returns the words for the answer of a shard that has made the change.</param>
 /// <param name="NotDone">The words for a shard that has not, as in "did not confirm the upgrade".</param>
 internal sealed record ShardsChange(
-    IReadOnlyList<(string Shard, Request Request)> Requests, Func<Reply, string> DescribeDone, string NotDone);
+    IReadOnlyList<(string Shard, Request Request)> Requests, Func<Reply, string> DescribeDone, string NotDone)
+{
+    /// <summary>Returns why a successful answer falls short of the change; null if it does not.</summary>
+    public Func<Reply, string?> FindShortfall { get; init; } = static _ => null;
+}
 
 /// <summary>Asks one shard after the other, and prints a line for each. A shard that refuses does not stop the others.</summary>
 internal sealed class ShardsProgress(ClusterClient client, Terminal terminal, TimeProvider clock)
@@ -30,8 +34,9 @@ internal sealed class ShardsProgress(ClusterClient client, Terminal terminal, Ti
             foreach ((string shard, Request request) in change.Requests)
             {
                 Reply reply = await AskAsync(request, end).ConfigureAwait(false);
-                if (reply.IsSuccess) terminal.Output.WriteLine(Printable.Line($"shard {shard}: {change.DescribeDone(reply)}"));
-                else code = terminal.Refuse(reply.ExitCode, $"shard {shard} {change.NotDone}: {DescribeRefusal(reply)}");
+                if (!reply.IsSuccess) code = terminal.Refuse(reply.ExitCode, $"shard {shard} {change.NotDone}: {DescribeRefusal(reply)}");
+                else if (change.FindShortfall(reply) is { } why) code = terminal.Refuse(ToolExitCode.Failed, $"shard {shard} {why}");
+                else terminal.Output.WriteLine(Printable.Line($"shard {shard}: {change.DescribeDone(reply)}"));
             }
 
             return code;

@@ -3,6 +3,7 @@ using System.Globalization;
 using Gache.Cli.Operate.Act;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
+using FeatureLevels = Gache.Store.Commands.FeatureLevels;
 
 namespace Gache.Cli.Operate.Commands;
 
@@ -28,8 +29,17 @@ internal static class UpgradeSubcommand
         OfShards = new ShardsChange(
             [.. view.Shards.Select(shard => (ClusterView.Name(shard), RequestFor(shard)))],
             reply => Words(reply.Read(Wire.Default.UpgradedJson)),
-            "did not confirm the upgrade"),
+            "did not confirm the upgrade")
+        {
+            FindShortfall = static reply => DescribeOldLeader(reply.Read(Wire.Default.UpgradedJson)),
+        },
     };
+
+    /// <summary>A leader of an earlier version confirms the highest level that it knows.</summary>
+    private static string? DescribeOldLeader(UpgradedJson? answer) => answer is { After: < FeatureLevels.Latest and var after }
+        ? string.Create(CultureInfo.InvariantCulture, $"is at feature level {after}, not {FeatureLevels.Latest}: ")
+            + "its leader runs an older version of gache than this command. Install this version on all members, and run it again"
+        : null;
 
     private static Request RequestFor(ShardJson shard) =>
         Request.Post("/cluster/upgrade", new UpgradeRequest(shard.Shard), Wire.Default.UpgradeRequest);
