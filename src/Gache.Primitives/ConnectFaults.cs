@@ -26,13 +26,20 @@ sealed class ConnectFaults(HttpMessageHandler inner) : DelegatingHandler(inner)
     /// <summary>The beginning of the message for a node that refuses clear text, from a caller that has only a password.</summary>
     public const string NeedsTls = "it answers only over TLS, so the password was not sent";
 
+    /// <summary>A type would not do: the client compiles its own copy of this file, and the tools use both copies.</summary>
+    private const int RefusalCode = unchecked((int)0xA0000001);
+
     /// <summary>True to wait for the first look-up of a name before the limit for a connection begins.</summary>
     /// <remarks>That limit is too short if a name server is down. A caller that retries gets the late answer anyway.</remarks>
     public bool AwaitsNames { get; init; }
 
-    /// <summary>Returns true for the message about a living node with which this end will not talk. Another try does not help.</summary>
-    public static bool IsRefusal(string? message) => message is not null
-        && (message.StartsWith(RefusedCertificate, StringComparison.Ordinal) || message.StartsWith(NeedsTls, StringComparison.Ordinal));
+    /// <summary>Creates the failure for a living node with which this end will not talk. Another try does not help.</summary>
+    public static AuthenticationException CreateRefusal(string message, Exception? cause = null) =>
+        new(message, cause) { HResult = RefusalCode };
+
+    /// <summary>Returns true if a failure, or one of its causes, comes from <see cref="CreateRefusal"/>.</summary>
+    public static bool IsRefusal(Exception? failure) =>
+        failure is not null && (failure.HResult == RefusalCode || IsRefusal(failure.InnerException));
 
     /// <summary>Returns true if a request failed in the TLS handshake of a login.</summary>
     public static bool IsOfTls(Exception failure) => failure is HttpRequestException { InnerException: AuthenticationException };

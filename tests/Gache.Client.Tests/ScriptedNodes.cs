@@ -1,9 +1,9 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using System.Net;
-using System.Security.Authentication;
 using System.Text;
 using System.Threading.Channels;
+using Gache.Primitives;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -143,7 +143,7 @@ internal sealed class ScriptedRequest(HttpRequestMessage message, string body)
     public bool RefuseConnection() => answer.TrySetException(new HttpRequestException(HttpRequestError.ConnectionError, "refused"));
 
     public bool RefuseCertificate() => answer.TrySetException(new HttpRequestException(
-        HttpRequestError.SecureConnectionError, "TLS", new AuthenticationException("its certificate was refused")));
+        HttpRequestError.SecureConnectionError, "TLS", ConnectFaults.CreateRefusal("its certificate was refused")));
 
     public bool LoseAnswer() => answer.TrySetException(new HttpRequestException(HttpRequestError.ResponseEnded, "ended"));
 

@@ -371,7 +371,8 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     public FolderReport Agree(FoundingConsent wanted) => Folder = Folder with { Consent = wanted };
 
-    public InitAnswer Init() => new(Status.Cluster, Status.Cluster.IsNone ? "in no shard" : "");
+    public Task<InitAnswer> InitAsync(CancellationToken cancel) =>
+        Task.FromResult(new InitAnswer(Status.Cluster, Status.Cluster.IsNone ? "in no shard" : ""));
 
     public Task<JoinAnswer> JoinAsync(JoinRequest request)
     {

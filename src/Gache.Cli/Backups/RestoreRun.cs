@@ -14,6 +14,14 @@ internal static class RestoreRun
     private const int FirstPort = 8_001;
     private const int FirstClusterPort = 9_001;
 
+    /// <summary>The last lines of each restore.</summary>
+    public static IReadOnlyList<string> LastSteps { get; } =
+    [
+        "If this cluster replaces another one, keep the old machines off, or move their data directories away. "
+        + "Otherwise they come back as a second database (split brain).",
+        "If you use continuous backup, start gache backup --follow again. Until then, the new cluster has no archive.",
+    ];
+
     /// <summary>Restores a backup.</summary>
     /// <param name="file">The backup, or <see cref="BackupCommand.Pipe"/>.</param>
     /// <param name="open">Opens it, and returns the settings that the operator must apply.</param>
@@ -90,6 +98,7 @@ internal static class RestoreRun
         foreach (string line in Next(folder, shards, users.KeyOption).Concat(FormerOptions.Describe(former)).Concat(users.Notes))
             output.WriteLine(line);
         output.WriteLine("If the old nodes were started with a password or with certificates, add those options again.");
+        foreach (string line in LastSteps) output.WriteLine(line);
         return ServerExitCode.Stopped;
     }
 

@@ -95,12 +95,12 @@ internal sealed class RecoverSubcommand(Terminal terminal)
             string location = Path.GetFullPath(dir);
             var rule = RecoveryRule.Of(new DataFolder(RealFileSystem.Instance, location), picture, process: 0);
             (string Address, FolderReport Report)[] answers = await AskAsync(rule.Addresses, login, cancel).ConfigureAwait(false);
-            if (answers.FirstOrDefault(one => one.Report == FolderReport.NeedsPassword).Address is { } locked)
+            if (answers.FirstOrDefault(one => one.Report.IsRefusal).Address is { } locked)
             {
                 return Refuse(
                     ServerExitCode.Usage,
-                    $"nothing was done: the node at {locked} requires a password, so this command cannot check whether the shard is alive. "
-                    + $"Set the password in {Passwords.Variable}");
+                    $"nothing was done: the shard may be alive, but the login or TLS failed at {locked}. This command needs the "
+                    + $"permission --operate there: {LoginOption.Advice}. {RecoveryRule.ForeignRefusalAdvice}");
             }
 
             foreach (string line in Lines(location, picture, answers)) output.WriteLine(line);
@@ -227,7 +227,10 @@ internal sealed class RecoverSubcommand(Terminal terminal)
         foreach (Member other in picture.Configuration.Members.Where(member => member.Id != picture.Who.Node))
         {
             FolderReport? report = answers.FirstOrDefault(one => one.Address == other.ApiAddress).Report;
-            string state = report is null ? "it does not answer" : report.Shard == picture.Who.Shard ? Text($"it answers; log up to entry {report.LastIndex} of term {report.LastTerm}") : "another node answers at this address";
+            string state = report is null ? "it does not answer"
+                : report.Shard == picture.Who.Shard ? Text($"it answers; log up to entry {report.LastIndex} of term {report.LastTerm}")
+                : report.Node.IsNone ? "it may be starting: a process answers at this address, but does not identify itself"
+                : "another node answers at this address";
             yield return $"  other member: {other.Id} at {other.ApiAddress}, {(picture.Configuration.IsVoter(other.Id) ? "voter" : "learner")}: {state}";
         }
     }
@@ -266,7 +269,7 @@ internal sealed class RecoverSubcommand(Terminal terminal)
                 + "assignment. Start each new shard with --cluster-slot none, and then move slots to it.";
         if (picture.Configuration.Members.Length > 1)
             yield return "- The other members still belong to the old shard. "
-                + "Delete their data directories, so that they can join the new shard.";
+                + "When the new shard serves, move their data directories away, so that they can join it.";
         yield return $"- The old data is kept in {Path.Combine(location, picture.Who.Node.ToString())} until you delete it. "
             + "The disk needs space for a second copy.";
     }

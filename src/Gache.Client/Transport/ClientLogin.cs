@@ -76,7 +76,7 @@ internal sealed class ClientLogin
         catch (Exception failure)
         {
             await tls.DisposeAsync().ConfigureAwait(false);
-            if (failure is OperationCanceledException || ConnectFaults.IsRefusal(failure.Message)) throw;
+            if (failure is OperationCanceledException || ConnectFaults.IsRefusal(failure)) throw;
             throw new AuthenticationException(NodeConnections.NoTls, failure);
         }
     }
@@ -101,7 +101,7 @@ internal sealed class ClientLogin
         }
 
         string hint = known.Authorities.Count == 0 ? ", or set the option CaFile" : "";
-        return fault is null ? true : throw new AuthenticationException($"{ConnectFaults.RefusedCertificate}: {fault}{hint}");
+        return fault is null ? true : throw ConnectFaults.CreateRefusal($"{ConnectFaults.RefusedCertificate}: {fault}{hint}");
     }
 
     /// <summary>Builds the chain anew, because the handler knows only the authorities that it was created with.</summary>

@@ -1,6 +1,5 @@
 using System.Collections.Concurrent;
 using System.Net;
-using System.Security.Authentication;
 using Gache.Primitives;
 
 namespace Gache.Client.Transport;
@@ -55,7 +54,7 @@ internal sealed class NodeConnections : IDisposable
     /// <summary>Returns the error for a request that got no answer.</summary>
     public static GacheException Describe(Exception failure, string address, bool isWrite)
     {
-        bool isRefused = failure.InnerException is AuthenticationException tls && ConnectFaults.IsRefusal(tls.Message);
+        bool isRefused = ConnectFaults.IsRefusal(failure);
         string reason = failure switch
         {
             OperationCanceledException => "no answer in time",

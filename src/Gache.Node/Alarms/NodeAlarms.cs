@@ -48,8 +48,8 @@ internal sealed class NodeAlarms(Router router, Func<IShard?> shard, Func<IEnume
         // A node that only forwards is meant to be in no shard.
         if (shard()?.Status is not { } status || router.Cluster is { RoutesOnly: true }) yield break;
         foreach (Alarm alarm in status.Alarms) yield return alarm;
-        if (shard()?.PastAlarm is { } past) yield return past;
-        foreach (Alarm alarm in voters.Of(status, router.Cluster?.View)) yield return alarm;
+        IEnumerable<Alarm> more = voters.Of(status, router.Cluster?.View).Concat(shard()?.FindMoreAlarms() ?? []);
+        foreach (Alarm alarm in more.DistinctBy(static one => one.Code)) yield return alarm; // both notice that a new shard lacks voters
         if (status is { LeaderCondition: LeaderCondition.RefusesWrites, Role: not ReplicaRole.Leader })
             yield return new Alarm(AlarmCode.LeaderReadOnly, $"the leader at {status.LeaderApi} {status.LeaderCondition.Describe()}");
     }

@@ -31,6 +31,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
 
     private readonly ShardNodeOptions options;
     private readonly NodeLife life;
+    private readonly ForeignDiallers foreign;
     private readonly long started;
 
     /// <summary>Opens the folder and starts to listen. <see cref="Start"/> does the rest.</summary>
@@ -40,6 +41,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     {
         this.options = options;
         started = options.Time.GetTimestamp();
+        foreign = new ForeignDiallers(options.Time);
         life = new NodeLife(options);
         life.Listen(this);
     }
@@ -111,8 +113,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
             NodeStateMachine.Phase phase = life.Phase;
             if (phase.Member is not { } member) return StatusOutside(phase);
             ReplicaStatus status = member.Replica.Status;
-            FirstVoters first = life.Seeker.FirstVoters;
-            if (first.IsCreator && first.AreLacking(status)) status = status with { Unplaced = FirstVoters.Reason };
+            if (life.Seeker.FirstVoters.AreLacking(status)) status = status with { Unplaced = FirstVoters.Reason };
             (Alarm? announced, Alarm? succeeded) = (member.Announcement?.Alarm, member.Lineage.Successors.Alarm);
             if (announced is null && succeeded is null) return status; // each request reads this, so it must not allocate
             return status with { Alarms = [.. status.Alarms, .. new[] { announced, succeeded }.OfType<Alarm>()] };
@@ -120,10 +121,14 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     }
 
     /// <inheritdoc/>
-    public Alarm? PastAlarm =>
-        life.Phase.Member is { } member
-            ? member.Past.AlarmOf(member.Replica.Status, isArchived: options.Replica.Settings?.Archives is [_, ..])
-            : null;
+    public IEnumerable<Alarm> FindMoreAlarms()
+    {
+        if (life.Phase.Member is not { } member) yield break;
+        ReplicaStatus status = member.Replica.Status;
+        if (member.Past.AlarmOf(status, isArchived: options.Replica.Settings?.Archives is [_, ..]) is { } past) yield return past;
+        if (life.Seeker.FirstVoters.FindAlarm(status) is { } alone) yield return alone;
+        if (foreign.FindAlarm(life.Identity) is { } other && !status.Has(AlarmCode.AddressClaimed)) yield return other;
+    }
 
     /// <summary>Starts to create a shard, to join one, or to continue with the data in the folder.</summary>
     /// <exception cref="LogDamagedException">The data is damaged. <see cref="ReplicaStart.Open"/> lists the other exceptions.</exception>
@@ -140,6 +145,10 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         {
             Objection = now.Shard.IsNone ? seeker.Objection : null,
             Consent = seeker.Consent,
+            Waiting = status is not null ? ListedVoters.WhyNoVote(status, options)
+                : phase.State == NodeState.Joining && seeker.FailedJoin is { } failure ? failure
+                : WhyOutside(phase).Text,
+            LacksVoters = status is null || ListedVoters.AreLacking(status, options),
             IsManual = now.Shard.IsNone && options.BootstrapsManually,
             HasInit = now.Shard.IsNone && seeker.Gate.HasInit,
             Cluster = now.Cluster,
@@ -188,13 +197,21 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     }
 
     /// <inheritdoc/>
+    public async Task<InitAnswer> InitAsync(CancellationToken cancel)
+    {
+        InitAnswer answer = Init();
+        if (answer.Cluster.IsNone) return answer;
+        FolderReport own = Report() with { Cluster = answer.Cluster };
+        return await ListedVoters.AskAsync(own, options, cancel).ConfigureAwait(false) is { } why ? new InitAnswer(default, why) : answer;
+    }
+
+    /// <summary>Does the part of <see cref="InitAsync"/> that asks no other node.</summary>
     public InitAnswer Init()
     {
         if (life.Restore.Attempt is { } attempt)
             return new InitAnswer(default, NodeLife.DescribeRestore(attempt, life.Restore.Pending is null)) { IsRefused = true };
         NodeStateMachine.Phase phase = life.Phase;
         ReplicaStatus status = phase.Member?.Replica.Status ?? StatusOutside(phase);
-        if (life.Seeker.FirstVoters.AreLacking(status)) return new InitAnswer(default, FirstVoters.Reason);
         ClusterId cluster = life.Identity.Cluster.IsNone ? status.Cluster : life.Identity.Cluster;
         if (!cluster.IsNone) return new InitAnswer(cluster, "");
         life.Seeker.Gate.NoteInit();
@@ -309,8 +326,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         if (Replica is { } replica) return replica.JoinAsync(request);
 
         // Leave out what this node waits for, because two nodes that ask each other would repeat each other's words.
-        Refusal notYet = NotServing(
-            (life.Phase.Alarm ?? life.OtherCluster)?.Text ?? $"the node at {options.ApiAddress} belongs to no shard yet");
+        Refusal notYet = NotServing((life.Phase.Alarm ?? life.OtherCluster)?.Text ?? $"the node at {options.ApiAddress} {DescribePlace()}");
         return Task.FromResult(new JoinAnswer(notYet, JoinRefusal.None, notYet.Detail));
     }
 
@@ -362,6 +378,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         bool isOfRecovered = life.Phase.Recovery is { } recovery && recovery.TryMeet(dialler);
         if (life.Succeeded.Any(old => old.Shard == dialler.Shard)) life.Lineage?.Predecessors?.Meet(dialler.ApiAddress);
         else if (!isOfRecovered && !dialler.Shard.IsNone && dialler.Shard != own.Shard) life.NoteClaim(dialler);
+        if (!own.Cluster.IsNone && !dialler.Cluster.IsNone && dialler.Cluster != own.Cluster) foreign.Note(dialler);
         if (Replica is { } replica) return replica.Judge(dialler, expectedReceiver);
         if (life.Phase.Alarm is { } alarm) return alarm.Text;
         return own.Shard.IsNone && expectedReceiver != own.Node
@@ -393,8 +410,11 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         string waiting = life.Restore.Pending is { } attempt ? NodeLife.DescribeRestore(attempt)
             : phase.State != NodeState.Restoring && options.FoundingWaits?.Invoke() is { Length: > 0 } forCluster ? forCluster
             : life.Waiting.Text;
-        return new Alarm(AlarmCode.NoShard, $"this node belongs to no shard yet: {waiting}");
+        return new Alarm(AlarmCode.NoShard, $"this node {DescribePlace()}: {waiting}");
     }
+
+    private string DescribePlace() =>
+        life.Identity.Shard is { IsNone: false } shard ? $"belongs to shard {shard}, but does not serve yet" : "belongs to no shard yet";
 
     private ReplicaStatus StatusOutside(NodeStateMachine.Phase phase)
     {

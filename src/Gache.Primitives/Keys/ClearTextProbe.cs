@@ -24,7 +24,7 @@ public static class ClearTextProbe
         try
         {
             if (await RefusesAsync(connection.Socket.RemoteEndPoint!, cancel).ConfigureAwait(false))
-                throw new AuthenticationException($"{ConnectFaults.NeedsTls}: {remedy}");
+                throw ConnectFaults.CreateRefusal($"{ConnectFaults.NeedsTls}: {remedy}");
         }
         catch
         {

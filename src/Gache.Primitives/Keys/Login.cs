@@ -137,11 +137,11 @@ public sealed class Login
         {
             await tls.DisposeAsync().ConfigureAwait(false);
             if (failure is OperationCanceledException) throw;
-            string why = (handshake?.Fault ?? refusal) is { } reason
-                ? $"{ConnectFaults.RefusedCertificate}: {reason}"
-                : handshake?.Explain(failure)
-                    ?? "the node does not speak TLS, or has just stopped. It might be running without --cluster-key and --api-certificate. "
-                        + $"To log in without TLS, set {Passwords.UserVariable} and {Passwords.Variable}";
+            if ((handshake?.Fault ?? refusal) is { } reason)
+                throw ConnectFaults.CreateRefusal($"{ConnectFaults.RefusedCertificate}: {reason}", failure);
+            string why = handshake?.Explain(failure)
+                ?? "the node does not speak TLS, or has just stopped. It might be running without --cluster-key and --api-certificate. "
+                    + $"To log in without TLS, set {Passwords.UserVariable} and {Passwords.Variable}";
             throw new AuthenticationException(why, failure);
         }
     }

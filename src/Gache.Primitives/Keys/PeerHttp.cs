@@ -41,6 +41,10 @@ public static class PeerHttp
         return handler;
     }
 
+    /// <summary>Returns true if a request failed in the handshake of <see cref="Secure"/>. The inner exception says why.</summary>
+    public static bool IsOfHandshake(Exception failure) =>
+        failure is { InnerException: HttpRequestException { HttpRequestError: HttpRequestError.SecureConnectionError } };
+
     /// <summary>Asks a node which pairs of a key it trusts.</summary>
     /// <param name="address">Its API address, <c>host:port</c>.</param>
     /// <param name="key">The key. The node must trust at least one of its pairs.</param>

@@ -21,8 +21,8 @@ public interface IShard
     /// <summary>The current status of the replica. It is cheap to read.</summary>
     ReplicaStatus Status { get; }
 
-    /// <summary>The alarm <see cref="AlarmCode.PastShort"/>, or null. Each request reads the status, so that does not compute it.</summary>
-    Alarm? PastAlarm => null;
+    /// <summary>Returns the alarms that the status lacks. Each request reads the status, so that does not compute them.</summary>
+    IEnumerable<Alarm> FindMoreAlarms() => [];
 
     /// <summary>The counters of the replica since the process started.</summary>
     ReplicaCounters Counters { get; }
@@ -107,8 +107,9 @@ public interface IShard
     /// <returns>This node's report on its folder, with its consent. Blocks while the consent is written.</returns>
     FolderReport Agree(FoundingConsent wanted);
 
-    /// <summary>Allows an empty node with <c>--bootstrap manual</c> to create a cluster in the next seconds. Does not wait.</summary>
-    InitAnswer Init();
+    /// <summary>Allows an empty node with <c>--bootstrap manual</c> to create a cluster in the next seconds.</summary>
+    /// <returns>The cluster, once the listed nodes vote. Before that, what they wait for.</returns>
+    Task<InitAnswer> InitAsync(CancellationToken cancel);
 
     /// <summary>Adds a member, or changes a member's address.</summary>
     Task<JoinAnswer> JoinAsync(JoinRequest request);

@@ -41,7 +41,7 @@ internal sealed class KeylessDialler(ApiSecurity? security, bool hasPassword)
             {
                 await tls.DisposeAsync().ConfigureAwait(false);
                 if (failure is OperationCanceledException) throw;
-                if (fault is not null) throw new AuthenticationException($"{ConnectFaults.RefusedCertificate}: it {fault}", failure);
+                if (fault is not null) throw ConnectFaults.CreateRefusal($"{ConnectFaults.RefusedCertificate}: it {fault}", failure);
                 bool isChangingOver = security.AllowsInsecureApi || security.Keys is not null;
                 if (!isChangingOver && failure is IOException) throw;
                 if (!isChangingOver)

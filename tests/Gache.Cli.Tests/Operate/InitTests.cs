@@ -23,7 +23,7 @@ public sealed class InitTests : IDisposable
     }
 
     [Theory]
-    [InlineData(202, Waiting, "there is no cluster yet: n3:8000: nobody answers", 3)]
+    [InlineData(202, Waiting, "the cluster is not ready: n3:8000: nobody answers", 3)]
     [InlineData(401, """{"code":"login-required"}""", "needs a login", 1)]
     [InlineData(409, """{"title":"Conflict","detail":"a restore is not finished"}""", "a restore is not finished", 1)]
     [InlineData(200, "<html>", "does not answer like a gache node", 1)]

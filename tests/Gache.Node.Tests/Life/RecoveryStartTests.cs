@@ -29,6 +29,22 @@ public sealed class RecoveryStartTests
         foreach (int node in world.All) Assert.Equal(OldMember.Old.Shard, Assert.Single(world.Node(node).Report().Succeeds).Shard);
     }
 
+    [Fact]
+    public async Task A_recovery_waits_as_long_as_another_member_refuses_its_login()
+    {
+        await using var world = new ListedWorld(2, seed: 1) { ChangeReport = static _ => FolderReport.OfRefusal("it requires TLS") };
+        world.Put(1, OldMember.DiskToRecover(member: 1));
+        world.Put(2, OldMember.Disk(2, 2));
+        foreach (int node in world.All) world.Start(node);
+
+        world.Pass(TimeSpan.FromSeconds(30));
+
+        Assert.Equal(NodeState.Recovering, world.Node(1).State);
+        Assert.Contains("it requires TLS", world.Words(1), StringComparison.Ordinal);
+        await world.CrashAsync(2);
+        world.Until("n1 leads", () => world.Node(1).Status.IsLeaderHeard);
+    }
+
     /// <summary>P9: a member that does not know the old shard would never give way to it.</summary>
     [Theory]
     [InlineData(0)]

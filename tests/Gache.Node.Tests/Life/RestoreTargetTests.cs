@@ -126,7 +126,7 @@ public sealed class RestoreTargetTests
         world.Node(1).Judge(member, new NodeId(8));
 
         foreach (string? refusal in new[] { world.Node(1).Restore.Commit(upload.Cluster), Upload.Of(2).Begin(world) })
-            Assert.Contains("expects another member", refusal, StringComparison.Ordinal);
+            Assert.Matches("expects another member.* restart the node at n1:8000", refusal);
     }
 
     [Fact]

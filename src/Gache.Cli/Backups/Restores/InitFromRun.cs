@@ -75,7 +75,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
 
         string cluster = prepared.Restore.Shards[0].Who.Cluster.ToString();
         await ChangeAsync(UploadAndCommitAsync, stop).ConfigureAwait(false);
-        Report([$"done: the new cluster {cluster} serves the {keys} keys of {Source}.", DescribeCopying(shards)]);
+        Report([$"done: the new cluster {cluster} serves the {keys} keys of {Source}.", DescribeCopying(shards), .. RestoreRun.LastSteps]);
 
         async Task UploadAndCommitAsync()
         {
@@ -173,7 +173,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
         Report([$"finishing an earlier restore, which uses the backup of {first.Backup}."]);
         await ChangeAsync(() => CommitAsync(shards, first.Cluster!, bytes: 0, stop), stop).ConfigureAwait(false);
         string done = $"done: the new cluster {first.Cluster} serves the keys of {Source}. An earlier run of this command uploaded them.";
-        Report([done, DescribeCopying(shards)]);
+        Report([done, DescribeCopying(shards), .. RestoreRun.LastSteps]);
     }
 
     /// <summary>Makes the snapshots of all shards, and checks that they fit. No node is changed.</summary>
@@ -293,6 +293,8 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
             await client.SendAsync(first, HttpMethod.Post, $"{RestoreEndpoint.CommitPath}?cluster={cluster}", stop).ConfigureAwait(false);
         progress.Say("the first node of each shard is loading its data");
         await client.AwaitReadyAsync(firsts, bytes, stop).ConfigureAwait(false);
+        IEnumerable<RestoreJson> joiners = shards.SelectMany(static shard => shard.Nodes).Where(static node => !node.CreatesShard);
+        await client.AwaitJoinsAsync([.. joiners.Select(static node => node.Api)], stop).ConfigureAwait(false);
         foreach (string first in Enumerable.Reverse(firsts))
             await client.SendAsync(first, HttpMethod.Delete, $"{RestoreEndpoint.Path}?cluster={cluster}", stop).ConfigureAwait(false);
     }

@@ -83,9 +83,27 @@ internal sealed class RestoreClient(ClusterTarget target, TimeSpan timeout, Back
             static reply => !reply.IsSuccess),
         stop);
 
+    /// <summary>Waits until some nodes have joined their shards. Their copy of the data may take much longer.</summary>
+    /// <remarks>Silence does not count: the tool may not reach the address that a node advertises.</remarks>
+    public Task AwaitJoinsAsync(IReadOnlyList<string> addresses, CancellationToken stop)
+    {
+        return WaitAsync(
+            timeout,
+            async () => Array.Find(await Task.WhenAll(addresses.Select(AskAsync)).ConfigureAwait(false), static one => one is not null),
+            stop);
+
+        async Task<Reply?> AskAsync(string address)
+        {
+            Reply reply = await GetAsync(address, "/join/folder", stop).ConfigureAwait(false);
+            return reply.IsSuccess && FolderText.Read(reply.Body) is { Waiting: { } why, LastIndex: 0, IsLeaderHeard: false }
+                ? new Reply(address, (int)HttpStatusCode.ServiceUnavailable, Encoding.UTF8.GetBytes(why))
+                : null;
+        }
+    }
+
     private static TimeSpan TimeFor(long bytes) => TimeSpan.FromSeconds(bytes / LeastBytesPerSecond);
 
-    private static bool MayPass(Reply reply) => reply.IsForNow && !ConnectFaults.IsRefusal(reply.Fault);
+    private static bool MayPass(Reply reply) => reply.IsForNow && !reply.IsTlsRefused;
 
     private static RestoreJson ReadReport(Reply reply)
     {

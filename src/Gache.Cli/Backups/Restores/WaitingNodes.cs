@@ -79,10 +79,11 @@ internal sealed class WaitingNodes
             return $"{member.Api} has data: it belongs to cluster {member.Cluster}. {advice}";
         }
 
-        return All.Select(static node => node.Obstacle is { } obstacle ? $"cannot restore to {node.Api}: {obstacle}"
-                : node.FeatureLevel < FeatureLevels.Latest ? $"{node.Api} runs an older version of gache: upgrade it"
-                : null)
-            .FirstOrDefault(static text => text is not null);
+        IEnumerable<string?> obstacles = All.Select(static node =>
+            node.Obstacle is { } obstacle ? $"cannot restore to {node.Api}: {obstacle}"
+            : node.FeatureLevel < FeatureLevels.Latest ? $"{node.Api} runs an older version of gache: upgrade it"
+            : null);
+        return string.Join("; ", obstacles.OfType<string>()) is { Length: > 0 } all ? all : null;
     }
 
     /// <summary>Returns the shards. The first one creates the cluster.</summary>

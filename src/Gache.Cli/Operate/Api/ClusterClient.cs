@@ -119,7 +119,7 @@ internal sealed class ClusterClient(string at, Login? login = null) : IDisposabl
         }
         catch (Exception failure) when (failure is GacheException or HttpRequestException or IOException)
         {
-            return new Reply(at, 0, [], Describe(failure));
+            return new Reply(at, 0, [], Describe(failure)) { IsTlsRefused = ConnectFaults.IsRefusal(failure) };
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {

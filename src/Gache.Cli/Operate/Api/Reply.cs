@@ -2,7 +2,6 @@ using System.Text;
 using System.Text.Json;
 using System.Text.Json.Serialization.Metadata;
 using Gache.Cli.CommandLine;
-using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Api;
 
@@ -18,6 +17,9 @@ internal sealed record Reply(string From, int Status, byte[] Body, string Fault 
 
     /// <summary>The revision that the answer names in its header; 0 if there is none.</summary>
     public ulong Revision { get; init; }
+
+    /// <summary>True if the node is alive, but this tool refuses its certificate, or will not send a password in clear text.</summary>
+    public bool IsTlsRefused { get; init; }
 
     /// <summary>True if the request was carried out or accepted.</summary>
     public bool IsSuccess => Status is >= 200 and < 300;
@@ -36,7 +38,7 @@ internal sealed record Reply(string From, int Status, byte[] Body, string Fault 
     {
         get
         {
-            if (ConnectFaults.IsRefusal(Fault)) return $"{From}: {Fault}";
+            if (IsTlsRefused) return $"{From}: {Fault}";
             if (Status == 0)
             {
                 return $"{From} does not answer: {Fault}; "

@@ -3,7 +3,6 @@ using Gache.Cli.Backups.Restores;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
-using Gache.Primitives;
 
 namespace Gache.Cli.Operate.Commands;
 
@@ -54,13 +53,13 @@ internal static class InitSubcommand
 
             if (reply.IsSuccess && answer?.Waiting is null)
                 return terminal.Refuse(ToolExitCode.Failed, $"{client.At} does not answer like a gache node: check the address");
-            bool isFinal = !reply.IsSuccess && (!reply.IsForNow || ConnectFaults.IsRefusal(reply.Fault));
+            bool isFinal = !reply.IsSuccess && (!reply.IsForNow || reply.IsTlsRefused);
             if (isFinal) return terminal.Refuse(reply.ExitCode, reply.Words);
 
             hasWaited |= reply.IsSuccess;
             string now = answer?.Waiting ?? reply.Words;
             if (clock.GetElapsedTime(began) >= timeout)
-                return terminal.Refuse(reply.IsSuccess ? ToolExitCode.Failed : reply.ExitCode, $"there is no cluster yet: {now}");
+                return terminal.Refuse(reply.IsSuccess ? ToolExitCode.Failed : reply.ExitCode, $"the cluster is not ready: {now}");
             if (now != reason) (reason, since) = (now, clock.GetTimestamp());
             if (reason != shown && clock.GetElapsedTime(since) >= ShowAfter)
                 terminal.Output.WriteLine(Printable.Line($"waiting: {shown = reason}"));

@@ -95,7 +95,8 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
     /// </summary>
     private string OwnWords(ListedEntry entry) =>
         entry.Answers.FirstOrDefault(answer => answer.Report?.Node != self) is not { } stranger ? ""
-        : stranger.Report is null || stranger.Report.Node.IsNone ? "this is the node's own address, but nobody answers there yet"
+        : stranger.Report is null || stranger.Report.Node.IsNone
+            ? "this is the node's own address, but nobody answers there yet (check --listen: 0.0.0.0 is only IPv4, and :: includes IPv6)"
         : $"this is the node's own advertised address, but another node ({stranger.Report.Node}) answers there";
 
     private string Describe(ListedAnswer answer, bool isFirst, Dictionary<NodeId, string>? met, string entry, bool isConsentAsked)
@@ -103,7 +104,7 @@ internal sealed class BootstrapRule(string ownAddress, NodeId self, ShardId shar
         if (answer.Silence is { } silence) return silence;
         FolderReport report = answer.Report!;
         if (report.Node == self) return ""; // a name that resolves to all nodes includes this one
-        if (report == FolderReport.NeedsPassword) return report.Objection!;
+        if (report.IsRefusal) return report.Objection!;
         if (!report.IsEmpty)
         {
             return !report.Shard.IsNone ? $"that node belongs to shard {report.Shard}"

@@ -2,9 +2,7 @@ using Gache.Replication;
 
 namespace Gache.Node.Life.Bootstrap;
 
-/// <summary>
-/// Waits until the listed nodes of a new shard vote. Before that, one disk is the majority: no init is done, and the creator is not ready.
-/// </summary>
+/// <summary>Keeps the creator of a shard from being ready until the listed nodes vote. Before that, one disk is the majority.</summary>
 /// <remarks>Any thread may use this.</remarks>
 /// <param name="listed">How many addresses the list has.</param>
 /// <param name="votersOption">The value of <c>--voters</c>; 0 without it.</param>
@@ -14,18 +12,26 @@ internal sealed class FirstVoters(int listed, int votersOption, TimeProvider tim
     /// <summary>The longest wait. A listed node may be a spare, or may have died since its consent.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(10);
 
-    /// <summary>What <c>/readyz</c> and an init say meanwhile.</summary>
+    /// <summary>What <c>/readyz</c> says meanwhile.</summary>
     public const string Reason = "the shard is new, and waits for the nodes in --raft-join to become voters";
 
     private readonly int wanted = Math.Min(listed, votersOption == 1 ? 1 : 3);
     private long beganAt;
     private volatile bool isWaiting;
+    private volatile bool isAlone; // true until a second member has a vote, or needs none
 
-    /// <summary>True if this process has created the shard.</summary>
-    public bool IsCreator { get; private set; }
+    /// <summary>Begins the wait, when this node has created a shard.</summary>
+    public void Begin() => (beganAt, isWaiting, isAlone) = (time.GetTimestamp(), true, wanted > 1);
 
-    /// <summary>Begins the wait, when this node has created or joined a shard.</summary>
-    public void Begin(bool isCreator) => (IsCreator, beganAt, isWaiting) = (isCreator, time.GetTimestamp(), true);
+    /// <summary>Returns an alarm if the wait is over, and no listed node has come. Call this regularly.</summary>
+    public Alarm? FindAlarm(ReplicaStatus status)
+    {
+        if (status.Members.Count(static one => one is { IsVoter: true } or { IsSpare: true, IsReachable: true }) > 1) isAlone = false;
+        return !isAlone || AreLacking(status) ? null : new Alarm(
+            AlarmCode.VotersLacking,
+            $"the new shard {status.Shard} has only one voter, so its writes have only one copy. "
+            + "Check /readyz of the other nodes in --raft-join, and that all nodes reach each other's raft ports");
+    }
 
     /// <summary>Returns true while the wait lasts.</summary>
     public bool AreLacking(ReplicaStatus status)

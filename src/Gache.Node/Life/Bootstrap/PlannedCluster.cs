@@ -36,9 +36,9 @@ internal static class PlannedCluster
                 + "Until then, the shard can be downgraded to a version that would not recognize the new shard";
     }
 
-    /// <summary>Names the nodes that do not take this node's password. The text is empty if there are none.</summary>
+    /// <summary>Names the nodes that do not take this node's login. The text is empty if there are none.</summary>
     public static string WrongPasswords(IReadOnlyList<ListedEntry> heard) => Describe(
-        [.. heard.Where(static entry => ReportsOf([entry]).Contains(FolderReport.NeedsPassword))], static (_, report) => report.Objection);
+        [.. heard.Where(static entry => ReportsOf([entry]).Any(static one => one.IsRefusal))], static (_, report) => report.Objection);
 
     /// <summary>Returns the API addresses that the reports name, and that were not asked yet.</summary>
     public static string[] FindUnasked(IReadOnlyList<ListedEntry> heard) =>
@@ -51,7 +51,7 @@ internal static class PlannedCluster
     public static IEnumerable<FolderReport> ReportsOf(IEnumerable<ListedEntry> heard) =>
         heard.SelectMany(static entry => entry.Answers).Where(static answer => answer.Silence is null).Select(static one => one.Report!);
 
-    private static string NotEmpty(FolderReport report) => report == FolderReport.NeedsPassword ? report.Objection!
+    private static string NotEmpty(FolderReport report) => report.IsRefusal ? report.Objection!
         : !report.Shard.IsNone ? $"that node belongs to shard {report.Shard}, but --shards needs empty data directories. "
             + "To add a shard to its cluster, use --add-to"
         : $"that node does not report an empty data directory{(report.Objection is { } why ? $": {why}" : "")}";

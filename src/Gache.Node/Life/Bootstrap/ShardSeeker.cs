@@ -28,6 +28,7 @@ internal sealed class ShardSeeker
     private volatile bool hasHeardOfShard;
     private volatile string? leftData; // says that the folder has data without an identity; null if it has none
     private volatile string? restoring; // says that a restore has taken the folder; null if none has
+    private volatile string? failedJoin;
     private volatile FoundingConsent? consent;
     private volatile string? objection = "the node has just started";
 
@@ -47,7 +48,7 @@ internal sealed class ShardSeeker
     /// <summary>Gets the inits and the probes that reach this node.</summary>
     public BootstrapGate Gate { get; }
 
-    /// <summary>Knows whether a shard that this node has just created or joined still lacks voters.</summary>
+    /// <summary>Knows whether a shard that this node has just created still lacks voters.</summary>
     public FirstVoters FirstVoters { get; }
 
     /// <summary>Keeps the options of the cluster; null for a node that no other one can call.</summary>
@@ -70,7 +71,8 @@ internal sealed class ShardSeeker
     private string? SignOfOtherShard =>
         hasHeardOfShard ? "the node has already created or joined a shard"
         : met is { } member
-            ? $"member {member.Node} of shard {member.Shard} expects another member at this address ({options.RaftAddress})"
+            ? $"member {member.Node} of shard {member.Shard} expects another member at this address ({options.RaftAddress}). "
+                + $"If that shard no longer exists, restart the node at {options.ApiAddress}"
         : leftData;
 
     private bool IsFirstOfList => options.JoinAddresses is [string first, ..] && BootstrapRule.Same(first, options.ApiAddress);
@@ -83,6 +85,9 @@ internal sealed class ShardSeeker
 
     /// <summary>Why this node agrees to no founding at the moment; null if nothing prevents it.</summary>
     public string? Objection => SignOfShard ?? Gate.ConsentVeto ?? objection;
+
+    /// <summary>Why a member did not accept this node in the last round; null if none was asked.</summary>
+    public string? FailedJoin => failedJoin;
 
     /// <summary>This node's consent to a founding by another node; null if it gave none.</summary>
     public FoundingConsent? Consent => consent;
@@ -243,13 +248,14 @@ internal sealed class ShardSeeker
             }
 
             string words = decision.Text;
+            string? failure = null;
             foreach (string address in decision.At)
             {
                 FolderReport member = heard.Concat(others)
                     .SelectMany(entry => entry.Answers)
                     .Where(one => one.Silence is null)
                     .First(one => (asksVacancy ? one.Report!.ApiAddress : one.Address) == address).Report!;
-                if (member == FolderReport.NeedsPassword) continue; // the decision's text says so, and its shard is unknown
+                if (member.IsRefusal) continue; // the decision's text says so, and its shard is unknown
                 if (!was.IsNone && member.Shard != was && (member.Stopped is not null || member.Succeeds.All(old => old.Shard != was)))
                 {
                     words += $"that node is not a member of shard {was}, to which this node belonged. "
@@ -284,9 +290,11 @@ internal sealed class ShardSeeker
                 if (answer is { Verdict: JoinRefusal.WrongShard })
                     throw new ForeignFolderException(
                         $"this node cannot join at {address} with the data directory {options.Folder}: {answer.Detail}");
-                words += $"asked {address} to accept this node: {answer?.Detail ?? "nobody answers"}; ";
+                failure = $"asked {address} to accept this node: {answer?.Detail ?? "nobody answers"}";
+                words += $"{failure}; ";
             }
 
+            failedJoin = failure;
             waiting.Report(decision.Action == BootstrapAction.Create
                 ? "the data directories of all other nodes are empty; "
                     + "waiting in case an existing shard contacts this node, before creating a new shard"
@@ -395,7 +403,7 @@ internal sealed class ShardSeeker
         ReplicaStart.Found(options.Files, folder, who, alone, permit.FirstCommand, options.Log, options.Random, options.BootstrapLevel);
         if (permit.CreatesCluster) OptionsFile?.Publish(options.Time.GetUtcNow());
         folder.WriteIdentity(who);
-        FirstVoters.Begin(isCreator: true);
+        FirstVoters.Begin();
         return who;
     }
 
@@ -414,7 +422,6 @@ internal sealed class ShardSeeker
         if (options.Replica.Past is not null) PastWatch.NoteJoin(folder, who.Shard, now);
         folder.WriteIdentity(who);
         options.LearnFrom(member);
-        FirstVoters.Begin(isCreator: false);
         return who;
     }
 

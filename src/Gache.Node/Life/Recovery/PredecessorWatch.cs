@@ -70,7 +70,7 @@ internal sealed class PredecessorWatch(
             DateTimeOffset answered = options.Time.GetUtcNow();
             (string Address, FolderReport Report)[] reports =
                 [.. addresses.Zip(answers)
-                    .Where(one => one.Second is not null && one.Second != FolderReport.Unclear && one.Second != FolderReport.NeedsPassword)
+                    .Where(one => one.Second is { IsRefusal: false } && one.Second != FolderReport.Unclear)
                     .Select(one => (one.First, one.Second!.ByClockOfAsker(asked, answered)))];
             replaced = [.. succeeded.Select(old => old with { At = Past(old.At, asked, answers) })];
             ILookup<ShardId, LeaderTimes> times = reports.Select(one => (one.Report.Shard, one.Report.Leader))

@@ -102,7 +102,9 @@ internal sealed class RecoveryRun(
                     .Select(answer => (answer.Address, answer.Report!))];
             RecoveryDecision decision = rule.Decide(reports, Claim!);
             if (decision.Action == RecoveryAction.Refuse) throw new ForeignFolderException(decision.Text);
-            string? locked = reports.FirstOrDefault(one => one.Report == FolderReport.NeedsPassword).Address;
+            ListedAnswer? locked = heard.Where(entry => !BootstrapRule.Same(entry.Address, options.ApiAddress))
+                .SelectMany(entry => entry.Answers)
+                .FirstOrDefault(answer => answer.Report is { IsRefusal: true });
             if (decision.Action == RecoveryAction.Wait || locked is not null) hasChecked = false; // look again after a long wait
 
             string? unclear = reports.FirstOrDefault(one => one.Report == FolderReport.Unclear).Address;
@@ -111,8 +113,8 @@ internal sealed class RecoveryRun(
             if (goesOn && hasChecked && Claim!.IsDecided) return;
             if (!goesOn || !hasChecked) Claim = Claim! with { IsDecided = false };
             report(decision.Action == RecoveryAction.Wait ? decision.Text
-                : locked is not null ? $"cannot ask the node at {locked} whether shard {old.Shard} is alive: "
-                    + "that node requires its password (--requirepass)"
+                : locked is not null ? $"cannot ask the node at {locked.Address} whether shard {old.Shard} is alive: "
+                    + $"{locked.Report!.Objection}. {RecoveryRule.ForeignRefusalAdvice}"
                 : mayBeStarting ? $"the node at {unclear} has not reported yet whether shard {old.Shard} is alive"
                 : replaced ?? $"asking the members of shard {old.Shard} whether it is alive, before recovering it "
                     + "from this data directory");

@@ -23,9 +23,18 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     public static FolderReport WrongPort { get; } =
         Unclear with { Objection = "this is a raft port or a cluster port, but --raft-join and --add-to take API ports (-p)" };
 
-    /// <summary>The node asks for a password that the caller does not have. It is alive, and may belong to any shard.</summary>
+    /// <summary>The node asks for a login that the caller does not have.</summary>
     public static FolderReport NeedsPassword { get; } =
-        Unclear with { Objection = "that node requires a different password: give this node the same --requirepass" };
+        OfRefusal("that node requires a different password or a login: give this node the same --requirepass or --cluster-key");
+
+    /// <summary>True if a login or TLS has failed. The node may be alive, and may belong to any shard.</summary>
+    public bool IsRefusal { get; private init; }
+
+    /// <summary>Why the node does not vote yet; null if it votes, if it is a spare, or from an earlier version.</summary>
+    public string? Waiting { get; init; }
+
+    /// <summary>True if the node does not know as many voters as its shard should have; false from an earlier version.</summary>
+    public bool LacksVoters { get; init; }
 
     /// <summary>The node's cluster; none without a shard, or from an earlier version.</summary>
     public ClusterId Cluster { get; init; }
@@ -125,6 +134,9 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
 
     /// <summary>True if the node was told to stop. Its place in the shard is as good as vacant.</summary>
     public bool IsStopping { get; init; }
+
+    /// <summary>Returns the report for a failed login or TLS handshake. The reason becomes its <see cref="Objection"/>.</summary>
+    public static FolderReport OfRefusal(string reason) => Unclear with { Objection = reason, IsRefusal = true };
 
     /// <summary>Returns true if the node's shard takes no more writes because another one, which it was recovered from, continues.</summary>
     internal bool HasGivenWayTo(ShardId old) => Stopped is not null && (StoppedFor.IsNone || StoppedFor == old);

@@ -45,6 +45,8 @@ internal static class FolderText
             if (report.First is { } first) json.WriteString("first", first);
             if (!report.Cluster.IsNone) json.WriteString("cluster", report.Cluster.ToString());
             if (report.ShortPastDate != 0) json.WriteNumber("shortPast", report.ShortPastDate);
+            if (report.Waiting is { } waiting) json.WriteString("waiting", waiting);
+            if (report.LacksVoters) json.WriteBoolean("lacksVoters", true);
             if (report.Plan is { } plan) json.WriteString("plan", plan);
             if (report.CallAddress is { } calls) json.WriteString("calls", calls);
             if (report.IsGossiping) json.WriteBoolean("gossips", true);
@@ -94,6 +96,7 @@ internal static class FolderText
             Objection = Text(root, "objection"), Consent = consent,
             Cluster = ClusterId.TryParse(Text(root, "cluster"), out ClusterId cluster) ? cluster : default,
             IsManual = IsTrue(root, "manual"), HasInit = IsTrue(root, "init"),
+            Waiting = Text(root, "waiting"), LacksVoters = IsTrue(root, "lacksVoters"),
             ShortPastDate = Number(root, "shortPast"),
             Plan = Text(root, "plan"), IsGossiping = IsTrue(root, "gossips"), Settings = ClusterSettings.FromBase64(Text(root, "settings")),
             CallAddress = Text(root, "calls") is { } calls && Addresses.TryParse(calls, out _) ? calls : null,

@@ -18,7 +18,7 @@ internal sealed class InitEndpoint(HttpClient peers)
 
     private static readonly TimeSpan HopTimeout = TimeSpan.FromSeconds(3);
 
-    /// <summary>Answers 200 with the cluster if the node has one, and else 202 with what the nodes wait for.</summary>
+    /// <summary>Answers 200 with the cluster if its listed nodes vote, and else 202 with what the nodes wait for.</summary>
     public async Task AnswerAsync(HttpContext context, IShard? shard)
     {
         if (context.Request.Method != HttpMethods.Post)
@@ -28,12 +28,13 @@ internal sealed class InitEndpoint(HttpClient peers)
             return;
         }
 
-        if (shard?.Init() is not { } answer)
+        if (shard is null)
         {
             await ProblemAnswer.SendAsync(context, ProblemTable.NotServing, "the node is starting").ConfigureAwait(false);
             return;
         }
 
+        InitAnswer answer = await shard.InitAsync(context.RequestAborted).ConfigureAwait(false);
         if (answer.Creator is { } creator && !context.Request.Headers.ContainsKey(Headers.JoinHop))
             answer = await PassOnAsync(creator, context.RequestAborted).ConfigureAwait(false) ?? answer;
         if (answer.IsRefused)

@@ -118,13 +118,13 @@ internal sealed partial class JoinClient(HttpClient client, ILogger? log = null)
             byte[] body = await answer.Content.ReadAsByteArrayAsync(limit.Token).ConfigureAwait(false);
             NoteTlsFault(apiAddress, answer.StatusCode == HttpStatusCode.Forbidden ? TlsFaultOf(body) : null);
             if (answer.StatusCode == HttpStatusCode.MisdirectedRequest && body is not [(byte)'{', ..]) return FolderReport.WrongPort;
-            if (answer.StatusCode != HttpStatusCode.OK && AsksForPassword(body)) return FolderReport.NeedsPassword;
-            return answer.StatusCode == HttpStatusCode.OK ? FolderText.Read(body) : FolderReport.Unclear;
+            return answer.StatusCode == HttpStatusCode.OK ? FolderText.Read(body) : ReadFailure(answer.StatusCode, body);
         }
-        catch (HttpRequestException failure) when (ConnectFaults.IsOfTls(failure))
+        catch (HttpRequestException failure) when (ConnectFaults.IsOfTls(failure) || PeerHttp.IsOfHandshake(failure))
         {
-            NoteTlsFault(apiAddress, ConnectFaults.Describe(failure));
-            return FolderReport.Unclear; // it is alive, and a recovery must not take it for dead
+            string fault = failure.InnerException!.Message;
+            if (ConnectFaults.IsOfTls(failure)) NoteTlsFault(apiAddress, fault);
+            return FolderReport.OfRefusal(fault);
         }
         catch (HttpRequestException failure)
         {
@@ -157,9 +157,16 @@ internal sealed partial class JoinClient(HttpClient client, ILogger? log = null)
     [LoggerMessage(EventId = 584, Level = LogLevel.Warning, Message = "this node cannot send requests to the node at {Address}: {Fault}")]
     private static partial void LogTlsFault(ILogger log, string address, string fault);
 
-    /// <summary>A node with a key refuses in other words. They do not count, because <c>recover</c> may lack the key.</summary>
-    private static bool AsksForPassword(byte[] body) => JsonText.Read(body, otherwise: false, root =>
-        Text(root, "detail") is { } detail && (detail == Refused.NoPassword.Detail || detail == Refused.WrongPassword.Detail));
+    private static FolderReport ReadFailure(HttpStatusCode status, byte[] body)
+    {
+        if (status == HttpStatusCode.Unauthorized) return FolderReport.NeedsPassword;
+        (string? code, string? detail) =
+            JsonText.Read<(string?, string?)>(body, otherwise: default, root => (Text(root, "code"), Text(root, "detail")));
+        bool isLoginUnchecked = code == ProblemTable.AccessUnknown.Code || code == ProblemTable.Overloaded.Code;
+        return status == HttpStatusCode.Forbidden || isLoginUnchecked
+            ? FolderReport.OfRefusal(TlsFaultOf(body) ?? detail ?? "that node refuses the request")
+            : FolderReport.Unclear;
+    }
 
     private static Uri FolderOf(string apiAddress) => new($"http://{apiAddress}/join/folder");
 

@@ -563,10 +563,10 @@ internal static class Operations
                 + "Repeat the request until it returns 200. An existing cluster is not changed.",
             Answers =
             [
-                new(200, "this node belongs to a cluster", new Content(
+                new(200, "the cluster exists, and its listed nodes vote", new Content(
                     Json, "the cluster", new Field("cluster", "string", "its id") { IsRequired = true })),
-                new(202, "this node is not in a cluster yet", new Content(
-                    Json, "the reason", new Field("waiting", "string", "why the cluster has not been created yet") { IsRequired = true })),
+                new(202, "there is no cluster yet, or listed nodes do not vote yet", new Content(
+                    Json, "the reason", new Field("waiting", "string", "what the nodes wait for") { IsRequired = true })),
             ],
             Problems = [NotServing, RestoreConflict],
         },
@@ -905,6 +905,8 @@ internal static class Operations
         new("gossips", "boolean", "whether the node also uses the address in 'calls' for gossip"),
         new("otherShards", "array", "with --shards: the API addresses of some live nodes in each of the other shards"),
         new("cluster", "string", "the id of the node's cluster"),
+        new("waiting", "string", "why the node does not vote yet. Absent for a voter or a spare"),
+        new("lacksVoters", "boolean", "true if the node does not know as many voters as its shard should have"),
         new("shortPast", "integer",
             "the start of the node's history, in milliseconds since 1970. "
             + "Present only if the node is a new member whose history is shorter than --keep-log"),

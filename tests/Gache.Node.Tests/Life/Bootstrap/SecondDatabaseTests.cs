@@ -2,6 +2,7 @@ using Gache.Node.Life;
 using Gache.Node.Life.Bootstrap;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Transport;
 using Xunit;
@@ -29,7 +30,6 @@ public sealed class SecondDatabaseTests
 
         world.Until("all have a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
         Assert.Single(world.Shards);
-        world.Pass(FirstVoters.Patience);
         Assert.Equal(world.Node(1).Report().Cluster, world.Node(count).Init().Cluster);
     }
 
@@ -81,19 +81,67 @@ public sealed class SecondDatabaseTests
     }
 
     [Fact]
-    public async Task The_first_node_is_not_ready_and_an_init_not_done_while_it_votes_alone_but_not_for_ever()
+    public async Task A_first_node_that_votes_alone_gets_ready_late_with_an_alarm_and_no_init_succeeds()
     {
         await using ListedWorld world = StartManually(3, started: 3); // it carries no messages of Raft, so no joiner gets a vote
-        world.Until("the shard exists", () => world.Node(1).Init().Waiting == FirstVoters.Reason);
+        world.JoinAnswers = static _ => new JoinAnswer(null, JoinRefusal.NotReachable, "the port is closed");
+        world.Until("the shard exists", () => !world.Node(1).Init().Cluster.IsNone);
 
         world.Pass(FirstVoters.Patience / 2);
         Assert.Equal((true, FirstVoters.Reason), (world.Node(1).Status.IsLeaderHeard, world.Node(1).Status.Unplaced));
-        Assert.False(world.ShardOf(3).IsNone);
-        Assert.All(world.All, node => Assert.Equal(new InitAnswer(default, FirstVoters.Reason), world.Node(node).Init()));
+        Assert.Empty(world.Node(1).FindMoreAlarms());
 
         world.Pass(FirstVoters.Patience);
         Assert.Null(world.Node(1).Status.Unplaced);
-        Assert.All(world.All, node => Assert.False(world.Node(node).Init().Cluster.IsNone));
+        Assert.Equal(AlarmCode.VotersLacking, Assert.Single(world.Node(1).FindMoreAlarms()).Code);
+        Assert.All(world.All, node => Assert.Contains("the port is closed", Init(world, node).Waiting, StringComparison.Ordinal));
+
+        world.JoinAnswers = static _ => null;
+        world.Until("all have a shard", () => world.All.All(node => !world.ShardOf(node).IsNone));
+        Assert.All(world.All, node => Assert.Contains("has no vote yet", Init(world, node).Waiting, StringComparison.Ordinal));
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public async Task An_init_waits_for_a_silent_node_only_while_the_shard_lacks_voters(bool lacksVoters)
+    {
+        await using ListedWorld world = StartManually(3, started: 3);
+        world.Until("all have a shard", () => world.All.All(node => !world.Node(node).Init().Cluster.IsNone));
+        world.ChangeReport = report => report with { Waiting = null, LacksVoters = lacksVoters };
+        await world.CrashAsync(3);
+
+        InitAnswer answer = Init(world, 1);
+
+        Assert.Equal(lacksVoters, answer.Cluster.IsNone);
+        Assert.Equal(lacksVoters, answer.Waiting.EndsWith($"{Api(3)}: nobody answers", StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_member_has_an_alarm_while_an_old_machine_dials_it()
+    {
+        await using ListedWorld world = StartManually(2, started: 2);
+        world.Until("all have a shard", () => world.All.All(node => !world.Node(node).Init().Cluster.IsNone));
+        var old = new PeerIdentity(new NodeId(9), new ShardId(9), new ClusterId(9), 1, "n9:7000", Api(9));
+        world.Node(2).Judge(old with { Cluster = world.Node(2).Report().Cluster }, new NodeId(8));
+        Assert.Empty(world.Node(2).FindMoreAlarms());
+
+        world.Node(2).Judge(old, new NodeId(8));
+
+        Alarm alarm = Assert.Single(world.Node(2).FindMoreAlarms());
+        Assert.Equal((AlarmCode.OtherCluster, true), (alarm.Code, alarm.Text.Contains(Api(9), StringComparison.Ordinal)));
+        world.Pass(ForeignDiallers.Memory);
+        Assert.Empty(world.Node(2).FindMoreAlarms());
+    }
+
+    [Fact]
+    public async Task A_restarted_member_names_its_shard_while_it_asks_the_others()
+    {
+        await using ListedWorld world = await WithLoneMembersAsync(2);
+
+        world.Start(1, world.List);
+
+        Assert.StartsWith($"this node belongs to shard {world.ShardOf(1)}, but", world.Words(1), StringComparison.Ordinal);
     }
 
     [Theory]
@@ -104,7 +152,7 @@ public sealed class SecondDatabaseTests
     public void The_first_node_waits_for_three_voters_at_most(int listed, int option, int enough)
     {
         var first = new FirstVoters(listed, option, new SteppedTime());
-        first.Begin(isCreator: true);
+        first.Begin();
         int[] all = [.. Enumerable.Range(1, listed)];
 
         int voters = all.First(count => !first.AreLacking(RenewalTests.StatusOf(
@@ -207,6 +255,13 @@ public sealed class SecondDatabaseTests
         world.Pass(LoneMemberCheck.Memory / 2);
         Assert.Equal(NodeState.Checking, world.Node(2).State);
         world.Until("it serves", () => world.Node(2).State == NodeState.Member && !world.Has(2, AlarmCode.OtherCluster));
+    }
+
+    private static InitAnswer Init(ListedWorld world, int node)
+    {
+        Task<InitAnswer> answer = world.Node(node).InitAsync(CancellationToken.None);
+        world.Until("the init is answered", () => answer.IsCompleted);
+        return answer.Result;
     }
 
     private static ListedWorld StartManually(int count, int started)
