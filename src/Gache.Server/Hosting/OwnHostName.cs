@@ -1,6 +1,5 @@
 using System.Net;
 using System.Net.Sockets;
-using Gache.Primitives;
 using Gache.Server.Http;
 using Gache.Server.Options;
 
