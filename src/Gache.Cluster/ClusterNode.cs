@@ -50,7 +50,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     private SlotMap next; // the next former one
     private volatile bool awaitsOthers; // the map may lack slots that gossip is about to learn
     private volatile bool hasCompared; // see HasCompared
-    private volatile bool hasComparedAsVoter;
+    private volatile bool hasComparedAsMember;
     private bool comparesSoon = true; // because not all others had been heard
     private readonly bool knewOthers; // when this node started
     private volatile GossipView view;
@@ -135,7 +135,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
     /// True once <see cref="Outdated"/> rests on a comparison. <see cref="HasCompared"/> is also true for an empty folder, but the shard
     /// that it joins may run from old copies. A learner compares as a voter does.
     /// </summary>
-    public bool HasComparedAsVoter => hasComparedAsVoter;
+    public bool HasComparedAsMember => hasComparedAsMember;
 
     /// <summary>
     /// True while no request may reach the replica, because this node has not compared its slots and would carry the request out. A member without a
@@ -372,7 +372,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
         if (!isReady || own.IsNewLeader(status)) return;
         contested.Look(status.Shard, own.Slots, Serves, RecallMap(), former, mayLack);
         if (status.Shard.IsNone) return;
-        (comparesSoon, hasComparedAsVoter) = (mayLack, true);
+        (comparesSoon, hasComparedAsMember) = (mayLack, true);
         if (hasCompared) return;
         hasCompared = true;
         lock (gate) TellSlots();
@@ -542,7 +542,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
 
     private void BeginAnew(ReplicaStatus status)
     {
-        (gossipsAs, hasComparedAsVoter) = (status.Node, false);
+        (gossipsAs, hasComparedAsMember) = (status.Node, false);
         own.Forget();
         gossip = CreateGossip(status);
     }

@@ -164,7 +164,7 @@ internal sealed class Router
 
     /// <summary>Returns true if this follower's replica should get linearizable reads first. It names the leader if it cannot.</summary>
     /// <remarks>A read index says nothing about slots. So this node must know by itself which ones are outdated (P9).</remarks>
-    public bool ReadsAsFollower(IShard own) => own.Status.AnswersReadsAsFollower && Cluster is null or { HasComparedAsVoter: true };
+    public bool ReadsAsFollower(IShard own) => own.Status.AnswersReadsAsFollower && Cluster is null or { HasComparedAsMember: true };
 
     /// <summary>Returns the level at which this node's replica gets commands first; null if they go to the leader.</summary>
     /// <param name="own">This node's shard.</param>

@@ -43,12 +43,12 @@ public sealed class ComparingTests
     public void A_follower_answers_reads_only_after_it_also_under_a_new_id()
     {
         var nodes = new TwoNodes { MemberStatus = MemoryShard.Leading() with { Role = ReplicaRole.Follower } };
-        Assert.False(nodes.Member.HasComparedAsVoter);
-        nodes.Until("it has compared its slots", () => nodes.Member.HasComparedAsVoter);
+        Assert.False(nodes.Member.HasComparedAsMember);
+        nodes.Until("it has compared its slots", () => nodes.Member.HasComparedAsMember);
 
         nodes.MemberStatus = nodes.MemberStatus with { Node = new(30), Role = ReplicaRole.Learner, HasCaughtUp = false };
         nodes.Member.Tick();
-        Assert.Equal((true, false), (nodes.Member.HasCompared, nodes.Member.HasComparedAsVoter));
+        Assert.Equal((true, false), (nodes.Member.HasCompared, nodes.Member.HasComparedAsMember));
     }
 
     /// <summary>It may not have applied yet that a slot has left.</summary>

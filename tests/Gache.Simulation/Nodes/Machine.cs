@@ -344,7 +344,7 @@ internal sealed class Machine : IEndpoint
         ulong committedBefore = Shard.LastCommitted;
         byte[] keyBytes = Encoding.UTF8.GetBytes(key);
         if (Elsewhere(Slot.Of(keyBytes), isTried: false, level == ReadLevel.Stale) is { } away) return new ReadAnswer(away);
-        if (level == ReadLevel.Linearizable && world.Has(Features.FollowerReads) && Run.Cluster is null or { HasComparedAsVoter: true })
+        if (level == ReadLevel.Linearizable && world.Has(Features.FollowerReads) && Run.Cluster is null or { HasComparedAsMember: true })
             level = ReadLevel.LinearizableAtAnyMember;
 
         ulong storedBefore = StoredRevisionOf(keyBytes);
