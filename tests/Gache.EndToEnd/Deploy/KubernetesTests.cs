@@ -1,6 +1,7 @@
 using System.Security.Cryptography;
 using System.Text;
 using Gache.EndToEnd.Harness;
+using Gache.EndToEnd.Shards;
 using Gache.Primitives.Keys;
 
 namespace Gache.EndToEnd.Deploy;
@@ -99,8 +100,10 @@ public sealed class KubernetesTests
     [Fact]
     public void The_pods_listen_on_IPv6_too() => Assert.Equal(("::", "[::]:7000"), (After("--listen"), After("--raft-addr")));
 
-    [Fact]
-    public async Task Their_addresses_also_fit_a_host_without_IPv6()
+    [Theory]
+    [InlineData("0")]
+    [InlineData("1")]
+    public async Task Their_addresses_serve_IPv4_clients_on_hosts_with_and_without_IPv6(string lacksIPv6)
     {
         using var folder = new TestFolder();
         using var client = new Client();
@@ -109,16 +112,19 @@ public sealed class KubernetesTests
         string[] arguments =
         [
             "--listen", "::", "--port", $"{port}", "--raft-addr", $"[::]:{Ports.Free()}", "--cluster-port", $"{Ports.Free()}",
-            "--advertise", "127.0.0.1", "--raft-dir", "data", "--cluster-key", "key",
+            "--advertise", "127.0.0.1", "--raft-dir", "data", "--cluster-key", "key", "--requirepass", "open-sesame",
         ];
-        Dictionary<string, string> variables = new() { ["DOTNET_SYSTEM_NET_DISABLEIPV6"] = "1" };
+        Dictionary<string, string> variables = new() { ["DOTNET_SYSTEM_NET_DISABLEIPV6"] = lacksIPv6 };
         await using var node = new ChildProcess("node", ServerBinary.Path, arguments, folder.Path, variables);
 
         await Wait.UntilAsync("it is ready, or has ended", async () =>
             node.HasExited || (await client.SendAsync(HttpMethod.Get, $"http://127.0.0.1:{port}/readyz")).Status == 200);
 
         Assert.False(node.HasExited, $"{node.Log}");
-        Assert.Equal(0, (await client.SendAsync(HttpMethod.Get, $"http://[::1]:{port}/readyz")).Status);
+        if (lacksIPv6 == "1") Assert.Equal(0, (await client.SendAsync(HttpMethod.Get, $"http://[::1]:{port}/readyz")).Status);
+        using RespClient redis = await RespClient.OpenAsync(port);
+        Assert.Equal("OK", await redis.RepeatAsync("AUTH", "open-sesame"));
+        Assert.Contains(" addr=127.0.0.1:", await redis.AskLineAsync("CLIENT INFO"), StringComparison.Ordinal);
     }
 
     [Fact]

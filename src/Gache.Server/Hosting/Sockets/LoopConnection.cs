@@ -1,5 +1,6 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net;
 using System.Net.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -39,7 +40,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         : base(id)
     {
         (Socket, this.loop, this.spreadLoop, file) = (socket, loop, spreadLoop, (int)socket.Handle);
-        (LocalEndPoint, RemoteEndPoint, ConnectionClosed) = (socket.LocalEndPoint, socket.RemoteEndPoint, closed.Token);
+        (LocalEndPoint, RemoteEndPoint, ConnectionClosed) = (Unmapped(socket.LocalEndPoint), Unmapped(socket.RemoteEndPoint), closed.Token);
         (input, output, Transport) = (new(socket, (int)pipes.PauseWriterThreshold), new(socket, pipes), this);
         Features.Set(this);
         Features.Set<IConnectionSocketFeature>(this);
@@ -198,6 +199,10 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         output.Stop();
         input.Fail(closedBecause!);
     }
+
+    /// <summary>A listener on <c>::</c> reports IPv4 clients as <c>::ffff:a.b.c.d</c>. Logs and CLIENT KILL need the usual form.</summary>
+    private static EndPoint? Unmapped(EndPoint? endPoint) =>
+        endPoint is IPEndPoint { Address.IsIPv4MappedToIPv6: true } ip ? new IPEndPoint(ip.Address.MapToIPv4(), ip.Port) : endPoint;
 
     private sealed record PoolFeature(MemoryPool<byte> MemoryPool) : IMemoryPoolFeature;
 }
