@@ -22,6 +22,8 @@ internal sealed class Balancer : IAsyncDisposable
 
     public int Port => new Uri(Url).Port;
 
+    private bool OwnsShard { get; init; } = true;
+
     public static async Task<Balancer> StartNginxAsync()
     {
         Shard shard = await StartNodesAsync();
@@ -67,11 +69,25 @@ internal sealed class Balancer : IAsyncDisposable
     public static async Task<Balancer> StartHaproxyAsync(string name, Shard shard)
     {
         (string settings, string address) = await SettingsAsync(name, shard);
+        return await StartHaproxyAsync(name, shard, settings, address, ownsShard: true);
+    }
+
+    /// <summary>Starts the HAProxy of a node's zone. The caller keeps the shard.</summary>
+    public static async Task<Balancer> StartHaproxyInZoneAsync(Shard shard, Node local)
+    {
+        (string settings, string address) = await SettingsAsync("haproxy-redis-zone.cfg", shard);
+        settings = settings.Replace(shard.First.Api, $"{shard.First.Api} backup", StringComparison.Ordinal)
+            .Replace($"{local.Api} backup", local.Api, StringComparison.Ordinal);
+        return await StartHaproxyAsync($"{local.Name}.cfg", shard, settings, address, ownsShard: false);
+    }
+
+    private static async Task<Balancer> StartHaproxyAsync(string name, Shard shard, string settings, string address, bool ownsShard)
+    {
         string statistics = $"127.0.0.1:{Ports.Free()}";
         string whole = $"{settings}\nlisten statistics\n    mode http\n    bind {statistics}\n    stats enable\n    stats uri /\n";
         await File.WriteAllTextAsync(shard.Folder[name], whole, TestContext.Current.CancellationToken);
         var process = new ChildProcess("haproxy", "/usr/sbin/haproxy", ["-db", "-f", shard.Folder[name]], shard.Folder.Path);
-        return await AnsweringAsync(new Balancer(shard, process, $"http://{address}", $"http://{statistics}/;csv"));
+        return await AnsweringAsync(new Balancer(shard, process, $"http://{address}", $"http://{statistics}/;csv") { OwnsShard = ownsShard });
     }
 
     public static async Task<Balancer> StartApacheAsync()
@@ -148,7 +164,7 @@ internal sealed class Balancer : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         await process.DisposeAsync();
-        await Shard.DisposeAsync();
+        if (OwnsShard) await Shard.DisposeAsync();
     }
 
     /// <summary>
@@ -170,7 +186,7 @@ internal sealed class Balancer : IAsyncDisposable
     {
         string settings = await File.ReadAllTextAsync(Path.Combine(ServerBinary.Root, "deploy/balancers", file), TestContext.Current.CancellationToken);
         string address = $"127.0.0.1:{Ports.Free()}";
-        string front = file.Contains("-redis.", StringComparison.Ordinal) ? "127.0.0.1:6379" : "127.0.0.1:8000";
+        string front = file.Contains("-redis", StringComparison.Ordinal) ? "127.0.0.1:6379" : "127.0.0.1:8000";
         string Written(object port) => string.Format(CultureInfo.InvariantCulture, form, "127.0.0.1", port);
         foreach ((string old, string with) in shard.Nodes.Select((node, n) => (Written(8001 + n), Written(node.Port))).Append((front, address)))
         {

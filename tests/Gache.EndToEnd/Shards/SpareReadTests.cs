@@ -22,6 +22,7 @@ public sealed class SpareReadTests
         await old.StopAsync();
         Directory.Delete(old.Folder, recursive: true);
         Directory.Move(cluster.Folder["copy"], old.Folder);
+        old.More = ["--raft-addr", $"127.0.0.1:{old.RaftPort}"];
         old.Start();
         await old.RaisesAsync("slots-contested");
 
@@ -31,7 +32,8 @@ public sealed class SpareReadTests
         using var caller = new RedisCaller(spare);
         await Wait.UntilAsync("the spare serves reads itself", async () =>
         {
-            Assert.Equal(["\"new\"", "\"old\""], await caller.RepeatAsync($"GET {Moved}", $"GET {Kept}"));
+            Assert.Equal(["\"new\""], await caller.RepeatAsync($"GET {Moved}"));
+            Assert.Equal(["\"old\""], await caller.RepeatAsync($"GET {Kept}"));
             return await spare.CountAsync("gache_server_reads_total") >= 50;
         });
 

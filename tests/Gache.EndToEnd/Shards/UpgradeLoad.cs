@@ -13,13 +13,16 @@ internal sealed class UpgradeLoad(IReadOnlyList<Node> nodes, UpgradeUsers? users
     /// <summary>The Redis clients that count; null without users.</summary>
     public CountingLoad? Counting { get; } = users is null ? null : new(nodes, clientsPerNode: 1, spansSlots: false, users.WriterToken);
 
+    /// <summary>The Redis clients that look for stale reads; null without users.</summary>
+    public FreshReadLoad? Fresh { get; } = users is null ? null : new(nodes, users.WriterToken);
+
     /// <summary>Adds scripts, collections, blocked workers and subscribers. They need users and feature level 3.</summary>
     public async Task AddQueuesAsync() => queues ??= await QueueLoad.StartAsync(nodes, users!.WriterToken);
 
     /// <summary>Waits until each client has made more progress, which shows that the system still works.</summary>
     public Task GoOnAsync() => Task.WhenAll(
         writers.GoOnAsync(10), mixed.GoOnAsync(4), redis?.GoOnAsync() ?? Task.CompletedTask, Counting?.GoOnAsync() ?? Task.CompletedTask,
-        queues?.GoOnAsync() ?? Task.CompletedTask);
+        queues?.GoOnAsync() ?? Task.CompletedTask, Fresh?.GoOnAsync() ?? Task.CompletedTask);
 
     /// <summary>Changes the users through each node, if the cluster has users. All nodes must run.</summary>
     public Task ChangeUsersAsync() => users?.ChangeAsync(nodes) ?? Task.CompletedTask;
@@ -29,6 +32,7 @@ internal sealed class UpgradeLoad(IReadOnlyList<Node> nodes, UpgradeUsers? users
     {
         await writers.StopAsync();
         await mixed.StopAsync();
+        if (Fresh is not null) await Fresh.StopAsync();
         if (redis is not null) await redis.VerifyAsync();
         if (Counting is not null) await Counting.VerifyAsync();
         if (queues is not null) await queues.VerifyAsync();
@@ -54,12 +58,13 @@ internal sealed class UpgradeLoad(IReadOnlyList<Node> nodes, UpgradeUsers? users
 
     public override string ToString() =>
         $"{writers.Acknowledged.Count} writes and {mixed.Rounds} rounds of mixed writes, {mixed.Repeats} requests repeated, "
-        + $"{Counting?.Added ?? 0} additions of Redis clients, {queues?.Jobs ?? 0} jobs";
+        + $"{Counting?.Added ?? 0} additions of Redis clients, {queues?.Jobs ?? 0} jobs, {Fresh?.Reads ?? 0} fresh reads";
 
     public async ValueTask DisposeAsync()
     {
         await writers.DisposeAsync();
         await mixed.DisposeAsync();
+        if (Fresh is not null) await Fresh.DisposeAsync();
         if (redis is not null) await redis.DisposeAsync();
         if (Counting is not null) await Counting.DisposeAsync();
         if (queues is not null) await queues.DisposeAsync();

@@ -10,7 +10,7 @@ namespace Gache.EndToEnd.Shards;
 
 /// <summary>
 /// Checks that a rolling upgrade from each released version, and back, loses no write and applies none twice. Replicas of both versions keep
-/// the same state (P5).
+/// the same state (P5). Follower leases cause no stale read (P6).
 /// </summary>
 [StartsFirst]
 public sealed partial class UpgradeTests
@@ -79,12 +79,9 @@ public sealed partial class UpgradeTests
         }
 
         Node last = shard.Nodes[^1];
-        string stored = Path.Combine(last.Folder, "options");
-        await Wait.UntilAsync("the lease is the cluster's option", async () =>
-            (await File.ReadAllLinesAsync(stored, TestContext.Current.CancellationToken)).Contains("--redis-reads"));
+        await StoresLeaseAsync(last);
         Assert.Equal(0, await last.StopAsync());
-        last.More = [];
-        await released.StartReadyAsync(last);
+        await RollBackAsync(last, released);
         await LeadAsync(shard, last);
         await shard.WriteAsync(last, "a", "of the released leader");
 
@@ -193,8 +190,10 @@ public sealed partial class UpgradeTests
         {
             for (int round = 0; round < Rounds; round++)
             {
-                await ChangeAllAsync(shard, load, node => node.StartReadyAsync(), sendsSnapshots);
-                await ChangeAllAsync(shard, load, released.StartReadyAsync, sendsSnapshots);
+                await ChangeAllAsync(shard, load, node => StartPresentAsync(node, released), sendsSnapshots);
+                if (HasLease(released)) await Task.WhenAll(shard.Nodes.Select(StoresLeaseAsync));
+                await ChangeAllAsync(shard, load, node => RollBackAsync(node, released), sendsSnapshots);
+                if (HasLease(released)) await InheritsLeaseAsync(shard, load);
             }
 
             await load.GoOnAsync();
@@ -213,17 +212,38 @@ public sealed partial class UpgradeTests
         TestContext.Current.SendDiagnosticMessage($"{load}: all there, each once");
     }
 
+    private static bool HasLease(ReleasedProgram released) => released.FeatureLevel >= FeatureLevels.Seventh;
+
+    private static Task StartPresentAsync(Node node, ReleasedProgram released)
+    {
+        node.More = HasLease(released) ? ["--redis-reads", "follower-lease"] : [];
+        return node.StartReadyAsync();
+    }
+
+    private static Task RollBackAsync(Node node, ReleasedProgram released)
+    {
+        node.More = [];
+        return released.StartReadyAsync(node);
+    }
+
+    private static Task StoresLeaseAsync(Node node) => Wait.UntilAsync("the lease is the cluster's option", () =>
+        File.ReadAllText(Path.Combine(node.Folder, "options")).Contains("--redis-reads", StringComparison.Ordinal));
+
+    /// <summary>Checks that released nodes without the option take <c>follower-lease</c> for <c>lease</c>.</summary>
+    private static Task InheritsLeaseAsync(Shard shard, UpgradeLoad load) => load.Fresh!.UsesLeaseAsync([.. shard.Nodes]);
+
     /// <summary>Changes all nodes to the present version again, and raises the feature level while the clients go on.</summary>
     private static async Task UpgradeForGoodAsync(Shard shard, UpgradeLoad load, ReleasedProgram released)
     {
         foreach (Node node in shard.Nodes)
         {
             Assert.Equal(0, await node.StopAsync());
-            await node.StartReadyAsync();
+            await StartPresentAsync(node, released);
         }
 
         await load.GoOnAsync();
         await UpgradeAsync(shard, released);
+        if (HasLease(released)) await Task.WhenAll(shard.Nodes.Select(node => load.Fresh!.UsesLeaseAsync(node)));
         await load.GoOnAsync(); // on the keys from before
         await UseThirdLevelAsync(load);
         await load.GoOnAsync();

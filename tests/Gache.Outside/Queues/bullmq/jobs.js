@@ -37,5 +37,7 @@ async function produce() {
   note('finished', 0)
 }
 
-new Worker('trial', perform, { ...options, concurrency: 10 }).on('error', report)
+const lock = Number(process.env.LOCK_MS)
+const stalls = lock ? { lockDuration: lock, stalledInterval: lock, maxStalledCount: 10 } : {}
+new Worker('trial', perform, { ...options, ...stalls, concurrency: 10 }).on('error', report)
 produce()
