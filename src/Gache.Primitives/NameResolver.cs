@@ -55,6 +55,10 @@ sealed class NameResolver(Func<string, Task<IPAddress[]>> lookUp, TimeProvider t
     /// <summary>Returns true if a name has had an address, so that a slow name server does not hold up a connection to it.</summary>
     public bool Knows(string host) => names.TryGetValue(host, out Name? name) && name.LastGood is not null;
 
+    /// <summary>Returns true if a name has had an address, and DNS has since said that the name does not exist.</summary>
+    public bool IsGone(string host) =>
+        names.TryGetValue(host, out Name? name) && name.LastGood is not null && !name.HasFallback(NameFallback.WhileNameExists);
+
     /// <summary>Returns the addresses of a host, in the order that the system prefers. Do not change the array.</summary>
     /// <param name="host">A name or an address.</param>
     /// <param name="fallback">Which earlier answer will do.</param>

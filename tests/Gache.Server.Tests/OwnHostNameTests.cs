@@ -30,4 +30,15 @@ public sealed class OwnHostNameTests
         Assert.Equal(host, used?.RaftListen?.Host, ignoreCase: true);
         Assert.Equal(host, used?.ClusterListen?.Host, ignoreCase: true);
     }
+
+    [Theory]
+    [InlineData(false, "0.0.0.0")]
+    [InlineData(true, "db1")]
+    public void A_key_opens_the_raft_port_only_if_clear_text_is_refused(bool allowsClearText, string host)
+    {
+        string[] arguments = ["--insecure-cluster", "--raft-addr", "db1:7000", "--listen", "0.0.0.0"];
+        ServerOptions given = CommandLine.Read(arguments, new Hashtable(), "1").Options!;
+        given = given with { ClusterKeyFile = "key", AllowsInsecureCluster = allowsClearText };
+        Assert.Equal(host, OwnHostName.Apply(given, hasLogins: true, "db1", static _ => [IPAddress.Loopback]).Options?.RaftListen?.Host);
+    }
 }

@@ -198,7 +198,7 @@ internal sealed partial class ClusterLink : ICallHandler
     /// <summary>Gives gossip the addresses of the plan while it knows no other shard, as after a restore or a move of all nodes.</summary>
     private async Task SeekOtherShardsAsync(ShardNode node, ClusterPlan plan)
     {
-        var listed = new ListedNodes(NodeOptions.JoinClient);
+        var listed = new ListedNodes(NodeOptions.JoinClient, NodeOptions.ApiAddress);
         while (true)
         {
             await Task.Delay(SeekEvery, NodeOptions.Time).ConfigureAwait(false);

@@ -473,7 +473,7 @@ internal sealed class NodeLife : IAsyncDisposable
     {
         FolderIdentity who = member.Who;
         var request = new JoinRequest(Identity.RaftAddress, who.Node, Identity.ApiAddress, who.Cluster, who.Shard);
-        var listed = new ListedNodes(options.JoinClient);
+        var listed = new ListedNodes(options.JoinClient, options.ApiAddress);
         member.Announcement = new Announcement(options, listed, who, Identity.Nonce, request, logger) { Succeeded = Succeeded };
         return member.Announcement.RunAsync(loaded, () => ReplicaOf(member)?.Status, stopping.Token);
     }

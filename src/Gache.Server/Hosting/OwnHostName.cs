@@ -32,7 +32,7 @@ internal static class OwnHostName
         IPAddress wide = api is [var only] ? only
             : Array.Exists(api, static ip => ip.AddressFamily == AddressFamily.InterNetworkV6) ? IPAddress.IPv6Any
             : IPAddress.Any;
-        if (given.ClusterKeyFile is not null || (!hasLogins && api.Contains(wide)))
+        if (given is { ClusterKeyFile: not null, AllowsInsecureCluster: false } || (!hasLogins && api.Contains(wide)))
             return (ListenOn(wide), $"{cause}. The raft port listens on {wide} instead, so that other machines reach it. {Fix}");
 
         bool listsOtherMachines = given.RaftJoin.Concat(given.ClusterMembers).Concat(given.AddTo)

@@ -72,8 +72,9 @@ public sealed class SharedNameTests
     [InlineData(true, true, SocketError.TryAgain, CallOutcome.Answered)]
     [InlineData(true, true, SocketError.HostNotFound, CallOutcome.Answered)]
     [InlineData(true, false, SocketError.HostNotFound, CallOutcome.NotSent)]
+    [InlineData(true, false, SocketError.TryAgain, CallOutcome.Answered)] // an emptied peer must hear of the cluster
     [InlineData(false, true, SocketError.TryAgain, CallOutcome.NotSent)]
-    public async Task The_last_good_address_serves_only_between_nodes_of_one_cluster(
+    public async Task A_member_calls_the_last_good_address_and_checks_it_first_if_the_name_is_gone(
         bool hasCluster, bool hasPeerCluster, SocketError failure, CallOutcome outcome)
     {
         await using var other = new Port(2, hasPeerCluster ? Port.Cluster : default(ClusterId));

@@ -265,7 +265,8 @@ public sealed class AnnouncementTests
             Transport = (_, _) => throw new InvalidOperationException("nothing is sent here"), Loggers = new SaidLog(),
         };
         var telling = new Announcement(
-            options, new ListedNodes(strangers), who, 1, new JoinRequest("n2:7000", who.Node, "n2:8000", who.Cluster, who.Shard),
+            options, new ListedNodes(strangers, "n2:8000"), who, 1,
+            new JoinRequest("n2:7000", who.Node, "n2:8000", who.Cluster, who.Shard),
             NullLogger.Instance);
         ReplicaStatus leaderless = ReplicaStatus.Outside(who.Node, "", 0) with
         {

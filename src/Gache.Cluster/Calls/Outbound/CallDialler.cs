@@ -38,12 +38,13 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
         var best = new CallDialled(null, $"{target.Host} has no address");
         try
         {
-            (IPAddress[] found, bool isFresh) = await ResolveAsync(target.Host, own, turn, cancel).ConfigureAwait(false);
+            IPAddress[] found = await ResolveAsync(target.Host, own, turn, cancel).ConfigureAwait(false);
+            bool isGone = options.Names.IsGone(target.Host); // while DNS is only slow, an emptied peer must still hear this cluster (P8)
             foreach (IPAddress ip in found)
             {
                 bool isOneOfMany = found.Count(other => other.AddressFamily == ip.AddressFamily) > 1;
                 var endPoint = new IPEndPoint(ip, target.Port);
-                string? doubt = isFresh ? null : await CheckOldAddressAsync(address, endPoint, own, expected, cancel).ConfigureAwait(false);
+                string? doubt = isGone ? await CheckOldAddressAsync(address, endPoint, own, expected, cancel).ConfigureAwait(false) : null;
                 CallDialled next = doubt is null
                     ? await DialOneAsync(address, endPoint, isOneOfMany, own, expected, cancel).ConfigureAwait(false)
                     : new CallDialled(null, doubt);
@@ -64,12 +65,11 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
     private static bool IsBetter(in CallDialled next, in CallDialled best, ClusterIdentity own) =>
         next.Connection is { } met ? best.Connection is null || met.Met.Node != own.Node : best.Connection is null && (next.IsRefused || !best.IsRefused);
 
-    private async Task<(IPAddress[] Addresses, bool IsFresh)> ResolveAsync(
-        string host, ClusterIdentity own, int turn, CancellationToken cancel)
+    private async Task<IPAddress[]> ResolveAsync(string host, ClusterIdentity own, int turn, CancellationToken cancel)
     {
         (NameFallback fallback, TimeSpan limit) = own.NameLookUp;
-        (IPAddress[] found, bool isFresh) = await options.Names.ResolveAsync(host, fallback, limit, cancel).ConfigureAwait(false);
-        return ([.. found.GroupBy(ip => ip.AddressFamily).OrderBy(one => one.Key).SelectMany(one => InTurn([.. one], turn))], isFresh);
+        (IPAddress[] found, _) = await options.Names.ResolveAsync(host, fallback, limit, cancel).ConfigureAwait(false);
+        return [.. found.GroupBy(ip => ip.AddressFamily).OrderBy(family => family.Key).SelectMany(family => InTurn([.. family], turn))];
     }
 
     /// <summary>Returns why this node must not introduce itself at an earlier address of a name; null if it may.</summary>

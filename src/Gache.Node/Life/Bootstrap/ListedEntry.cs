@@ -9,7 +9,8 @@ internal sealed record ListedEntry(string Address, IReadOnlyList<ListedAnswer> A
 {
     /// <summary>Leaves out the silent addresses that belong to nodes which have answered at another address.</summary>
     /// <remarks>Any other silence stays, because it may hide a node with data (P8).</remarks>
-    public ListedEntry WithoutUnusedAddresses()
+    /// <param name="isOwn">True if the entry names this node. A machine resolves its own name to all its interfaces.</param>
+    public ListedEntry WithoutUnusedAddresses(bool isOwn)
     {
         ListedAnswer[] heard = [.. Answers.Where(static answer => answer.Report is not null)];
         ListedAnswer[] silent = [.. Answers.Where(static answer => answer.Report is null)];
@@ -17,8 +18,9 @@ internal sealed record ListedEntry(string Address, IReadOnlyList<ListedAnswer> A
         bool isNameOfOneNode = Array.TrueForAll(heard, answer => BootstrapRule.Same(answer.Report!.ApiAddress, Address));
 
         // A name has an A and an AAAA record for each node, and the nodes listen on only one of the two.
-        bool isOtherFamily = silent.Length <= heard.Length && !silent.Select(IsIPv6).Intersect(heard.Select(IsIPv6)).Any();
-        return isNameOfOneNode || isOtherFamily ? this with { Answers = heard } : this;
+        bool isOtherFamily = !silent.Select(IsIPv6).Intersect(heard.Select(IsIPv6)).Any();
+        bool areUnused = isNameOfOneNode ? isOwn || isOtherFamily : isOtherFamily && silent.Length <= heard.Length;
+        return areUnused ? this with { Answers = heard } : this;
 
         static bool IsIPv6(ListedAnswer answer) => answer.Address.StartsWith('[');
     }

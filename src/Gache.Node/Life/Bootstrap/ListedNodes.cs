@@ -4,7 +4,7 @@ using Gache.Replication.Node.Founding;
 namespace Gache.Node.Life.Bootstrap;
 
 /// <summary>Asks all nodes in a list of addresses what their folders hold, at the same time.</summary>
-internal sealed class ListedNodes(IJoinClient client)
+internal sealed class ListedNodes(IJoinClient client, string ownAddress)
 {
     /// <summary>
     /// The most addresses that a name may have. A name with more counts as unknown, because no shard has so many members.
@@ -40,6 +40,6 @@ internal sealed class ListedNodes(IJoinClient client)
         if (addresses.Count > MaxAddressesOfAName) addresses = [];
         ListedAnswer[] answers = await Task.WhenAll(addresses.Select(async address =>
             new ListedAnswer(address, await ask(entry, address).ConfigureAwait(false)))).ConfigureAwait(false);
-        return new ListedEntry(entry, answers).WithoutUnusedAddresses();
+        return new ListedEntry(entry, answers).WithoutUnusedAddresses(isOwn: BootstrapRule.Same(entry, ownAddress));
     }
 }

@@ -26,7 +26,7 @@ internal static class ListedVoters
     /// <summary>Asks the list. Returns what an init still waits for; null if it is done.</summary>
     public static async Task<string?> AskAsync(FolderReport own, ShardNodeOptions options, CancellationToken cancel)
     {
-        var nodes = new ListedNodes(options.JoinClient);
+        var nodes = new ListedNodes(options.JoinClient, options.ApiAddress);
         IEnumerable<string> others = options.BootstrapList.Where(entry => !BootstrapRule.Same(entry, own.ApiAddress));
         IReadOnlyList<ListedEntry>[] heard = await Task.WhenAll(
             nodes.AskAsync(others, cancel), nodes.AskAsync(own.OtherShards.Except(options.BootstrapList), cancel)).ConfigureAwait(false);

@@ -38,7 +38,7 @@ internal sealed class LoneMemberCheck(ShardNodeOptions options, FolderIdentity w
     /// <param name="cancel">Ends the wait.</param>
     public async Task AwaitAsync(Action<Alarm> report, CancellationToken cancel)
     {
-        var listed = new ListedNodes(options.JoinClient);
+        var listed = new ListedNodes(options.JoinClient, options.ApiAddress);
         long? found = null;
         while (true)
         {

@@ -16,7 +16,7 @@ internal sealed class PlannedFounding(
 {
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(250);
 
-    private readonly ListedNodes listed = new(options.JoinClient);
+    private readonly ListedNodes listed = new(options.JoinClient, options.ApiAddress);
     private readonly WaitingReason waiting = new(options.Time, logger) { Text = "" };
     private volatile ClusterFounding? granting;
 

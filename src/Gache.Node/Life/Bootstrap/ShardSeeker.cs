@@ -38,7 +38,7 @@ internal sealed class ShardSeeker
     public ShardSeeker(ShardNodeOptions options, DataFolder folder, WaitingReason waiting, ILogger logger)
     {
         (this.options, this.folder, this.waiting, this.logger) = (options, folder, waiting, logger);
-        listed = new ListedNodes(options.JoinClient);
+        listed = new ListedNodes(options.JoinClient, options.ApiAddress);
         Gate = new BootstrapGate(options);
         FirstVoters = new FirstVoters(options.JoinAddresses.Count, options.Voters, options.Time);
         hasHeardOfShard = !folder.IsEmpty;

@@ -39,7 +39,8 @@ internal sealed record RecoveryDecision(RecoveryAction Action, string Text = "")
 public sealed class RecoveryRule(string location, FolderIdentity old, Configuration configuration, ulong process, bool hasMore = false)
 {
     /// <summary>Says how to get past a node that refuses every login that the operator has.</summary>
-    public const string ForeignRefusalAdvice = "If that address belongs to another cluster by now, block it on this machine meanwhile";
+    public const string ForeignRefusalAdvice =
+        "If only a proxy or another cluster answers at that address, block it on this machine meanwhile";
 
     /// <summary>The shards that were recovered from this one and gave way to it, as the folder says.</summary>
     public IReadOnlyList<ShardId> Outlived { get; init; } = [];

@@ -32,7 +32,7 @@ internal sealed class RecoveryRun(
     private static readonly TimeSpan AskEvery = TimeSpan.FromMilliseconds(250);
 
     private readonly ConcurrentDictionary<string, byte> met = [];
-    private readonly ListedNodes listed = new(options.JoinClient);
+    private readonly ListedNodes listed = new(options.JoinClient, options.ApiAddress);
 
     /// <summary>The cluster that the folder belongs to.</summary>
     public ClusterId Cluster => old.Cluster;
@@ -102,8 +102,11 @@ internal sealed class RecoveryRun(
                     .Select(answer => (answer.Address, answer.Report!))];
             RecoveryDecision decision = rule.Decide(reports, Claim!);
             if (decision.Action == RecoveryAction.Refuse) throw new ForeignFolderException(decision.Text);
-            ListedAnswer? locked = heard.Where(entry => !BootstrapRule.Same(entry.Address, options.ApiAddress))
-                .SelectMany(entry => entry.Answers)
+
+            // This node may fail its own TLS, but never its own password. Its name may still lead to the original of a copied directory.
+            ListedAnswer? locked = heard
+                .SelectMany(entry => entry.Answers.Where(
+                    answer => answer.Report == FolderReport.NeedsPassword || !BootstrapRule.Same(entry.Address, options.ApiAddress)))
                 .FirstOrDefault(answer => answer.Report is { IsRefusal: true });
             if (decision.Action == RecoveryAction.Wait || locked is not null) hasChecked = false; // look again after a long wait
 

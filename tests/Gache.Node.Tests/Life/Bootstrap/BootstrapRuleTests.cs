@@ -118,7 +118,7 @@ public sealed class BootstrapRuleTests
 
     [Theory]
     [InlineData("n2:8000", "10.0.0.2=n2 [fd00::2]=silent", "Create")]
-    [InlineData("n2:8000", "10.0.0.2=n2 10.1.0.2=silent [fd00::2]=silent", "Create")]
+    [InlineData("n2:8000", "10.0.0.2=n2 10.1.0.2=silent [fd00::2]=silent", "Wait")] // the name may also lead to an old machine
     [InlineData("n2:8000", "10.0.0.2=silent [fd00::2]=silent", "Wait")]
     [InlineData("n2:8000", "10.0.0.2=n2 [fd00::2]=no-http", "Wait")]
     [InlineData("all:8000", "10.0.0.2=n2 10.0.0.3=n3 [fd00::2]=silent [fd00::3]=silent", "Create")]
@@ -130,8 +130,12 @@ public sealed class BootstrapRuleTests
         var entry = new ListedEntry(
             name, [.. heard.Split(' ').Select(one => one.Split('=')).Select(one => new ListedAnswer($"{one[0]}:8000", Heard[one[1]]))]);
 
-        Is(step, "", new BootstrapRule(Own, Self, Shard).Decide([Entry(Own, "self"), entry.WithoutUnusedAddresses()], [], null));
+        Is(step, "", new BootstrapRule(Own, Self, Shard).Decide([Entry(Own, "self"), entry.WithoutUnusedAddresses(false)], [], null));
     }
+
+    [Fact]
+    public void A_node_does_not_wait_for_the_other_interfaces_of_its_own_name() => Assert.Single(
+        new ListedEntry("n2:8000", [new("10.0.0.2:8000", Heard["n2"]), new("10.1.0.2:8000", null)]).WithoutUnusedAddresses(true).Answers);
 
     [Fact]
     public void A_list_with_a_single_address_never_founds()
