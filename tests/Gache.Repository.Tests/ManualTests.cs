@@ -59,8 +59,9 @@ public sealed partial class ManualTests
         foreach (string work in works)
             AssertHas(readme, $"| {Cell(work, 0)} | {Ratio(work, 1)} | {Ratio(work, 2)} |");
 
-        AssertHas(readme, Measured(@"(?m)^\| this disk (\|[^|]*\|[^|]*\|[^|]*\|)"));
-        AssertHas(readme, $"[{Cell("this disk", 1)} ");
+        string[] webRows = [@"Valkey [\d.]+", "gache, `follower-lease`[^|]*", "gache, `lease`, at the leader", "gache, `quorum`[^|]*"];
+        foreach (string row in webRows) AssertHas(readme, Measured($@"(?m)^\| {row} (\|[^|]*\|[^|]*\|[^|]*\|)"));
+        AssertHas(readme, $"[{Cell(webRows[2], 2)} ");
         AssertHas(readme, Measured(@"\| work \| (\w+ [\d.]+)"));
         AssertHas(readme, Measured(@"`etcd3-grpc`: (etcd [\d.]+)"));
         foreach (string method in (string[])["GET", "POST"]) AssertHas(readme, $" {Ratio($@"{method} \| 64 \| gache3", 1)} ");
