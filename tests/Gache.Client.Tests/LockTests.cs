@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Xunit;
 using static Gache.Client.Tests.ScriptedNodes;
 
@@ -143,7 +144,7 @@ public sealed class LockTests : IDisposable
     public async Task A_refused_certificate_leads_to_the_next_address()
     {
         Task<IGacheLock> call = gache.LockAsync("job", cancel: Cancel);
-        (await nodes.NextAsync()).RefuseCertificate();
+        (await nodes.NextAsync()).FailHandshake(ConnectFaults.CreateRefusal("its certificate was refused"));
         (await nodes.AfterPauseAsync()).Answer(201, revision: 7);
         Assert.Equal(7UL, (await call).Token);
     }

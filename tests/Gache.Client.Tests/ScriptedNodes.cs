@@ -3,7 +3,6 @@ using System.IO.Pipelines;
 using System.Net;
 using System.Text;
 using System.Threading.Channels;
-using Gache.Primitives;
 using Microsoft.Extensions.Time.Testing;
 using Xunit;
 
@@ -142,8 +141,8 @@ internal sealed class ScriptedRequest(HttpRequestMessage message, string body)
 
     public bool RefuseConnection() => answer.TrySetException(new HttpRequestException(HttpRequestError.ConnectionError, "refused"));
 
-    public bool RefuseCertificate() => answer.TrySetException(new HttpRequestException(
-        HttpRequestError.SecureConnectionError, "TLS", ConnectFaults.CreateRefusal("its certificate was refused")));
+    public bool FailHandshake(Exception cause) =>
+        answer.TrySetException(new HttpRequestException(HttpRequestError.SecureConnectionError, "TLS", cause));
 
     public bool LoseAnswer() => answer.TrySetException(new HttpRequestException(HttpRequestError.ResponseEnded, "ended"));
 
