@@ -109,8 +109,7 @@ public sealed class ScriptBoundsTests
     public void A_new_script_logs_little_from_level_8_on_and_the_scripts_of_level_7_keep_their_order()
     {
         const int Earlier = 100, All = StoredScripts.MaxCount + 50;
-        using var keys = new TestKeys();
-        keys.Apply(Store.Commands.FeatureLevels.Encode(Store.Commands.FeatureLevels.Seventh));
+        using var keys = new TestKeys(Store.Commands.FeatureLevels.Seventh);
         for (int i = 0; i < Earlier; i++) Keep(i);
         Assert.Equal(Earlier + 1, keys.Store.KeyCount); // the texts and one index, as released versions expect
 
