@@ -114,7 +114,9 @@ internal sealed class OwnRecord(ClusterNodeOptions options, Lock gate, Action ch
     public bool IsNewLeader(ReplicaStatus status) => status.Role == ReplicaRole.Leader && status.Term > Interlocked.Read(ref ledTerm) && options.Replica() is not null; // without a replica there is nothing to wait for
 
     /// <summary>Returns the slots that a shard has, with those that it handed over until their new owner reports them.</summary>
-    public static IReadOnlyList<SlotRange> RangesOf(KeyValueStore store)
+    /// <param name="store">The shard's state.</param>
+    /// <param name="skipsTarget">Selects the targets whose handed slots are left out.</param>
+    public static IReadOnlyList<SlotRange> RangesOf(KeyValueStore store, Func<ShardId, bool>? skipsTarget = null)
     {
         var ranges = new List<SlotRange>();
         for (int slot = 0; slot < Slot.Count; slot++)
@@ -122,6 +124,7 @@ internal sealed class OwnRecord(ClusterNodeOptions options, Lock gate, Action ch
             SlotState state = store.SlotAt(slot);
             bool isHanded = state.Phase == SlotPhase.Handed; // until the new owner reports the slot, clients ask here and wait
             if (!state.IsServed && !isHanded) continue;
+            if (isHanded && skipsTarget?.Invoke(state.Transfer.Peer) == true) continue;
             ulong epoch = isHanded ? state.Epoch - 1 : state.Epoch;
             if (ranges.Count > 0 && ranges[^1] is { } last && last.Last == slot - 1 && last.Epoch == epoch) ranges[^1] = last with { Last = slot };
             else ranges.Add(new SlotRange(slot, slot, epoch));

@@ -9,7 +9,7 @@ namespace Gache.Cluster.Slots;
 /// <summary>The answer to <see cref="Calls.CallKind.SlotClaims"/>.</summary>
 /// <param name="Revision">A revision that no shard has passed, as far as the node knows.</param>
 /// <param name="Own">The shard that the node leads. None if it leads none.</param>
-/// <param name="Served">The slots of that shard, from its applied state.</param>
+/// <param name="Served">The slots of that shard, from its applied state. Leaves out those that it handed to a live shard.</param>
 /// <param name="Known">The slots of all shards that the node knows or remembers.</param>
 internal sealed record ClaimsAnswer(ulong Revision, ShardId Own, IReadOnlyList<SlotRange> Served, IReadOnlyList<(ShardId Shard, IReadOnlyList<SlotRange> Slots)> Known)
 {

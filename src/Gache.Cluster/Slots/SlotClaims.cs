@@ -33,6 +33,7 @@ internal sealed class SlotClaims(
         (GossipView view, IReadOnlyDictionary<int, (ShardId, ulong)> learnt) = recall();
         var known = new SlotMap(view, learnt);
         (ShardId own, IReadOnlyList<SlotRange> slots) = (default, []);
+        List<(ShardId Shard, IReadOnlyList<SlotRange> Slots)> claims = [.. known.Shards.Select(shard => (shard, known.SlotsOf(shard)))];
         try
         {
             Replica? leading = replica() is { Status.Role: ReplicaRole.Leader } leader && leader.Status.Shard != lost ? leader : null;
@@ -42,8 +43,14 @@ internal sealed class SlotClaims(
             }
             else if (leading is not null && await HasShutOutAsync(leading, lost).ConfigureAwait(false))
             {
-                Inspected<IReadOnlyList<SlotRange>> seen = await leading.InspectLatestAsync(OwnRecord.RangesOf, continuesInline: true).ConfigureAwait(false);
-                if (seen.Refusal is null) (own, slots) = (leading.Status.Shard, seen.Seen!);
+                Inspected<(IReadOnlyList<SlotRange> All, IReadOnlyList<SlotRange> Served)> seen = await leading.InspectLatestAsync(
+                    store => (OwnRecord.RangesOf(store), OwnRecord.RangesOf(store, IsThirdShard)),
+                    continuesInline: true).ConfigureAwait(false);
+                if (seen.Refusal is null)
+                {
+                    (own, slots) = (leading.Status.Shard, seen.Seen.Served);
+                    claims.Add((own, seen.Seen.All));
+                }
             }
         }
         catch (OperationCanceledException)
@@ -51,7 +58,10 @@ internal sealed class SlotClaims(
             // The replica is loading a snapshot or has stopped.
         }
 
-        answer(new ClaimsAnswer(known.Revision, own, slots, [.. known.Shards.Select(shard => (shard, known.SlotsOf(shard)))]).Encode());
+        answer(new ClaimsAnswer(known.Revision, own, slots, claims).Encode());
+
+        // A slot that was handed to such a shard is never sent to the recovered one. If the lost shard got it later, it must keep it.
+        bool IsThirdShard(ShardId target) => target != lost && known.LeaderOf(target) is not null;
     }
 
     /// <summary>Asks all live nodes, and the leaders until they answer, for some seconds.</summary>

@@ -45,6 +45,22 @@ public sealed class SlotClaimsTests : ICalls, IDisposable
         Assert.Equal((Own, 1ul), (await AskAsync()).OwnerOf(0));
     }
 
+    /// <summary>A third shard passed slot 1 on to the lost shard. Nobody will send it again, so it would have no owner.</summary>
+    [Fact]
+    public async Task A_copy_that_was_handed_to_a_third_shard_counts_less_than_a_later_claim_of_the_lost_shard()
+    {
+        var third = new ShardId(90);
+        foreach ((int slot, ShardId target) in new[] { (0, Lost), (1, third), (2, third) })
+        {
+            leader.Apply(new SlotsCommand(CommandKind.Leave, target, false, SlotSet.Of(slot, slot)).Encode());
+            leader.Apply(new SlotCommand(CommandKind.Hand, slot, 1, target).Encode());
+        }
+
+        remembered = [View(third, NodeRole.Leader, revisions: 0), View(Lost, NodeRole.Leader, revisions: 0, new SlotRange(0, 1, 3))];
+        RecoverySight sight = await AskAsync();
+        Assert.Equal(((Own, 1ul), (Lost, 3ul), (Own, 1ul)), (sight.OwnerOf(0), sight.OwnerOf(1), sight.OwnerOf(2)));
+    }
+
     /// <summary>The lost shard's last message may arrive after its recovery. It must not make another shard the owner of a slot that the recovered one serves.</summary>
     [Fact]
     public async Task A_leader_drops_what_the_lost_shard_was_sending()
