@@ -25,6 +25,7 @@ internal sealed class RunningMember : IDisposable
         (this.options, this.folder, Lineage, recoveries) = (options, folder, lineage, new RecoveryFiles(folder));
         NodeId node = Who.Node;
         folder.KeepIdentity(Who);
+        freeDiskBytes = options.Files.FreeBytes(options.Folder); // a folder that is deleted soon must not look like a full disk
         if (options.Replica.Past is not null) folder.DeleteFormerPasts(node);
         Past = new PastWatch(PastWatch.ReadJoin(folder, Who.Shard), options.Replica.Past?.KeepFor ?? TimeSpan.Zero, options.Time);
         start = ReplicaStart.OpenOrStaySilent(options.Files, folder, Who, options.Log, options.Raft, options.Random);
