@@ -17,7 +17,9 @@ public sealed class HttpFailoverTests
     public Task Forwarded_writes_get_their_results_through_killed_and_paused_leaders() =>
         StallMeter.RoundWithDiskAsync(Shard.LeaderTimeout, async () =>
     {
-        await using Shard shard = await Shard.StartWithPasswordAsync(Password, "--request-timeout", "60s", "--routing", "proxy");
+        // Only the planned failovers may happen. A leader that steps down tells its own clients that the outcome is unknown.
+        await using Shard shard = await Shard.StartWithPasswordAsync(
+            Password, "--election-timeout", "800ms", "--request-timeout", "60s", "--routing", "proxy");
         long added = 0;
         for (int round = 0; round < Failovers; round++)
         {

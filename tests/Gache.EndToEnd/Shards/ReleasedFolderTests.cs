@@ -46,8 +46,15 @@ public sealed class ReleasedFolderTests : IDisposable
     {
         // The raft addresses are fixed, so two runs of this test on one machine take turns. The first may wait for the server's build.
         using TcpListener turn = await Wait.ForAsync("no other run has the addresses", TakeTurn, TimeSpan.FromMinutes(9));
-        await OpensWholeAsync(version, "three",
-            [.. Enumerable.Range(1, 3).Select(n => Node(n, "--raft-addr", $"127.50.193.{n}:7001", "--advertise", "127.0.0.1"))]);
+        Node[] nodes = [.. Enumerable.Range(1, 3).Select(n => Node(n, "--raft-addr", $"127.50.193.{n}:7001", "--advertise", "127.0.0.1"))];
+
+        // The latest folders were written with other addresses, so their members must be told where the others are.
+        if (version == ReleasedProgram.Latest)
+        {
+            foreach (Node node in nodes) node.More = ["--raft-join", string.Join(',', nodes.Select(static member => member.Api))];
+        }
+
+        await OpensWholeAsync(version, "three", nodes);
     }
 
     [Theory]
