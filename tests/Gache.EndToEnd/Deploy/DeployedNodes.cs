@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.Json;
+using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
 using Gache.Primitives.Keys;
 
@@ -52,7 +53,9 @@ internal sealed class DeployedNodes : IAsyncDisposable
         if (text == keyPath) return folder["cluster.key"];
         text = text == "::" ? Address(node) : text.Replace("[::]", Address(node), StringComparison.Ordinal);
         foreach (string volume in SharedVolumes) text = text.Replace(volume, folder.Path + volume, StringComparison.Ordinal);
-        for (int i = 0; i < nodes.Length; i++) text = text.Replace(nodes[i].Host, Address(i), StringComparison.Ordinal);
+
+        // Only whole words are names: a random id or directory may contain "db2", too.
+        for (int i = 0; i < nodes.Length; i++) text = Regex.Replace(text, $@"\b{Regex.Escape(nodes[i].Host)}\b", Address(i));
         return text.Replace("0.0.0.0", Address(node), StringComparison.Ordinal).Replace("/data", folder[nodes[node].Host], StringComparison.Ordinal);
     }
 
