@@ -164,6 +164,12 @@ public enum CommandGroup
     /// <summary>Values with entries in the order of their ids.</summary>
     Streams,
 
+    /// <summary>JSON documents.</summary>
+    Json,
+
+    /// <summary>Indexes of hashes and documents, and their queries.</summary>
+    Search,
+
     /// <summary>Keys with any kind of value.</summary>
     Keys,
 

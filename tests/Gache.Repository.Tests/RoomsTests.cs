@@ -20,7 +20,9 @@ public sealed class RoomsTests
         ["Gache.Cluster"] = ["Gache.Primitives", "Gache.Store", "Gache.Replication"],
         ["Gache.Lua"] = [],
         ["Gache.Rdb"] = ["Gache.Store"], // only for ValueKind
-        ["Gache.Commands"] = ["Gache.Primitives", "Gache.Store", "Gache.Lua", "Gache.Rdb"],
+        ["Gache.Json"] = [],
+        ["Gache.Search"] = ["Gache.Json"],
+        ["Gache.Commands"] = ["Gache.Primitives", "Gache.Store", "Gache.Lua", "Gache.Rdb", "Gache.Json", "Gache.Search"],
         ["Gache.Node"] =
             ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Commands", "Gache.Replication", "Gache.Cluster"],
         ["Gache.Server"] =
