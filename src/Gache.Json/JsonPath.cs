@@ -1,0 +1,74 @@
+using System.Diagnostics.CodeAnalysis;
+using Gache.Json.Paths;
+
+namespace Gache.Json;
+
+/// <summary>A parsed path in the dialect of RedisJSON 2.8. Any number of threads may use it.</summary>
+public sealed class JsonPath
+{
+    /// <summary>The length of the longest path.</summary>
+    public const int MaxBytes = 64 * 1024;
+
+    private readonly Selector[] selectors;
+
+    internal JsonPath(Selector[] selectors, bool isLegacy)
+    {
+        this.selectors = selectors;
+        IsLegacy = isLegacy;
+        IsSingular = Array.TrueForAll(selectors, static one => one is ChildSelector);
+    }
+
+    /// <summary>The path <c>$</c>.</summary>
+    public static JsonPath Root { get; } = new([], isLegacy: false);
+
+    /// <summary>The path <c>.</c>.</summary>
+    public static JsonPath LegacyRoot { get; } = new([], isLegacy: true);
+
+    /// <summary>True for the syntax without <c>$</c>. Commands then reply with one value instead of all matches.</summary>
+    public bool IsLegacy { get; }
+
+    /// <summary>True if the path names the whole document.</summary>
+    public bool IsRoot => selectors.Length == 0;
+
+    /// <summary>True if the path has only single names and indexes, and so at most one match.</summary>
+    public bool IsSingular { get; }
+
+    /// <summary>The most arrays and objects that may enclose a match.</summary>
+    internal int MaxDepth => Array.Exists(selectors, static one => one is DescentSelector) ? JsonText.MaxDepth : selectors.Length;
+
+    /// <summary>Parses a path such as <c>$.a[0]</c>, <c>.a[0]</c> or <c>a[0]</c>. The error names the position.</summary>
+    public static bool TryParse(ReadOnlySpan<byte> text, [NotNullWhen(true)] out JsonPath? path, [NotNullWhen(false)] out string? error)
+    {
+        error = null;
+        path = text is [(byte)'$'] ? Root : text is [(byte)'.'] ? LegacyRoot : null;
+        return path is not null || PathParser.TryParse(text, out path, out error);
+    }
+
+    /// <summary>Splits a path that ends with one name. The name is a canonical string.</summary>
+    public bool TrySplit([NotNullWhen(true)] out JsonPath? parent, out ReadOnlyMemory<byte> name)
+    {
+        (parent, name) = (null, default);
+        if (selectors is [.., NameSelector last]) (parent, name) = (new JsonPath(selectors[..^1], IsLegacy), last.Name);
+        return parent is not null;
+    }
+
+    /// <summary>Finds the first match in canonical text. It allocates nothing if the path <see cref="IsSingular"/>.</summary>
+    public bool TryFindFirst(ReadOnlySpan<byte> document, out JsonMatch match, JsonBudget? budget = null) =>
+        Count(document, 0, limit: 1, budget ?? JsonBudget.Unlimited, out match) == 1;
+
+    /// <summary>Appends all matches in canonical text to a list. They may repeat, and may contain each other.</summary>
+    public void Find(ReadOnlySpan<byte> document, List<JsonMatch> matches, JsonBudget? budget = null)
+    {
+        var search = new Search(document, matches, int.MaxValue, budget ?? JsonBudget.Unlimited);
+        search.Visit(selectors, 0);
+    }
+
+    /// <summary>Counts the matches up to a limit, starting at the value with this offset.</summary>
+    internal int Count(ReadOnlySpan<byte> document, int offset, int limit, JsonBudget budget, out JsonMatch last)
+    {
+        var search = new Search(document, matches: null, limit, budget);
+        search.Visit(selectors, offset);
+        last = search.Last;
+        return search.Count;
+    }
+}
