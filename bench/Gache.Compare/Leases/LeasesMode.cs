@@ -33,7 +33,7 @@ internal sealed class LeasesMode(CompareOptions options, LeasedShard holders, Le
         if (options.Works?.Contains("get") ?? true) tables.Add(await mode.MeasureReadsAsync(bench, stop).ConfigureAwait(false));
         if (options.Works?.Contains("set") ?? true) tables.Add(await mode.MeasureWritesAsync(stop).ConfigureAwait(false));
         if (options.Works?.Contains("faults") ?? true) tables.Add(await mode.MeasureFaultsAsync(stop).ConfigureAwait(false));
-        PerformancePage.Write(bench, options, "leases", $"{circumstances}\n\n{string.Join('\n', tables)}", PerformancePage.Zones);
+        PerformancePage.Write(bench, options, "leases", $"{circumstances}\n\n{string.Join('\n', tables)}", PerformancePage.Methods);
     }
 
     private static double StallsOf(WriteRound round) => round.Milliseconds.Count(static time => time > StallMilliseconds);

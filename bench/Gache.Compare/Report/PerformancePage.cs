@@ -10,6 +10,9 @@ internal static class PerformancePage
     /// <summary>The page with the details of reads in zones.</summary>
     public const string Zones = "docs/zones.md";
 
+    /// <summary>The page with the methods, and with the figures that only developers need.</summary>
+    public const string Methods = "bench/README.md";
+
     /// <summary>Prints the figures of a mode and puts them into the page.</summary>
     public static void Write(Workbench bench, CompareOptions options, string mode, string text, string name = "docs/performance.md")
     {

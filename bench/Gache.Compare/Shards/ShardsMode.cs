@@ -60,7 +60,7 @@ internal static class ShardsMode
             table.Add([work.Title, .. costs, cells[1].CostRatioTo(cells[0]).Show("0.00"), cells[1].CostRatioTo(cells[2]).Show("0.00")]);
         }
 
-        PerformancePage.Write(bench, options, "shards", $"{circumstances} Values of 100 bytes.\n\n{table}");
+        PerformancePage.Write(bench, options, "shards", $"{circumstances} Values of 100 bytes.\n\n{table}", PerformancePage.Methods);
 
         RateCell CellOf(GacheCluster[] clusters, RedisWork work) => new(
             work.Name,
