@@ -150,7 +150,8 @@ public sealed class CommandCall
             ref readonly Invocation command = ref commands[i];
             (context.Keys, context.Script) = (context.Keys.In(command.Database), command.Script);
             (int errors, int from) = (context.Reply.Errors, context.Replies.Length);
-            command.Row.Run!(context, command.Args);
+            if (context.HasJson || !command.Row.NeedsJson) command.Row.Run!(context, command.Args);
+            else context.Refuse(MissingCommands.ErrorOf(command.Args, isTurnedOff: true)); // since the client's node has checked it
             if (command.Row is { IsWrite: true, Script: ScriptArgument.None }) context.ReadByScripts?.Mark();
             if (context.Reply.Errors > errors && context.IsErrorAt(from))
                 context.Kinds = ReplyKinds.Add(context.Kinds, IsTransaction ? i : ReplyKinds.WholeReply, context.Reply.LastError!);

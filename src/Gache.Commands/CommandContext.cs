@@ -63,6 +63,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>The commands that have another name or none; null if all have their own.</summary>
     public RenamedCommands? Renamed { get; init; }
 
+    /// <summary>False while the cluster's setting turns JSON and search off. No command may create a document then.</summary>
+    public bool HasJson { get; init; } = true;
+
     /// <summary>Takes the stored keys that scripts read with commands that only read; null if the client does not track them.</summary>
     public KeyList? ReadByScripts { get; set; }
 

@@ -75,6 +75,9 @@ public record CommandRow(string Name, CommandGroup Group, string Syntax, int Ari
     /// <summary>True if the command works on keys with a value of some type.</summary>
     public bool IsOnValues => Group is >= CommandGroup.Strings and <= CommandGroup.Keys;
 
+    /// <summary>True if the command exists only while the cluster's setting <c>json</c> is on.</summary>
+    public bool NeedsJson => Group is CommandGroup.Json or CommandGroup.Search;
+
     /// <summary>True if the command may change keys.</summary>
     public bool IsWrite => (Access & KeyAccess.Write) != 0;
 

@@ -43,6 +43,7 @@ public static class Imports
     {
         context.HasChosenAmongEquals = false;
         if (CallableCommands.Find(args.Span(0)) is not { IsWrite: true } row) return "gache has no such write command";
+        if (row.NeedsJson && !context.HasJson) return MissingCommands.JsonIsOff;
         if (!row.Takes(args.Count)) return row.WrongCount;
         foreach (int i in row.Keys.In(args))
         {

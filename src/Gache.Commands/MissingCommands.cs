@@ -9,7 +9,10 @@ public static class MissingCommands
     public const string NoReplicas = "gache cannot be the primary of a Redis replica. To copy the keys, use gache export";
 
     /// <summary>The hint for commands of modules.</summary>
-    public const string NoModules = "gache loads no modules, so it has no JSON, search or vector commands";
+    public const string NoModules = "gache loads no modules, and does not have this command built in";
+
+    /// <summary>The hint for commands and documents that need the setting <c>json</c>.</summary>
+    public const string JsonIsOff = "JSON and search are off in this cluster. To turn them on, send CONFIG SET json yes";
 
     private static readonly (string Instead, string Names)[] Table =
     [
@@ -44,22 +47,24 @@ public static class MissingCommands
     public static IEnumerable<string> Names => ByName.Keys;
 
     /// <summary>Returns the error for a command that gache does not have. Clients look for its first words.</summary>
-    public static RespError ErrorOf(in RespArgs args) => HintFor(args, out string name) is { } instead
+    public static RespError ErrorOf(in RespArgs args, bool isTurnedOff = false) => HintFor(args, isTurnedOff, out string name) is { } instead
         ? Unknown(name, $"ERR unknown command '{name}': {instead}")
         : Unknown(name, $"ERR unknown command '{name}'; COMMAND lists the supported commands");
 
     /// <summary>Returns the error for a command that a script cannot call. Clients look for the phrases of Redis.</summary>
-    internal static RespError ErrorInScript(in RespArgs args) => HintFor(args, out string name) is { } instead
+    internal static RespError ErrorInScript(in RespArgs args, bool isTurnedOff = false) =>
+        HintFor(args, isTurnedOff, out string name) is { } instead
         ? Unknown(name, $"ERR Unknown Redis command called from script: '{name}': {instead}.")
         : Unknown(name, $"ERR Unknown Redis command called from script, or this command is not allowed from script: '{name}'");
 
     private static RespError Unknown(string name, string text) => new(ErrorKind.UnknownCommand, text) { Command = name };
 
-    private static string? HintFor(in RespArgs args, out string name)
+    private static string? HintFor(in RespArgs args, bool isTurnedOff, out string name)
     {
         ReadOnlySpan<byte> given = args.Span(0).TrimEnd(RenamedCommands.OffMark);
         name = Encoding.UTF8.GetString(given[..Math.Min(given.Length, CommandErrors.ShownNameBytes)]);
+        if (isTurnedOff) return JsonIsOff;
         if (given.Length < args.Span(0).Length) return "this command name is turned off by rename-command in the server's settings";
-        return name.Contains('.', StringComparison.Ordinal) ? NoModules : ByName.GetValueOrDefault(name.ToUpperInvariant()); // as JSON.GET
+        return name.Contains('.', StringComparison.Ordinal) ? NoModules : ByName.GetValueOrDefault(name.ToUpperInvariant()); // as BF.ADD
     }
 }

@@ -24,6 +24,9 @@ public static class ReservedKeys
     /// <summary>The beginning of the key that marks an unfinished import. The rest of the key chooses its slot.</summary>
     public static ReadOnlySpan<byte> Import => "\0gache/import/"u8;
 
+    /// <summary>The key with the definitions of all search indexes. It exists only while there is an index.</summary>
+    public static ReadOnlySpan<byte> IndexCatalog => "\0gache/indexes/{catalog}"u8;
+
     /// <summary>A command on <see cref="Access"/> up to this size is accepted even when memory or disk space is short.</summary>
     public const int MaxFreeBytes = 513 * 1024;
 

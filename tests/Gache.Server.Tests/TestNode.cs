@@ -79,6 +79,7 @@ internal sealed class TestNode : IAsyncDisposable
         Func<long>? microseconds = null, ApiSecurity? security = null, RealShard? real = null)
     {
         var settings = new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3", LastSpansTimeout = TimeSpan.FromSeconds(30), RedisTimeout = TimeSpan.FromMinutes(1) };
+        settings = settings with { Defaults = new() { HasJson = true } }; // as in a new cluster
         ApiHost host = await ApiHost.StartAsync(
             change?.Invoke(settings) ?? settings, [IPAddress.Loopback], 0, log ?? NullLoggerFactory.Instance, microseconds, security: security);
         var node = new TestNode(host, real);

@@ -90,6 +90,12 @@ internal static class DumpLoader
         return false;
     }
 
+    private static void SetJson(string socket, string value)
+    {
+        using RespSession node = RespSession.Open(EndpointOf(socket), TimeProvider.System);
+        if (node.Run(new RespCommand(null, "CONFIG", "SET", "json", value)).Error is { } error) throw new TransferException(error);
+    }
+
     private static bool Import(string file, string socket)
     {
         var terminal = new Terminal(TextReader.Null, Console.Error, Console.Error, IsScreen: false, CanAsk: false, HasColour: false);
@@ -98,8 +104,12 @@ internal static class DumpLoader
         {
             report.Tell($"loading {file}");
             if (new FileInfo(file) is { Length: 0, Extension: ".rdb" }) throw new TransferException("the file is empty");
-            new TransferRun(TransferMode.Copy, new KeySelection([], null), overwrites: false, report, TimeProvider.System)
-                .Move(file, Stream.Null, leaseTtl: null, countsDowntime: false, EndpointOf(socket));
+            SetJson(socket, "no"); // the node has created a cluster, but its clients know a Redis without modules
+            var run = new TransferRun(TransferMode.Copy, new KeySelection([], null), overwrites: false, report, TimeProvider.System)
+            {
+                TurnJsonOn = () => SetJson(socket, "yes"),
+            };
+            run.Move(file, Stream.Null, leaseTtl: null, countsDowntime: false, EndpointOf(socket));
             return report.Finish(null) == ToolExitCode.Done;
         }
         catch (TransferException stop)

@@ -25,7 +25,7 @@ internal sealed class RedisConf
         Port = DefaultPort, AllowsRedisFlush = true, LogFormat = LogFormat.Plain, Defaults = new() { CountsDowntime = true },
     };
 
-    private readonly HashSet<string> translated = [OutputBuffers, "include", "user"];
+    private readonly HashSet<string> translated = [OutputBuffers, "include", "user", "loadmodule"];
     private readonly IReadOnlyList<Directive> directives;
     private readonly string dir;
 
@@ -55,6 +55,7 @@ internal sealed class RedisConf
             if (Take(names.Split(' ')) is { } line) set(draft, line);
 
         foreach (Directive line in directives.Where(static line => line.Name == OutputBuffers)) RedisOptions.SetOutputBuffers(draft, line);
+        foreach (Directive line in directives.Where(static line => line.Name == "loadmodule")) LoadModule(line);
         RedisTls.Apply(draft, name => Take(name), PathOf);
         ConfiguredUsers? users = ReadUsers(out bool needsLogin);
         SetAddresses(environment, needsLogin);
@@ -98,6 +99,16 @@ internal sealed class RedisConf
     }
 
     private string? PathOf(Directive? line) => line is null or { Value: "" } ? null : Path.GetFullPath(line.Value, dir);
+
+    /// <summary>Knows a module by the name of its file, which need not exist: rejson.so, redisearch.so, or those of Valkey.</summary>
+    private void LoadModule(Directive line)
+    {
+        string file = Path.GetFileName(line.Values.FirstOrDefault(""));
+        if (!file.Contains("json", StringComparison.OrdinalIgnoreCase) && !file.Contains("search", StringComparison.OrdinalIgnoreCase))
+            throw line.Refuse("gache loads no modules, and has only JSON and search built in. If you can do without this one, remove it");
+        if (line.Items.Length > 1) draft.Warnings = [.. draft.Warnings, line.Say("the arguments of a module have no effect")];
+        draft.Defaults = draft.Defaults with { HasJson = true };
+    }
 
     private ConfiguredUsers? ReadUsers(out bool needsLogin)
     {

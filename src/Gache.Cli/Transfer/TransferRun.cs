@@ -20,6 +20,9 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     /// <summary>Gets the outcomes.</summary>
     public TransferReport Report => report;
 
+    /// <summary>Is called before the first document if the target has JSON off. Null refuses the documents.</summary>
+    public Action? TurnJsonOn { get; init; }
+
     /// <summary>Writes the keys of a server as JSON lines.</summary>
     public void Export(RespEndpoint from, Action<ReadOnlySpan<byte>> write)
     {
@@ -51,6 +54,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (mode == TransferMode.Copy && target.IsGache && (report.IsMirror || !source.IsGache)) RefuseDuringFollow(source, target);
         SourceSurvey? survey = mode == TransferMode.DryRun && target.IsGache && !source.IsGache ? new SourceSurvey(source, target) : null;
         survey?.ReadCommands();
+        WarnOfNewJson(source, target);
         IEnumerable<SourceKey> keys = survey is null ? KeysOf(source) : KeysOf(source).Select(survey.Measure);
         if (report.IsMirror && mode != TransferMode.Verify) WriteDifferences(keys, from, source, target);
         else Deliver(keys, source, target);
@@ -78,6 +82,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (confirm is not null) report.Pause(() => confirm(DescribeRemoval(from, to)));
         using RespSession source = RespSession.Open(from, clock);
         using RespSession target = RespSession.Open(to, clock);
+        WarnOfNewJson(source, target);
         try
         {
             using var run = new FollowRun(from, source, target, selection, LimitsOf(target), mayRemove: confirm is not null, report, clock);
@@ -143,13 +148,34 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     private IEnumerable<SourceKey> KeysOf(RespSession source) =>
         new WholeSource(source, selection, isVerifying: mode == TransferMode.Verify, report, clock).ReadAll();
 
-    private static TargetLimits LimitsOf(RespSession gache)
+    /// <summary>Returns gache's setting; null if the user may not read it, or if the version has none.</summary>
+    private static bool? HasJson(RespSession gache) =>
+        gache.Run(new RespCommand(null, "CONFIG", "GET", "json")).Items is [_, var value] ? value.Text == "yes" : null;
+
+    private void WarnOfNewJson(RespSession source, RespSession target)
     {
+        if (mode == TransferMode.Verify || !target.IsGache || HasJson(target) is not true) return;
+        if (source.Run(new RespCommand(null, "COMMAND", "INFO", "json.get")).Items is not [{ IsNull: true }]) return;
+        report.Warn(
+            "gache has JSON commands, and the source has none. An application that probes for them, such as Dapr, "
+            + "may then fail to read its keys. To avoid that, run gache cluster json off");
+    }
+
+    private TargetLimits LimitsOf(RespSession gache)
+    {
+        bool isJsonOff = HasJson(gache) is false;
         RespValue setting = gache.Run(new RespCommand(null, "CONFIG", "GET", "proto-max-bulk-len"));
         RespValue keys = gache.Run(new RespCommand(null, "CONFIG", "GET", "max-key-len")); // a released version has no such setting
         return new TargetLimits(
             setting["proto-max-bulk-len"].ParseNumber() ?? StoreLimits.MaxValueBytes,
-            takesLongKeys: keys["max-key-len"].ParseNumber() > StoreLimits.MaxKeyBytes);
+            takesLongKeys: keys["max-key-len"].ParseNumber() > StoreLimits.MaxKeyBytes)
+        {
+            TakesDocuments = new(() =>
+            {
+                if (isJsonOff) TurnJsonOn?.Invoke();
+                return !isJsonOff || TurnJsonOn is not null;
+            }),
+        };
     }
 
     private string DescribeRemoval(RespEndpoint from, RespEndpoint to) =>

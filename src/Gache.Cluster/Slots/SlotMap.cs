@@ -70,11 +70,15 @@ public sealed class SlotMap
         }
 
         shards = [.. known];
+        HasJson = view.Nodes.Any(static node => node.Record.Traits.HasFlag(NodeTraits.HasJson));
         LowestLevel = levels.Count > 0 ? levels.Values.Min() : null;
     }
 
     /// <summary>The lowest feature level of any shard, also of one that has no leader now; null if no shard is known.</summary>
     public uint? LowestLevel { get; }
+
+    /// <summary>True if any node has <see cref="NodeTraits.HasJson"/>.</summary>
+    public bool HasJson { get; }
 
     /// <summary>A revision that no shard has passed, as far as gossip knows.</summary>
     public ulong Revision { get; }

@@ -216,6 +216,7 @@ internal sealed class ScriptRun
         if (context.Renamed is { } renamed) args = renamed.Translate(args);
         row = CallableCommands.Find(args.Span(0));
         if (row is null) return MissingCommands.ErrorInScript(args);
+        if (row.NeedsJson && !context.HasJson) return MissingCommands.ErrorInScript(args, isTurnedOff: true);
         if (!row.Takes(args.Count)) return "ERR Wrong number of args calling Redis command from script";
         if (!mayWrite && (row.AccessWith(args) & KeyAccess.Write) != 0) return "ERR Write commands are not allowed from read-only scripts.";
         foreach (int i in row.Keys.In(args))

@@ -32,6 +32,9 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>Returns true if this node is in standalone mode.</summary>
     public Func<bool> IsStandalone { get; init; } = static () => false;
 
+    /// <summary>Returns true if the commands for JSON and search exist.</summary>
+    public Func<bool> HasJson { get; init; } = static () => true;
+
     /// <summary>Chooses members for commands such as <c>SPOP</c>.</summary>
     public Random Random { get; init; } = Random.Shared;
 

@@ -129,7 +129,7 @@ internal sealed class ShardRequest : StoreRequest
         {
             OnScriptCall = trace is null ? countKeys : countKeys + trace.Add, DescribeNode = Parts.DescribeNode,
             Subscribers = Parts.Subscribers, Random = Parts.Random, OnCaughtError = Parts.OnCaughtError,
-            AllowsLongStrings = Parts.AllowsLongStrings, Renamed = Parts.Renamed,
+            AllowsLongStrings = Parts.AllowsLongStrings, Renamed = Parts.Renamed, HasJson = Parts.HasJson(),
         };
         Rehearsal? receipts = Receipt is null ? null : keys as Rehearsal;
         receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Length));

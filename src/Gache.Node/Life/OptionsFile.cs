@@ -69,7 +69,7 @@ internal sealed class OptionsFile
 
     private string[] Describe()
     {
-        ClusterSettings known = live.Known.Cluster.Only(ClusterOption.IsOption);
+        ClusterSettings known = live.Known.Cluster.Only(static id => id == SettingId.Json || ClusterOption.IsOption(id));
         IEnumerable<ClusterOption> own = ClusterOption.All.Where(option => IsGiven(option, known) || live.IsRevoked(option));
         IEnumerable<string> names = own.Where(one => one.ValueIn(known) != one.Default).Select(one => LineOf(one, known));
         return [DataFolder.Format, known.ToBase64(), .. names];

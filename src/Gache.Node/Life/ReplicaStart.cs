@@ -10,6 +10,7 @@ using Gache.Raft.Membership;
 using Gache.Replication.Snapshots;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Settings;
 using Gache.Store.Snapshots;
 
 namespace Gache.Node.Life;
@@ -194,7 +195,7 @@ public sealed record ReplicaStart(
     /// </remarks>
     public static void Found(
         IFileSystem files, DataFolder folder, FolderIdentity identity, Configuration alone, byte[]? firstCommand, LogOptions logOptions,
-        Random random, uint level = FeatureLevels.Latest)
+        Random random, uint level = FeatureLevels.Latest, ClusterSettings? settings = null)
     {
         folder.CreateNodeFolders(identity.Node);
         using WriteAheadLog log =
@@ -202,6 +203,7 @@ public sealed record ReplicaStart(
         var core = new RaftCore(identity.Node, StartOf(recovered), new RaftOptions(), random);
         var outputs = new Outputs();
         byte[][] commands = level > FeatureLevels.First ? [FeatureLevels.Encode(level)] : [];
+        if (settings is not null) commands = [.. commands, (ShardSettings.None with { Cluster = settings }).EncodeCommand()];
         core.Bootstrap(alone, firstCommand is null ? commands : [firstCommand, .. commands]);
         core.Drain(outputs);
         log.Submit(new LogWrite { Number = outputs.WriteNumber, HardState = outputs.HardState, Entries = outputs.Entries });

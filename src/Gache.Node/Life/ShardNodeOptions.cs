@@ -177,6 +177,9 @@ public sealed record ShardNodeOptions
     /// <summary>The feature level of a shard that the node creates. The simulation lowers it, too.</summary>
     internal uint BootstrapLevel { get; init; } = FeatureLevels.Latest;
 
+    /// <summary>True if an empty cluster that this node creates has JSON and search. Any other shard follows its cluster.</summary>
+    public bool BootstrapsWithJson { get; init; }
+
     /// <summary>The source of ids, nonces and election timeouts.</summary>
     public Random Random { get; init; } = Random.Shared;
 

@@ -100,6 +100,7 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             RespArgs args = arrived[at];
             if (at == first || !args.Span(0).SequenceEqual(arrived[at - 1].Span(0))) command = session.RowAt(at);
             RespError? error = command is null ? MissingCommands.ErrorOf(args)
+                : command.NeedsJson && !host.HasJson ? ErrorWithoutJson(command, args)
                 : !command.Takes(args.Count) ? command.WrongCount
                 : session.OnlyReceives ? command.ErrorWhileReceiving
                 : null;
@@ -135,6 +136,13 @@ internal sealed class CommandRun(SessionHost host) : IDisposable
             Add(invocation, permit!, command.ReachOf is null ? options : options with { Rights = grant.KeyRights });
         }
     }
+
+    /// <summary>A node that starts may yet find the setting in its log, so its client should retry.</summary>
+    /// <remarks>A probe without arguments must not hear that. Dapr takes any other error than "unknown command" as proof of JSON.</remarks>
+    private RespError ErrorWithoutJson(RedisCommand command, in RespArgs args) =>
+        !host.Settings.Levels.AreKnown && command.Takes(args.Count)
+            ? RedisErrors.Starting
+            : MissingCommands.ErrorOf(args, isTurnedOff: true);
 
     private void Add(in Invocation command, Permit permit, in CallOptions options)
     {

@@ -27,6 +27,7 @@ internal abstract class SessionHost : IDisposable
 
     private readonly ConcurrentQueue<CommandRun> idleRuns = new();
     private readonly ITimer timer;
+    private readonly Func<bool> hasJson;
     private CommandRun? warmRun; // commands that never wait all use this one
     private int freePlaces; // in idleRuns
     private long lastId;
@@ -38,6 +39,7 @@ internal abstract class SessionHost : IDisposable
         (Router router, CommandParts parts) = (node.Router, node.Commands);
         (Settings, Router, Scripts, Timer, Rows) = (settings, router, parts.Scripts, node.Timer, rows);
         (Monitor, LongScript, Log, AllNodes) = (parts.Monitor, parts.LongScript, node.Log, nodes);
+        hasJson = parts.HasJson;
         Work = new ManyWork(router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         (Queued, Running, Answers) = (NewBudget(), NewBudget(), NewBudget());
         Runner = new CommandRunner(router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, parts);
@@ -88,6 +90,9 @@ internal abstract class SessionHost : IDisposable
 
     /// <summary>True if this node belongs to no shard, and only forwards commands.</summary>
     public bool OnlyForwards => Router.Cluster is { RoutesOnly: true };
+
+    /// <inheritdoc cref="NodeParts.HasJson"/>
+    public bool HasJson => hasJson();
 
     /// <summary>Asks leaders for pages of keys.</summary>
     public ManyWork Work { get; }

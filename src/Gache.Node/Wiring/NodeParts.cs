@@ -50,6 +50,7 @@ internal class NodeParts
             },
             AllowsLongStrings = settings.AllowsLongStrings,
             Renamed = settings.Renamed,
+            HasJson = () => HasJson,
             IsStandalone = () => settings.RedisMode == RedisMode.Standalone,
             Clock = timer.ExactClock,
             Random = runtime.Random,
@@ -102,6 +103,11 @@ internal class NodeParts
 
     /// <summary>The settings in force: the cluster's, or else this node's options.</summary>
     public LiveSettings Live { get; }
+
+    /// <summary>True if the commands for JSON and search exist.</summary>
+    /// <remarks>A node that has found its cluster by gossip is ready a second before it has compared its settings.</remarks>
+    public bool HasJson =>
+        Live.Values.HasJson || (Router.Cluster is { Map.HasJson: true } && Live.Known.Cluster.ValueOf(SettingId.Json) is null);
 
     /// <summary>Brings the cluster's settings to all nodes.</summary>
     public SettingsExchange SettingsExchange { get; }

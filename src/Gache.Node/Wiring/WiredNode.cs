@@ -126,6 +126,7 @@ internal sealed class WiredNode : IDisposable
     private NodeTraits TraitsNow() =>
         (parts.Settings is { Passwords: null, Access: null or { IsOpenAtFirst: true } } ? NodeTraits.IsOpen : NodeTraits.None)
         | (parts.Settings.Passwords is { IsOptional: false } ? NodeTraits.DemandsPassword : NodeTraits.None)
+        | (parts.Live.Values.HasJson ? NodeTraits.HasJson : NodeTraits.None)
         | (parts.Settings is { ShowsRedisCluster: true, MovesRedisClients: false } ? NodeTraits.HidesMoves : NodeTraits.None);
 }
 

@@ -27,6 +27,7 @@ internal static class NodeStart
             RaftAddress = options.AdvertisedRaft?.ToString(),
             ApiAddress = options.AdvertisedApi.ToString(),
             BootstrapsManually = options.BootstrapsManually,
+            BootstrapsWithJson = host.Settings.Saves is null, // in place of redis-server, its own settings decide
             IsSpare = options.IsSpare,
             Voters = options.Voters,
             Priority = options.Priority,

@@ -18,6 +18,8 @@ using Gache.Server.Http.Cluster;
 using Gache.Server.Options;
 using Gache.Server.Tls;
 using Gache.Server.Ui;
+using Gache.Store.Commands;
+using Gache.Store.Settings;
 
 namespace Gache.Server.Hosting;
 
@@ -155,6 +157,9 @@ internal sealed partial class ServerProcess(
             },
             UpgradedValueBytes = options.MaxValueBytes is null ? memory.MaxValueBytes : null,
         };
+        if (options.Defaults.HasJson) // by loadmodule. It goes into the log, so that it stays with the documents
+            settings.Live.Merge(ClusterSettings.None.With(SettingId.Json, 1, (ulong)settings.Live.StartedAt.ToUnixTimeMilliseconds()));
+
         if (!settings.HasLogins)
         {
             (bool hasUsers, string? closed) = FindSavedUsers(settings.IsJoinable);
@@ -270,6 +275,8 @@ internal sealed partial class ServerProcess(
             string where = DescribeAddresses(addresses);
             string limit = ByteSize.Describe(node.Status.MaxStoreBytes is > 0 and var bytes ? bytes : memory.Replica.MaxStoreBytes);
             LogReady(events, where, options.RaftDir, limit);
+            if (options.Defaults.HasJson && node.Status.FeatureLevel < FeatureLevels.Eighth)
+                LogWithoutEffect(events, "loadmodule: the data is from an earlier version. To store documents, run gache cluster upgrade");
             StandIn?.OnReady();
             notices.TellReady(host.ReadyLine);
         }

@@ -53,6 +53,7 @@ internal static class SettingTable
                 "time limit for a Redis command or script, from 100ms to 5m. "
                 + "A command that exceeds the limit is rolled back, and returns an error. The shard is blocked while a command runs",
                 GiveCommandTime)) with { IsLimit = true },
+        new(SettingId.Json, ["json"], values => values.HasJson ? "yes" : "no", ParseSwitch) { FileNames = [] },
     ];
 
     /// <summary>Returns the row of a setting.</summary>
@@ -78,6 +79,13 @@ internal static class SettingTable
         : bytes is <= 0 or >= OptionTable.SmallestMaxMemoryBytes ? new(bytes)
         : new(Error: $"argument must be at least {OptionTable.SmallestMaxMemoryBytes >> 20}mb, "
             + "or 0 to use as much memory as the nodes allow");
+
+    private static ParsedSetting ParseSwitch(string text) => text.ToLowerInvariant() switch
+    {
+        "yes" or "on" => new(1),
+        "no" or "off" => new(0),
+        _ => new(Error: "argument must be 'yes' or 'no'"),
+    };
 
     private static ParsedSetting ParseCache(string text) =>
         new(Text: CacheKeys.ParseTyped(text is "" ? "none" : text, out string? error)?.ToString() ?? "none", Error: error);

@@ -23,7 +23,8 @@ internal sealed class ConfigChange(RedisSession session)
     private const string Unconfirmed =
         "ERR outcome unknown: some shards did not confirm the setting in time. Check /readyz?scope=cluster, and retry the command";
 
-    private static readonly RespError NeedsUpgrade = new(
+    /// <summary>The error for a setting that needs a higher feature level.</summary>
+    public static readonly RespError NeedsUpgrade = new(
         ErrorKind.FeatureLevel, "ERR a shard cannot store this setting yet. When all nodes run this version, run gache cluster upgrade");
 
     private static readonly RespError UnknownPolicy = new(
@@ -94,7 +95,7 @@ internal sealed class ConfigChange(RedisSession session)
 
         if (row.Setting is not { Id: var id } setting) return IsPresent(row, value) ? null : ErrorOfFixed(row.Name);
         ClusterSettings change = ClusterSettings.None.With(id, value: null, date: 0);
-        bool isReset = value.Equals("default", StringComparison.OrdinalIgnoreCase);
+        bool isReset = id != SettingId.Json && value.Equals("default", StringComparison.OrdinalIgnoreCase); // JSON has no option
         if (!isReset && setting.Read(value, out change) is { } wrong) return Failed(row.Name, wrong);
         if (changes.Ids.Contains(id) && !changes.HasValuesOf(change)) return Failed(row.Name, "duplicate parameter"); // by its other name
         if (ErrorOfLevel(id, change) is { } early) return IsPresent(row, value) ? null : early;
@@ -142,12 +143,22 @@ internal sealed class ConfigChange(RedisSession session)
             return;
         }
 
+        var jsonSwitch = new JsonSwitch(session);
+        long? json = changes.ValueOf(SettingId.Json);
+        if (json is not null && await jsonSwitch.CheckAsync(turnsOn: json == 1).ConfigureAwait(false) is { } obstacle)
+        {
+            reply.Error(obstacle);
+            return;
+        }
+
         session.LogOperation("CONFIG", $"SET {string.Join(' ', given.Select(static one => $"{one.Key} '{one.Value}'"))}");
         if (savePoints is not null) session.Server.Settings.Saves!.Points = savePoints;
         if (aclLogLength is { } length) session.Server.AccessLog!.History.MaxLength = length;
         if (newUser is not null) session.Server.Settings.ConfiguredUsers!.NewUser = newUser;
         if (changes.Ids.Count > 0 && !await exchange.ChangeAsync(changes, () => session.Deadline.LeftToStart).ConfigureAwait(false))
             reply.Error(Unconfirmed, true);
+        else if (json == 0 && await jsonSwitch.UndoIfUsedAsync().ConfigureAwait(false) is { } undone)
+            reply.Error(undone);
         else if (tooSmall is not null)
             reply.Error($"ERR the setting is stored, but {tooSmall}. That node's shard keeps its current limit. Set a lower maxmemory");
         else

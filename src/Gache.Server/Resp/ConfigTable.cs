@@ -49,7 +49,7 @@ internal static class ConfigTable
     public static IEnumerable<ConfigRow> RowsOf(RedisSession session)
     {
         RedisServer server = session.Server;
-        SettingValues values = server.Live.Values;
+        SettingValues values = server.Live.Values with { HasJson = server.HasJson };
         session.Login.Identify(out Grant grant);
         yield return new("databases", Text(Databases.Count));
         string isCluster = session.SeenAs(grant).IsCluster ? "yes" : "no";

@@ -143,7 +143,7 @@ internal static class ConnectionCommands
         Pair("mode", session.Server.Sentinel is not null ? "sentinel" : isCluster ? "cluster" : "standalone");
         Pair("role", isReplica ? "replica" : "master");
         reply.Bulk("modules");
-        reply.Array(0);
+        BuiltInModules.Write(session, reply);
         if (zone.Length > 0) Pair("availability_zone", zone);
 
         void Pair(string key, string value)

@@ -31,6 +31,7 @@ internal sealed class InfoText
         new("Stats", Rights.Observe, static info => info.WriteStats()),
         new("Replication", Rights.None, static info => info.WriteReplication()),
         new("CPU", Rights.Observe, static info => info.WriteCpu()),
+        new("Modules", Rights.None, static info => info.WriteModules()),
         new("Commandstats", Rights.Observe, static info => info.WriteCommands(), IsDefault: false),
         new("Errorstats", Rights.Observe, static info => info.WriteErrors()),
         new("Cluster", Rights.None, static info => info.Line("cluster_enabled", info.isCluster ? 1 : 0)),
@@ -237,6 +238,12 @@ internal sealed class InfoText
     private void WriteErrors()
     {
         foreach ((string code, long count) in server.Statistics.Errors) Line($"errorstat_{code}", $"count={count}");
+    }
+
+    private void WriteModules()
+    {
+        foreach ((string name, int version, _) in BuiltInModules.Of(server))
+            Line("module", $"name={name},ver={version},api=1,filters=0,usedby=[],using=[],options=[]");
     }
 
     private void WriteKeyspace()

@@ -50,12 +50,12 @@ internal static class ServerCommands
                 else reply.Error(RedisCommands.UnknownSubcommand(args));
             },
         },
-        Of("MODULE", "LIST", -2, "returns an empty list, because gache has no modules", Admin) with
+        Of("MODULE", "LIST", -2, "lists `ReJSON` and `search`, if JSON is turned on", Admin) with
         {
-            Answer = static (RedisSession _, in RespArgs args, RespWriter reply) =>
+            Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
             {
-                if (args.Is(1, "LIST"u8) && args.Count == 2) reply.Array(0);
-                else reply.Error(RedisCommands.UnknownSubcommand(args).FollowedBy($". {MissingCommands.NoModules}"));
+                if (args.Is(1, "LIST"u8) && args.Count == 2) BuiltInModules.Write(session, reply);
+                else reply.Error(RedisCommands.UnknownSubcommand(args).FollowedBy(". gache loads no modules. JSON and search are built in"));
             },
         },
         Of("LASTSAVE", "", 1, "returns the time of the last `gache backup`, in seconds since 1970; 0 if there was none", Fast) with

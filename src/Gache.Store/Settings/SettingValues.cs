@@ -59,6 +59,9 @@ public enum SettingId
     /// <summary>The value of <see cref="ClusterOption.Reads"/> that version 0.5 does not know.</summary>
     NewerReadsOption = 17,
 
+    /// <summary><see cref="SettingValues.HasJson"/>, as 1 or 0.</summary>
+    Json = 18,
+
     /// <summary>The members that would create a cluster on empty disks: a line for each, with its id, raft address and lists.</summary>
     Founders = 32,
 
@@ -118,6 +121,9 @@ public sealed record SettingValues
     /// <summary>True if TTLs also run while the shard has no leader.</summary>
     public bool CountsDowntime { get; init; }
 
+    /// <summary>True if the commands for JSON and search exist. Some applications store their data differently if they find them.</summary>
+    public bool HasJson { get; init; }
+
     /// <summary>When the last complete backup ended, in seconds since 1970; 0 if there was none.</summary>
     public long LastBackupSeconds { get; init; }
 
@@ -154,6 +160,7 @@ public sealed record SettingValues
             SlowLogLength = (int?)set.ValueOf(SettingId.SlowLogLength) ?? SlowLogLength,
             MaxTrackedKeys = set.ValueOf(SettingId.MaxTrackedKeys) ?? MaxTrackedKeys,
             LastBackupSeconds = set.ValueOf(SettingId.LastBackup) ?? LastBackupSeconds,
+            HasJson = set.ValueOf(SettingId.Json) is { } json ? json == 1 : HasJson,
             IdleSeconds = set.ValueOf(SettingId.IdleSeconds) ?? IdleSeconds,
             SubscriberBuffer = SubscriberBuffer.Parse(set.TextOf(SettingId.SubscriberBuffer)) ?? SubscriberBuffer,
             Evict = set.TextOf(SettingId.Evict) is { } list ? ClusterOption.Evict.Read(this, list).Evict : Evict,

@@ -11,8 +11,8 @@ namespace Gache.Server.Tests.Redis;
 /// <summary>INFO, SLOWLOG, CLIENT KILL and CONFIG GET, and the rights that they need (P13).</summary>
 public sealed partial class MonitoringTests
 {
-    private const string Default = "Server Clients Memory Persistence Stats Replication CPU Errorstats Cluster Keyspace";
-    private const string All = "Server Clients Memory Persistence Stats Replication CPU Commandstats Errorstats Cluster Keyspace";
+    private const string Default = "Server Clients Memory Persistence Stats Replication CPU Modules Errorstats Cluster Keyspace";
+    private const string All = "Server Clients Memory Persistence Stats Replication CPU Modules Commandstats Errorstats Cluster Keyspace";
 
     [Fact]
     public async Task INFO_counts_each_acknowledged_key()
@@ -190,7 +190,7 @@ public sealed partial class MonitoringTests
             ("app", new AccessUser { Read = [[]], Write = [[]] }), ("observer", new AccessUser { Roles = Rights.Observe }),
             ("operator", new AccessUser { Roles = Rights.Observe | Rights.Operate }));
         using RespClient app = await LogInAsync("app"), observer = await LogInAsync("observer"), chief = await LogInAsync("operator");
-        Assert.Equal("Server Clients Persistence Replication Cluster", SectionsOf(await app.AskLineAsync("INFO all")));
+        Assert.Equal("Server Clients Persistence Replication Modules Cluster", SectionsOf(await app.AskLineAsync("INFO all")));
         Assert.Equal("Server", SectionsOf(await app.AskLineAsync("EVAL return(redis.call('INFO','server','memory')) 0")));
         Assert.Equal("[\"maxmemory-policy\" \"noeviction\"]", await app.AskLineAsync("CONFIG GET maxmemory*"));
         Assert.Equal(All, SectionsOf(await observer.AskLineAsync("INFO all")));

@@ -260,7 +260,7 @@ public sealed class ProtocolTests
     }
 
     [Theory]
-    [InlineData("JSON.GET k", "no modules")]
+    [InlineData("BF.ADD k v", "no modules")]
     [InlineData("CONFIG SET maxmemory-policy allkeys-lfu", "allkeys-lru")]
     [InlineData("PSYNC ? -1", "gache cannot be the primary")]
     [InlineData("VSIM points ELE a", "gache loads no modules")]

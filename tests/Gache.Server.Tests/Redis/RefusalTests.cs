@@ -46,7 +46,7 @@ public sealed partial class RefusalTests
             ("unsupported-setting", ["MULTI", "CONFIG SET hz 1", "SELECT 99", "EXEC"]),
             ("unsupported-command", ["swapdb 0 1"]),
             ("unsupported-command", ["VSIM k ELE e"]),
-            ("unsupported-command", ["JSON.GET k"]),
+            ("unsupported-command", ["BF.ADD k v"]),
             ("unsupported-command", ["MEMORY STATS"]),
             ("unsupported-command", ["EVAL return(coroutine.running()) 0"]),
             ("unsupported-command", ["CLIENT PAUSE 1"]),

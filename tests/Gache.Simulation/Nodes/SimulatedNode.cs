@@ -251,6 +251,7 @@ internal sealed class SimulatedNode : INodeThreads
         Zone = Machine.Zone,
         KnownLevel = KnownLevel,
         BootstrapLevel = Machine.FoundsAt,
+        BootstrapsWithJson = true,
         Replica = world.ReplicaOptions,
         Shared = OptionTexts.Of(Settings!.Own.Given),
         Log = NodeSizes.Log,

@@ -7,7 +7,7 @@ namespace Gache.Simulation.Shards;
 
 /// <summary>
 /// An operator changes settings at any node. In the end all nodes and logs must have the last confirmed value, or one that was never
-/// confirmed. All nodes must run with the options that the first machine was given.
+/// confirmed. All nodes must run with the options that the first machine was given. A new cluster must have JSON on.
 /// </summary>
 internal sealed class SettingsWorld(World world, SeededRandom random) : IWorldPart
 {
@@ -86,6 +86,7 @@ internal sealed class SettingsWorld(World world, SeededRandom random) : IWorldPa
         long? value = live.Known.Cluster.ValueOf(Changed);
         bool isStored = store.FeatureLevel < FeatureLevels.Fourth || store.Settings.Includes(live.Known.ForLevel(store.FeatureLevel));
         return isStored && value == other.Known.Cluster.ValueOf(Changed) && (value == confirmed || unconfirmed.Contains(value))
+            && live.Values.HasJson == other.Values.HasJson && (live.Values.HasJson || world.Has(Features.Upgrades))
             && live.Values.IdleSeconds == other.Values.IdleSeconds && UsesFinalLimits(machine.Run, live.Values)
             && (!world.Has(Features.TakenOptions) || OptionTexts.Of(live.Own.In(live.Known.Cluster)) == OptionTexts.Of(StartLines.Given))
             && !machine.Run.Parts!.SettingsExchange.Options.Alarms().Any();

@@ -214,6 +214,9 @@ internal sealed record RestoreJson(
 /// <summary>The body of <c>POST /cluster/voters</c>.</summary>
 internal sealed record VotersRequest(int Voters, string Shard);
 
+/// <summary>The answer of <c>POST /redis</c> to a command that returns strings.</summary>
+internal sealed record RedisListJson(string[]? Result = null);
+
 /// <summary>The answer to <c>POST /cluster/upgrade</c>.</summary>
 internal sealed record UpgradedJson(uint? Before, uint? After);
 
@@ -291,6 +294,7 @@ internal sealed record TokenRequest(string? Ttl, string? Password = null);
 [JsonSerializable(typeof(UpgradedJson))]
 [JsonSerializable(typeof(MaintenanceRequest))]
 [JsonSerializable(typeof(VotersRequest))]
+[JsonSerializable(typeof(RedisListJson))]
 [JsonSerializable(typeof(InitJson))]
 [JsonSerializable(typeof(RestoreJson))]
 [JsonSerializable(typeof(AccessJson))]

@@ -49,6 +49,7 @@ internal sealed class ClusterCommand
             VotersSubcommand.Create(common).WithExamples("gache cluster voters 5"),
             MaintenanceSubcommand.Create(common).WithExamples("gache cluster maintenance 30m", "gache cluster maintenance off"),
             UpgradeSubcommand.Create(common).WithExamples("gache cluster upgrade --dry-run"),
+            JsonSubcommand.Create(common).WithExamples("gache cluster json", "gache cluster json on"),
             ForgetSubcommand.Create(common).WithExamples("gache cluster forget 3f2a"),
             AdoptSubcommand.Create(common).WithExamples("gache cluster adopt 3f2a --to 9c41"),
             RecoverSubcommand.Create(terminal),

@@ -1,3 +1,5 @@
+using Gache.Commands;
+using Gache.Commands.Types;
 using Gache.Store;
 
 namespace Gache.Cli.Transfer.Model;
@@ -15,6 +17,9 @@ internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
 
     /// <summary>The limits of a node with ample memory, at the latest feature level.</summary>
     public static TargetLimits Highest { get; } = new(StoreLimits.MaxValueBytes, takesLongKeys: true);
+
+    /// <summary>Says whether the cluster has JSON turned on. It is asked at the first document.</summary>
+    public Lazy<bool> TakesDocuments { get; init; } = new(value: true);
 
     /// <summary>Returns the key with items that throw a <see cref="BadKeyException"/> where the key breaks a limit.</summary>
     public SourceKey Check(SourceKey key) => key with { Items = CheckedItems(key) };
@@ -37,6 +42,7 @@ internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
     private IEnumerable<KeyItem> CheckedItems(SourceKey key)
     {
         if (FaultOfName(key.Database, key.Name) is { } fault) throw new BadKeyException(fault);
+        if (DataType.Of(key.Type).Name == "ReJSON-RL" && !TakesDocuments.Value) throw new BadKeyException(MissingCommands.JsonIsOff);
         bool isString = key.Type == ValueKind.String;
         long maxBytes = isString && maxValueBytes >= StoreLimits.ReleasedMaxValueBytes ? StoreLimits.MaxStringBytes : maxValueBytes;
         long stringBytes = 0;

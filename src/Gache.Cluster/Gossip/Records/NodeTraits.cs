@@ -18,4 +18,7 @@ public enum NodeTraits
 
     /// <summary>It is a spare: a learner that gets a vote only in the place of a dead voter.</summary>
     IsSpare = 8,
+
+    /// <summary>It has JSON and search turned on. A new node goes by this until it has got the cluster's settings.</summary>
+    HasJson = 16,
 }

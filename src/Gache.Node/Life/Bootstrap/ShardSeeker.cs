@@ -6,6 +6,7 @@ using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Transport;
 using Gache.Store.Commands;
+using Gache.Store.Settings;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Life.Bootstrap;
@@ -400,7 +401,11 @@ internal sealed class ShardSeeker
         var who = new FolderIdentity(self.Node, shard, permit.Cluster);
         var member = new Member(who.Node, self.RaftAddress, self.ApiAddress);
         var alone = new Configuration([member], [member.Id]);
-        ReplicaStart.Found(options.Files, folder, who, alone, permit.FirstCommand, options.Log, options.Random, options.BootstrapLevel);
+        bool hasJson = permit.CreatesCluster && options is { BootstrapsWithJson: true, BootstrapLevel: >= FeatureLevels.Eighth };
+        ClusterSettings? settings = hasJson ? ClusterSettings.OfNewCluster : null;
+        ReplicaStart.Found(
+            options.Files, folder, who, alone, permit.FirstCommand, options.Log, options.Random, options.BootstrapLevel, settings);
+        if (settings is not null) options.Replica.Settings?.Merge(settings);
         if (permit.CreatesCluster) OptionsFile?.Publish(options.Time.GetUtcNow());
         folder.WriteIdentity(who);
         FirstVoters.Begin();

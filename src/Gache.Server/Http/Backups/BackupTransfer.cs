@@ -7,6 +7,7 @@ using Gache.Replication.Reads;
 using Gache.Server.Hosting;
 using Gache.Server.Http.Problems;
 using Gache.Store.Backups;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 
@@ -44,6 +45,10 @@ internal sealed class BackupTransfer
         ReplicaStatus status = shard.Status;
         copier = new SlotCopier(slots, status.Shard, Math.Min(status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax));
         backup = new BackupWriter(status.Cluster, TimeProvider.System.GetUtcNow());
+
+        // The tools always send a query, and take the settings from the header. A plain download has only the body.
+        if (context.Request.QueryString.HasValue) return;
+        backup.WriteSettings(ClusterSettings.FromBase64(context.Response.Headers[Headers.Settings]).Only(id => id == SettingId.Json));
     }
 
     /// <summary>Sends the backup. If the node cannot continue, cuts the answer off: a backup without its end does not count.</summary>
