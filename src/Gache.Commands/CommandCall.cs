@@ -44,7 +44,7 @@ public sealed class CommandCall
             Arguments += args.Count;
             Reach reach = row.ReachWith(args);
             NeedsLeader |= reach != Reach.NamedKeys || command.Database != 0
-                || row.Group is >= CommandGroup.Sets and <= CommandGroup.Streams;
+                || row.Group is >= CommandGroup.Sets and <= CommandGroup.Json;
             Publishes |= row is { Group: CommandGroup.Channels, IsWrite: true };
             IsOnOneSlot &= reach != Reach.Shard;
             IsReadOnly &= !row.IsWrite || (row.AccessWith(args) & KeyAccess.Write) == 0;

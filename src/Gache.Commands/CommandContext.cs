@@ -2,6 +2,8 @@ using System.Diagnostics.CodeAnalysis;
 using Gache.Commands.Channels;
 using Gache.Commands.Scripts;
 using Gache.Commands.Types;
+using Gache.Commands.Types.Documents;
+using Gache.Json;
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Effects;
@@ -89,6 +91,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
 
     /// <summary>The largest reply, in bytes.</summary>
     internal int MaxReplyBytes { get; set; }
+
+    /// <summary>Counts the work on JSON against the command's limits.</summary>
+    internal JsonBudget Budget => field ??= new CommandBudget(this);
 
     /// <summary>The buffer behind <see cref="Reply"/>. A script reads the replies of its commands there.</summary>
     internal ReplyBuffer Replies => replies;

@@ -43,6 +43,14 @@ public readonly record struct DatabaseKeys(Keyspace Stored, int Database)
     public bool TryPatch(ReadOnlyMemory<byte> key, int offset, ReadOnlySpan<byte> part) =>
         Stored.TryPatch(Databases.KeyOf(Database, key), offset, part);
 
+    /// <inheritdoc cref="Keyspace.PutDocument"/>
+    public void PutDocument(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> text, Expiry expiry) =>
+        Stored.PutDocument(Databases.KeyOf(Database, key), text, expiry);
+
+    /// <inheritdoc cref="Keyspace.SpliceDocument"/>
+    public void SpliceDocument(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> splice) =>
+        Stored.SpliceDocument(Databases.KeyOf(Database, key), splice);
+
     /// <inheritdoc cref="Keyspace.SetExpiry"/>
     public void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry) => Stored.SetExpiry(Databases.KeyOf(Database, key), expiry);
 

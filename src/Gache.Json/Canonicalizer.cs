@@ -236,7 +236,7 @@ internal ref struct Canonicalizer(ReadOnlySpan<byte> text, Span<uint> hashes, Js
     {
         long bytes = at - charged;
         charged = at;
-        return budget.TrySpend(CostOfByte * bytes) || Fail(OverBudget);
+        return budget.TrySpend(JsonBudget.ValueCost + (CostOfByte * bytes)) || Fail(OverBudget);
     }
 
     private bool Fail(string why)

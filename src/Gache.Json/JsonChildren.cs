@@ -36,10 +36,11 @@ public ref struct JsonChildren
     private int End => end == Unknown ? end = ValueEnds.Of(text, Offset) : end;
 
     /// <summary>Counts the children of a value.</summary>
-    public static int Count(ReadOnlySpan<byte> container)
+    public static int Count(ReadOnlySpan<byte> container, JsonBudget? budget = null)
     {
         int count = 0;
-        for (var children = new JsonChildren(container); children.MoveNext();) count++;
+        var children = new JsonChildren(container);
+        while (children.MoveNext() && budget?.TrySpend(JsonBudget.ValueCost + children.End - children.nameOffset) is not false) count++;
         return count;
     }
 

@@ -44,6 +44,9 @@ public sealed class JsonPath
         return path is not null || PathParser.TryParse(text, out path, out error);
     }
 
+    /// <summary>Returns <see cref="IsLegacy"/> for a text, even an invalid one. A name such as <c>$ref</c> is a legacy path.</summary>
+    public static bool HasLegacySyntax(ReadOnlySpan<byte> text) => text is not ([(byte)'$'] or [(byte)'$', (byte)'.' or (byte)'[', ..]);
+
     /// <summary>Splits a path that ends with one name. The name is a canonical string.</summary>
     public bool TrySplit([NotNullWhen(true)] out JsonPath? parent, out ReadOnlyMemory<byte> name)
     {

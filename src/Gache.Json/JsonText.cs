@@ -77,6 +77,10 @@ public static class JsonText
         output.Write("\""u8);
     }
 
+    /// <summary>Writes a double as a canonical <see cref="JsonKind.Fraction"/>, or as null if it is not finite.</summary>
+    public static void WriteNumber(double number, IBufferWriter<byte> output) =>
+        output.Write(double.IsFinite(number) ? NumberText.Of(number, stackalloc byte[NumberText.MaxBytes]) : "null"u8);
+
     /// <summary>Returns the most arrays and objects that enclose each other in a text.</summary>
     internal static int DepthOf(ReadOnlySpan<byte> text)
     {

@@ -6,6 +6,7 @@ namespace Gache.Rdb;
 /// <remarks>
 /// A string has one <see cref="RdbElement"/>, or several pieces if it has more than 8 MiB. Lists and sets have elements, too.
 /// The items of a hash are <see cref="RdbField"/>s, and those of a sorted set are <see cref="RdbMember"/>s.
+/// A JSON document has one element, its text. The reader does not check that.
 /// A stream has its entries, its counters, and then each group with its consumers and their pending entries.
 /// </remarks>
 /// <param name="Kind">Its type; null for one that gache lacks, such as that of a module. Such a value has no items.</param>

@@ -34,7 +34,7 @@ public enum KeyEvents
     /// <summary><c>t</c>: commands on streams.</summary>
     Streams = 1 << 8,
 
-    /// <summary><c>d</c>: types of modules. No key has one.</summary>
+    /// <summary><c>d</c>: commands on JSON documents, which are the type of a module in Redis.</summary>
     Modules = 1 << 9,
 
     /// <summary><c>n</c>: <c>new</c>.</summary>
@@ -57,5 +57,5 @@ public static class KeyEventSets
 
     /// <summary>Returns true if any change is reported. That takes a kind of channel, and a class that has events.</summary>
     public static bool AreOn(this KeyEvents events) =>
-        (events & Channels) != 0 && (events & ~(Channels | KeyEvents.Modules | KeyEvents.Misses)) != 0;
+        (events & Channels) != 0 && (events & ~(Channels | KeyEvents.Misses)) != 0;
 }

@@ -112,6 +112,11 @@ public sealed partial class KeyValueStore
             case EffectKind.EditHead:
                 TellHead(slot, effect.Key, table.Edit(slot, effect.Key, ++Revision, effect.Value, effect.Due));
                 break;
+            case EffectKind.SpliceDocument:
+                ReadOnlySpan<byte> document = table.SpliceDocument(slot, effect.Key, ++Revision, effect.Value, effect.Due);
+                DerivedBytes += document.Length;
+                TellHead(slot, effect.Key, document);
+                break;
             case EffectKind.Remove when table.Remove(slot, effect.Key):
                 Revision++;
                 Tell(KeyChangeKind.Delete, slot, effect.Key);

@@ -30,13 +30,20 @@ public sealed partial class KeyValueStore
     /// <summary>A counter that rises by the bytes of each deleted item of a removed collection. It is not replicated.</summary>
     public long SweptBytes { get; private set; }
 
-    /// <summary>Returns a string, a hash or a list as one value; null if it is too large, or of another type.</summary>
+    /// <summary>Returns a string, a hash, a list or a document as one value; null if it is too large, or of another type.</summary>
     /// <param name="slot">The slot of the key.</param>
     /// <param name="value">The key's present value, which is a head.</param>
     /// <param name="maxBytes">The limit of the result. It also limits the work.</param>
     public byte[]? Pack(int slot, in ValueRef value, int maxBytes)
     {
         CollectionHead head = value.Head!.Value;
+        if (head.Kind == ValueKind.Json)
+        {
+            if (head.Count > maxBytes) return null;
+            PackingWork += head.Count / PackedBytesOfWork;
+            return value.Document.ToArray();
+        }
+
         if (head.IsCompact)
         {
             PackingWork += head.Size.HasPackedForm && value.Stored.Length <= maxBytes ? head.Count : 0;

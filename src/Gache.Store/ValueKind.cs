@@ -24,6 +24,9 @@ public enum ValueKind : byte
 
     /// <summary>Entries in the order of their ids.</summary>
     Stream,
+
+    /// <summary>A JSON document, from feature level 8 on.</summary>
+    Json,
 }
 
 /// <summary>Checks the numbers of types.</summary>

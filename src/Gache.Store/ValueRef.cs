@@ -46,6 +46,9 @@ public readonly ref struct ValueRef
     /// <summary>The head of the key's collection; null if it has an ordinary value.</summary>
     public CollectionHead? Head => IsHead ? CollectionHead.Parse(stored) : null;
 
+    /// <summary>The canonical text of a JSON document; empty if the key holds none.</summary>
+    public ReadOnlySpan<byte> Document => IsHead ? DocumentRecord.TextOf(stored) : default;
+
     /// <summary>The bytes that the record holds, also those of a head.</summary>
     internal ReadOnlySpan<byte> Stored => stored;
 

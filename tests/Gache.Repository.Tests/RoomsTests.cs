@@ -19,7 +19,7 @@ public sealed class RoomsTests
         ["Gache.Replication"] = ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store"],
         ["Gache.Cluster"] = ["Gache.Primitives", "Gache.Store", "Gache.Replication"],
         ["Gache.Lua"] = [],
-        ["Gache.Rdb"] = ["Gache.Store"], // only for ValueKind
+        ["Gache.Rdb"] = ["Gache.Store", "Gache.Json"], // the store only for ValueKind
         ["Gache.Json"] = [],
         ["Gache.Search"] = ["Gache.Json"],
         ["Gache.Commands"] = ["Gache.Primitives", "Gache.Store", "Gache.Lua", "Gache.Rdb", "Gache.Json", "Gache.Search"],

@@ -81,6 +81,9 @@ public sealed class AclCommand
         @hash @read @slow: hgetall hkeys hrandfield hscan hvals
         @hyperloglog @read @slow: pfcount
         @hyperloglog @slow @write: pfmerge
+        @json @read: json.arrindex json.arrlen json.debug json.get json.mget json.objkeys json.objlen json.resp json.strlen json.type
+        @json @write: json.arrappend json.arrinsert json.arrpop json.arrtrim json.clear json.del json.forget json.merge json.mset
+        @json @write: json.numincrby json.nummultby json.numpowby json.set json.strappend json.toggle
         @keyspace @read @slow: clusterscan dump object|encoding object|freq object|idletime object|refcount randomkey scan
         @keyspace @slow: object|help
         @keyspace @slow @write: copy del rename
@@ -128,7 +131,7 @@ public sealed class AclCommand
     public static IReadOnlyList<string> AllCategories { get; } =
     [
         "keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "bitmap", "hyperloglog", "geo", "stream", "pubsub",
-        "admin", "fast", "slow", "blocking", "dangerous", "connection", "transaction", "scripting",
+        "admin", "fast", "slow", "blocking", "dangerous", "connection", "transaction", "scripting", "json",
     ];
 
     /// <summary>The name in lower case, such as <c>get</c> or <c>config|set</c>.</summary>

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Commands.Types.Documents;
 using Gache.Commands.Types.Dumps;
 using Gache.Commands.Types.Hashes;
 using Gache.Commands.Types.Lists;
@@ -79,7 +80,7 @@ public abstract class DataType
     /// <summary>Reads a key of this type as the items of RDB.</summary>
     /// <param name="context">The running command.</param>
     /// <param name="found">The key.</param>
-    /// <param name="items">Its items; null if it has no head.</param>
+    /// <param name="items">Its items; null if it has no head, or is a document.</param>
     internal abstract RdbValue Dump(CommandContext context, StoredKey found, Collection? items);
 
     /// <summary>Creates a missing key from the items of a <see cref="CheckedPayload"/>. It leaves out items that have expired.</summary>
@@ -99,6 +100,7 @@ public abstract class DataType
         ValueKind.Set => new SetType(),
         ValueKind.SortedSet => new SortedSetType(),
         ValueKind.Stream => new StreamType(),
+        ValueKind.Json => new DocumentType(),
     };
 }
 

@@ -13,12 +13,16 @@ public sealed class JsonSplices
 {
     private readonly List<JsonSplice> splices = [];
     private readonly ArrayBufferWriter<byte> newBytes = new(NumberText.MaxBytes);
+    private int removedBytes;
 
     /// <summary>The changes.</summary>
     public ReadOnlySpan<JsonSplice> All => CollectionsMarshal.AsSpan(splices);
 
     /// <summary>The bytes that all changes insert.</summary>
     public ReadOnlySpan<byte> NewBytes => newBytes.WrittenSpan;
+
+    /// <summary>The new length of the text minus its old one.</summary>
+    public int Growth => newBytes.WrittenCount - removedBytes;
 
     /// <summary>Writes the changed text.</summary>
     public void Apply(ReadOnlySpan<byte> text, IBufferWriter<byte> output)
@@ -37,6 +41,7 @@ public sealed class JsonSplices
     /// <summary>Replaces the text between two indexes.</summary>
     internal void Replace(int start, int end, ReadOnlySpan<byte> bytes)
     {
+        removedBytes += end - start;
         splices.Add(new JsonSplice(new JsonMatch(start, end - start), new JsonMatch(newBytes.WrittenCount, bytes.Length)));
         newBytes.Write(bytes);
     }

@@ -22,8 +22,7 @@ internal ref struct PathParser(ReadOnlySpan<byte> path)
 
     public static bool TryParse(ReadOnlySpan<byte> text, [NotNullWhen(true)] out JsonPath? path, [NotNullWhen(false)] out string? error)
     {
-        // A legacy path may begin with a name such as $ref.
-        bool isLegacy = !text.StartsWith("$."u8) && !text.StartsWith("$["u8);
+        bool isLegacy = JsonPath.HasLegacySyntax(text);
         var parser = new PathParser(text) { at = isLegacy ? 0 : 1 };
         if (text.Length > JsonPath.MaxBytes || !Utf8.IsValid(text)) parser.Fail("at most 64 KiB of UTF-8");
         Selector[] selectors = parser.ReadSelectors();

@@ -83,7 +83,7 @@ internal static class SplitCall
         Invocation command = call.Commands[0];
         var places = new Dictionary<int, TPlace>(); // asked once, so that the keys of a slot stay together
         int step = command.Row.Keys.Step;
-        IEnumerable<int> keys = Enumerable.Range(0, (command.Args.Count - 1) / step).Select(i => 1 + (i * step));
+        IEnumerable<int> keys = Enumerable.Range(0, command.Row.Keys.In(command.Args).Count).Select(i => 1 + (i * step));
         return [.. keys.GroupBy(i => PlaceOf(Slot.Of(command.KeyAt(i).Span))).Select(static group => group.ToList())];
 
         TPlace PlaceOf(int slot) => places.TryGetValue(slot, out TPlace? known) ? known : places[slot] = placeOf(slot);
@@ -94,6 +94,7 @@ internal static class SplitCall
         Invocation whole = call.Commands[0];
         WatchedKey[] watched = allWatched.Count == 0 ? [] : [.. part.SelectMany(i => allWatched[whole.KeyAt(i)]).Distinct()];
         List<int> arguments = whole.Row.Merge == ReplyMerge.Ok ? [.. part.SelectMany(static i => (int[])[i, i + 1])] : part;
+        if (whole.Row.Keys.Last == -2) arguments = [.. arguments, whole.Args.Count - 1]; // the path of JSON.MGET
         return new CommandCall([whole with { Args = whole.Args.Only(arguments) }], watched) { Options = call.Options };
     }
 

@@ -6,9 +6,11 @@ internal static class ForeignValues
     private const string NameCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
     /// <summary>Passes over a value or the state of a module. Returns the name of its type: nine characters of six bits.</summary>
-    public static string SkipModule(RdbInput input)
+    public static string SkipModule(RdbInput input) => SkipModule(input, input.ReadNumber());
+
+    /// <summary>Does the same after the id of the type was read.</summary>
+    public static string SkipModule(RdbInput input, ulong id)
     {
-        ulong id = input.ReadNumber();
         SkipTagged(input);
         return string.Concat(Enumerable.Range(1, 9).Select(place => NameCharacters[(int)(id >> (64 - (6 * place))) & 0x3F]));
     }
@@ -85,7 +87,8 @@ internal static class ForeignValues
         return "path hash";
     }
 
-    private static void SkipTagged(RdbInput input)
+    /// <summary>Passes over the rest of a module's data.</summary>
+    public static void SkipTagged(RdbInput input)
     {
         const int End = 0, Signed = 1, Unsigned = 2, Float = 3, Double = 4, Text = 5;
         for (long tag; (tag = input.ReadCount()) != End;)

@@ -46,7 +46,7 @@ internal sealed class ValueDecoder(RdbInput input, bool isValkey)
         >= RdbCode.HashListpackWithTemplate and <= RdbCode.HashOfTemplate => new(ValueKind.Hash, Hashes.ReadByTemplate(code)),
         RdbCode.Stream or RdbCode.StreamWithCounters or RdbCode.StreamWithActiveDates or RdbCode.StreamWithProducers
             or RdbCode.StreamWithReleases => new(ValueKind.Stream, new StreamDecoder(input, code).Read()),
-        RdbCode.Module => new(null, [], ForeignValues.SkipModule(input)),
+        RdbCode.Module => JsonModule.Open(input),
         RdbCode.Array => new(null, [], ForeignValues.SkipArray(input)),
         RdbCode.Bitmap => new(null, [], ForeignValues.SkipBitmap(input)),
         RdbCode.SetListpackWithDates or RdbCode.SetWithDates => new(null, [], ForeignValues.SkipSetWithDates(input, code)),

@@ -48,6 +48,9 @@ internal sealed class ValueEncoder(ValueKind? kind, RdbOutput body, long? earlie
             case (ValueKind.Stream, _):
                 stream!.Add(item);
                 break;
+            case (ValueKind.Json, RdbElement document):
+                JsonModule.Write(body, document.Bytes);
+                break;
             default:
                 throw new ArgumentException($"The item does not belong to a value of the kind {kind}.", nameof(item));
         }
@@ -65,6 +68,7 @@ internal sealed class ValueEncoder(ValueKind? kind, RdbOutput body, long? earlie
         ValueKind.Set => RdbCode.Set,
         ValueKind.SortedSet => RdbCode.SortedSet,
         ValueKind.Stream => FinishStream(keepsCounters),
+        ValueKind.Json => RdbCode.Module,
         null => throw new InvalidOperationException("A value of an unknown type cannot be written."),
     };
 
@@ -72,7 +76,7 @@ internal sealed class ValueEncoder(ValueKind? kind, RdbOutput body, long? earlie
     public void WriteHead(RdbOutput head)
     {
         if (earliestFieldExpiry is { } earliest) head.WriteInt64(earliest);
-        head.WriteNumber(count);
+        if (kind != ValueKind.Json) head.WriteNumber(count);
     }
 
     private RdbCode FinishStream(bool keepsCounters)

@@ -201,7 +201,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public override Collection? Open(ReadOnlyMemory<byte> key, ValueKind kind)
     {
-        if (!TryReach(key, out int slot)) return null;
+        if (kind == ValueKind.Json || !TryReach(key, out int slot)) return null; // a document has no items
         if (!TryFind(slot, key, out BlockRecord record)) return new Collection(this, store.Table, slot, key, kind, null);
         bool fits = record.IsHead && CollectionHead.KindOf(record.Value) == kind;
         return fits ? new Collection(this, store.Table, slot, key, kind, record) : null;
@@ -385,7 +385,8 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         if (head is { HasExpiringFields: true } hash && FindExpired(slot, hash).Count is > 0 and long expired)
             (version, head) = (version.After(expired), hash with { Count = hash.Count - expired });
 
-        return new(version, value.Bytes, value.Expires ? store.Remaining(slot, value.Due, Shown) : null) { Head = head };
+        ulong? expiresIn = value.Expires ? store.Remaining(slot, value.Due, Shown) : null;
+        return new(version, value.Bytes, expiresIn) { Head = head, Document = value.Document };
     }
 
     private void RefuseFor(int slot) =>

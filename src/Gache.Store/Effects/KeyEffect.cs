@@ -58,6 +58,9 @@ internal enum EffectKind : byte
 
     /// <summary>Passes a number of items, from one on, and removes some, from level 7 on. Its value has a bit for each.</summary>
     ThinItems = 17,
+
+    /// <summary>Changes a document, with a new revision, from level 8 on. Its value is a <see cref="DocumentSplice"/>.</summary>
+    SpliceDocument = 18,
 }
 
 /// <summary>One physical change.</summary>
@@ -82,7 +85,8 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     public ReadOnlySpan<byte> Key { get; } = key;
 
     /// <summary>True if the effect changes a key of the store. All others name their slot.</summary>
-    public bool IsOfKey => Kind is <= EffectKind.PutHead or EffectKind.EditHead or EffectKind.Splice or EffectKind.CopyValue;
+    public bool IsOfKey =>
+        Kind is <= EffectKind.PutHead or EffectKind.EditHead or EffectKind.Splice or EffectKind.CopyValue or EffectKind.SpliceDocument;
 
     public int Slot { get; init; }
 
@@ -101,7 +105,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
     private bool HasCount => Kind is EffectKind.RemoveItems or EffectKind.CopyItems or EffectKind.AppendItems or EffectKind.ThinItems;
 
     private bool HasValue => Kind is EffectKind.Put or EffectKind.PutHead or EffectKind.EditHead or EffectKind.Publish
-        or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush or EffectKind.Splice
+        or EffectKind.EditRun or EffectKind.PutItem or EffectKind.Flush or EffectKind.Splice or EffectKind.SpliceDocument
         or EffectKind.CopyItems or EffectKind.CopyValue or EffectKind.AppendItems or EffectKind.ThinItems;
 
     private bool IsValid => Key.IsEmpty == (Kind == EffectKind.Flush) && Slot < Slots.Slot.Count
@@ -113,6 +117,7 @@ internal readonly ref struct KeyEffect(EffectKind kind, ReadOnlySpan<byte> key)
         EffectKind.PutHead => Key.Length <= StoreLimits.MaxLongKeyBytes && CollectionHead.IsOne(Value),
         EffectKind.EditHead => Key.Length <= StoreLimits.MaxLongKeyBytes && CompactEdit.AreSome(Value),
         EffectKind.Splice => Key.Length <= StoreLimits.MaxLongKeyBytes && ValueSplice.IsOne(Value),
+        EffectKind.SpliceDocument => Key.Length <= StoreLimits.MaxLongKeyBytes && DocumentSplice.LengthAfter(Value) > 0,
         EffectKind.Publish => Key.Length <= StoreLimits.MaxTopicBytes,
         EffectKind.PutItem or EffectKind.SetItemDue => ItemKeys.IsOfItem(Key),
         EffectKind.EditRun => ItemKeys.IsOfItem(Key) && CompactEdit.AreSome(Value),

@@ -45,6 +45,9 @@ public abstract class Keyspace
     /// <summary>True from feature level 8 on. Then the list of stored scripts has a key for each entry.</summary>
     public virtual bool HasScriptRing => false;
 
+    /// <summary>True from feature level 8 on. Then a key may hold a JSON document.</summary>
+    public bool HoldsDocuments => HasScriptRing;
+
     /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
     public KeyEvents Events { get; protected set; }
 
@@ -97,6 +100,12 @@ public abstract class Keyspace
     /// <returns>False if nothing was changed. The caller must <see cref="Put"/> the whole value then.</returns>
     public virtual bool TryPatch(ReadOnlyMemory<byte> key, int offset, ReadOnlySpan<byte> part) => false;
 
+    /// <summary>Sets a key to a JSON document, as <see cref="Put"/> does. The text must be canonical: no reader checks it.</summary>
+    public virtual void PutDocument(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> text, Expiry expiry) => Refuse(CommandEnd.Failed);
+
+    /// <summary>Applies a <see cref="DocumentSplice"/> to the document of a key. The log gets only the changed bytes.</summary>
+    public virtual void SpliceDocument(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> splice) => Refuse(CommandEnd.Failed);
+
     /// <summary>Changes only the expiry of a key. Does nothing if the key is missing.</summary>
     public abstract void SetExpiry(ReadOnlyMemory<byte> key, Expiry expiry);
 
@@ -112,8 +121,9 @@ public abstract class Keyspace
     {
         StoredKey found = Find(source);
         if (!found.Exists) return;
-        Spend(found.Value.Length);
-        Put(target, found.Value.ToArray(), expiry);
+        Spend(found.Value.Length + found.Document.Length);
+        if (!found.Document.IsEmpty) PutDocument(target, found.Document.ToArray(), expiry);
+        else Put(target, found.Value.ToArray(), expiry);
         if (removesSource && !source.Span.SequenceEqual(target.Span)) Remove(source);
     }
 
@@ -211,6 +221,9 @@ public readonly ref struct StoredKey(KeyVersion version, ReadOnlySpan<byte> valu
 
     /// <summary>The head of the key's collection; null if it has an ordinary value.</summary>
     public CollectionHead? Head { get; init; }
+
+    /// <summary>The canonical text of a JSON document; empty if the key holds none.</summary>
+    public ReadOnlySpan<byte> Document { get; init; }
 
     /// <summary>The milliseconds until the key expires; null if it never does.</summary>
     public ulong? ExpiresIn { get; } = expiresIn;

@@ -43,7 +43,7 @@ public sealed partial class Rehearsal
     private bool TryCopyValue(ReadOnlyMemory<byte> source, ReadOnlyMemory<byte> target, Expiry expiry)
     {
         if (!TakesBulkEffects || changed.GetValueOrDefault(source).ValueBytes is not null || !TryReach(source, out int slot)) return false;
-        if (!TryFind(slot, source, out BlockRecord record) || !record.IsLarge) return false;
+        if (!TryFind(slot, source, out BlockRecord record) || !record.IsLarge || record.IsHead) return false;
         Put(target, record.Value, expiry); // a large value is outside the blocks, so no change moves it
         if (IsRefused) return true;
         CollectionsMarshal.GetValueRefOrNullRef(changed, target).Source = source;

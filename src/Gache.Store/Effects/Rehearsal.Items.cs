@@ -66,7 +66,7 @@ public sealed partial class Rehearsal
     /// <inheritdoc/>
     public override void Copy(ReadOnlyMemory<byte> source, ReadOnlyMemory<byte> target, Expiry expiry, bool removesSource)
     {
-        if (Find(source).Head is not { } head)
+        if (Find(source).Head is not { Kind: not ValueKind.Json } head)
         {
             if (!TryCopyValue(source, target, expiry)) base.Copy(source, target, expiry, removesSource);
             else if (removesSource && !source.Span.SequenceEqual(target.Span)) Remove(source);

@@ -290,7 +290,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             bool isFirst = change.ValueBytes is null;
             bool isOnlyEdited = isFirst || change.Edited == edited;
             change = change with { ValueBytes = bytes, Edited = isOnlyEdited ? edited : null, Splice = isFirst ? splice : null };
-            change.Source = default;
+            (change.Source, change.Kept) = (default, null);
         }
 
         // The values take memory at once (P10). One more than fits into an entry may be on its way to another key.
@@ -325,6 +325,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                     Write(new KeyEffect(EffectKind.Splice, key.Span) { Due = now.Due, Value = splice.Encode(now.Value, encodedSplice) });
                     changes += now.Value.Length / BytesOfOneChange;
                 }
+                else if (change.Kept is { Count: > 0 } kept) WriteDocumentSplice(key.Span, now, kept);
                 else Write(new KeyEffect(kind, key.Span) { Due = now.Due, Value = now.Value });
             }
             else if (change.OldBytes > 0)
@@ -356,7 +357,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="Edited">Its compact items, if nothing else has changed its value. Their edits then lead to that value.</param>
     /// <param name="Splice">The way from its value before the command to the new one, if the command has stored only one.</param>
     /// <param name="Source">The key that had its last value before the command; empty if the value is no such copy.</param>
+    /// <param name="Kept">The rest of its document from before the command, if only splices have changed it.</param>
     private record struct ChangedKey(
         int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null, ValueSplice? Splice = null,
-        ReadOnlyMemory<byte> Source = default);
+        ReadOnlyMemory<byte> Source = default, List<KeptRange>? Kept = null);
 }

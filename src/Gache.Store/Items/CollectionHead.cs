@@ -11,7 +11,7 @@ namespace Gache.Store.Items;
 /// </remarks>
 /// <param name="Kind">The type.</param>
 /// <param name="Id">The number with which the keys of its items begin. No other items of the slot have it.</param>
-/// <param name="Count">The number of elements, as clients count them; the bytes of a string.</param>
+/// <param name="Count">The number of elements, as clients count them; the bytes of a string or a document.</param>
 /// <param name="Items">The number of its records. An element may have several, or share one with others.</param>
 /// <param name="Bytes">The length of these records, each with a revision. See <see cref="ItemBytes"/> for their memory.</param>
 public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Count, long Items, long Bytes)
@@ -61,9 +61,9 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     /// <summary>Returns true if a value has the form of a head.</summary>
     internal static bool IsOne(ReadOnlySpan<byte> value)
     {
-        if (IsCompactIn(value)) return CompactFormat.IsOne(value);
+        if (IsCompactIn(value)) return DocumentRecord.Is(value) || CompactFormat.IsOne(value);
         if (value.Length < FixedBytes || Parse(value) is not { Size.IsValid: true, Id: > 0, Items: > 0, Bytes: > 0 } head) return false;
-        if (head.IsSmallList && head.Kind != ValueKind.List) return false;
+        if (head.Kind == ValueKind.Json || (head.IsSmallList && head.Kind != ValueKind.List)) return false;
         if (!head.HasExpiringFields) return value.Length <= FixedBytes + MaxStateBytes;
         return head.Kind == ValueKind.Hash && head.Count == head.Items && value.Length is >= FixedBytes + FieldDues.Bytes and <= MaxBytes
             && FieldDues.Parse(value[^FieldDues.Bytes..]).AreValid;
@@ -75,7 +75,10 @@ public readonly record struct CollectionHead(ValueKind Kind, ulong Id, long Coun
     internal static CollectionHead Parse(ReadOnlySpan<byte> value)
     {
         if (IsCompactIn(value))
-            return new(KindOf(value), Id: 0, CompactFormat.CountOf(value), Items: 0, value.Length) { IsCompact = true };
+        {
+            int count = DocumentRecord.Is(value) ? value.Length - DocumentRecord.HeadBytes : CompactFormat.CountOf(value);
+            return new(KindOf(value), Id: 0, count, Items: 0, value.Length) { IsCompact = true };
+        }
 
         return new(
             KindOf(value),

@@ -6,14 +6,14 @@ namespace Gache.Store.Items;
 /// <summary>The type and the size of a collection.</summary>
 /// <remarks>Format: type (1 byte), count (8, little-endian). The kept answers of transactions have it (P5).</remarks>
 /// <param name="Kind">The type.</param>
-/// <param name="Count">The number of elements; the bytes of a string.</param>
+/// <param name="Count">The number of elements; the bytes of a string or a document.</param>
 public readonly record struct CollectionSize(ValueKind Kind, long Count)
 {
     /// <summary>The length of the format.</summary>
     public const int Bytes = 1 + sizeof(long);
 
-    /// <summary>True for the types that can be one value: a string, and those with the form of a <see cref="PackedValue"/>.</summary>
-    public bool HasPackedForm => Kind is ValueKind.String or ValueKind.Hash or ValueKind.List;
+    /// <summary>True for the types that can be one value: a string, a document, and those of a <see cref="PackedValue"/>.</summary>
+    public bool HasPackedForm => Kind is ValueKind.String or ValueKind.Hash or ValueKind.List or ValueKind.Json;
 
     /// <summary>True for a string that has items (<see cref="StringItem"/>). Clients see an ordinary value, if it fits one.</summary>
     public bool IsString => Kind == ValueKind.String;

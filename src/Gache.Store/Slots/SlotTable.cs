@@ -216,6 +216,27 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         return value;
     }
 
+    /// <summary>Sets a key to a document.</summary>
+    public void SetDocument(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> text, ulong due)
+    {
+        Span<byte> value = BeginDocument(slot, key, text.Length, out LargeBytes? large);
+        text.CopyTo(value[DocumentRecord.HeadBytes..]);
+        EndDocument(slot, key, revision, value, large, due);
+    }
+
+    /// <summary>Applies a <see cref="DocumentSplice"/> to a key. Returns the new head, which is valid until the next change.</summary>
+    public ReadOnlySpan<byte> SpliceDocument(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> splice, ulong due)
+    {
+        bool isHead = Blocks.TryFind(slot, key, out BlockRecord record) && record.IsHead;
+        ReadOnlySpan<byte> old = isHead ? DocumentRecord.TextOf(record.Value) : default;
+        int length = DocumentSplice.LengthAfter(splice, old.Length);
+        Invariant.Holds(!old.IsEmpty && length > 0, "a splice lacks its document");
+        Span<byte> value = BeginDocument(slot, key, length, out LargeBytes? large);
+        DocumentSplice.Apply(old, splice, value[DocumentRecord.HeadBytes..]);
+        EndDocument(slot, key, revision, value, large, due);
+        return value;
+    }
+
     /// <summary>Sets a key to a copy of the large value that a key has. The two may be the same.</summary>
     public void CopyValue(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> source, ulong due)
     {
@@ -306,6 +327,23 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         Checksum = 0;
         (KeyCount, ItemCount) = (0, 0);
         (IdempotencyCount, IdempotencyValueBytes) = (0, 0);
+    }
+
+    /// <summary>Returns the place for the head of a document. A large one is built in its own memory, which saves a copy.</summary>
+    private Span<byte> BeginDocument(int slot, ReadOnlySpan<byte> key, int textBytes, out LargeBytes? large)
+    {
+        int length = DocumentRecord.HeadBytes + textBytes;
+        large = key.Length + length > BlockRecord.InlineBytesMax ? LargeBytes.Allocate(slot, key, length, ledger) : null;
+        Span<byte> value = large is { } own ? own.Bytes : (splicedValue ??= new byte[ValueSplice.MaxValueBytes]).AsSpan(0, length);
+        value[0] = DocumentRecord.Type;
+        return value;
+    }
+
+    private void EndDocument(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> value, LargeBytes? large, ulong due)
+    {
+        if (!IsRehearsing) large?.Seal();
+        if (large is { } own) Set(slot, key, revision, own, due, isHead: true);
+        else Set(slot, key, revision, value, due, isHead: true);
     }
 
     private bool Set(ref BlockPath path, ReadOnlySpan<byte> key, ulong revision, LargeBytes value, ulong due, bool isHead)

@@ -88,7 +88,7 @@ public sealed class OneFunctionTests
     private static string NextLine(Random random)
     {
         string[] words = RandomLines.Next(random, [.. RandomLines.OnKeys.Where(static row =>
-            row is { ReachOf: null, Blocking: null, Group: < CommandGroup.Sets or > CommandGroup.Streams, Name: not "HRANDFIELD" })]);
+            row is { ReachOf: null, Blocking: null, Group: < CommandGroup.Sets or > CommandGroup.Json, Name: not "HRANDFIELD" })]);
         bool hasFarDate = words.Contains($"{long.MaxValue}") && (words[0] == "PEXPIREAT" || words.Contains("PXAT"));
         return hasFarDate || words[0] is "EXPIRETIME" or "PEXPIRETIME" ? NextLine(random) : string.Join(' ', words);
     }

@@ -102,6 +102,8 @@ internal sealed record KeyLine(SourceKey Key, long Part = 1, bool HasMore = fals
 
     private static List<KeyItem> ItemsOf(DataType type, JsonElement value) => (type.Shape, value.ValueKind) switch
     {
+        (_, not JsonValueKind.String) when type.Kind == ValueKind.Json =>
+            [new KeyItem(KeyItemKind.Plain, JsonMarshal.GetRawUtf8Value(value).ToArray())],
         (ItemShape.Whole, _) => [ItemOf(type, value)],
         (ItemShape.Pair or ItemShape.Scored, JsonValueKind.Object) =>
             [.. value.EnumerateObject().Select(field => PairOf(type, Encoding.UTF8.GetBytes(field.Name), field.Value))],

@@ -54,7 +54,9 @@ internal sealed record KeyDigest(SourceKey Key, long Count, UInt128 Sum)
 
             if (item.Kind is KeyItemKind.Entry or KeyItemKind.Counters) lastId = EntryId.Parse(item.Values[0]);
             if (item.Kind == KeyItemKind.Counters) continue;
-            UInt128 ofItem = HashOf(item, key.Type == ValueKind.List ? count : (long)item.Kind);
+            UInt128 ofItem = key.Type == ValueKind.Json
+                ? DocumentText.HashOf(DocumentText.Of(item))
+                : HashOf(item, key.Type == ValueKind.List ? count : (long)item.Kind);
             if (item.Kind == KeyItemKind.Consumer) unreplicated += ofItem;
             else sum += ofItem;
             if (item.Kind == KeyItemKind.Pending) unreplicated += XxHash128.HashToUInt128(item.Values[4], (long)(ulong)ofItem);

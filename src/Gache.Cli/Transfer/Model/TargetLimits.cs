@@ -52,6 +52,7 @@ internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
             long bytes = 0;
             if (item.Kind == KeyItemKind.Entry) foreach (byte[] value in item.Values.AsSpan(1)) bytes += value.Length;
             else foreach (byte[] value in item.Values) bytes = Math.Max(bytes, value.Length);
+            if (key.Type == ValueKind.Json) bytes = DocumentText.Of(item).Length;
             bool isFirst = stringBytes == 0;
             if (isString) bytes = stringBytes += bytes;
             if (bytes > maxBytes)

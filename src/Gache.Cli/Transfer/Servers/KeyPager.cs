@@ -24,7 +24,7 @@ internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKe
             yield break;
         }
 
-        bool isPaged = key.Type != ValueKind.Stream; // the ids of a stream keep its pages together
+        bool isPaged = key.Type is not (ValueKind.Stream or ValueKind.Json); // the ids of a stream keep its pages together
         if (isPaged) session.Run([OnConnection("UNWATCH"), OnConnection("WATCH", key.Name)]);
         long length = session.Run(KeyReplies.ReadLength(key)).OrBadKey().Number ?? 0;
         pageItems = Math.Clamp(length * KeyPart.MaxBytes / estimatedBytes, 1, KeyPart.MaxItems);
@@ -36,6 +36,7 @@ internal sealed class KeyPager(RespSession session, TimeProvider clock, SourceKe
             ValueKind.SortedSet => Scan("ZSCAN"),
             ValueKind.List => ReadList(),
             ValueKind.Stream => ReadStream(),
+            ValueKind.Json => KeyReplies.ItemsOf(key.Type, session.Run(KeyReplies.ReadWhole(key)).OrBadKey()),
         };
         foreach (KeyItem item in items) yield return item;
         if (isPaged && HasChanged(length))

@@ -73,7 +73,7 @@ internal sealed class StoredSize(SourceKey key)
         hasExpiringFields |= item.ExpiresAt is not null;
         itemBytes += key.Type switch
         {
-            ValueKind.String => bytes,
+            ValueKind.String or ValueKind.Json => bytes,
             ValueKind.List => AddElement(values[0]),
             ValueKind.Set => Record(ItemName.ScatterBytes + bytes),
             ValueKind.Hash => Record(ItemName.ScatterBytes + 1 + ((int)long.Log2(count - 1) / 7) + bytes)

@@ -1,3 +1,4 @@
+using Gache.Commands.Types.Documents;
 using Gache.Commands.Types.Streams;
 using Gache.Rdb;
 using Gache.Store;
@@ -31,7 +32,9 @@ internal static class CheckedPayload
             List<RdbItem> kept = new(8);
             foreach (RdbItem item in value.Items)
             {
-                bool fits = value.Kind == ValueKind.String ? Fits(context, ((RdbElement)item).Bytes, ref stringBytes) : Fits(context, item);
+                bool fits = value.Kind == ValueKind.String ? Fits(context, ((RdbElement)item).Bytes, ref stringBytes)
+                    : value.Kind == ValueKind.Json ? Document.TryRead(context, ((RdbElement)item).Bytes, out _)
+                    : Fits(context, item);
                 if (!fits) return null;
                 if (usedBytes <= MaxKeptBytes) kept.Add(item);
                 isEmpty = false;
