@@ -1,0 +1,26 @@
+namespace Gache.Search;
+
+/// <summary>Gives access to the present hashes and JSON documents of one shard.</summary>
+public interface IDocuments
+{
+    /// <summary>Gets the canonical text of the current document. It is valid until the next <see cref="TryOpen"/>.</summary>
+    ReadOnlySpan<byte> Json { get; }
+
+    /// <summary>Gets whether <see cref="IsHidden"/> can be true, as while slots move.</summary>
+    bool HidesKeys { get; }
+
+    /// <summary>Returns whether searches must treat an indexed key as absent. It leaves the current key as it is.</summary>
+    bool IsHidden(ReadOnlySpan<byte> key);
+
+    /// <summary>Makes a key the current one. Returns false if it is missing or has another type.</summary>
+    bool TryOpen(ReadOnlySpan<byte> key, bool asJson);
+
+    /// <summary>Reads a field of the current hash. The value is valid until the next call.</summary>
+    bool TryGetField(ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value);
+
+    /// <summary>Appends all fields of the current hash.</summary>
+    void ReadFields(List<KeyValuePair<byte[], byte[]>> fields);
+
+    /// <summary>Counts the work of a search, in postings or rows. It may throw to end the search.</summary>
+    void Spend(int units);
+}

@@ -1,0 +1,15 @@
+using Gache.Search.Collections;
+
+namespace Gache.Search.Indexing;
+
+/// <summary>Finds documents by the values of one field.</summary>
+internal abstract class FieldIndex
+{
+    public abstract long Bytes { get; }
+
+    /// <summary>
+    /// Replaces the values that a document's old section names, and appends its new section to the draft of its record.
+    /// For a missing field, it only removes, and appends nothing.
+    /// </summary>
+    public abstract void Replace(int document, Span<int> old, FieldValues values, Scratch<int> draft);
+}

@@ -1,0 +1,23 @@
+namespace Gache.Search;
+
+/// <summary>The bounds on definitions, queries and results. The manual lists them.</summary>
+internal static class Limits
+{
+    public const int CatalogBytes = 256 * 1024;
+    public const int Indexes = 1024;
+    public const int Fields = 1024;
+    public const int Dimensions = 32_768;
+    public const int QueryBytes = 1024 * 1024;
+    public const int QueryTokens = 65_536;
+    public const int QueryDepth = 256;
+    public const int VectorClauses = 16;
+    public const int Expansions = 100_000;
+    public const int Rows = 1_000_000;
+    public const int PartBytes = 64 * 1024 * 1024;
+
+    /// <summary>Refuses a count above its limit.</summary>
+    public static void Check(long count, int limit, string what)
+    {
+        if (count > limit) throw new RefusedException($"ERR too many {what}: the limit is {limit}");
+    }
+}

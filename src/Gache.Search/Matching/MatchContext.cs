@@ -1,0 +1,74 @@
+using System.Diagnostics;
+using Gache.Search.Indexing;
+using Gache.Search.Parsing;
+using Gache.Search.Schema;
+using Gache.Search.Text;
+
+namespace Gache.Search.Matching;
+
+/// <summary>Binds conditions to an index, and holds what the matchers of one search share. Nothing here changes the index.</summary>
+internal sealed class MatchContext(SearchIndex index, WorkMeter meter, VectorScan? scan)
+{
+    private long expansions;
+
+    public SearchIndex Index => index;
+
+    public WorkMeter Meter => meter;
+
+    public Matcher Bind(Condition condition)
+    {
+        Matcher matcher = condition switch
+        {
+            EveryCondition => new EveryMatcher(this, null),
+            OptionalCondition optional => new EveryMatcher(this, Bind(optional.Part)),
+            NotCondition negation => new NotMatcher(this, Bind(negation.Part)),
+            AndCondition intersection => new AndMatcher(this, intersection.Parts.ConvertAll(Bind)),
+            OrCondition union => new OrMatcher(this, union.Parts.ConvertAll(Bind)),
+            TagCondition tags => new TermMatcher(this, [Expand(tags.Field, [.. tags.Patterns])]),
+            WordCondition word => BindWord(word),
+            PhraseCondition phrase => BindPhrase(phrase),
+            NumberCondition range => new NumberMatcher(this, range),
+            CircleCondition circle => new CircleMatcher(this, circle),
+            MissingCondition missing => new MissingMatcher(this, missing.Field),
+            KeysCondition keys => new KeysMatcher(this, keys.Keys),
+            VectorCondition vector => BindVector(vector.Clause),
+            _ => throw new UnreachableException(),
+        };
+        matcher.Weight = condition.Weight;
+        return matcher;
+    }
+
+    public VectorMatcher BindVector(VectorClause clause) => new(this, clause, scan?.DistancesOf(clause, index));
+
+    /// <summary>Tests a document, and counts that work.</summary>
+    public bool Test(Matcher matcher, Record record)
+    {
+        meter.Spend(1);
+        return matcher.Matches(record);
+    }
+
+    private TermMatcher BindWord(WordCondition word) => new(this, Array.ConvertAll(word.Fields ?? index.Definition.TextFields, field =>
+    {
+        // Without a field in the query, RediSearch also looks for the bare stem in NOSTEM fields.
+        bool isExact = word is { Fields: not null, Pattern.Kind: PatternKind.Stemmed } && field.Has(FieldFlags.NoStem);
+        return Expand(field, [isExact ? word.Pattern with { Kind = PatternKind.Exact } : word.Pattern]);
+    }));
+
+    private PhraseMatcher BindPhrase(PhraseCondition phrase) =>
+        new(this, phrase.Words.ConvertAll(word => BindWord(new WordCondition(phrase.Fields, new TermPattern(PatternKind.Exact, word)))));
+
+    private FieldTerms Expand(Field field, ReadOnlySpan<TermPattern> patterns)
+    {
+        TermIndex terms = index.IndexOf<TermIndex>(field);
+        List<int> ids = [];
+        foreach (TermPattern pattern in patterns)
+        {
+            int before = ids.Count;
+            terms.Vocabulary.Expand(pattern, ids, meter);
+            expansions += Math.Max(1, ids.Count - before);
+            Limits.Check(expansions, Limits.Expansions, "words and tags in the expanded query");
+        }
+
+        return new FieldTerms(field, terms, ids);
+    }
+}

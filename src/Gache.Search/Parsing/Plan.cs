@@ -1,0 +1,188 @@
+using Gache.Json;
+using Gache.Search.Schema;
+
+namespace Gache.Search.Parsing;
+
+internal enum ColumnSource
+{
+    Key,
+    Score,
+    Distance,
+
+    /// <summary>The number or the sort text in the index.</summary>
+    Record,
+
+    /// <summary>A hash field or a JSONPath in the store.</summary>
+    Document,
+
+    /// <summary>A property or a reducer of a GROUPBY.</summary>
+    Group,
+}
+
+/// <summary>One value of each row. Hidden columns serve the merge and the order.</summary>
+internal sealed record Column(byte[] Name, ColumnSource Source)
+{
+    public bool IsShown { get; init; } = true;
+
+    public Field? Field { get; init; }
+
+    public byte[] Identifier { get; init; } = [];
+
+    public JsonPath? Path { get; init; }
+
+    public VectorClause? Clause { get; init; }
+}
+
+internal readonly record struct SortKey(int Column, bool IsDescending);
+
+/// <summary>The LIMIT of a stage.</summary>
+internal readonly record struct Page(int Offset, int Count)
+{
+    public static readonly Page Default = new(0, 10);
+    public static readonly Page All = new(0, int.MaxValue);
+
+    public int End => Offset + Count;
+
+    public static Page Read(ArgumentReader reader) => Of(reader.Count("LIMIT"), reader.Count("LIMIT"));
+
+    /// <summary>Accepts any size, since clients send huge ones for "all". The limit on rows counts those that exist.</summary>
+    public static Page Of(long offset, long count) => count == 0 && offset > 0
+        ? throw new RefusedException("The `offset` of the LIMIT must be 0 when `num` is 0")
+        : new Page((int)Math.Min(offset, int.MaxValue / 2), (int)Math.Min(count, int.MaxValue / 2));
+}
+
+internal enum ReducerKind
+{
+    Count,
+    CountDistinct,
+    Sum,
+    Min,
+    Max,
+    Average,
+}
+
+internal readonly record struct Reducer(ReducerKind Kind, int Column);
+
+/// <summary>Makes rows, sorts them, and keeps a page. The first stage reads documents; each other one groups the rows before it.</summary>
+internal sealed class Stage
+{
+    public List<Column> Columns { get; } = [];
+
+    /// <summary>Gets the columns of the previous stage that form a group.</summary>
+    public List<int> GroupBy { get; } = [];
+
+    public List<Reducer> Reducers { get; } = [];
+
+    public SortKey[] Order { get; set; } = [];
+
+    public Page Page { get; set; } = Page.All;
+
+    /// <summary>Gets or sets whether rows also have all fields of their hash, or their whole JSON document.</summary>
+    public bool HasContent { get; set; }
+
+    /// <summary>Gets or sets whether rows that sort alike come in falling order of their keys.</summary>
+    public bool ReversesTies { get; set; }
+
+    public int Find(byte[] name) => Columns.FindIndex(column => column.IsShown && column.Name.SequenceEqual(name));
+
+    public int Add(Column column)
+    {
+        Columns.Add(column);
+        Limits.Check(Columns.Count, Limits.Fields, "properties");
+        return Columns.Count - 1;
+    }
+}
+
+/// <summary>An FT.SEARCH or FT.AGGREGATE, ready to run. Only the parsers change it.</summary>
+internal sealed class Plan
+{
+    /// <summary>With a KNN, this column of the first stage has its distance.</summary>
+    public const int KnnColumn = 0;
+
+    private readonly IndexDefinition index;
+
+    public Plan(IndexDefinition index, ParsedQuery query)
+    {
+        this.index = index;
+        Query = query;
+        if (query.Knn is { } knn) First.Add(new Column([], ColumnSource.Distance) { Clause = knn, IsShown = false });
+        foreach (VectorClause clause in query.Vectors)
+        {
+            if (clause.DistanceName is { } name && (index.FieldNamed(name) is not null || DistanceNamed(name)!.Clause != clause))
+            {
+                throw new RefusedException($"Property `{RefusedException.Show(name)}` already exists in schema");
+            }
+        }
+    }
+
+    public ParsedQuery Query { get; }
+
+    public List<Stage> Stages { get; } = [new Stage()];
+
+    public Stage First => Stages[0];
+
+    public bool ShowsKeys { get; init; }
+
+    public bool ShowsFields { get; init; } = true;
+
+    public int? ScoreColumn { get; set; }
+
+    public int? SortKeyColumn { get; set; }
+
+    /// <summary>Gets whether each shard can group its own rows, because no KNN or LIMIT first chooses among those of all shards.</summary>
+    public bool GroupsAtShards => Stages.Count > 1 && Query.Knn is null && First.Page == Page.All;
+
+    public static RefusedException UnknownProperty(byte[] name) =>
+        new($"Property `{RefusedException.Show(name)}` not loaded nor in schema");
+
+    /// <summary>Adds a column for each distance that has a name.</summary>
+    public void ShowDistances()
+    {
+        foreach (VectorClause clause in Query.Vectors)
+        {
+            if (clause.DistanceName is { } name) First.Add(DistanceNamed(name)!);
+        }
+    }
+
+    /// <summary>Adds the columns of a RETURN or LOAD, which are identifiers with an optional "AS name".</summary>
+    public void Load(byte[][] list, string option)
+    {
+        for (var reader = new ArgumentReader(list); reader.HasMore;)
+        {
+            byte[] identifier = reader.Next(option);
+            if (!ShowsKeys && identifier is [(byte)'@', ..]) identifier = identifier[1..];
+            byte[] name = reader.Take("AS") ? reader.Next(option) : identifier;
+            if (First.Find(name) < 0) First.Add(Loaded(identifier) with { Name = name });
+        }
+    }
+
+    /// <summary>Returns the column for a distance or a field that is sorted or grouped by without being loaded.</summary>
+    public Column Implied(byte[] name)
+    {
+        if (DistanceNamed(name) is { } distance) return distance;
+        Field field = index.FieldNamed(name) ?? throw UnknownProperty(name);
+        bool hasNumber = field.Type == FieldType.Numeric && !field.Has(FieldFlags.NoIndex);
+        return hasNumber || field.HasSortText ? new Column(name, ColumnSource.Record) { Field = field } : Loaded(name);
+    }
+
+    private Column? DistanceNamed(byte[] name) =>
+        Query.Vectors.Find(clause => clause.DistanceName?.SequenceEqual(name) == true) is { } found
+            ? new Column(name, ColumnSource.Distance) { Clause = found }
+            : null;
+
+    private Column Loaded(byte[] identifier)
+    {
+        if (DistanceNamed(identifier) is { } distance) return distance;
+        if (index.FieldNamed(identifier) is { } field)
+        {
+            ColumnSource source = field.Has(FieldFlags.Unf) && field.Type != FieldType.Geo ? ColumnSource.Record : ColumnSource.Document;
+            return new Column(identifier, source) { Field = field, Identifier = field.Identifier, Path = field.Path };
+        }
+
+        if (identifier.SequenceEqual("__key"u8)) return new Column(identifier, ColumnSource.Key);
+        JsonPath? path = index.IsOnJson && identifier is [(byte)'$', ..] && JsonPath.TryParse(identifier, out JsonPath? parsed, out _)
+            ? parsed
+            : null;
+        return new Column(identifier, ColumnSource.Document) { Identifier = identifier, Path = path };
+    }
+}

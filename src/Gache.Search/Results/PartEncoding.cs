@@ -1,0 +1,83 @@
+using System.Buffers;
+using System.Buffers.Binary;
+
+namespace Gache.Search.Results;
+
+/// <summary>Writes parts and stored catalogs. Counts are LEB128, doubles are little-endian, and bytes follow their count.</summary>
+internal sealed class PartWriter
+{
+    private readonly ArrayBufferWriter<byte> buffer = new(1024);
+
+    public ReadOnlySpan<byte> Written => buffer.WrittenSpan;
+
+    public void Byte(byte value) => Extend(1)[0] = value;
+
+    public void Count(long value)
+    {
+        for (; value >= 0x80; value >>= 7) Byte((byte)(value | 0x80));
+        Byte((byte)value);
+    }
+
+    public void Number(double value) => BinaryPrimitives.WriteDoubleLittleEndian(Extend(sizeof(double)), value);
+
+    public void Bytes(ReadOnlySpan<byte> value)
+    {
+        Count(value.Length);
+        value.CopyTo(Extend(value.Length));
+    }
+
+    public void Clear() => buffer.ResetWrittenCount();
+
+    public byte[] ToArray() => Written.ToArray();
+
+    private Span<byte> Extend(int length)
+    {
+        Limits.Check((long)buffer.WrittenCount + length, Limits.PartBytes, "bytes in the result of one shard");
+        Span<byte> space = buffer.GetSpan(length);
+        buffer.Advance(length);
+        return space;
+    }
+}
+
+/// <summary>Reads what <see cref="PartWriter"/> wrote.</summary>
+internal sealed class PartReader(ReadOnlyMemory<byte> bytes)
+{
+    private int at;
+
+    public byte Byte() => Take(1).Span[0];
+
+    public long Count()
+    {
+        long value = 0;
+        for (int shift = 0; ; shift += 7)
+        {
+            byte next = Byte();
+            value |= (long)(next & 0x7F) << shift;
+            if (next < 0x80) return value;
+        }
+    }
+
+    public double Number() => BinaryPrimitives.ReadDoubleLittleEndian(Take(sizeof(double)).Span);
+
+    public ReadOnlyMemory<byte> Bytes() => Take(Count());
+
+    /// <summary>Reads the count of a list whose items have at least one byte.</summary>
+    public int Length() => Checked(Count());
+
+    public T[] List<T>(Func<T> readItem)
+    {
+        var items = new T[Length()];
+        for (int i = 0; i < items.Length; i++) items[i] = readItem();
+        return items;
+    }
+
+    private int Checked(long length) =>
+        (ulong)length <= (ulong)(bytes.Length - at) ? (int)length : throw new InvalidDataException("Encoded search data ends too early.");
+
+    private ReadOnlyMemory<byte> Take(long length)
+    {
+        ReadOnlyMemory<byte> taken = bytes.Slice(at, Checked(length));
+        at += taken.Length;
+        return taken;
+    }
+}

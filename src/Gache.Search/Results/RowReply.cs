@@ -1,0 +1,86 @@
+using System.Text;
+using Gache.Search.Parsing;
+using Gache.Search.Text;
+
+namespace Gache.Search.Results;
+
+/// <summary>Writes rows in the forms of RediSearch: one flat array in RESP2, and maps in RESP3.</summary>
+internal sealed class RowReply(Plan plan, IReplyWriter writer)
+{
+    private readonly List<(ReadOnlyMemory<byte> Name, Value Value, bool IsDistance)> fields = [];
+
+    private int ItemsPerRow =>
+        (plan.ShowsKeys ? 1 : 0) + (plan.ScoreColumn is null ? 0 : 1) + (plan.SortKeyColumn is null ? 0 : 1) + (plan.ShowsFields ? 1 : 0);
+
+    public void Write(long total, List<Row> rows)
+    {
+        if (!writer.IsResp3)
+        {
+            writer.Array(1 + (rows.Count * ItemsPerRow));
+            writer.Number(total);
+            rows.ForEach(WriteItems);
+            return;
+        }
+
+        writer.Map(5);
+        writer.Key("attributes"u8).Array(0);
+        writer.Key("format"u8).Status("STRING"u8);
+        writer.Key("results"u8).Array(rows.Count);
+        foreach (Row row in rows)
+        {
+            writer.Map(ItemsPerRow + 1);
+            WriteItems(row);
+            writer.Key("values"u8).Array(0);
+        }
+
+        writer.Key("total_results"u8).Number(total);
+        writer.Key("warning"u8).Array(0);
+    }
+
+    private IReplyWriter Item(ReadOnlySpan<byte> name) => writer.IsResp3 ? writer.Key(name) : writer;
+
+    private void WriteItems(Row row)
+    {
+        if (plan.ShowsKeys) Item("id"u8).Bulk(row.Key.Span);
+        if (plan.ScoreColumn is int score) Item("score"u8).Fraction(row.Values[score].Number);
+        if (plan.SortKeyColumn is int sortKey) WriteSortKey(sortKey < 0 ? default : row.Values[sortKey]);
+        if (!plan.ShowsFields) return;
+        ListFields(row);
+        Item("extra_attributes"u8).Map(fields.Count);
+        foreach ((ReadOnlyMemory<byte> name, Value value, _) in fields)
+        {
+            writer.Bulk(name.Span);
+            if (value.Kind == ValueKind.Text) writer.Bulk(value.Text.Span);
+            else if (value.Kind == ValueKind.Number) writer.Bulk(Encoding.ASCII.GetBytes(Numbers.Format(value.Number, "g12")));
+            else writer.Null();
+        }
+    }
+
+    private void WriteSortKey(Value value)
+    {
+        Item("sortkey"u8);
+        if (value.Kind == ValueKind.Text) writer.Bulk([(byte)'$', .. value.Text.Span]);
+        else if (value.Kind == ValueKind.Number) writer.Bulk(Encoding.ASCII.GetBytes("#" + Numbers.Format(value.Number, "g17")));
+        else writer.Null();
+    }
+
+    /// <summary>Lists the columns, and then the content. A hash field replaces a column of its name, unless that is a distance.</summary>
+    private void ListFields(Row row)
+    {
+        fields.Clear();
+        List<Column> columns = plan.Stages[^1].Columns;
+        for (int i = 0; i < columns.Count; i++)
+        {
+            if (columns[i].IsShown && !row.Values[i].IsMissing) fields.Add((columns[i].Name, row.Values[i], columns[i].Clause is not null));
+        }
+
+        int shown = fields.Count;
+        foreach ((ReadOnlyMemory<byte> name, ReadOnlyMemory<byte> text) in row.Content)
+        {
+            int at = 0;
+            while (at < shown && !fields[at].Name.Span.SequenceEqual(name.Span)) at++;
+            if (at == shown) fields.Add((name, Value.Of(text), false));
+            else if (!fields[at].IsDistance) fields[at] = (name, Value.Of(text), false);
+        }
+    }
+}

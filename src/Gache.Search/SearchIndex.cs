@@ -1,0 +1,146 @@
+using Gache.Search.Collections;
+using Gache.Search.Indexing;
+using Gache.Search.Schema;
+using Gache.Search.Text;
+
+namespace Gache.Search;
+
+/// <summary>The index of one definition over the keys of one shard. One thread at a time may use it.</summary>
+public sealed class SearchIndex
+{
+    /// <summary>The first pages, leaves and buffers of a field.</summary>
+    private const int BaseBytesPerField = 4096;
+
+    private readonly NameTable records = new();
+    private readonly FieldIndex[] fields;
+    private readonly DocumentReader reader;
+    private readonly Scratch<int> draft = new();
+    private readonly Scratch<byte> sortText = new();
+    private long wordCount;
+
+    /// <summary>Creates an empty index.</summary>
+    public SearchIndex(IndexDefinition definition)
+    {
+        Definition = definition;
+        reader = new DocumentReader(definition);
+        Failures = new Failures[definition.Fields.Length];
+        fields = Array.ConvertAll<Field, FieldIndex>(definition.Fields, field => field.Type switch
+        {
+            FieldType.Text or FieldType.Tag => new TermIndex(field, definition.StopWords),
+            FieldType.Numeric or FieldType.Geo => new RangeIndex(),
+            FieldType.Vector => new VectorIndex(field, records),
+        });
+        Measure();
+    }
+
+    /// <summary>Gets the definition.</summary>
+    public IndexDefinition Definition { get; }
+
+    /// <summary>Gets the number of indexed keys. A key with a value that does not fit its field is not indexed.</summary>
+    public int DocumentCount => records.Count;
+
+    /// <summary>Gets an estimate of the heap that the index uses. It depends only on the present documents.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>Gets a bound above all ids. A key keeps its id for as long as it is indexed.</summary>
+    public int IdLimit => records.IdLimit;
+
+    /// <summary>Gets or sets how much of the first build is done, from 0 to 1. Only FT.INFO reads it.</summary>
+    public double Progress { get; set; } = 1;
+
+    internal Failures[] Failures { get; }
+
+    internal Failures AllFailures { get; private set; }
+
+    internal double AverageWordCount => Math.Max(1, wordCount) / (double)Math.Max(1, DocumentCount);
+
+    /// <summary>Returns whether a document has this id.</summary>
+    public bool Has(int id) => records.Has(id);
+
+    /// <summary>Returns the key of a document. The span stays valid when the index changes.</summary>
+    public ReadOnlySpan<byte> KeyOf(int id) => records[id].Name;
+
+    /// <summary>Adds, replaces or removes a key, as its present state demands. No content makes it throw.</summary>
+    public void Update(ReadOnlySpan<byte> key, IDocuments documents)
+    {
+        if (!Definition.Covers(key) || !documents.TryOpen(key, Definition.IsOnJson))
+        {
+            Remove(key);
+            return;
+        }
+
+        if (reader.Read(documents) is { } invalid)
+        {
+            AllFailures = new Failures(AllFailures.Count + 1, invalid.Number, key.ToArray());
+            Failures[invalid.Number] = AllFailures with { Count = Failures[invalid.Number].Count + 1 };
+            Remove(key);
+        }
+        else
+        {
+            Put(key);
+        }
+
+        reader.Clear();
+    }
+
+    /// <summary>Removes a key, if it is indexed.</summary>
+    public void Remove(ReadOnlySpan<byte> key)
+    {
+        int id = records.Find(key);
+        if (id < 0) return;
+        Record old = RecordOf(id);
+        for (int number = 0; number < fields.Length; number++) fields[number].Replace(id, old.Section(number), default, draft);
+        wordCount -= old.WordCount;
+        records.Remove(id);
+        Measure();
+    }
+
+    internal int IdOf(ReadOnlySpan<byte> key) => records.Find(key);
+
+    internal Record RecordOf(int id) => new(records[id]);
+
+    internal T IndexOf<T>(Field field) where T : FieldIndex => (T)fields[field.Number];
+
+    private void Put(ReadOnlySpan<byte> key)
+    {
+        int id = records.Find(key);
+        bool isNew = id < 0;
+        if (isNew) id = records.Add(key);
+        Record old = RecordOf(id);
+        draft.Extend(fields.Length + Definition.SortTextFields.Length + 1);
+        int section = 0;
+        for (; section < fields.Length; section++)
+        {
+            draft.Span[section] = draft.Length;
+            fields[section].Replace(id, isNew ? [] : old.Section(section), reader.ValuesOf(section), draft);
+        }
+
+        foreach (Field field in Definition.SortTextFields)
+        {
+            draft.Span[section++] = draft.Length;
+            FieldValues values = reader.ValuesOf(field.Number);
+            if (values.Count > 0) Record.AddText(field.Has(FieldFlags.Unf) ? values[0] : Characters.ToLower(values[0], sortText), draft);
+        }
+
+        draft.Span[section] = draft.Length;
+        if (!old.TryOverwrite(draft.Span)) records.SetContent(id, Record.Create(key, draft.Span));
+        draft.Clear();
+        sortText.Clear();
+
+        int words = 0;
+        foreach (Field field in Definition.TextFields) words += TermIndex.SequenceIn(RecordOf(id).Section(field.Number)).Length;
+        records[id].Count = words;
+        wordCount += words - old.WordCount;
+        Measure();
+    }
+
+    private void Measure()
+    {
+        long bytes = records.Bytes;
+        foreach (FieldIndex field in fields) bytes += BaseBytesPerField + field.Bytes;
+        Bytes = bytes;
+    }
+}
+
+/// <summary>Counts the updates that failed, and names the last one.</summary>
+internal readonly record struct Failures(long Count, int LastField, ReadOnlyMemory<byte> LastKey);
