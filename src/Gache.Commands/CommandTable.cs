@@ -1,5 +1,6 @@
 using System.Text;
 using Gache.Commands.Channels;
+using Gache.Commands.Indexes;
 using Gache.Commands.Scripts;
 using Gache.Commands.Scripts.Functions;
 using Gache.Commands.Types;
@@ -24,7 +25,10 @@ public static class CommandTable
     ];
 
     private static readonly CommandIndex<CommandRow> Index = new( // after All
-        [.. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, Imports.Row, .. StoredScripts.All, .. StoredLibraries.All]);
+    [
+        .. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, Imports.Row, .. StoredScripts.All, .. StoredLibraries.All,
+        .. StoredCatalog.All, SearchPart.Row, DocumentRemoval.Row,
+    ]);
 
     /// <summary>Finds a command by its name, in upper or lower case.</summary>
     public static CommandRow? Find(ReadOnlySpan<byte> name) => Index.Find(name);

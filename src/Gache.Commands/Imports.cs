@@ -17,8 +17,7 @@ public static class Imports
     private const int MaxTextBytes = 256 * 1024;
     private const int ShownKeyBytes = 200;
 
-    /// <summary>For each slot, the two bytes that put the key of a mark there.</summary>
-    private static readonly Lazy<ushort[]> Suffixes = new(FindSuffixes);
+    private static readonly KeyInEachSlot Marks = new([.. ReservedKeys.Import]);
 
     /// <summary>The error if another tool owns the import.</summary>
     public static RespError TakenOver { get; } = new(ErrorKind.ImportTakenOver, "ERR another command has taken the import over");
@@ -68,17 +67,6 @@ public static class Imports
     private static int? SlotOf(in RespArgs args) =>
         Numbers.TryParse(args.Span(2), out long slot) && slot is >= 0 and < Slot.Count ? (int)slot : null;
 
-    private static byte[] KeyOf(int slot) => KeyWith(Suffixes.Value[slot]);
-
-    private static byte[] KeyWith(ushort suffix) => [.. ReservedKeys.Import, (byte)(suffix >> 8), (byte)suffix];
-
-    private static ushort[] FindSuffixes()
-    {
-        ushort[] found = new ushort[Slot.Count];
-        for (int suffix = 0; suffix <= ushort.MaxValue; suffix++) found[Slot.Of(KeyWith((ushort)suffix))] = (ushort)suffix;
-        return found;
-    }
-
     private static void Execute(CommandContext context, in RespArgs args)
     {
         if (!context.Rights.Allows(KeyAccess.ReadWrite, [])) context.Fail("NOPERM IMPORT needs the permissions --read '' and --write ''");
@@ -87,7 +75,7 @@ public static class Imports
         else if (SlotOf(args) is not { } slot) context.Fail("ERR invalid slot");
         else if (args.Count > 3 && (args[3].Length is 0 or > MaxTextBytes || args.Span(3).Contains((byte)'\n')))
             context.Fail("ERR invalid owner");
-        else ExecuteOn(context, args, keys, KeyOf(keys.SlotsWithImportMark().FirstOrDefault(slot)));
+        else ExecuteOn(context, args, keys, Marks.In(keys.SlotsWithImportMark().FirstOrDefault(slot)));
     }
 
     private static void ExecuteOn(CommandContext context, in RespArgs args, AppliedKeys keys, byte[] key)
@@ -113,7 +101,7 @@ public static class Imports
         else if (args.Is(1, "END"u8) && args.Count <= 4)
         {
             if (args.Count == 4 && mark.Exists) error = CheckOwner(args.Text(3));
-            foreach (int slot in keys.SlotsWithImportMark()) keys.Remove(KeyOf(slot)); // a moved slot may have brought a second one
+            foreach (int slot in keys.SlotsWithImportMark()) keys.Remove(Marks.In(slot)); // a moved slot may have brought a second one
         }
         else if (!args.Is(1, "STATE"u8) || args.Count != 3)
         {

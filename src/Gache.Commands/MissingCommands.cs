@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Commands.Acl;
 
 namespace Gache.Commands;
 
@@ -65,6 +66,8 @@ public static class MissingCommands
         name = Encoding.UTF8.GetString(given[..Math.Min(given.Length, CommandErrors.ShownNameBytes)]);
         if (isTurnedOff) return JsonIsOff;
         if (given.Length < args.Span(0).Length) return "this command name is turned off by rename-command in the server's settings";
+        if (name.StartsWith("FT.", StringComparison.OrdinalIgnoreCase))
+            return AclCommand.Find(name) is null ? Search.Catalog.RefusalOf(given) : "scripts cannot search. Send it from the client";
         return name.Contains('.', StringComparison.Ordinal) ? NoModules : ByName.GetValueOrDefault(name.ToUpperInvariant()); // as BF.ADD
     }
 }

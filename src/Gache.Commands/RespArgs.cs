@@ -69,6 +69,14 @@ public readonly struct RespArgs(ReadOnlyMemory<byte> bytes, ArgPlace[] places, i
     /// <summary>Returns some arguments in a row as a command of its own.</summary>
     public RespArgs Slice(int index, int length) => new(bytes, places, first + index, length);
 
+    /// <summary>Returns a copy of the name and of each argument.</summary>
+    public byte[][] ToArrays()
+    {
+        byte[][] all = new byte[count][];
+        for (int i = 0; i < count; i++) all[i] = [.. Span(i)];
+        return all;
+    }
+
     /// <summary>Returns a copy that stays valid.</summary>
     public RespArgs Keep() => new(bytes.ToArray(), places.AsSpan(first, count).ToArray(), 0, count);
 }

@@ -229,6 +229,15 @@ public enum PlantedFault
     /// <summary>A command removes items at once, although they are due to a blocked client.</summary>
     DueItemsRemoved,
 
+    /// <summary>A shard does not index the documents of a slot that has moved to it.</summary>
+    MovedSlotNotIndexed,
+
+    /// <summary>A shard's part of a search has documents of slots that it was not asked for.</summary>
+    SlotSearchedTwice,
+
+    /// <summary>A replica keeps its search indexes when a snapshot replaces its store.</summary>
+    IndexOutlivesSnapshot,
+
     /// <summary>An empty node with <c>--bootstrap manual</c> creates a cluster by itself.</summary>
     ClusterCreatedWithoutInit,
 

@@ -80,6 +80,7 @@ public sealed class Replica : ITransportEvents
     private readonly FollowerReads followerReads;
     private readonly ConditionWaits waits;
     private readonly Applier applier;
+    private readonly IndexUpkeep indexes;
     private readonly StateComparison comparison;
     private readonly SpaceWatch space;
     private readonly MissingFiles missing;
@@ -180,9 +181,10 @@ public sealed class Replica : ITransportEvents
             parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, parts.Options.MaxReceiptBytes, answers.AfterStep);
         applier = new Applier(
             state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, past, parts.RememberAdopted);
+        indexes = new IndexUpkeep(state, space, loan, parts.HandOver);
         quiet = new QuietTime(state, expiry);
         status = new StatusSource(
-            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads, past);
+            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads, past, indexes);
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);
@@ -747,13 +749,15 @@ public sealed class Replica : ITransportEvents
                 PerformOutputs();
                 ulong applied = state.AppliedIndex;
                 more = Apply() || proposal == NextProposal.AtOnce || (proposal == NextProposal.AfterApply && state.AppliedIndex != applied);
+                more |= indexes.Work(reads.HasCaughtUp());
                 more |= waits.SeeChanges() && (writes.Count > 0 || reads.Count > 0);
                 areReadsLeft = !expiry.HoldsReads && reads.ServeConfirmed(inSlices: state.AppliedIndex == applied && writes.Count == 0);
                 ItemWaits.SeeChanges(); // after the reads, because the answer to a try ends its turn
                 more |= rehearser.ReleaseTries(ItemWaits); // if a turn has ended, they go before requests of the next step
                 while (inspections.TryDequeue(out Action<bool>? look)) look(!state.IsLoading);
                 Observe();
-                isLent = !state.HasEnded && (applier.TryLend() || (proposal == NextProposal.LongRequest && rehearser.TryLend()));
+                isLent = !state.HasEnded
+                    && (applier.TryLend() || (proposal == NextProposal.LongRequest && rehearser.TryLend()) || indexes.TryLend());
                 NoteStop(isLent || applier.AwaitsGroup || rehearser.IsLongPending);
             }
         }
@@ -1064,7 +1068,7 @@ public sealed class Replica : ITransportEvents
     private NextProposal Propose()
     {
         if (!state.IsLeader || core.IsWriting || state.IsLoading || taker.IsFull || transfer.HoldsProposals) return NextProposal.AfterInput;
-        if (rehearser.IsLongPending) return NextProposal.AfterApply;
+        if (rehearser.IsLongPending || indexes.IsBehind) return NextProposal.AfterApply;
         calendar.ProposeIfDue();
         if (snapshots.WantsFixedIndex) snapshots.LeadToFixedIndex();
         if (!expiry.TryBeginTerm()) return NextProposal.AfterApply;

@@ -181,6 +181,9 @@ public sealed record ReplicaStatus
     /// <summary>True once this process has applied everything that its shard had committed when the process first heard of it.</summary>
     public required bool HasCaughtUp { get; init; }
 
+    /// <summary>True while the search indexes are built after a start or a loaded snapshot.</summary>
+    public bool IsRebuildingIndexes { get; init; }
+
     /// <summary>True if this follower or learner would answer a read at <see cref="Reads.ReadLevel.LinearizableAtAnyMember"/>.</summary>
     public bool AnswersReadsAsFollower { get; init; }
 

@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Membership;
+using Gache.Replication.Apply;
 using Gache.Replication.Checksums;
 using Gache.Replication.Health;
 using Gache.Replication.Membership;
@@ -23,7 +24,7 @@ namespace Gache.Replication;
 internal sealed class StatusSource(
     StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
     StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan,
-    FollowerReads followerReads, PastKeeper past)
+    FollowerReads followerReads, PastKeeper past, IndexUpkeep indexes)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
     private const int LeaderlessTicks = 100; // a second
@@ -117,6 +118,7 @@ internal sealed class StatusSource(
             AnswersReadsAsFollower = followerReads.CanServe,
             IsStopped = state.IsBusyWithLargeCommand && core.IsLeaderHeard,
             IsLoading = state.IsLoading,
+            IsRebuildingIndexes = indexes.IsRebuilding,
             SnapshotIndex = core.SnapshotIndex,
             Revision = figures.Revision,
             KeyCount = figures.Keys,

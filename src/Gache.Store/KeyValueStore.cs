@@ -57,10 +57,11 @@ public sealed partial class KeyValueStore : IDisposable
 
     /// <summary>
     /// The memory that the store uses, in bytes: blocks, large values (also those that only a reader still pins), the old records that a snapshot keeps, and tables.
+    /// Search indexes count, too.
     /// </summary>
     public long Bytes =>
         SlotTable.EmptyBytes + table.Blocks.UsedBytes + table.Dues.UsedBytes + table.DueFields.UsedBytes + ledger.ValueBytes
-        + table.PreimageBlockBytes;
+        + table.PreimageBlockBytes + (Indexes?.Bytes ?? 0);
 
     /// <summary>The part of <see cref="Bytes"/> in the old records that a snapshot and backups keep for a while.</summary>
     public long PreimageBytes => (table.Capture?.PreimageBytes ?? 0) + table.Backups.Sum(static backup => backup.KeptBytes);

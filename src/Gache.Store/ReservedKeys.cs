@@ -24,7 +24,10 @@ public static class ReservedKeys
     /// <summary>The beginning of the key that marks an unfinished import. The rest of the key chooses its slot.</summary>
     public static ReadOnlySpan<byte> Import => "\0gache/import/"u8;
 
-    /// <summary>The key with the definitions of all search indexes. It exists only while there is an index.</summary>
+    /// <summary>The beginning of <see cref="IndexCatalog"/>, and of its copies in other shards.</summary>
+    public static ReadOnlySpan<byte> Indexes => "\0gache/indexes/"u8;
+
+    /// <summary>The key that holds the definitions of all search indexes. It exists only while there are some.</summary>
     public static ReadOnlySpan<byte> IndexCatalog => "\0gache/indexes/{catalog}"u8;
 
     /// <summary>A command on <see cref="Access"/> up to this size is accepted even when memory or disk space is short.</summary>

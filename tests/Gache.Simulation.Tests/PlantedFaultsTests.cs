@@ -104,6 +104,8 @@ public class PlantedFaultsTests
         >= RenewalExtendsGrant and <= LeasedReadIgnoresTime => LeaseSeedsTests.OfFollowers(seed: 0) with { Faults = [] },
         LateHeartbeatTrusted => RedisSeedsTests.OfOutages,
         DueItemsRemoved => RedisSeedsTests.OfLastItems,
+        MovedSlotNotIndexed or SlotSearchedTwice => RedisSeedsTests.OfSearches with { Faults = [] },
+        IndexOutlivesSnapshot => MixedWorld.Of(Features.Search) with { Faults = [FaultKind.Isolate] },
         ChangeDuringReadMissed => MixedWorld.Of(Features.Tracking),
         RehearsalTakesWholeBatch => FairnessSeedsTests.Options,
         EventOvertakesDerived => MixedWorld.Of(Features.Notifications | Features.Upgrades | Features.Shards),

@@ -49,6 +49,16 @@ public class RedisSeedsTests
     public void A_blocked_client_gets_an_item_that_is_removed_right_afterwards() =>
         PlayedSeeds.Play(OfLastItems, 2).HaveEach(50, RedisCounts.LastItems);
 
+    internal static WorldOptions OfSearches { get; } = MixedWorld.Of(Features.Search | Features.Shards, seconds: 30);
+
+    [Fact]
+    public void Searches_find_what_plain_reads_find_through_faults_and_moves()
+    {
+        IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(OfSearches, 2);
+        reports.HaveEach(30, RedisCounts.Searches);
+        reports.HaveEach(1, RedisCounts.DroppedIndexes);
+    }
+
     [Fact]
     public void A_TTL_counts_every_outage_once() => PlayedSeeds.Play(OfOutages, 4).HaveEach(3, RedisCounts.Outages);
 

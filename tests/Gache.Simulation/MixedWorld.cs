@@ -12,7 +12,7 @@ public static class MixedWorld
     private const Features Layouts = Features.Shards | Features.PlannedShards | Features.Growth;
 
     /// <summary>Their keys would fill the small memory of a cache.</summary>
-    private const Features MuchData = Features.Commands | Features.LargeCommands | Features.Tracking;
+    private const Features MuchData = Features.Commands | Features.LargeCommands | Features.Tracking | Features.Search;
 
     /// <summary>Returns the world whose features a seed chooses. Even seeds have the default times.</summary>
     public static WorldOptions Draw(ulong seed)
@@ -153,6 +153,9 @@ public enum Features
 
     /// <summary>Beside <see cref="Leases"/>: nodes have <c>--redis-reads follower-lease</c>.</summary>
     FollowerLeases = 1 << 26,
+
+    /// <summary>Redis clients search their hashes and documents, and create and drop indexes.</summary>
+    Search = 1 << 27,
 
     /// <summary>Nodes have <c>--bootstrap manual</c>. At the end all machines lose their disks.</summary>
     ManualBootstrap = 1 << 28,

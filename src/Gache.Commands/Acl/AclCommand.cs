@@ -100,6 +100,11 @@ public sealed class AclCommand
         @scripting @slow: eval eval_ro evalsha evalsha_ro fcall fcall_ro function|dump function|help function|kill function|list
         @scripting @slow: function|stats script|debug script|exists script|flush script|help script|kill script|load script|show
         @scripting @slow @write: function|delete function|flush function|load function|restore
+        @search @admin @slow: ft._list
+        @search @dangerous @slow @write: ft.drop ft.dropindex
+        @search @read: ft.aggregate ft.aliaslist ft.info ft.search
+        @search @read @dangerous @slow: ft.tagvals
+        @search @write: ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create
         @set @slow @write: sdiffstore sinterstore sunionstore
         @slow: acl acl|cat acl|genpass acl|help acl|whoami client cluster cluster|countkeysinslot cluster|getkeysinslot cluster|help
         @slow: cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid cluster|nodes cluster|shards cluster|slot-stats
@@ -131,7 +136,7 @@ public sealed class AclCommand
     public static IReadOnlyList<string> AllCategories { get; } =
     [
         "keyspace", "read", "write", "set", "sortedset", "list", "hash", "string", "bitmap", "hyperloglog", "geo", "stream", "pubsub",
-        "admin", "fast", "slow", "blocking", "dangerous", "connection", "transaction", "scripting", "json",
+        "admin", "fast", "slow", "blocking", "dangerous", "connection", "transaction", "scripting", "json", "search",
     ];
 
     /// <summary>The name in lower case, such as <c>get</c> or <c>config|set</c>.</summary>

@@ -7,7 +7,7 @@ public sealed class CommandRules
 {
     /// <summary>Redis 8 has these, and gache has none of their commands.</summary>
     private static readonly string[] EmptyCategories =
-        ["array", "search", "timeseries", "bloom", "cuckoo", "cms", "topk", "tdigest"];
+        ["array", "timeseries", "bloom", "cuckoo", "cms", "topk", "tdigest"];
 
     private readonly string[] rules;
     private readonly bool[] allowed;

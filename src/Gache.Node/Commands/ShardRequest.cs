@@ -1,7 +1,9 @@
 using Gache.Commands;
+using Gache.Commands.Indexes;
 using Gache.Commands.Scripts;
 using Gache.Node.Batches;
 using Gache.Node.Commands.Blocked;
+using Gache.Node.Indexes;
 using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
@@ -37,6 +39,7 @@ internal sealed class ShardRequest : StoreRequest
     private readonly BudgetShare share;
     private readonly ShardResult[] ends;
     private ItemWaits? waits;
+    private DeferredVectors? vectors; // only for a search
     private ScriptTrace? trace; // only while somebody monitors
     private bool hasRenamed; // the last call, across slots
 
@@ -95,7 +98,8 @@ internal sealed class ShardRequest : StoreRequest
     public ValueTask RunAsync(IShard own, Permit permit)
     {
         waits = own.ItemWaits;
-        return own.RunAsync(permit, this);
+        bool isSearch = IsReadOnly && calls is [{ Commands: [var only] }] && ReferenceEquals(only.Row, SearchPart.Row);
+        return isSearch && Parts.VectorScans is { } scans ? RunSearchAsync(own, permit, scans) : own.RunAsync(permit, this);
     }
 
     /// <summary>Ends the request that has run, and returns a result for each call.</summary>
@@ -129,7 +133,7 @@ internal sealed class ShardRequest : StoreRequest
         {
             OnScriptCall = trace is null ? countKeys : countKeys + trace.Add, DescribeNode = Parts.DescribeNode,
             Subscribers = Parts.Subscribers, Random = Parts.Random, OnCaughtError = Parts.OnCaughtError,
-            AllowsLongStrings = Parts.AllowsLongStrings, Renamed = Parts.Renamed, HasJson = Parts.HasJson(),
+            AllowsLongStrings = Parts.AllowsLongStrings, Renamed = Parts.Renamed, HasJson = Parts.HasJson(), Vectors = vectors,
         };
         Rehearsal? receipts = Receipt is null ? null : keys as Rehearsal;
         receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Length));
@@ -172,6 +176,14 @@ internal sealed class ShardRequest : StoreRequest
             receipts.AddReceipt(Receipt!.Value, RequestWire.EncodeReceipt(ends, receipts.ReceiptCapacity, TellsKinds).Span);
 
         return ends[0].Kind != ShardResultKind.Deferred;
+    }
+
+    private async ValueTask RunSearchAsync(IShard own, Permit permit, VectorScans scans)
+    {
+        vectors = new DeferredVectors();
+        await own.RunAsync(permit, this).ConfigureAwait(false);
+        if (Refusal is null && await scans.TryFinishAsync(vectors, Abandoned).ConfigureAwait(false))
+            await own.RunAsync(permit, this).ConfigureAwait(false);
     }
 
     /// <summary>Tells the store the slots of the next calls, so that it waits for memory once for all of them.</summary>

@@ -1,3 +1,4 @@
+using Gache.Commands.Indexes;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Life.Bootstrap;
@@ -152,6 +153,9 @@ public sealed record ShardNodeOptions
 
     /// <summary>See <see cref="ReplicaParts.Changed"/>.</summary>
     public Action Changed { get; init; } = static () => { };
+
+    /// <summary>The limits of the search indexes.</summary>
+    public IndexOptions Indexes { get; init; } = new();
 
     /// <summary>The limits and times of the replica.</summary>
     public ReplicaOptions Replica { get; init; } = new();

@@ -1,13 +1,17 @@
 using Gache.Cluster.Slots;
 using Gache.Commands;
+using Gache.Commands.Indexes;
 using Gache.Node.Access;
 using Gache.Node.Commands;
+using Gache.Node.Indexes;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Primitives;
+using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Slots;
 using static Gache.Node.Sessions.CommandOutcome;
 
@@ -85,13 +89,21 @@ internal static class FlushCommands
             DeletionLog.Write(
                 host.Log, first == last ? $"FLUSHDB of database {first}" : "FLUSHALL", grant.IsOpen ? null : AccessLog.NameOf(grant),
                 session.Connection.Address, run.Removed, isExact: outcome.Error is null && !run.HasLostSlice);
-            return outcome;
+            bool dropsIndexes = outcome.Error is null && first == 0 && slots.Seen!.Contains(StoredCatalog.HomeSlot) && host.HasJson
+                && !host.Settings.Levels.IsAnyBelow(FeatureLevels.Eighth);
+            return dropsIndexes ? await DropIndexesAsync(session, permit).ConfigureAwait(false) : outcome;
         }
         finally
         {
             host.Flushes.Release();
         }
     }
+
+    /// <summary>Drops all search indexes, as a flush of database 0 does in Redis.</summary>
+    private static async Task<CommandOutcome> DropIndexesAsync(RedisSession session, Permit permit) =>
+        await new ClusterCatalog(session, permit).ClearAsync().ConfigureAwait(false) is { } error
+            ? OfError(RedisErrors.UnknownBecause($"the keys were removed, but search indexes may remain ({error.Text})"), isUnknown: true)
+            : new CommandOutcome(CommandOutcomeKind.Done);
 
     /// <summary>Tells the tracking clients of all nodes. The shard is none after a flush of all shards.</summary>
     /// <remarks>It waits for no other node. One that misses the message still gets the removed keys from the leaders.</remarks>

@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.IO.Pipelines;
 using Gache.Commands;
+using Gache.Commands.Indexes;
 using Gache.Commands.Scripts;
 using Gache.Node.Batches;
 using Gache.Node.Channels;
@@ -66,6 +67,9 @@ internal abstract class SessionHost : IDisposable
 
     /// <summary>The scripts that this node has compiled.</summary>
     public ScriptCache Scripts { get; }
+
+    /// <summary>The catalog of indexes that a session has read last. It may be out of date.</summary>
+    public StoredCatalog LastCatalog { get; set; } = StoredCatalog.Empty;
 
     /// <summary>The last commands, for MONITOR.</summary>
     public MonitorFeed Monitor { get; protected init; }

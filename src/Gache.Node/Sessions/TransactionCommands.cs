@@ -251,6 +251,12 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
     public RespError? Add(in Invocation invocation, RespWriter reply)
     {
         (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
+        if (command.Group == CommandGroup.Search)
+        {
+            const string Cure = "Use a plain pipeline, such as redis-py's pipeline(transaction=False)";
+            return new(ErrorKind.Unsupported, $"ERR {command.Name} is not supported inside MULTI. {Cure}");
+        }
+
         if (command.IsForAll || command is { Run: null, Answer: null, IsScriptInTransaction: false })
             return new(ErrorKind.Unsupported, $"ERR {command.Name} is not supported inside MULTI");
 

@@ -55,6 +55,7 @@ internal class NodeParts
             Clock = timer.ExactClock,
             Random = runtime.Random,
             Top = Top,
+            VectorScans = new(Router, threads: Math.Max(1, runtime.Processors / 2)),
         };
         SpareMemory = settings.ConnectionMemory?.Part(long.MaxValue);
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log, SpareMemory);
@@ -195,4 +196,6 @@ internal class NodeParts
 /// <param name="Random">The source of ids, timeouts and random replies.</param>
 /// <param name="AllocatedBytes">Returns the bytes that the calling thread has allocated so far.</param>
 /// <param name="HasFreeMemory">Returns true if the heap has so many further bytes for a large command.</param>
-internal sealed record NodeRuntime(INodeThreads Threads, Random Random, Func<long> AllocatedBytes, Func<long, bool> HasFreeMemory);
+/// <param name="Processors">The number of processors.</param>
+internal sealed record NodeRuntime(
+    INodeThreads Threads, Random Random, Func<long> AllocatedBytes, Func<long, bool> HasFreeMemory, int Processors = 1);

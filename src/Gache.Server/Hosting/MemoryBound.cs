@@ -11,6 +11,9 @@ internal static class MemoryBound
     private const string MachineFile = "/proc/meminfo";
     private const long LeastHeapBytes = 20 << 20;
 
+    /// <summary>The highest limit that the collected heap can get, in bytes. <see cref="LimitHeap"/> finds it.</summary>
+    public static long LargestHeapBytes { get; private set; } = long.MaxValue / 2;
+
     /// <summary>Returns the limit in bytes.</summary>
     public static long OfProcess() => Of(
         Math.Min(CgroupLimit(CgroupRoot, MembershipFile), MachineMemory(MachineFile)),
@@ -46,6 +49,7 @@ internal static class MemoryBound
     {
         long bytes = HeapOf(plannedBytes, CgroupLimit(CgroupRoot, MembershipFile));
         long presentBytes = GC.GetGCMemoryInfo().TotalAvailableMemoryBytes;
+        LargestHeapBytes = HeapOf(presentBytes, CgroupLimit(CgroupRoot, MembershipFile));
 
         // With background collections the runtime sometimes refuses a fifth of its heap in one piece, although most of it is free.
         if (Math.Min(bytes, presentBytes) <= FreeHeap.SmallHeapBytes) GCSettings.LatencyMode = GCLatencyMode.Batch;
@@ -55,7 +59,7 @@ internal static class MemoryBound
     }
 
     /// <summary>Moves the limit of the collected heap while the node runs. Returns false if the heap is larger than that now.</summary>
-    /// <param name="bytes">The new limit. It must not be above that of the start.</param>
+    /// <param name="bytes">The new limit. It must not be above <see cref="LargestHeapBytes"/>.</param>
     public static bool TryMoveHeapLimit(long bytes)
     {
         GCMemoryInfo present = GC.GetGCMemoryInfo();

@@ -1,3 +1,4 @@
+using Gache.Commands.Indexes;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Life;
@@ -19,7 +20,8 @@ internal static class NodeStart
 {
     /// <summary>Opens the folder and starts to listen. The caller must start the node.</summary>
     public static WiredNode Open(
-        ServerOptions options, MemoryPlan memory, JoinClient joins, ClusterKeys? keys, CallPart calls, ApiHost host, ILoggerFactory log)
+        ServerOptions options, MemoryPlan memory, IndexOptions indexes, JoinClient joins, ClusterKeys? keys, CallPart calls, ApiHost host,
+        ILoggerFactory log)
     {
         var node = new ShardNodeOptions
         {
@@ -36,6 +38,7 @@ internal static class NodeStart
             JoinAddresses = options.Plan?.OwnShard ?? [.. options.RaftJoin.Select(address => address.ToString())],
             RoutesOnly = RoutesOnly(options),
             Slots = options.ClusterSlots,
+            Indexes = indexes,
             Replica = memory.Replica with
             {
                 RequestTimeout = options.RequestTimeout,

@@ -238,7 +238,7 @@ internal sealed partial class ServerProcess(
         WiredNode? opened = null;
         try
         {
-            opened = NodeStart.Open(options, memory, new JoinClient(http, events), security?.Keys, calls, host, log);
+            opened = NodeStart.Open(options, memory, liveMemory.Indexes, new JoinClient(http, events), security?.Keys, calls, host, log);
             opened.Start();
         }
         catch (Exception failure) when (NodeStart.ExitCodeOf(failure) is not null)

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Node.Indexes;
 using Gache.Node.Sessions;
 
 namespace Gache.Server.Resp;
@@ -11,7 +12,7 @@ internal static class RedisCommands
     [
         .. CommandTable.All.Select(static row => new RedisCommand(row))
             .Concat([.. ScanCommands.All, .. FlushCommands.All, .. TransactionCommands.All, ScriptCommand.Row, FunctionCommand.Row])
-            .Concat([.. SubscribeCommands.All, .. ClusterCommands.All])
+            .Concat([.. SearchCommands.All, .. SubscribeCommands.All, .. ClusterCommands.All])
             .Append(new RedisCommand(Imports.Row) { NeedsInManual = "`--read ''`, `--write ''`" })
             .Concat(ConnectionCommands.All)
             .Concat(ServerCommands.All)

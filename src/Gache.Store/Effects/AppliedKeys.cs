@@ -267,6 +267,15 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         return without is null ? store.ServedSlots() : store.ServedSlots().Except(without);
     }
 
+    /// <summary>Gives the whole store to a command that reads what is derived from all slots. It must change nothing there.</summary>
+    /// <param name="outdated">The slots that the shard must not serve, although its log says so; null for none.</param>
+    public KeyValueStore ReachAllSlots(out SlotSet? outdated)
+    {
+        Reach(0, Slot.Count - 1);
+        outdated = without;
+        return store;
+    }
+
     /// <summary>Lists the served slots that have the mark of an unfinished import.</summary>
     public IEnumerable<int> SlotsWithImportMark()
     {

@@ -10,9 +10,12 @@ internal sealed class ReservedCounts
     /// <summary>The row of the marks of unfinished imports.</summary>
     public const int ImportMarks = Databases.Count;
 
-    private readonly long[] keys = new long[ImportMarks + 1];
+    /// <summary>The row of the catalog of search indexes, and of its copies.</summary>
+    public const int Catalogs = ImportMarks + 1;
+
+    private readonly long[] keys = new long[Catalogs + 1];
     private readonly long[] expiring = new long[Databases.Count];
-    private readonly int[]?[] keysBySlot = new int[ImportMarks + 1][]; // 64 KiB for each row that has had a key
+    private readonly int[]?[] keysBySlot = new int[Catalogs + 1][]; // 64 KiB for each row that has had a key
 
     /// <summary>Returns the number of keys in a row.</summary>
     public long KeysOf(int row) => keys[row];
@@ -29,6 +32,7 @@ internal sealed class ReservedCounts
         Count(All, slot, change);
         if (Databases.Of(key) is var database and > 0) Count(database, slot, change);
         else if (key.StartsWith(ReservedKeys.Import)) Count(ImportMarks, slot, change);
+        else if (key.StartsWith(ReservedKeys.Indexes)) Count(Catalogs, slot, change);
     }
 
     /// <summary>Counts a reserved key that got (1) or lost (-1) its expiry.</summary>

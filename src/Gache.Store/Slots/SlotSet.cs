@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Numerics;
+using System.Runtime.InteropServices;
 using System.Text;
 using Gache.Primitives;
 
@@ -69,6 +70,20 @@ public sealed class SlotSet : IEquatable<SlotSet>
 
         return true;
     }
+
+    /// <summary>Reads what <see cref="ToBits"/> returned.</summary>
+    /// <returns>A set that must not be changed.</returns>
+    public static SlotSet FromBits(ReadOnlySpan<byte> bits)
+    {
+        if (bits.IsEmpty) return All;
+        var set = new SlotSet();
+        bits.CopyTo(MemoryMarshal.AsBytes(set.bits.AsSpan()));
+        set.Recount();
+        return set;
+    }
+
+    /// <summary>Returns a bit for each slot, or no bytes for all slots. That is longer than the ranges, but takes no time.</summary>
+    public byte[] ToBits() => Count == Slot.Count ? [] : MemoryMarshal.AsBytes(bits.AsSpan()).ToArray();
 
     /// <summary>Returns true if the set has the slot.</summary>
     public bool Contains(int slot) => (bits[slot >> 6] & (1ul << (slot & 63))) != 0;

@@ -87,6 +87,10 @@ internal static class RedisExamples
         "EVALSHA @sha 1 @s", "EVALSHA_RO @sha 1 @s", "~SCRIPT LOAD return('@o')", "SCRIPT EXISTS @sha",
         $"{LoadLibrary} | FCALL add 1 @s", "FCALL add 1 @s", "FCALL_RO get 1 @s", "FUNCTION STATS",
 
+        "~FT.CREATE @o PREFIX 1 @h SCHEMA f TAG | FT.ALTER @o SCHEMA ADD g NUMERIC | FT.INFO @o | FT._LIST | FT.DROP @o",
+        "FT.CREATE @o PREFIX 1 @h SCHEMA f TAG | FT.SEARCH @o * LIMIT 0 0 | FT.AGGREGATE @o * | FT.TAGVALS @o f | FT.DROPINDEX @o",
+        "FT.CREATE @o PREFIX 1 @h SCHEMA f TAG | FT.ALIASADD @s @o | FT.ALIASUPDATE @s @o | FT.ALIASDEL @s | FT.ALIASLIST @o",
+
         "PUBLISH @o hello", "SPUBLISH @o hello", "PUBSUB NUMSUB @o", "~PUBSUB CHANNELS", "~PUBSUB NUMPAT", "PUBSUB SHARDNUMSUB @o",
         "~PUBSUB SHARDCHANNELS", "SUBSCRIBE @o | UNSUBSCRIBE", "PSUBSCRIBE @o | PUNSUBSCRIBE", "SSUBSCRIBE @o | SUNSUBSCRIBE",
 

@@ -253,6 +253,7 @@ internal sealed class SimulatedNode : INodeThreads
         BootstrapLevel = Machine.FoundsAt,
         BootstrapsWithJson = true,
         Replica = world.ReplicaOptions,
+        Indexes = new() { MaxMarkBytes = 300 }, // a batch of four documents overflows
         Shared = OptionTexts.Of(Settings!.Own.Given),
         Log = NodeSizes.Log,
         Raft = CreateRaftOptions(),

@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Node.Channels;
+using Gache.Node.Indexes;
 using Gache.Node.Requests;
 using Gache.Node.Sessions;
 using Gache.Node.Tracking;
@@ -24,6 +25,7 @@ internal sealed class RedisPart(SimulatedNode node, NodeParts parts)
     [
         .. CommandTable.All.Select(static row => new RedisCommand(row)), .. TransactionCommands.All, .. WaitCommands.All,
         .. FlushCommands.All, FunctionCommand.Row, SessionCommands.Select, SessionCommands.ReadOnly, SessionCommands.Client,
+        .. SearchCommands.All,
     ]);
 
     private readonly NodeParts parts = parts;

@@ -50,6 +50,8 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.FollowerLeases) && plot == RedisPlot.Coups)
             workloads.Add(new ExpiringKeys(this, random.Fork(), losses) { ReadsInARow = 8 });
 
+        if (world.Has(Features.Search)) workloads.Add(new Searches(this, random.Fork()));
+        if (world.Has(Features.Search)) Keys = [.. Keys, "{catalog}", "{06S}"]; // the catalog moves, and so does a copy in slot 0
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
         if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));
         if (!world.Has(Features.Commands)) return;

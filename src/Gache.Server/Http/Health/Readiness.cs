@@ -59,6 +59,7 @@ internal sealed record Readiness(IReadOnlyList<string> Reasons)
         if (!status.Shard.IsNone && !status.IsLeaderHeard) reasons.Add(LeaderWords(status));
         if (status.LeaderCondition is LeaderCondition.WaitsForDisk or LeaderCondition.WaitsForMajority) reasons.Add(DescribeLeader(status));
         if (!status.Shard.IsNone && LagWords(status) is { } lag) reasons.Add(lag);
+        if (status.IsRebuildingIndexes) reasons.Add("building the search indexes");
         if (isOfCluster && cluster?.Unassigned() is { Count: > 0 } unassigned) reasons.Add($"slots without owner: {unassigned}");
         else if (isOfCluster && cluster?.Unreachable() is { Count: > 0 } unreachable) reasons.Add($"slots whose owner has no leader: {unreachable}");
         if (status.Role == ReplicaRole.Leader && cluster is { HasCompared: false })

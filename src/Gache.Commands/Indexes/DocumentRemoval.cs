@@ -1,0 +1,60 @@
+using Gache.Commands.Scripts;
+using Gache.Search;
+using Gache.Store;
+using Gache.Store.Effects;
+using Gache.Store.Scans;
+using Gache.Store.Slots;
+
+namespace Gache.Commands.Indexes;
+
+/// <summary>One slice of <c>FT.DROPINDEX DD</c>. Only nodes send this command.</summary>
+/// <remarks>
+/// It walks the store, because a position there survives failovers and moves, and because the index may not be built.
+/// A key goes if an empty index would take it. As in Redis, a document with an invalid field stays.
+/// </remarks>
+public static class DocumentRemoval
+{
+    private const int DefinitionAt = 4;
+    private const int KeysOfSlice = 256;
+    private const int WorkOfByte = 24;
+
+    /// <summary>The row. Its arguments are a slot, the last key in it, a prefix, and the index's <c>FT.CREATE</c>.</summary>
+    internal static CommandRow Row { get; } = StoredCatalog.Row("INDEX.REMOVE", -(DefinitionAt + 1), KeyAccess.Write, Remove);
+
+    /// <summary>Returns the command that removes the next documents of an index under one of its prefixes.</summary>
+    public static Invocation Of(IndexDefinition index, byte[] prefix, ScanPosition from) =>
+        StoredScripts.Of(Row, [StoredCatalog.BytesOf(from.Slot), from.After, prefix, .. index.Arguments]);
+
+    /// <summary>Returns the position of the next slice, and the number of removed keys.</summary>
+    public static (ScanPosition Next, long Removed) ReadReply(ReadOnlyMemory<byte> reply)
+    {
+        RespArgs parts = Replies.ToArgs(reply);
+        return (new((int)StoredCatalog.NumberOf(parts.Span(0)), parts[1]), StoredCatalog.NumberOf(parts.Span(2)));
+    }
+
+    private static void Remove(CommandContext context, in RespArgs args)
+    {
+        KeyValueStore store = ((AppliedKeys)context.Stored).ReachAllSlots(out SlotSet? outdated);
+        var from = new ScanPosition(StoredCatalog.SlotOf(args), args[2]);
+        var query = new ScanQuery(args[3], from, Slot.Count - 1, KeysOfSlice, ScanQuery.MaxBytesOfPage, WithValues: false);
+        ScanPage page = store.Scan(query with { Without = outdated });
+        IndexDefinition definition = Catalog.Empty.Change(args.From(DefinitionAt).ToArrays()).Index!;
+        (var index, var documents, long removed) = (new SearchIndex(definition), new StoredDocuments(store), 0);
+        foreach (ScannedKey found in page.Keys)
+        {
+            byte[] name = [.. Databases.NameOf(found.Key.Span)];
+            if (ReservedKeys.IsReserved(found.Key.Span) || !definition.Covers(name)) continue;
+            documents.MaxBytes = context.Stored.WorkLeft / WorkOfByte; // a document above that gets the command refused
+            index.Update(name, documents);
+            context.Stored.Spend(documents.ReadBytes * WorkOfByte);
+            if (context.Stored.IsRefused) return;
+            if (index.DocumentCount > 0 && context.Keys.Delete(name)) removed++;
+            index.Remove(name);
+        }
+
+        context.Reply.Array(3);
+        context.Reply.Bulk(StoredCatalog.BytesOf(page.Next.Slot));
+        context.Reply.Bulk(page.Next.After.Span);
+        context.Reply.Bulk(StoredCatalog.BytesOf(removed));
+    }
+}

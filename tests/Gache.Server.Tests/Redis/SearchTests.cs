@@ -1,0 +1,113 @@
+using System.Runtime.InteropServices;
+using System.Text;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Server.Tests.Access;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>Searches at real replicas: they see all earlier writes (P6), and need the rights to their prefixes (P13).</summary>
+public sealed class SearchTests
+{
+    private const string Create = "FT.CREATE i PREFIX 1 d: SCHEMA t TEXT n NUMERIC";
+    private const string All = "FT.SEARCH i * NOCONTENT SORTBY n";
+
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    [InlineData(Way.TwoShards)]
+    public async Task Each_search_of_a_pipeline_sees_the_commands_before_it(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way, static usual => usual with { AllowsRedisFlush = true });
+        using RespClient client = await node.ConnectAsync();
+        (string Command, string Reply)[] steps =
+        [
+            ("CLIENT STANDALONE", "OK"), ("HSET d:{a} n 1", ":1"), ("HSET other n 2", ":1"), (Create, "OK"), (All, "[:1 \"d:{a}\"]"),
+            ("HSET d:{b} n 0", ":1"), (All, "[:2 \"d:{b}\" \"d:{a}\"]"), (Create, "-Index already exists"),
+            ("RENAME d:{a} d:{a}2", "OK"), ("SET d:{b} text", "OK"), (All, "[:1 \"d:{a}2\"]"),
+            ("SELECT 1", "OK"), ("HSET d:c n 1", ":1"), ("FLUSHDB", "OK"), ("SELECT 0", "OK"), (All, "[:1 \"d:{a}2\"]"),
+            ("HSET d:invalid n x", ":1"), ("HSET d:{b}2 n 1", ":1"), ("FT.DROPINDEX i DD", "OK"), ("FT._LIST", "[]"),
+            ("EXISTS d:{a}2 d:{b}2", ":0"), ("EXISTS d:{b} d:invalid other", ":3"),
+            (Create, "OK"), ("FLUSHALL", "OK"), ("FT._LIST", "[]"),
+        ];
+        Assert.Equal(steps.Select(static step => step.Reply), await client.AskLinesAsync([.. steps.Select(static step => step.Command)]));
+    }
+
+    /// <summary>A leader deletes expired keys only every 50 ms, so most of these searches come before that.</summary>
+    [Theory]
+    [InlineData("PEXPIRE d:a 1")]
+    [InlineData("HPEXPIRE d:a 1 FIELDS 1 n")]
+    public async Task A_search_counts_nothing_whose_time_is_over(string expire)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLineAsync(Create);
+        for (int i = 0; i < 10; i++)
+        {
+            await client.AskLinesAsync("HSET d:a t x n 1", expire, "BLPOP nothing 0.01");
+            Assert.Equal("[:0]", await client.AskLineAsync("FT.SEARCH i * FILTER n 1 1 LIMIT 0 0"));
+        }
+    }
+
+    [Fact]
+    public async Task Hashes_of_each_form_and_size_are_found_with_all_their_fields()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader, static usual => usual with { MaxValueBytes = 2 << 20 });
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLineAsync(Create);
+        foreach ((int fields, int blanks) in ((int, int)[])[(1, 0), (12, 0), (600, 0), (1, 1_100_000)])
+        {
+            string word = $"w{fields}x{blanks}";
+            IEnumerable<string> numbers = Enumerable.Range(0, 2 * fields).Select(static i => $"{i}");
+            await client.AskAsync(["HSET", $"d:{word}", "t", new string(' ', blanks) + word, .. numbers]);
+            string[] replies = await client.AskLinesAsync($"FT.SEARCH i {word}", $"HGETALL d:{word}");
+            Assert.Equal($"[:1 \"d:{word}\" {replies[1]}]", replies[0]);
+        }
+    }
+
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.TwoShards)]
+    public async Task Many_vectors_are_compared_outside_the_step(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLineAsync("FT.CREATE i SCHEMA v VECTOR FLAT 6 TYPE FLOAT32 DIM 16384 DISTANCE_METRIC L2");
+        for (int i = 0; i < 120; i++) await client.AskAsync("HSET", $"k{i}", "v", Vector(i));
+        string[] query = ["*=>[KNN 2 @v $q AS d]", "PARAMS", "2", "q", Vector(70.4f), "SORTBY", "d", "NOCONTENT", "DIALECT", "2"];
+        Assert.Equal("[:2 \"k70\" \"k71\"]", await client.AskAsync(["FT.SEARCH", "i", .. query]));
+
+        static string Vector(float each) => Encoding.Latin1.GetString(MemoryMarshal.AsBytes<float>([.. Enumerable.Repeat(each, 16_384)]));
+    }
+
+    [Fact]
+    public async Task Transactions_and_scripts_name_the_way_to_search()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        string[] replies = await client.AskLinesAsync("EVAL return(redis.call('FT.INFO','i')) 0", "FT.SUGADD s a 1", "MULTI", All);
+        Assert.Contains("scripts cannot search", replies[0], StringComparison.Ordinal);
+        Assert.Contains("suggestions", replies[1], StringComparison.Ordinal);
+        Assert.Contains("transaction=False", replies[3], StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_user_needs_the_rights_to_all_prefixes_of_an_index()
+    {
+        await using TestNode node = await SecuredNode.StartRealAsync(
+            ("app", new AccessUser { Read = [[.. "d:"u8], [.. "own:"u8]], Write = [[.. "own:"u8]] }),
+            ("owner", new AccessUser { Read = [[]], Write = [[]] }));
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskAsync("AUTH", SecuredNode.TokenOf("owner"));
+        await client.AskLinesAsync(Create, "FT.CREATE wide PREFIX 2 d: d SCHEMA t TAG", "FT.ALIASADD alias wide", "HSET d:a n 1");
+        await client.AskAsync("AUTH", SecuredNode.TokenOf("app"));
+        Assert.Equal(["[:1 \"d:a\"]", "OK"], await client.AskLinesAsync(All, "FT.CREATE own PREFIX 1 own: SCHEMA t TAG"));
+        string[] forbidden =
+        [
+            "FT.SEARCH wide *", "FT.SEARCH alias *", "FT.INFO wide", "FT.TAGVALS wide t", "FT.AGGREGATE wide *", "FT.DROPINDEX i DD",
+            "FT.DROPINDEX i", "FT.CREATE all SCHEMA t TAG", "FT.ALIASUPDATE alias own", "FT.ALIASDEL alias",
+        ];
+        Assert.All(await client.AskLinesAsync(forbidden), static reply => Assert.StartsWith("-NOPERM", reply, StringComparison.Ordinal));
+    }
+}

@@ -1,0 +1,127 @@
+using Gache.Commands;
+using Gache.Simulation.Clock;
+
+namespace Gache.Simulation.Redis;
+
+/// <summary>Each client changes documents of its own, and searches them at any node. It must find what plain reads find (P6).</summary>
+/// <param name="redis">The clients of the world.</param>
+/// <param name="random">The random source.</param>
+internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWorkload
+{
+    private const int KeysOfClient = 6;
+    private const int SearchesInARow = 6;
+
+    /// <summary>Faults leave indexes behind, and the catalog must fit into an entry of the simulated log.</summary>
+    private const int MaxOwnIndexes = 8;
+
+    private readonly Dictionary<int, Documents> ofClients = [];
+    private readonly HashSet<string> created = [];
+    private int owners;
+    private int ownIndexes;
+
+    /// <inheritdoc/>
+    public async Task ActAsync(RedisSocket connection, int focus)
+    {
+        if (!ofClients.TryGetValue(connection.Client, out Documents? own)) ofClients[connection.Client] = own = NewDocuments();
+        if (!created.Contains(own.Type) && !await TryCreateAsync(connection, own.Type, "doc:", own).ConfigureAwait(false)) return;
+        string[] writes = [.. own.Keys.Where(_ => random.Chance(0.3)).Select(key => WriteTo(key, own))];
+        RedisReply[] written = writes.Length == 0 ? [] : await connection.SendAsync(writes).ConfigureAwait(false);
+        bool mayStillChange = Array.Exists(written, static reply => reply.IsUnknown);
+        if (!mayStillChange) await CompareAsync(connection, own.Type, own).ConfigureAwait(false);
+        bool endsThem = !mayStillChange && ownIndexes < MaxOwnIndexes && random.Chance(0.05);
+        if (endsThem) await UseOwnIndexAsync(connection, own).ConfigureAwait(false);
+        if (mayStillChange || endsThem) ofClients.Remove(connection.Client);
+    }
+
+    private static bool IsAnswered(RedisReply reply) =>
+        reply.IsExecuted && !reply.Wire.Contains(MissingCommands.JsonIsOff, StringComparison.Ordinal);
+
+    /// <summary>Returns the keys that have a number, by plain reads; null if one was refused.</summary>
+    private static async Task<string?> ReadAsync(RedisSocket connection, Documents own)
+    {
+        string[] reads = [.. own.Keys.Select(key => own.IsJson ? $"JSON.GET {key} .n" : $"HGET {key} n")];
+        RedisReply[] replies = await connection.SendAsync(reads).ConfigureAwait(false);
+        return !Array.TrueForAll(replies, IsAnswered) ? null : Describe(own.Keys.Zip(replies)
+            .Where(static read => read.Second is { IsError: false, IsNull: false, Number: >= 3 })
+            .Select(static read => $"{read.First}={read.Second.Text}"));
+    }
+
+    private static string Describe(IEnumerable<string> found, long? count = null) =>
+        $"{count ?? found.Count()}: {string.Join(' ', found.Order(StringComparer.Ordinal))}";
+
+    private Documents NewDocuments()
+    {
+        string owner = $"o{++owners}";
+        return new(owner, random.Chance(0.5), [.. Enumerable.Range(0, KeysOfClient).Select(_ => $"doc:{owner}:{redis.NewKey()}")]);
+    }
+
+    private string WriteTo(string key, Documents own) => (random.Next(16), own.IsJson) switch
+    {
+        (0 or 1, _) => $"DEL {key}",
+        (2, _) => $"SET {key} text PX 300",
+        (3, _) => $"PEXPIRE {key} {random.Next(1, 40)}",
+        (4, false) => $"HPEXPIRE {key} {random.Next(1, 40)} FIELDS 1 n",
+        (4, true) => $"JSON.NUMINCRBY {key} $.n 1",
+        (_, false) => $"HSET {key} owner {own.Owner} n {random.Next(10)}",
+        (_, true) => $$"""JSON.SET {{key}} $ {"owner":"{{own.Owner}}","n":{{random.Next(10)}}}""",
+    };
+
+    private async Task<bool> TryCreateAsync(RedisSocket connection, string index, string prefix, Documents own)
+    {
+        string schema = own.IsJson ? "$.owner AS owner TAG $.n AS n NUMERIC" : "owner TAG n NUMERIC";
+        string command = $"FT.CREATE {index} ON {own.Type} PREFIX 1 {prefix} SCHEMA {schema}";
+        RedisReply reply = (await connection.SendAsync(command).ConfigureAwait(false))[0];
+        if (!IsAnswered(reply)) return false;
+        if (reply.IsError && !reply.Wire.Contains("already exists", StringComparison.Ordinal)) Fail("an index was refused", $"{reply}");
+        created.Add(index);
+        return true;
+    }
+
+    /// <summary>Only expiry changes the documents meanwhile. So if the reads before and after agree, each search must agree.</summary>
+    private async Task CompareAsync(RedisSocket connection, string index, Documents own)
+    {
+        if (await ReadAsync(connection, own).ConfigureAwait(false) is not { } before) return;
+        List<string> results = [];
+        for (int i = 0; i < SearchesInARow; i++)
+        {
+            if (await SearchAsync(connection, index, own).ConfigureAwait(false) is not { } reply) break;
+            RedisReply[] items = reply.Items();
+            results.Add(Describe(items[1..].Chunk(2).Select(static hit => $"{hit[0].Text}={hit[1].Items()[1].Text}"), items[0].Number));
+        }
+
+        if (results.Count == 0 || await ReadAsync(connection, own).ConfigureAwait(false) != before) return;
+        redis.Count(RedisCounts.Searches);
+        if (results.Find(found => found != before) is { } wrong) Fail("a search differs from plain reads", $"{wrong}, and not {before}");
+    }
+
+    private async Task<RedisReply?> SearchAsync(RedisSocket connection, string index, Documents own)
+    {
+        string command = $"FT.SEARCH {index} @owner:{{{own.Owner}}} FILTER n 3 +inf RETURN 1 n";
+        RedisReply reply = (await (redis.Connect(connection.Client) ?? connection).SendAsync(command).ConfigureAwait(false))[0];
+        return IsAnswered(reply) ? reply : null;
+    }
+
+    /// <summary>Each node must know a new index at once, with all its documents. After its drop, none may know it.</summary>
+    private async Task UseOwnIndexAsync(RedisSocket connection, Documents own)
+    {
+        ownIndexes++;
+        if (!await TryCreateAsync(connection, own.Owner, $"doc:{own.Owner}:", own).ConfigureAwait(false)) return;
+        await CompareAsync(connection, own.Owner, own).ConfigureAwait(false);
+        if (!IsAnswered((await connection.SendAsync($"FT.DROPINDEX {own.Owner} DD").ConfigureAwait(false))[0])) return;
+        ownIndexes--;
+        redis.Count(RedisCounts.DroppedIndexes);
+        if (await SearchAsync(connection, own.Owner, own).ConfigureAwait(false) is { IsError: false } found)
+            Fail("a dropped index answers", $"{own.Owner}: {found}");
+        if (await ReadAsync(connection, own).ConfigureAwait(false) is { } left && left != Describe([]))
+            Fail("documents outlive their index", left);
+    }
+
+    private void Fail(string rule, string detail) => redis.World.Fail(new(rule, detail));
+
+    /// <summary>The documents of one client. All have its name as a tag.</summary>
+    private sealed record Documents(string Owner, bool IsJson, string[] Keys)
+    {
+        /// <summary>The type, which is also the name of the index that all clients share.</summary>
+        public string Type => IsJson ? "JSON" : "HASH";
+    }
+}
