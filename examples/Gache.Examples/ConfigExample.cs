@@ -13,21 +13,17 @@ internal static class ConfigExample
         {
             try
             {
-                ulong known = 0;
-                await foreach (GacheEvent change in gache.WatchAsync(key, new() { IsSingleKey = true }, stop))
+                string line = "gone";
+                await foreach (GacheEvent change in gache.WatchAsync(key, new() { IsSingleKey = true, WithInitialValues = true }, stop))
                 {
-                    // The read after Ready has all changes before the watch, and perhaps the first ones of the watch.
-                    GacheEntry? entry = change.Kind == GacheEventKind.Ready ? await gache.GetAsync(key, stop) : change.Entry;
-                    if (entry?.Revision <= known) continue;
-                    known = entry?.Revision ?? 0;
-                    bool isGone = entry is null || change.Kind is GacheEventKind.Delete or GacheEventKind.Expire;
-                    string line = isGone ? "gone" : $"{known} {entry!.Value}";
-                    if (line != shown) Console.WriteLine(shown = line);
+                    if (change.Kind == GacheEventKind.Put) line = $"{change.Entry!.Revision} {change.Entry.Value}";
+                    else if (change.Kind != GacheEventKind.Ready) line = "gone";
+                    if (!change.HasMore && line != shown) Console.WriteLine(shown = line);
                 }
             }
             catch (GacheException error)
             {
-                // The history is gone, the cluster is a new one, or no node answered at the start. Keep the value, and begin again.
+                // No node answered at the start, or the login was refused. Keep the value, and begin again.
                 Console.Error.WriteLine(error.Message);
                 await Task.Delay(TimeSpan.FromSeconds(1), stop);
             }

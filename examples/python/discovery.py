@@ -70,17 +70,6 @@ def register(prefix, address):
             pass
 
 
-def list_keys(query):
-    keys, cursor = set(), ""
-    while True:
-        with request("GET", f"/keys?{query}{cursor}", timeout=10) as response:
-            page = json.load(response)
-        keys.update(entry["key"] for entry in page["keys"])
-        if not page.get("cursor"):
-            return keys
-        cursor = "&cursor=" + quote(page["cursor"], safe="")
-
-
 def read_events(response):
     """Yields the name and the data of each Server-Sent Event."""
     name = None
@@ -93,19 +82,19 @@ def read_events(response):
 
 
 def follow(prefix):
-    """Lists the keys after the watch is ready, so no change is missed. While no node answers, the last list stays."""
+    """Each watch begins with the current keys, and misses no later change. While no node answers, the last list stays."""
     query, keys, shown = "prefix=" + quote(prefix, safe=""), set(), None
     while True:
         try:
-            with request("GET", f"/watch?{query}&values=false", timeout=25) as response:  # an event comes every ten seconds
+            with request("GET", f"/watch?{query}&initial=true&values=false", timeout=25) as response:  # events are 10 s apart at most
                 for name, event in read_events(response):
-                    if name == "ready":
-                        keys = list_keys(query)
+                    if name == "reset":
+                        keys = set()
                     elif name == "put":
                         keys.add(event["key"])
                     elif name in ("delete", "expire"):
                         keys.discard(event["key"])
-                    else:
+                    if event.get("more"):  # the list or a transaction is not complete yet
                         continue
                     addresses = sorted(key[len(prefix):] for key in keys)
                     if addresses != shown:

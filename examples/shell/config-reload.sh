@@ -3,9 +3,9 @@
 #
 #   config-reload.sh KEY
 #
-# One watch stays open. After each change that it reports, the script reads the key. When the stream ends, the script continues at the next node after
-# the last event, so it misses nothing. If no history reaches back that far (410), or the id belongs to another cluster (400), it starts again. It may
-# skip versions that follow each other quickly, but never the latest one. It prints "gone" when the key is removed.
+# One watch stays open. It begins with the key's current revision, so the script misses nothing when it continues at the next node.
+# The script reads the value with a request of its own, because a shell cannot decode JSON. So it may skip versions that follow each
+# other quickly, but never the latest one. It prints "gone" when the key is removed.
 [ -n "${BASH_VERSION:-}" ] || exec bash "$0" "$@" # as in "sh config-reload.sh"
 set -euo pipefail
 if (($# < 1)); then
@@ -17,9 +17,8 @@ cd_to=$(dirname -- "$(readlink -f -- "${BASH_SOURCE[0]}")")
 source "$cd_to/gache.sh"
 
 key=$1
-id=     # the id of the last event
 known=0 # all changes up to this revision are known
-shown=  # the revision that was printed last, or gone
+shown=  # the line that was printed last
 stream=
 trap 'if [[ -n $stream ]]; then kill "$stream" 2>/dev/null || true; fi' EXIT
 
@@ -33,8 +32,8 @@ show() {
     gache GET "$key" ''
     case $STATUS in
         200)
-            if [[ $shown != "$REVISION" ]]; then echo "$REVISION $BODY"; fi
-            shown=$REVISION known=$REVISION
+            if [[ $shown != "$REVISION $BODY" ]]; then echo "$REVISION $BODY"; fi
+            shown="$REVISION $BODY" known=$REVISION
             ;;
         404) gone ;;
         *) return 1 ;; # no node answers: keep the present value
@@ -43,38 +42,26 @@ show() {
 
 # Follows one stream, at one node, until it ends.
 follow() {
-    local told='' event='' problem='' line revision after=()
-    if [[ -n $id ]]; then after=(-H "Last-Event-ID: $id"); fi
-    exec {events}< <(curl_at "$1" "/watch?key=$(encoded "$key")" -N -w '\nstatus: %{http_code}\n' "${after[@]}" 2>/dev/null)
+    local event='' problem='' line revision=0 exists=''
+    exec {events}< <(curl_at "$1" "/watch?key=$(encoded "$key")&initial=true&values=false" -N -w '\nstatus: %{http_code}\n' 2>/dev/null)
     stream=$!
     while IFS= read -r -t 25 -u "$events" line; do # an event comes at least every ten seconds
         if [[ $line != 'status: 000' && -n $line ]]; then heard=yes SAID=; fi
         case $line in
-            'id: '*) told=${line#id: } ;;
             'event: '*) event=${line#event: } ;;
             '{'*) problem=$line ;;
             'status: 40'[13]) refused "${line#status: }" "$problem" ;;
-            'status: 429') ;; # temporary
-            'status: 4'*)
-                id=
-                if [[ $line == 'status: 400' ]]; then known=0 shown=; fi # the id belongs to another cluster, with other revisions
-                ;;
-            'data: '*)
-                revision=$(sed -n 's/.*"revision":\([0-9]*\),"slot":[0-9]*}$/\1/p' <<<"$line")
-                if [[ $event == close && $line == *'"watch-compacted"'* ]]; then
-                    id=
-                    break
-                elif [[ ($event == ready && -z $id) || ($event == put && $revision -gt $known) ]]; then
-                    # This read has all changes before the watch, and the watch has all later ones.
-                    if ! show; then
-                        id=
-                        break
-                    fi
-                elif [[ ($event == delete || $event == expire) && $revision -gt $known ]]; then
-                    known=$revision
-                    gone
-                fi
-                id=$told
+            'status: 400') echo "${0##*/}: $problem" >&2 ;;
+            'data: '*'}')
+                case $event in
+                    reset) known=-1 ;; # a new cluster has other revisions
+                    put) exists=yes ;;
+                    delete | expire) exists= ;;
+                esac
+                if [[ $line =~ \"revision\":([0-9]+) ]]; then revision=${BASH_REMATCH[1]}; fi
+                if [[ $line == *'"more":true'* ]] || ((revision <= known)); then continue; fi
+                known=$revision
+                if [[ -z $exists ]]; then gone; elif ! show; then break; fi
                 ;;
         esac
     done

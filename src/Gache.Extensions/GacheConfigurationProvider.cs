@@ -4,7 +4,7 @@ using Microsoft.Extensions.Configuration;
 
 namespace Gache.Extensions;
 
-/// <summary>Keeps the keys with a prefix as settings. It starts a watch, then lists the keys, so it misses no change.</summary>
+/// <summary>Keeps the keys with a prefix as settings. It follows a watch, and applies each transaction as a whole.</summary>
 internal sealed class GacheConfigurationProvider(GacheClientOptions options, string prefix, bool isOptional)
     : ConfigurationProvider, IDisposable
 {
@@ -14,7 +14,7 @@ internal sealed class GacheConfigurationProvider(GacheClientOptions options, str
     private static readonly TimeSpan OptionalWait = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan RestartPause = TimeSpan.FromSeconds(2);
 
-    /// <summary>Changes within this time make one reload, for example those of a transaction.</summary>
+    /// <summary>Changes within this time make one reload.</summary>
     private static readonly TimeSpan ReloadDelay = TimeSpan.FromMilliseconds(100);
 
     private readonly GacheClient client = new(options);
@@ -83,12 +83,7 @@ internal sealed class GacheConfigurationProvider(GacheClientOptions options, str
         {
             try
             {
-                // The watch resumes by itself. It ends only if its history is gone, or if the login is refused.
-                await foreach (GacheEvent change in client.WatchAsync(prefix, cancel: stop.Token).ConfigureAwait(false))
-                {
-                    if (change.Entry is { } entry) Apply(change.Kind, entry);
-                    else await ListAsync().ConfigureAwait(false);
-                }
+                await WatchAsync(withInitialValues: true).ConfigureAwait(false);
             }
             catch (Exception failure) // whatever it is, the settings must not stop following
             {
@@ -99,13 +94,41 @@ internal sealed class GacheConfigurationProvider(GacheClientOptions options, str
         }
     }
 
-    private async Task ListAsync()
+    /// <summary>Follows one watch. It resumes and starts over by itself, but it ends if the login is refused.</summary>
+    private async Task WatchAsync(bool withInitialValues)
+    {
+        var watch = new GacheWatchOptions { WithInitialValues = withInitialValues };
+        List<GacheEvent> pending = [];
+        try
+        {
+            await foreach (GacheEvent change in client.WatchAsync(prefix, watch, stop.Token).ConfigureAwait(false))
+            {
+                if (change.Kind == GacheEventKind.Reset) pending.Clear();
+                if (change.Entry is not null) pending.Add(change);
+                if (change.HasMore) continue;
+                if (change.Entry is not null) Apply(pending);
+                else Replace(withInitialValues ? Merge([], pending) : await ListAsync().ConfigureAwait(false));
+                pending = [];
+            }
+        }
+        catch (GacheException refused) when (withInitialValues && refused.Code == "parameter-unknown")
+        {
+            await WatchAsync(withInitialValues: false).ConfigureAwait(false); // the node has a version before 0.6.0
+        }
+    }
+
+    private async Task<Dictionary<GacheBytes, GacheEntry>> ListAsync()
     {
         var listed = new Dictionary<GacheBytes, GacheEntry>();
         var withValues = new GacheListOptions { WithValues = true };
         await foreach (GacheEntry entry in client.ListAsync(prefix, withValues, stop.Token).ConfigureAwait(false))
             listed[entry.Key] = entry;
 
+        return listed;
+    }
+
+    private void Replace(Dictionary<GacheBytes, GacheEntry> listed)
+    {
         lock (gate)
         {
             bool isLoss = IsLoss(listed);
@@ -136,14 +159,25 @@ internal sealed class GacheConfigurationProvider(GacheClientOptions options, str
         return listed.Count == 0 || listed.Values.Any(one => one.Revision <= latest && !entries.ContainsKey(one.Key));
     }
 
-    private void Apply(GacheEventKind kind, GacheEntry entry)
+    private static Dictionary<GacheBytes, GacheEntry> Merge(Dictionary<GacheBytes, GacheEntry> into, List<GacheEvent> changes)
+    {
+        foreach (GacheEvent change in changes)
+        {
+            // The listing ran after the watch began, so it may have this change or a later one.
+            GacheEntry entry = change.Entry!;
+            if (into.TryGetValue(entry.Key, out GacheEntry? known) && known.Revision > entry.Revision) continue;
+            if (change.Kind == GacheEventKind.Put) into[entry.Key] = entry;
+            else into.Remove(entry.Key);
+        }
+
+        return into;
+    }
+
+    private void Apply(List<GacheEvent> transaction)
     {
         lock (gate)
         {
-            // The listing ran after the watch began, so it may have this change or a later one.
-            if (entries.TryGetValue(entry.Key, out GacheEntry? known) && known.Revision > entry.Revision) return;
-            if (kind == GacheEventKind.Put) entries[entry.Key] = entry;
-            else entries.Remove(entry.Key);
+            entries = Merge(entries, transaction);
             if (isReloadDue) return;
             isReloadDue = true;
         }

@@ -59,6 +59,11 @@ public sealed partial class KeyValueStore
         foreach (IChangeObserver observer in observers ?? []) observer.SlotChanged(slot, before, after);
     }
 
+    private void TellApplied()
+    {
+        foreach (IChangeObserver observer in observers ?? []) observer.EntryApplied();
+    }
+
     private void TellReplaced()
     {
         foreach (IChangeObserver observer in observers ?? []) observer.StateReplaced();

@@ -136,6 +136,13 @@ public sealed partial class KeyValueStore : IDisposable
     /// <exception cref="InvariantBrokenException">The index is not the next one, or no leader proposes such a command.</exception>
     public ApplyResult Apply(ulong index, ReadOnlySpan<byte> command)
     {
+        ApplyResult result = ApplyCommand(index, command);
+        if (!isInsideGroup) TellApplied();
+        return result;
+    }
+
+    private ApplyResult ApplyCommand(ulong index, ReadOnlySpan<byte> command)
+    {
         MoveTo(index);
         Invariant.Holds(Command.TryParse(command, out CommandView view), $"entry {index} of {command.Length} bytes is not a command");
         if (isInsideGroup) return ApplyEffects(command);

@@ -1,3 +1,4 @@
+using System.Text.Json.Nodes;
 using Gache.Client;
 using Gache.Client.Tests;
 using Microsoft.Extensions.Configuration;
@@ -32,9 +33,33 @@ public sealed class ConfigurationTests : IDisposable
     }
 
     [Fact]
-    public async Task A_change_from_before_the_listing_does_not_bring_an_old_value_back()
+    public async Task A_reload_never_has_a_part_of_a_transaction()
     {
-        ScriptedStream watch = await StartAsync("""{"key":"app/a","value":"listed","revision":5}""");
+        ScriptedStream watch = await StartAsync("");
+        await watch.PutAsync("1", "app/other", "1", 1);
+        await watch.SendAsync("2", "put", """{"key":"app/user","value":"new","more":true,"revision":2}""");
+        await watch.SendAsync("2", "close", """{"code":"shutting-down","detail":""}""");
+        ScriptedRequest resumed = await nodes.AfterPauseAsync();
+        Assert.Equal(("GET /watch?prefix=app%2F", "2"), (resumed.Line, resumed["Last-Event-ID"]));
+        watch = resumed.BeginStream();
+        await nodes.RunUntilAsync(() => settings["other"] == "1");
+        Assert.Null(settings["user"]);
+
+        await watch.SendAsync("2", "ready", """{"more":true}""");
+        await watch.PutAsync("3", "app/password", "new", 3);
+        await nodes.RunUntilAsync(() => settings["user"] == "new");
+        Assert.Equal("new", settings["password"]);
+    }
+
+    [Fact]
+    public async Task An_earlier_version_is_listed_and_a_change_from_before_the_listing_does_not_bring_an_old_value_back()
+    {
+        Task start = Task.Run(() => settings.AddGache("a:1", "app", nodes.Configure), Cancel);
+        (await nodes.NextAsync()).Refuse(400, "parameter-unknown");
+        ScriptedStream watch = (await nodes.NextAsync()).BeginStream();
+        await watch.SendAsync("0", "ready");
+        (await nodes.NextAsync()).Answer(200, """{"keys":[{"key":"app/a","value":"listed","revision":5}]}""");
+        await start;
         await watch.PutAsync("1", "app/a", "earlier", 4);
         await watch.PutAsync("2", "app/b", "later", 6);
         await nodes.RunUntilAsync(() => settings["b"] == "later");
@@ -154,12 +179,18 @@ public sealed class ConfigurationTests : IDisposable
         return watch;
     }
 
-    private async Task<ScriptedStream> ServeAsync(ScriptedRequest request, string keys)
+    private static async Task<ScriptedStream> ServeAsync(ScriptedRequest request, string keys)
     {
-        Assert.Equal(("GET /watch?prefix=app%2F", null), (request.Line, request["Last-Event-ID"]));
+        Assert.Equal(("GET /watch?prefix=app%2F&initial=true", null), (request.Line, request["Last-Event-ID"]));
         ScriptedStream watch = request.BeginStream();
+        await watch.SendAsync("", "reset", """{"more":true}""");
+        foreach (JsonNode? key in JsonNode.Parse($"[{keys}]")!.AsArray())
+        {
+            key!["more"] = true;
+            await watch.SendAsync("", "put", key.ToJsonString());
+        }
+
         await watch.SendAsync("0", "ready");
-        (await nodes.NextAsync()).Answer(200, $$"""{"keys":[{{keys}}]}""");
         return watch;
     }
 }

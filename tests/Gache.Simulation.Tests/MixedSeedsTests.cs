@@ -22,6 +22,7 @@ public class MixedSeedsTests
         (Users, 100, nameof(RightsWorld)), (Settings, 1, nameof(SettingsWorld)), (Past, 3, "past moments"),
         (Past, 2, "archived moments"),
         (FollowerReads, 1, "reads at followers"), (Watchers, 100, "watched changes"), (Watchers, 10, "resumed watches"),
+        (Watchers, 1, "watches with initial values"),
         (Watchers, 1, "histories in files"), (ManyKeys, 20, "transfers"), (ManyKeys, 5, "transfers across slots"), (ManyKeys, 2, "scans"),
         (LargeCommands, 2, RedisCounts.Groups), (Features.SplitWrites, 2, RedisCounts.SplitWrites), (Eviction, 2, RedisCounts.Evictions),
         (Subscribers, 50, RedisCounts.Messages), (Notifications, 2, RedisCounts.Notifications), (Tracking, 2, RedisCounts.Invalidations),

@@ -50,26 +50,27 @@ internal static class ListingCommands
             Description = "Resumes the watch after the event with this id. --json prints the ids",
         };
         Option<int?> count = NumberOption.Create("--count", "N", "Exits after N changes [never]", 1, int.MaxValue);
+        Option<bool> initial = Switch("--initial", "First prints 'reset', the current values and 'ready'. --count leaves them out");
         string description = "Prints each change to the keys that start with a prefix.\n"
             + "It continues through a failover, and misses no change.";
-        return new Command("watch", description) { prefix, from, count }
-            .WithExamples("gache watch app/", "gache watch app/ --count 1 --json")
+        return new Command("watch", description) { prefix, initial, from, count }
+            .WithExamples("gache watch app/ --initial", "gache watch app/ --count 1 --json")
             .Runs(terminal, async (parse, client) =>
             {
                 long left = parse.GetValue(count) ?? long.MaxValue;
-                var options = new GacheWatchOptions { From = parse.GetValue(from) };
+                var options = new GacheWatchOptions { From = parse.GetValue(from), WithInitialValues = parse.GetValue(initial) };
                 ValueCommand.NoteStar(terminal, parse.GetRequiredValue(prefix), "only keys with a literal * will match");
                 await foreach (GacheEvent change in client.WatchAsync(parse.GetRequiredValue(prefix), options).ConfigureAwait(false))
                 {
-                    Write(terminal, change);
-                    if (change.Entry is not null && --left == 0) break;
+                    Write(terminal, change, options.WithInitialValues);
+                    if (change.Entry is not null && change.Id.Length > 0 && --left == 0) break;
                 }
 
                 return ToolExitCode.Done;
             });
     }
 
-    private static void Write(Terminal terminal, GacheEvent change)
+    private static void Write(Terminal terminal, GacheEvent change, bool isInitial)
     {
         string kind = change.Kind.ToString().ToLowerInvariant();
         bool hasValue = change.Kind == GacheEventKind.Put;
@@ -79,12 +80,17 @@ internal static class ListingCommands
             {
                 json.WriteString("event", kind);
                 if (change.Entry is { } entry) EntryText.WriteFields(json, entry, hasValue);
-                json.WriteString("id", change.Id);
+                if (change.HasMore) json.WriteBoolean("more", true);
+                if (change.Id.Length > 0) json.WriteString("id", change.Id);
             });
         }
         else if (change.Entry is { } entry)
         {
             EntryText.WriteLine(terminal, $"{kind}\t{Line(entry, withDetails: false, hasValue)}");
+        }
+        else if (isInitial)
+        {
+            EntryText.WriteLine(terminal, kind);
         }
         else if (terminal.IsScreen)
         {

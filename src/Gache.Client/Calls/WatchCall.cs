@@ -1,5 +1,6 @@
 using System.Net.ServerSentEvents;
 using System.Runtime.CompilerServices;
+using System.Text.Json;
 using Gache.Client.Transport;
 using Gache.Client.Wire;
 
@@ -21,11 +22,13 @@ internal static class WatchCall
         string? id = options.From;
         if (id.AsSpan().ContainsAnyExceptInRange('!', '~'))
             throw new ArgumentException("The option From is not a valid event id.", nameof(options));
-        bool isReady = false;
+        bool isReady = false, wasReady = false;
         var budget = new RetryBudget(sender, sender.Timeout);
         while (true)
         {
-            var request = new ApiRequest("watch", HttpMethod.Get, target)
+            // A watch resumes without the parameter, so it can do that at a node of an earlier version.
+            bool isInitial = options.WithInitialValues && id is null;
+            var request = new ApiRequest("watch", HttpMethod.Get, isInitial ? target + "&initial=true" : target)
             {
                 IsStreamed = true,
                 Header = id is null ? null : ("Last-Event-ID", id),
@@ -46,11 +49,11 @@ internal static class WatchCall
                             if (item.EventId is { Length: > 0 } later) id = later;
 
                             // A stream that only begins and ends again is no progress, so the pauses keep growing.
-                            if (!isReady || item.EventType != "ready") budget = new RetryBudget(sender, TimeSpan.MaxValue);
-                            if (KindOf(item.EventType) is not { } kind || (kind == GacheEventKind.Ready && isReady)) continue;
-                            isReady = true;
-                            GacheEntry? entry = kind == GacheEventKind.Ready ? null : reply.ReadJson(item.Data, EntryJson.Read);
-                            yield return new GacheEvent(kind, entry, id ?? "");
+                            if (isReady && item.EventType == "ready") continue;
+                            isReady = item.EventType == "ready" || (isReady && item.EventType != "reset");
+                            wasReady |= isReady;
+                            if (isReady) budget = new RetryBudget(sender, TimeSpan.MaxValue);
+                            if (KindOf(item.EventType) is { } kind) yield return reply.ReadJson(item.Data, json => EventOf(kind, json, id));
                         }
 
                         end = events.End;
@@ -60,13 +63,24 @@ internal static class WatchCall
                 sender.LeaveNode(reply.Address);
             }
 
-            bool mayResume = ApiErrors.IsTemporary(end!) && (isReady || reply.Error is null);
+            // A new cluster finds the id malformed.
+            bool startsOver = options.WithInitialValues
+                && (end!.Code == "watch-compacted" || (id is not null && end.Code == "parameter-malformed"));
+            if (startsOver) id = null;
+            bool mayResume = startsOver || (ApiErrors.IsTemporary(end!) && (wasReady || reply.Error is null));
             if (!mayResume || !await budget.PauseAsync(end!, cancel).ConfigureAwait(false)) throw end!;
         }
     }
 
+    private static GacheEvent EventOf(GacheEventKind kind, JsonElement json, string? id) =>
+        new(kind, kind is GacheEventKind.Ready or GacheEventKind.Reset ? null : EntryJson.Read(json), id ?? "")
+        {
+            HasMore = json.TryGetProperty("more"u8, out JsonElement more) && more.GetBoolean(),
+        };
+
     private static GacheEventKind? KindOf(string name) => name switch
     {
+        "reset" => GacheEventKind.Reset,
         "ready" => GacheEventKind.Ready,
         "put" => GacheEventKind.Put,
         "delete" => GacheEventKind.Delete,

@@ -21,6 +21,10 @@ internal sealed class CursorShape
     private const byte Coded = 2;
     private const int BytesOfPlace = 8; // about the size of one place
 
+    // A cursor inside an entry ends with one more place, which no slot has. It has this epoch, and a slot of the entry as its revision.
+    // Earlier versions accept such a cursor, and ignore that place.
+    private const ulong OpenEntryEpoch = ulong.MaxValue;
+
     private readonly int first;
     private readonly List<(ulong Epoch, ulong Revision, bool GoesOn)> groups = [];
     private readonly ByteWriter shape = new(64);
@@ -28,7 +32,8 @@ internal sealed class CursorShape
     /// <summary>Creates the shape.</summary>
     /// <param name="parts">The places in order, each beginning where the one before ends. The flag says whether the slots move on to the revision of
     /// each change that is sent.</param>
-    public CursorShape(IEnumerable<(SlotPlace Place, bool GoesOn)> parts)
+    /// <param name="isInsideEntry">True for cursors after which more changes of the same entry follow.</param>
+    public CursorShape(IEnumerable<(SlotPlace Place, bool GoesOn)> parts, bool isInsideEntry = false)
     {
         var numbers = new Dictionary<(ulong, ulong, bool), int>();
         var runs = new List<(int Group, int Slots)>();
@@ -51,6 +56,7 @@ internal sealed class CursorShape
             slots += more;
         }
 
+        if (isInsideEntry) groups.Add((OpenEntryEpoch, 0, false));
         Ranges = runs.Count;
         int packed = 1 + (int)(((long)slots * BitsFor(groups.Count)) + 7) / 8;
         shape.WriteByte(Runs);
@@ -69,7 +75,8 @@ internal sealed class CursorShape
     public int Ranges { get; }
 
     /// <summary>Returns the cursor of a client that got everything up to a revision, for the slots that move on.</summary>
-    public string At(ClusterId cluster, ulong revision)
+    /// <remarks>Inside an entry, <paramref name="openSlot"/> is a slot that the entry changes.</remarks>
+    public string At(ClusterId cluster, ulong revision, int openSlot = 0)
     {
         var writer = new ByteWriter(32 + (groups.Count * 8) + shape.Length);
         WatchCursor.WriteHead(writer, cluster);
@@ -78,7 +85,7 @@ internal sealed class CursorShape
         foreach ((ulong epoch, ulong known, bool goesOn) in groups)
         {
             writer.WriteVarUInt64(epoch);
-            writer.WriteVarUInt64(goesOn ? Math.Max(known, revision) : known);
+            writer.WriteVarUInt64(epoch == OpenEntryEpoch ? (ulong)openSlot : goesOn ? Math.Max(known, revision) : known);
         }
 
         writer.WriteBytes(shape.Written);
@@ -87,8 +94,9 @@ internal sealed class CursorShape
 
     /// <summary>Reads the first slot, the places and the shape. Reads all bytes that remain.</summary>
     /// <returns>False if the bytes are not valid.</returns>
-    public static bool TryRead(ref ByteReader reader, List<SlotPlace> places)
+    public static bool TryRead(ref ByteReader reader, List<SlotPlace> places, out int? openSlot)
     {
+        openSlot = null;
         ulong slot = reader.ReadVarUInt64();
         ulong count = reader.ReadVarUInt64();
         if (!reader.IsValid || slot >= Slot.Count || count > (ulong)reader.Remaining / 2) return false; // a place has at least two bytes
@@ -96,6 +104,7 @@ internal sealed class CursorShape
         for (int i = 0; i < groups.Length; i++) groups[i] = (reader.ReadVarUInt64(), reader.ReadVarUInt64());
         byte way = reader.ReadByte();
         if (!reader.IsValid || groups.Length == 0) return false;
+        if (groups[^1] is (OpenEntryEpoch, < Slot.Count and var open)) openSlot = (int)open;
         return way switch
         {
             Runs => TryReadRuns(ref reader, (int)slot, groups, places),

@@ -29,6 +29,9 @@ public enum WatchEnd
 /// <summary>Takes the events of a watch. There is one call at a time. Each call returns false once nobody takes events any more.</summary>
 public interface IWatchSink
 {
+    /// <summary>Tells the client to forget its keys, because the current values follow. Only a watch with a listing calls this.</summary>
+    ValueTask<bool> ResetAsync() => new(true);
+
     /// <summary>Sends the place where the watch starts. All changes after it follow.</summary>
     ValueTask<bool> ReadyAsync(string cursor);
 
@@ -50,7 +53,9 @@ public sealed class WatchBatch
 {
     private readonly ClusterId cluster;
     private readonly CursorShape after; // changes that are read together are in order, so a client that has a revision has everything before it in those slots
+    private readonly IEnumerable<(SlotPlace Place, bool IsRead)> places;
     private readonly Action? taken;
+    private CursorShape? insideEntry;
     private ReadOnlyMemory<byte> left;
 
     /// <summary>Creates a batch of changes that were read after some places.</summary>
@@ -59,10 +64,22 @@ public sealed class WatchBatch
     /// <param name="changes">The changes, as <see cref="WatchedChange.TryTake"/> reads them.</param>
     /// <param name="taken">Called with each <see cref="NoteTaken"/>.</param>
     public WatchBatch(ClusterId cluster, IEnumerable<(SlotPlace Place, bool IsRead)> before, ReadOnlyMemory<byte> changes, Action? taken = null) =>
-        (this.cluster, after, left, this.taken) = (cluster, new CursorShape(before), changes, taken);
+        (this.cluster, places, after, left, this.taken) = (cluster, before, new CursorShape(before), changes, taken);
 
     /// <summary>Returns true if the cursors up to this revision are short enough to be accepted again.</summary>
-    internal bool CanSay(ulong revision) => after.Ranges <= WatchCursor.SurelyFitting || after.At(cluster, revision).Length <= WatchCursor.MaxChars;
+    internal bool CanSay(ulong revision) => after.Ranges <= WatchCursor.SurelyFitting || Fits(after.At(cluster, revision));
+
+    /// <summary>The keys that are watched.</summary>
+    internal WatchFilter? Filter { get; init; }
+
+    /// <summary>True before the watch is ready. The changes have empty cursors then, because no watch can continue there.</summary>
+    internal bool IsInitial { get; init; }
+
+    /// <summary>A slot of the entry whose changes were taken only in part; null between two entries.</summary>
+    internal int? OpenSlot { get; set; }
+
+    /// <summary>True if the client needs further events after the change that was taken last, before its copy is consistent.</summary>
+    public bool HasMore => IsInitial || OpenSlot is not null;
 
     /// <summary>The shard that has made the changes.</summary>
     public ShardId Shard { get; init; }
@@ -81,15 +98,29 @@ public sealed class WatchBatch
     {
         cursor = null;
         ReadOnlyMemory<byte> before = left;
-        if (!WatchedChange.TryTake(ref left, out change)) return false;
+        if (!TryTake(out change)) return false;
         Value = before[..^left.Length][^change.Value.Length..]; // the value is at the end of its change
-        cursor = after.At(cluster, change.Revision);
+        cursor = IsInitial ? "" : CursorAt(change.Revision);
         return true;
     }
 
     /// <summary>Takes the next change, for a caller that needs no cursor. Returns false at the end.</summary>
-    public bool TryTake(out WatchedChange change) => WatchedChange.TryTake(ref left, out change);
+    public bool TryTake(out WatchedChange change)
+    {
+        if (!WatchedChange.TryTake(ref left, out change)) return false;
+        if (Filter?.Shows(change.Key) is true) OpenSlot = change.HasMore ? change.Slot : null;
+        return true;
+    }
 
     /// <summary>Notes that the client has taken another piece. A client that does so is slow, but not stuck.</summary>
     public void NoteTaken() => taken?.Invoke();
+
+    private static bool Fits(string cursor) => cursor.Length <= WatchCursor.MaxChars;
+
+    private string CursorAt(ulong revision)
+    {
+        if (OpenSlot is not { } slot) return after.At(cluster, revision);
+        string cursor = (insideEntry ??= new CursorShape(places, isInsideEntry: true)).At(cluster, revision, slot);
+        return Fits(cursor) ? cursor : after.At(cluster, revision);
+    }
 }

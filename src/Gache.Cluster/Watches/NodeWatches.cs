@@ -63,6 +63,7 @@ public sealed class NodeWatches
         if (Clock.IsStopped) return new WatchStart(null, WatchRefusal.ShuttingDown);
         if (Index.Count >= WatchBounds.MaxWatchers) return new WatchStart(null, WatchRefusal.TooMany);
         List<SlotPlace> places = [];
+        int? openSlot = null;
         IReadOnlyList<ShardPlace>? found = null;
         if (cursor is null)
         {
@@ -70,10 +71,11 @@ public sealed class NodeWatches
             if (found is null) return new WatchStart(null, refusal is null ? WatchRefusal.NoPlace : WatchRefusal.Refused, refusal);
         }
         else if (Shards.Cluster.IsNone) return new WatchStart(null, WatchRefusal.NoPlace); // just started: it cannot yet be checked which cluster the cursor belongs to
-        else if (!WatchCursor.TryParse(cursor, Shards.Cluster, filter, out places)) return new WatchStart(null, WatchRefusal.CursorMalformed);
+        else if (!WatchCursor.TryParse(cursor, Shards.Cluster, filter, out places, out openSlot))
+            return new WatchStart(null, WatchRefusal.CursorMalformed);
         else if (!await LeadsOrCanAskAsync().ConfigureAwait(false)) return new WatchStart(null, WatchRefusal.NoPlace);
 
-        var watcher = new Watcher(this, filter, found ?? places.Select(place => new ShardPlace(place, default)));
+        var watcher = new Watcher(this, filter, found ?? places.Select(place => new ShardPlace(place, default)), openSlot);
         bool isScattered = watcher.Cursor().Length == 0;
         if (isScattered || !Index.TryAdd(watcher, WatchBounds.MaxWatchers))
         {

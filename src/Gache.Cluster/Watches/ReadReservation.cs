@@ -26,14 +26,14 @@ internal sealed class ReadReservation(WatchRoom room, Action granted)
     public ShardId Reader { get; private set; }
 
     /// <summary>Returns true if memory is reserved for the next read. If not, the watch joins the queue and is told when it gets some.</summary>
-    public bool TryTake(ShardId reader, long tick)
+    public bool TryTake(ShardId reader, long tick, long leastBytes = WatchBounds.MaxInFlightBytes)
     {
         long wanted;
         lock (gate)
         {
             if (bytes > 0 || isQueued) return bytes > 0;
             (isQueued, Reader) = (true, reader); // set this before the watch joins the queue: its turn may come at once
-            wanted = larger.GetValueOrDefault(reader, WatchBounds.MaxInFlightBytes);
+            wanted = larger.GetValueOrDefault(reader, leastBytes);
         }
 
         if (!room.TryTake(this, wanted, tick)) return Bytes > 0;

@@ -48,7 +48,7 @@ internal static class ReleasedChanges
     {
         { Collection.IsString: true } => KnownChanges.StringsWithItems,
         { Collection: not null } => KnownChanges.Collections,
-        { Value.Length: > StoreLimits.ReleasedMaxValueBytes } => KnownChanges.All,
+        { Value.Length: > StoreLimits.ReleasedMaxValueBytes } => KnownChanges.LongValues,
         _ => KnownChanges.Values,
     };
 
@@ -82,5 +82,8 @@ internal enum KnownChanges
     StringsWithItems,
 
     /// <summary>The node also reads longer values and messages.</summary>
+    LongValues,
+
+    /// <summary>The node also reads the marks of changes that do not end their entry.</summary>
     All,
 }

@@ -43,5 +43,12 @@ internal sealed class ShardReader(WatchesOptions options, WatchedReplica replica
         return WatchWire.ReadOf(result);
     }
 
+    /// <summary>Reads once more from the member that gave an answer. Returns null if it does not answer now.</summary>
+    public Task<HistoryAnswer?> ReadAgainAsync(HistoryAnswer answer, ShardId shard, WatchFilter filter, List<SlotPlace> places)
+    {
+        ClusterPeer? other = shards.MembersOf(shard).Alive.FirstOrDefault(member => member.Node == answer.Id.Node);
+        return ReadAtAsync(other, shard, filter, places, WatchBounds.MaxInFlightBytes);
+    }
+
     private static bool IsEnough(HistoryAnswer answer) => answer.Pieces.Any(piece => piece.IsRead) || !answer.Pieces.Any(piece => piece.Fate == PieceFate.Compacted);
 }

@@ -29,8 +29,9 @@ internal sealed class ShardTurns(Action wake)
     /// <summary>Returns the shard that was read longest ago, so that a busy shard cannot keep the others from being read.</summary>
     /// <param name="tick">The present tick.</param>
     /// <param name="waitsForTick">True if some shard can be read at a later tick.</param>
+    /// <param name="only">The only shard that may be read; none for any.</param>
     /// <returns>Null if no shard can be read now.</returns>
-    public ShardFeed? Next(long tick, out bool waitsForTick)
+    public ShardFeed? Next(long tick, out bool waitsForTick, ShardId only = default)
     {
         waitsForTick = false;
         (ShardFeed? Feed, Turn? Turn) next = default;
@@ -38,7 +39,7 @@ internal sealed class ShardTurns(Action wake)
         {
             foreach ((ShardFeed feed, Turn turn) in turns)
             {
-                if (turn.Rests) continue;
+                if (turn.Rests || (!only.IsNone && feed.Shard != only)) continue;
                 if (turn.NotBefore > tick) waitsForTick = true;
                 else if (next.Turn is null || turn.Ended < next.Turn.Ended) next = (feed, turn);
             }

@@ -9,6 +9,9 @@ public static class WatchBounds
     /// <summary>The most bytes of changes in flight to one watcher. A larger change is sent alone.</summary>
     public const int MaxInFlightBytes = 16 * 1024;
 
+    /// <summary>A page of initial values ends once it has this many bytes. Its watcher reserves twice as many.</summary>
+    public const int PageBytes = 64 * 1024;
+
     /// <summary>The most bytes in flight to all watchers of a node together, as they were read. (Their text is written piece by piece, see
     /// <see cref="MaxTextBytes"/>.) A watcher that finds no memory waits for its turn, and reads then. Meanwhile a client that takes nothing for longer
     /// than <see cref="InTheWay"/> is cut off, the slowest first.</summary>

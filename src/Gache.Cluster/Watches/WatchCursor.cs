@@ -27,25 +27,30 @@ public static class WatchCursor
     /// <summary>Returns a cursor.</summary>
     /// <param name="cluster">The cluster. A cursor means nothing in another one.</param>
     /// <param name="places">The places in order, each beginning where the one before ends.</param>
+    /// <param name="openSlot">A slot of the entry that the client has only in part; null between two entries.</param>
     /// <returns>The text. The caller must check that it is not longer than <see cref="MaxChars"/> before sending it to a client.</returns>
-    public static string Encode(ClusterId cluster, IEnumerable<SlotPlace> places)
+    public static string Encode(ClusterId cluster, IEnumerable<SlotPlace> places, int? openSlot = null)
     {
         ArgumentNullException.ThrowIfNull(places);
-        return new CursorShape(places.Select(place => (place, false))).At(cluster, 0);
+        return new CursorShape(places.Select(place => (place, false)), openSlot is not null).At(cluster, 0, openSlot ?? 0);
     }
 
     /// <summary>Reads the cursor of a client that watches these keys.</summary>
     /// <returns>False for anything that <see cref="Encode"/> did not write for this cluster and exactly the slots of these keys.</returns>
-    public static bool TryParse(string? text, ClusterId cluster, WatchFilter filter, out List<SlotPlace> places)
+    public static bool TryParse(string? text, ClusterId cluster, WatchFilter filter, out List<SlotPlace> places) =>
+        TryParse(text, cluster, filter, out places, out _);
+
+    /// <summary>Also reads the slot of the entry that the client has only in part.</summary>
+    internal static bool TryParse(string? text, ClusterId cluster, WatchFilter filter, out List<SlotPlace> places, out int? openSlot)
     {
         ArgumentNullException.ThrowIfNull(filter);
-        places = [];
+        (places, openSlot) = ([], null);
         if (text is null || text.Length is 0 or > MaxChars || !Base64Url.IsValid(text)) return false;
         byte[] bytes = Base64Url.DecodeFromChars(text);
         if (bytes.Length < 4 || Crc32C.Compute(bytes.AsSpan(0, bytes.Length - 4)) != BinaryPrimitives.ReadUInt32LittleEndian(bytes.AsSpan(bytes.Length - 4))) return false;
         var reader = new ByteReader(bytes.AsSpan(0, bytes.Length - 4));
-        return reader.ReadByte() == Format && reader.ReadUInt32() == Mark(cluster) && CursorShape.TryRead(ref reader, places)
-            && places[0].First == filter.FirstSlot && places[^1].Last == filter.LastSlot;
+        return reader.ReadByte() == Format && reader.ReadUInt32() == Mark(cluster) && CursorShape.TryRead(ref reader, places, out openSlot)
+            && places[0].First == filter.FirstSlot && places[^1].Last == filter.LastSlot && filter.Includes(openSlot ?? filter.FirstSlot);
     }
 
     internal static void WriteHead(ByteWriter writer, ClusterId cluster)

@@ -74,8 +74,8 @@ internal sealed class WatchQuestions(WatchesOptions options, WatchedReplica repl
         if (WatchWire.TryReadRead(body.Span, out ShardId shard, out WatchFilter filter, out var places, out int bytes, out var known))
         {
             read = known == KnownChanges.All ? replica.Read(shard, filter, places, bytes)
-                : await ReleasedChanges.ReadAsync(options, most => replica.Read(shard, filter, places, most), bytes, known)
-                    .ConfigureAwait(false);
+                : await ReleasedChanges.ReadAsync(
+                    options, most => replica.Read(shard, filter, places, most, marksEntries: false), bytes, known).ConfigureAwait(false);
         }
 
         answer(read is null ? WatchWire.NotNowAnswer : WatchWire.AnswerRead(read));

@@ -27,7 +27,10 @@ internal static class WatchWire
     /// <summary>In the same place: the caller also reads values above 8 MiB.</summary>
     private const uint KnowsLongValuesFlag = 1u << 29;
 
-    private const uint KnowsAllFlags = KnowsCollectionsFlag | KnowsStringsFlag | KnowsLongValuesFlag;
+    /// <summary>In the same place: the caller also knows <see cref="WatchedChange.HasMore"/>.</summary>
+    private const uint KnowsMarksFlag = 1u << 26;
+
+    private const uint KnowsAllFlags = KnowsCollectionsFlag | KnowsStringsFlag | KnowsLongValuesFlag | KnowsMarksFlag;
 
     /// <summary>In the same place: the filter is <see cref="WatchFilter.WithoutEvents"/>. To earlier versions that is all keys.</summary>
     private const uint WithoutEventsFlag = 1u << 27;
@@ -94,7 +97,8 @@ internal static class WatchWire
         ReadOnlySpan<byte> key = reader.ReadBytes(reader.ReadUInt16());
         uint asked = reader.ReadUInt32();
         maxBytes = (int)Math.Min(asked & ~(KnowsAllFlags | WithoutEventsFlag), WatchBounds.MaxInFlightBytes);
-        known = (asked & KnowsLongValuesFlag) != 0 ? KnownChanges.All
+        known = (asked & KnowsMarksFlag) != 0 ? KnownChanges.All
+            : (asked & KnowsLongValuesFlag) != 0 ? KnownChanges.LongValues
             : (asked & KnowsStringsFlag) != 0 ? KnownChanges.StringsWithItems
             : (asked & KnowsCollectionsFlag) != 0 ? KnownChanges.Collections
             : KnownChanges.Values;

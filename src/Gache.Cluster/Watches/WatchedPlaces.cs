@@ -46,6 +46,23 @@ internal sealed class WatchedPlaces(IEnumerable<ShardPlace> places)
     /// <summary>Returns the revision up to which a watched slot was read.</summary>
     public ulong RevisionOf(int slot) => runs.Find(run => run.Place.Last >= slot).Place.Revision;
 
+    /// <summary>Returns the shard in whose history a watched slot continues; none while it is searched for.</summary>
+    public ShardId ShardOf(int slot) => runs.Find(run => run.Place.Last >= slot).Shard;
+
+    /// <summary>Returns true if each slot was read up to its goal. The goals have the same slots, in order.</summary>
+    public bool HaveReached(SlotPlace[] goals)
+    {
+        for (int run = 0, next = 0; run < runs.Count && next < goals.Length;)
+        {
+            (SlotPlace place, SlotPlace goal) = (runs[run].Place, goals[next]);
+            if ((place.Epoch, place.Revision).CompareTo((goal.Epoch, goal.Revision)) < 0) return false;
+            if (place.Last <= goal.Last) run++;
+            if (goal.Last <= place.Last) next++;
+        }
+
+        return true;
+    }
+
     /// <summary>Returns the places without a shard, and those of one shard if it is not none.</summary>
     public List<SlotPlace> Homeless(ShardId andOf = default) => [.. runs.Where(run => IsAsked(run, andOf)).Select(run => run.Place)];
 

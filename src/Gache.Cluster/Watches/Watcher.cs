@@ -15,6 +15,8 @@ public sealed class Watcher : IDisposable
     private List<(int Slot, ulong Revision, TaskCompletionSource Done)>? awaited;
     private TaskCompletionSource? waiting;
     private IWatchSink? sink;
+    private InitialValues? initial; // null once the watch is ready
+    private int? openSlot; // a slot of the entry that the client has only in part
     private bool isSignalled;
     private bool isProgressDue;
     private bool isGone;
@@ -25,9 +27,9 @@ public sealed class Watcher : IDisposable
     private int wantsTick;
 
     /// <summary>Starts at places. Each place is read on from the history of its shard. If the shard is none, it is searched for.</summary>
-    internal Watcher(NodeWatches owner, WatchFilter filter, IEnumerable<ShardPlace> from)
+    internal Watcher(NodeWatches owner, WatchFilter filter, IEnumerable<ShardPlace> from, int? openSlot)
     {
-        (this.owner, Filter) = (owner, filter);
+        (this.owner, Filter, this.openSlot) = (owner, filter, openSlot);
         places = new WatchedPlaces(from);
         memory = new ReadReservation(owner.Room, Signal);
         search = new HistorySearch(owner.Clock, owner.Shards, owner.Reader, filter, places, TakeFoundAsync);
@@ -39,6 +41,9 @@ public sealed class Watcher : IDisposable
     /// <summary>The keys that are watched.</summary>
     public WatchFilter Filter { get; }
 
+    /// <summary>As <see cref="WatchBatch.HasMore"/>, for the events between two batches. Only the sink may read it.</summary>
+    public bool HasMore => initial is not null || openSlot is not null;
+
     /// <summary>The shards that the watch reads.</summary>
     internal ShardTurns Turns { get; }
 
@@ -49,10 +54,12 @@ public sealed class Watcher : IDisposable
     internal long InTheWaySince => Volatile.Read(ref isGone) || memory.Bytes == 0 ? 0 : Volatile.Read(ref sendingSince);
 
     /// <summary>Sends changes to the client until the watch ends. Returns why it ended.</summary>
-    public async Task<WatchEnd> RunAsync(IWatchSink to)
+    /// <param name="to">The client.</param>
+    /// <param name="values">The values to send first; null for none. Only for a watch that began without a cursor.</param>
+    public async Task<WatchEnd> RunAsync(IWatchSink to, InitialValues? values = null)
     {
         ArgumentNullException.ThrowIfNull(to);
-        sink = to;
+        (sink, initial) = (to, values);
         await owner.Options.ElsewhereAsync().ConfigureAwait(false); // the first read may be long: do not run it on the thread that delivers requests
         try
         {
@@ -156,12 +163,16 @@ public sealed class Watcher : IDisposable
     /// <summary>Finds a history for each slot without reading changes.</summary>
     internal Task<SearchEnd> ProbeAsync() => search.ProbeAsync();
 
-    /// <summary>Returns the cursor of the watch. Returns an empty text if the cursor would be too long to be accepted again.</summary>
-    internal string Cursor() => WatchCursor.Encode(owner.Shards.Cluster, places.All) is { Length: <= WatchCursor.MaxChars } cursor ? cursor : "";
+    /// <summary>Returns the cursor of the watch. It is empty before the watch is ready, or if it is too long to be accepted.</summary>
+    internal string Cursor()
+    {
+        string cursor = initial is null ? WatchCursor.Encode(owner.Shards.Cluster, places.All, openSlot) : "";
+        return cursor.Length <= WatchCursor.MaxChars ? cursor : "";
+    }
 
     private async Task<WatchEnd> TellAsync(IWatchSink to)
     {
-        bool isTaken = await TellsAsync(to.ReadyAsync(Cursor())).ConfigureAwait(false);
+        bool isTaken = await TellsAsync(initial is null ? to.ReadyAsync(Cursor()) : to.ResetAsync()).ConfigureAwait(false);
         while (isTaken)
         {
             WatchEnd? end;
@@ -185,12 +196,49 @@ public sealed class Watcher : IDisposable
                 Turns.BringForward(places);
                 isTaken = await TellsAsync(to.ProgressAsync(Cursor())).ConfigureAwait(false);
             }
+            else if (initial is { IsListed: false }) await SendPageAsync(initial).ConfigureAwait(false);
+            else if (initial is { End: null }) await FindEndAsync(initial).ConfigureAwait(false);
+            else if (TryBecomeReady()) isTaken = await TellsAsync(to.ReadyAsync(Cursor())).ConfigureAwait(false);
             else if (!TryChoose(out ShardFeed? feed)) await WaitAsync().ConfigureAwait(false);
             else if (feed is not null) await ReadAsync(feed).ConfigureAwait(false);
             else await SearchAsync().ConfigureAwait(false);
         }
 
         return WatchEnd.Gone;
+    }
+
+    private async Task SendPageAsync(InitialValues values)
+    {
+        if (!memory.TryTake(default, owner.Clock.Now, 2 * WatchBounds.PageBytes))
+        {
+            await WaitAsync().ConfigureAwait(false);
+            return;
+        }
+
+        if (await values.ReadAsync().ConfigureAwait(false) is not { } page) Close(WatchEnd.Unheard);
+        else if (memory.TryFit(page.Puts.Length))
+        {
+            values.Next = page.Next;
+            WatchBatch batch = BatchOf(page.Puts, before: [], shard: default);
+            if (!page.Puts.IsEmpty && !await TellsAsync(sink!.SendAsync(batch)).ConfigureAwait(false)) GiveUp();
+        }
+
+        memory.Release();
+    }
+
+    private async Task FindEndAsync(InitialValues values)
+    {
+        values.End = await owner.FindPlacesAsync(Filter, CancellationToken.None).ConfigureAwait(false);
+        if (values.End is null) Close(WatchEnd.Unheard);
+    }
+
+    /// <summary>Ends the initial values if the client has got all changes that a page may have contained.</summary>
+    private bool TryBecomeReady()
+    {
+        if (initial?.End is not { } end || openSlot is not null) return false;
+        Turns.BringForward(places);
+        if (places.HaveReached(end)) initial = null;
+        return initial is null;
     }
 
     /// <summary>Ends the waits of <see cref="WhenSentAsync"/> that are over.</summary>
@@ -227,7 +275,7 @@ public sealed class Watcher : IDisposable
         }
 
         if (search.IsDue) return true;
-        feed = Turns.Next(owner.Clock.Now, out bool waitsForTick);
+        feed = Turns.Next(owner.Clock.Now, out bool waitsForTick, only: openSlot is { } slot ? places.ShardOf(slot) : default);
         if (waitsForTick) Volatile.Write(ref wantsTick, 1);
         return feed is not null;
     }
@@ -238,11 +286,13 @@ public sealed class Watcher : IDisposable
         if (!memory.TryTake(feed.Shard, owner.Clock.Now)) return;
         Turns.TakeSkips(feed, places);
         HistoryAnswer? answer = await owner.Reader.ReadAsync(feed.Shard, Filter, places.Homeless(andOf: feed.Shard), WatchBounds.MaxInFlightBytes).ConfigureAwait(false);
-        Turns.NoteAnswered(feed, answer is not null, owner.Clock.Now);
+        if (answer is { IsHeldBack: true }) answer = await ReadWithAllPlacesAsync(feed, answer).ConfigureAwait(false);
+        Turns.NoteAnswered(feed, answer is { IsHeldBack: false }, owner.Clock.Now);
         Taking taking = answer is null ? Taking.NotNow : await TakeAsync(feed, feed.Shard, answer).ConfigureAwait(false);
         if (taking == Taking.Stopped) return;
         memory.Release();
-        bool waits = taking == Taking.NotNow || (answer!.IsAtEnd && feed.TryRest(Turns, answer.Id, answer.Offset) == RestAnswer.OtherHistory);
+        bool waits = taking == Taking.NotNow || answer!.IsHeldBack
+            || (answer.IsAtEnd && feed.TryRest(Turns, answer.Id, answer.Offset) == RestAnswer.OtherHistory);
         Turns.End(feed, notBefore: waits ? owner.Clock.Now + 1 : 0);
     }
 
@@ -260,8 +310,15 @@ public sealed class Watcher : IDisposable
         ShardFeed feed = owner.FeedOf(shard);
         feed.BringForward(Turns, wakes: true); // from now on, slots that are found here are read together with the shard's other slots
         Turns.TakeSkips(feed, places);
-        return await asked.ConfigureAwait(false) is { } answer ? await TakeAsync(feed, asked: default, answer).ConfigureAwait(false) : Taking.NotNow;
+        HistoryAnswer? answer = await asked.ConfigureAwait(false);
+        bool isHeldBack = sink is not null && answer is { IsHeldBack: true }; // without a sink it is a probe, which never gets anywhere
+        if (isHeldBack) answer = await ReadWithAllPlacesAsync(feed, answer!).ConfigureAwait(false);
+        return answer is null ? Taking.NotNow : await TakeAsync(feed, asked: isHeldBack ? shard : default, answer).ConfigureAwait(false);
     }
+
+    /// <summary>Repeats a read that has stopped before the change of a slot whose place it did not name.</summary>
+    private Task<HistoryAnswer?> ReadWithAllPlacesAsync(ShardFeed feed, HistoryAnswer held) =>
+        owner.Reader.ReadAgainAsync(held, feed.Shard, Filter, [.. places.All]);
 
     /// <summary>Sends the changes of an answer to the client, and moves the places on.</summary>
     /// <param name="feed">The shard that answered.</param>
@@ -270,10 +327,12 @@ public sealed class Watcher : IDisposable
     private async Task<Taking> TakeAsync(ShardFeed feed, ShardId asked, HistoryAnswer answer)
     {
         MatchedAnswer matched = places.Match(feed.Shard, asked, answer.Pieces);
+        HistoryPiece open = openSlot is { } slot ? PieceOf(answer, slot) : default;
         if (answer.Changes.Length > 0)
         {
+            if (openSlot is not null && !open.IsRead) return Taking.NotNow; // no other shard's changes come inside an entry
             if (!memory.TryFit(answer.Changes.Length)) return Taking.Stopped;
-            var batch = new WatchBatch(owner.Shards.Cluster, places.Before(matched), answer.Changes, NoteSending) { Shard = feed.Shard };
+            WatchBatch batch = BatchOf(answer.Changes, places.Before(matched), feed.Shard);
             if (!batch.CanSay(answer.Pieces.Max(piece => piece.RevisionAfter)))
             {
                 Close(WatchEnd.Scattered); // without its own cursor, the change would be sent again after a reconnect
@@ -285,13 +344,28 @@ public sealed class Watcher : IDisposable
                 GiveUp();
                 return Taking.NotNow;
             }
+
+            openSlot = batch.OpenSlot;
         }
+
+        // The rest of the entry may never come, if the cursor is of another prefix or an earlier version has sent the first part.
+        bool isPassed = answer.IsAtEnd && open.RevisionAfter != open.Revision;
+        if (open.IsRead && sink is not null && (isPassed || answer.IsHeldBack)) openSlot = null;
 
         bool isFound = places.MoveOn(matched);
         if (matched.Parts is not null) Turns.Follow(places, owner.FeedOf);
         if (answer.Changes.Length > 0) NoteTold();
         return isFound ? Taking.Found : Taking.Nothing;
     }
+
+    private static HistoryPiece PieceOf(HistoryAnswer answer, int slot) =>
+        answer.Pieces.FirstOrDefault(piece => piece.First <= slot && slot <= piece.Last);
+
+    private WatchBatch BatchOf(ReadOnlyMemory<byte> changes, IEnumerable<(SlotPlace, bool)> before, ShardId shard) =>
+        new(owner.Shards.Cluster, before, changes, NoteSending)
+        {
+            Shard = shard, Filter = Filter, IsInitial = initial is not null, OpenSlot = openSlot,
+        };
 
     private async ValueTask<bool> TellsAsync(ValueTask<bool> telling)
     {
@@ -314,7 +388,7 @@ public sealed class Watcher : IDisposable
 
     private Task WaitAsync()
     {
-        if (search.IsNeeded) Volatile.Write(ref wantsTick, 1);
+        if (search.IsNeeded || initial is not null) Volatile.Write(ref wantsTick, 1);
         lock (gate)
         {
             if (isSignalled)

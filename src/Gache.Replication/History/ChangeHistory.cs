@@ -46,6 +46,9 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     private ulong trimmed;
     private ulong top;
     private long end;
+    private ulong wholeTop; // readers see only whole entries: up to this revision, and up to the next offset
+    private long wholeEnd;
+    private bool isInsideEntry; // true from an entry's first change of a key until its end
     private long bytes; // in memory and in the file
     private long bound; // the limit in force on the bytes in memory
     private long largest; // the largest change so far, in bytes
@@ -69,7 +72,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         (space, capacityBytes) = (new HistorySpace(file), maxBytes);
         (this.store, this.node, this.nonce, this.maxBytes, this.memoryBytes, bound) = (store, node, nonce, maxBytes, memoryBytes, maxBytes);
         coverage = Coverage.Of(store);
-        (top, trimmed) = (store.Revision, store.Revision);
+        (top, wholeTop, trimmed) = (store.Revision, store.Revision, store.Revision);
         chunks = new HistoryChunks([], trimmed);
         id = new HistoryId(node, nonce, 0);
     }
@@ -89,11 +92,11 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     /// <summary>The memory and disk space that the history takes, in bytes.</summary>
     public long TotalBytes => Volatile.Read(ref bytes);
 
-    /// <summary>The revision of the latest change.</summary>
-    public ulong Top => Volatile.Read(ref top);
+    /// <summary>The shard's revision after the latest whole entry.</summary>
+    public ulong Top => Volatile.Read(ref wholeTop);
 
-    /// <summary>The end of the history, in bytes since its beginning.</summary>
-    public long End => Volatile.Read(ref end);
+    /// <summary>The end of the latest whole entry, in bytes since the history's beginning.</summary>
+    public long End => Volatile.Read(ref wholeEnd);
 
     /// <summary>The revision that readers should have reached, because earlier changes will be deleted before long. 0 while there is room.</summary>
     public ulong Aged
@@ -128,7 +131,8 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
             int before = Volatile.Read(ref changing);
             var look = new HistoryLook(Id, coverage, Top, End, chunks);
             Interlocked.MemoryBarrier();
-            if ((before & 1) == 0 && before == Volatile.Read(ref changing)) return space.Losses == 0 ? look : look with { Chunks = look.Chunks.WithoutLost(look.Top) };
+            if ((before & 1) == 0 && before == Volatile.Read(ref changing))
+                return look with { Chunks = (space.Losses == 0 ? look.Chunks : look.Chunks.WithoutLost(look.Top)).Before(look.End) };
             wait.SpinOnce();
         }
     }
@@ -152,6 +156,15 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
             AppendRecord(HistoryChunk.ListPut, change.Slot, latest.Epoch, change.Revision, change.Key, change.CopiedList);
         else AppendRecord((byte)change.Kind, change.Slot, latest.Epoch, change.Revision, change.Key, change.Value);
         EndChange();
+        isInsideEntry = true;
+    }
+
+    /// <inheritdoc/>
+    public void EntryApplied()
+    {
+        BeginChange();
+        EndEntry();
+        EndChange();
     }
 
     /// <inheritdoc/>
@@ -172,6 +185,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         coverage = now;
         latest = NoRun;
         AppendRecord(HistoryChunk.SlotMark, slot, after.Epoch, reached, default, default);
+        EndEntry(); // the coverage must not be newer than the top. Such an entry is no transaction
         EndChange();
     }
 
@@ -185,8 +199,8 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
             BeginChange();
             id = id with { Resets = id.Resets + 1 };
             trimmed = store.Revision;
-            Volatile.Write(ref top, store.Revision);
-            Volatile.Write(ref end, 0);
+            (top, end) = (store.Revision, 0);
+            EndEntry();
             Drop(list.Count);
             current = null;
             Publish();
@@ -199,8 +213,8 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     /// <param name="run">Runs an action outside the step.</param>
     internal void Signal(Action<Action> run)
     {
-        if (Grown is not { } told || signalled == end) return;
-        signalled = end;
+        if (Grown is not { } told || signalled == wholeEnd) return;
+        signalled = wholeEnd;
         run(told);
     }
 
@@ -255,6 +269,13 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
 
     private void EndChange() => Volatile.Write(ref changing, changing + 1);
 
+    private void EndEntry()
+    {
+        isInsideEntry = false;
+        Volatile.Write(ref wholeTop, Math.Max(top, store.Revision)); // imported keys raise the revision without a change
+        Volatile.Write(ref wholeEnd, end);
+    }
+
     private void AppendCollection(in KeyChange change, CollectionSize size)
     {
         Span<byte> value = size.Write(stackalloc byte[CollectionSize.Bytes]);
@@ -266,11 +287,11 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
         int needed = HistoryRecord.HeadBytes + key.Length + value.Length;
         largest = Math.Max(largest, needed);
         if (current is null || current.Free < needed) Grow(needed);
+        if (isInsideEntry) kind |= HistoryChunk.ContinuesFlag;
         if (current is not null) current.Append(kind, slot, epoch, revision, key, value);
         else trimmed = revision; // the record is larger than everything that may be kept
 
-        Volatile.Write(ref top, revision);
-        Volatile.Write(ref end, end + needed);
+        (top, end) = (revision, end + needed);
         if (current is null) Publish();
     }
 

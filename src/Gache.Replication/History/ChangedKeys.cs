@@ -25,7 +25,7 @@ public sealed record ChangedKeys(HistoryPlace Place, bool HasGap, bool IsAtEnd, 
         ArgumentNullException.ThrowIfNull(history);
         HistoryLook look = history.Look();
         var end = new HistoryPlace(look.Id, look.End, look.Top);
-        return place == end ? new(end, HasGap: false, IsAtEnd: true, default)
+        return (place.Id, place.Offset) == (end.Id, end.Offset) ? new(end, HasGap: false, IsAtEnd: true, default)
             : TryCollect(look, place) ?? new(end, HasGap: true, IsAtEnd: true, default);
     }
 

@@ -25,6 +25,9 @@ internal sealed class HistoryChunk
     /// <summary>The kind of a put whose value is a <see cref="Store.Items.ListCopy"/>. Watches get it as an ordinary put.</summary>
     public const byte ListPut = 0x13;
 
+    /// <summary>In the kind: <see cref="HistoryRecord.ContinuesEntry"/>.</summary>
+    public const byte ContinuesFlag = 0x80;
+
     private const int Freed = int.MinValue;
 
     private readonly HistorySpace space;
@@ -167,7 +170,8 @@ internal readonly struct HistoryLease(HistoryChunk chunk, byte[] bytes, bool isB
         int valueLength = BinaryPrimitives.ReadInt32LittleEndian(head[5..]);
         return new HistoryRecord
         {
-            Kind = head[0],
+            Kind = (byte)(head[0] & ~HistoryChunk.ContinuesFlag),
+            ContinuesEntry = (head[0] & HistoryChunk.ContinuesFlag) != 0,
             Slot = BinaryPrimitives.ReadUInt16LittleEndian(head[1..]),
             Epoch = BinaryPrimitives.ReadUInt64LittleEndian(head[9..]),
             Revision = BinaryPrimitives.ReadUInt64LittleEndian(head[17..]),
@@ -190,6 +194,9 @@ internal readonly ref struct HistoryRecord
 
     public byte Kind { get; init; }
 
+    /// <summary>True if the same log entry or group has made the change before this one.</summary>
+    public bool ContinuesEntry { get; init; }
+
     public int Slot { get; init; }
 
     public ulong Epoch { get; init; }
@@ -209,6 +216,14 @@ internal readonly ref struct HistoryRecord
 /// <param name="Trimmed">All changes after this revision are in the chunks, unless they came after that moment.</param>
 internal sealed record HistoryChunks(HistoryChunk[] List, ulong Trimmed)
 {
+    /// <summary>Returns the chunks that begin before an offset. The others hold an entry that is being applied.</summary>
+    public HistoryChunks Before(long end)
+    {
+        int count = List.Length;
+        while (count > 0 && List[count - 1].Start >= end) count--;
+        return count == List.Length ? this : this with { List = List[..count] };
+    }
+
     /// <summary>Returns the chunks after the last one that was lost.</summary>
     /// <param name="top">The last revision.</param>
     public HistoryChunks WithoutLost(ulong top)

@@ -18,7 +18,7 @@ public sealed class HistoryNews
     /// <summary>The place up to which the changes are listed, in bytes since the history's beginning.</summary>
     public required long Offset { get; init; }
 
-    /// <summary>The last revision up to that place.</summary>
+    /// <summary>The last revision up to that place that ends an entry; 0 if there is none.</summary>
     public required ulong Top { get; init; }
 
     /// <summary>As in <see cref="ChangeHistory.Aged"/>.</summary>
@@ -68,7 +68,7 @@ public sealed class HistoryNews
         int first = 0;
         while (first + 1 < list.Length && list[first + 1].Start <= offset) first++;
         var keys = new ByteWriter(256);
-        ulong top = 0;
+        ulong top = 0, latest = 0;
         long reached = offset;
         for (int i = first; i < list.Length; i++)
         {
@@ -80,11 +80,12 @@ public sealed class HistoryNews
                 for (int at = (int)(reached - chunk.Start); at < chunk.Length && reached < look.End;)
                 {
                     HistoryRecord record = lease.At(at);
+                    if (!record.ContinuesEntry) top = latest;
                     if (keys.Length > 0 && keys.Length + 4 + record.Key.Length > MaxBytes) return News(look, history, reached, top, isAnything: false, isMore: true, keys.WrittenMemory);
                     keys.WriteUInt16((ushort)record.Slot);
                     keys.WriteUInt16((ushort)record.Key.Length);
                     keys.WriteBytes(record.Key);
-                    top = record.Revision;
+                    latest = record.Revision;
                     at += record.Bytes;
                     reached += record.Bytes;
                 }

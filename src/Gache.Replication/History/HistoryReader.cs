@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Changes;
 using Gache.Store.Items;
+using Gache.Store.Scans;
 
 namespace Gache.Replication.History;
 
@@ -23,11 +24,21 @@ public sealed record HistoryAnswer
 
     /// <summary>True if everything was read that there is.</summary>
     public required bool IsAtEnd { get; init; }
+
+    /// <summary>True if a read got nowhere, because the next entry changes a slot that cannot be read from the given places.</summary>
+    public bool IsHeldBack => !IsAtEnd && Changes.IsEmpty
+        && Pieces.All(static piece => (piece.EpochAfter, piece.RevisionAfter) == (piece.Epoch, piece.Revision));
 }
 
 /// <summary>One change on its way to a watcher.</summary>
 public readonly ref struct WatchedChange
 {
+    /// <summary>In the first byte: <see cref="HasMore"/>.</summary>
+    internal const byte MoreFlag = 0x80;
+
+    /// <summary>True if the same log entry or group has a later change that the watcher's client will see.</summary>
+    public bool HasMore { get; private init; }
+
     /// <summary>The kind of change.</summary>
     public KeyChangeKind Kind { get; private init; }
 
@@ -51,7 +62,8 @@ public readonly ref struct WatchedChange
     public static bool TryTake(scoped ref ReadOnlyMemory<byte> changes, out WatchedChange change)
     {
         var reader = new ByteReader(changes.Span);
-        var kind = (KeyChangeKind)reader.ReadByte();
+        byte first = reader.ReadByte();
+        var kind = (KeyChangeKind)(first & ~MoreFlag);
         int slot = reader.ReadUInt16();
         ulong revision = reader.ReadUInt64();
         int keyLength = reader.ReadUInt16();
@@ -66,7 +78,10 @@ public readonly ref struct WatchedChange
             value = default;
         }
 
-        change = new WatchedChange { Kind = kind, Slot = slot, Revision = revision, Key = key, Value = value, Collection = size };
+        change = new WatchedChange
+        {
+            Kind = kind, Slot = slot, Revision = revision, Key = key, Value = value, Collection = size, HasMore = (first & MoreFlag) != 0,
+        };
         bool isOne = reader.IsValid && kind is >= KeyChangeKind.Put and <= KeyChangeKind.Message && slot < Store.Slots.Slot.Count
             && valueLength <= StoreLimits.MaxValueBytes;
         if (isOne) changes = changes[^reader.Remaining..];
@@ -80,6 +95,22 @@ public readonly ref struct WatchedChange
         var writer = new ByteWriter(record.Bytes);
         Write(writer, record);
         return writer.WrittenMemory;
+    }
+
+    /// <summary>Encodes a listed key as the put that has made it.</summary>
+    public static void WritePut(ByteWriter writer, in ScannedKey key)
+    {
+        ArgumentNullException.ThrowIfNull(writer);
+        ReadOnlySpan<byte> value = key.Value.GetValueOrDefault().Span;
+        bool isWhole = key.Collection is null || CollectionSize.Of(new PackedValue(value)) is not null;
+        Write(writer, new HistoryRecord
+        {
+            Kind = isWhole ? (byte)KeyChangeKind.Put : HistoryChunk.CollectionPut,
+            Slot = Store.Slots.Slot.Of(key.Key.Span),
+            Revision = key.Revision,
+            Key = key.Key.Span,
+            Value = isWhole ? value : key.Collection!.Value.Write(new byte[CollectionSize.Bytes]),
+        });
     }
 
     internal static void Write(ByteWriter writer, in HistoryRecord record)
@@ -97,7 +128,7 @@ public readonly ref struct WatchedChange
 /// <summary>Reads the changes that a watcher has not seen.</summary>
 public static class HistoryReader
 {
-    /// <summary>The most bytes that one read searches. That takes a third of a millisecond.</summary>
+    /// <summary>The most bytes that one read searches, beside the rest of an entry. That takes a third of a millisecond.</summary>
     public const int MaxLookedBytes = 1 << 20;
 
     /// <summary>Returns what the history can offer a reader, without reading changes.</summary>
@@ -113,7 +144,9 @@ public static class HistoryReader
     /// <param name="filter">The keys that are wanted.</param>
     /// <param name="places">How far the reader has come in the slots that can hold such keys; in order, without overlap.</param>
     /// <param name="maxBytes">The most bytes of changes to return. A single change may exceed it.</param>
-    public static HistoryAnswer Read(ChangeHistory history, WatchFilter filter, IReadOnlyList<SlotPlace> places, int maxBytes)
+    /// <param name="marksEntries">True if the reader knows <see cref="WatchedChange.HasMore"/>, and may be held back.</param>
+    public static HistoryAnswer Read(
+        ChangeHistory history, WatchFilter filter, IReadOnlyList<SlotPlace> places, int maxBytes, bool marksEntries = false)
     {
         ArgumentNullException.ThrowIfNull(history);
         ArgumentNullException.ThrowIfNull(filter);
@@ -134,82 +167,11 @@ public static class HistoryReader
                 return Answer(look, pieces, default, look.End, isAtEnd: true);
             }
 
-            if (TryScan(look, filter, pieces, from, last, maxBytes) is { } answer) return answer;
+            var scan = new HistoryScan(filter, pieces, from, last, maxBytes, marksEntries);
+            if (!scan.TryRun(look)) continue;
+            for (int i = 0; i < pieces.Count; i++) pieces[i] = Advance(pieces[i], scan.Cut?.Revision ?? look.Top);
+            return Answer(look, pieces, scan.Changes, scan.Cut?.Offset ?? look.End, isAtEnd: scan.Cut is null);
         }
-    }
-
-    /// <summary>Searches the chunks. Returns null if the first one was deleted before the search began.</summary>
-    private static HistoryAnswer? TryScan(
-        in HistoryLook look, WatchFilter filter, List<HistoryPiece> pieces, ulong from, ulong last, int maxBytes)
-    {
-        HistoryChunk[] list = look.Chunks.List;
-        int first = 0;
-        while (first + 1 < list.Length && list[first + 1].Before <= from) first++;
-        ByteWriter? found = null, packedList = null;
-        ulong reached = from;
-        long offset = look.End;
-        int looked = 0;
-        bool isCut = false;
-        for (int i = first; i < list.Length && !isCut; i++)
-        {
-            HistoryChunk chunk = list[i];
-            if (!chunk.TryLease(out HistoryLease lease))
-            {
-                if (i == first) return null;
-                (isCut, offset) = (true, chunk.Start);
-                break;
-            }
-
-            using (lease)
-            {
-                int length = chunk.Length;
-                for (int at = 0; at < length;)
-                {
-                    HistoryRecord record = lease.At(at);
-                    if (chunk.Start + at >= look.End) break;
-                    if (record.Revision > from && record.Kind is not (HistoryChunk.SlotMark or HistoryChunk.Touch))
-                    {
-                        bool isWanted = filter.Includes(record.Slot) && filter.Matches(record.Key) && IsNew(pieces, record)
-                            && record.Revision <= last
-                            && (record.Kind == (byte)KeyChangeKind.Message) == filter.IsForMessages;
-                        HistoryRecord sent = isWanted && record.Kind == HistoryChunk.ListPut
-                            ? record with { Kind = (byte)KeyChangeKind.Put, Value = ListCopy.Pack(record.Value, packedList ??= new()) }
-                            : record;
-                        bool isFull = looked > MaxLookedBytes || (isWanted && found is not null && found.Length + sent.Bytes > maxBytes);
-                        if (isFull)
-                        {
-                            (isCut, offset) = (true, chunk.Start + at);
-                            break;
-                        }
-
-                        if (isWanted) WatchedChange.Write(found ??= new ByteWriter(Math.Min(4_096, sent.Bytes + 256)), sent);
-                        reached = record.Revision;
-                        looked += sent.Bytes;
-                    }
-
-                    at += record.Bytes;
-                }
-            }
-        }
-
-        if (!isCut) reached = look.Top;
-        for (int i = 0; i < pieces.Count; i++) pieces[i] = Advance(pieces[i], reached);
-        return Answer(look, pieces, found?.WrittenMemory ?? default, offset, !isCut);
-    }
-
-    private static bool IsNew(List<HistoryPiece> pieces, in HistoryRecord record)
-    {
-        (int low, int high) = (0, pieces.Count - 1);
-        while (low <= high)
-        {
-            int middle = (low + high) / 2;
-            HistoryPiece piece = pieces[middle];
-            if (record.Slot < piece.First) high = middle - 1;
-            else if (record.Slot > piece.Last) low = middle + 1;
-            else return piece.IsRead && record.Epoch == piece.Epoch && record.Revision > piece.From;
-        }
-
-        return false;
     }
 
     private static HistoryPiece Advance(in HistoryPiece piece, ulong reached) => piece.Fate switch

@@ -47,6 +47,10 @@ public sealed class WatchFilter
     /// <summary>Returns true if a key is watched.</summary>
     public bool Matches(ReadOnlySpan<byte> key) => IsPrefix ? key.StartsWith(Bytes.Span) : key.SequenceEqual(Bytes.Span);
 
+    /// <summary>Returns true if clients get to see a matching key. A prefix hides reserved names, and so other databases.</summary>
+    public bool Shows(ReadOnlySpan<byte> key) =>
+        !IsPrefix || (this != WithoutEvents && !ReservedKeys.IsReserved(ReservedKeys.IsReserved(Bytes.Span) ? Databases.NameOf(key) : key));
+
     /// <summary>Returns true if a slot can hold a watched key.</summary>
     public bool Includes(int slot) => slot >= FirstSlot && slot <= LastSlot;
 }

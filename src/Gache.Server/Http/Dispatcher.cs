@@ -88,7 +88,7 @@ internal sealed partial class Dispatcher
         node.Top.Connections.Add(counters.Sampling.Connections);
         help = new HelpPage(settings);
         var watched = new WatchedValues(node.Router, settings.Memory.Part(ManyLimits.MaxAnswerBytes), node.Clients);
-        watch = new WatchEndpoint(router, counters.Watches, watched);
+        watch = new WatchEndpoint(router, counters.Watches, watched, new WatchListing(node.Router, settings.ForwardTimeout));
         openApi = new OpenApiPage(settings);
         docs = new DocsPage(settings);
     }

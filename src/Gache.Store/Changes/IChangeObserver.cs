@@ -25,6 +25,11 @@ public interface IChangeObserver
     {
     }
 
+    /// <summary>Called after a command was applied. A group of entries counts as one command.</summary>
+    void EntryApplied()
+    {
+    }
+
     /// <summary>Called after a snapshot replaced the whole state. The single changes are not reported.</summary>
     void StateReplaced()
     {

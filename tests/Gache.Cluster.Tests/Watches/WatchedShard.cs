@@ -230,7 +230,10 @@ internal sealed class Listener : IWatchSink
     private WatchBatch? taking;
     private int piecesLeft;
 
+    /// <summary>The keys. A plus marks those after which more was to follow.</summary>
     public List<string> Told { get; } = [];
+
+    public List<string> Cursors { get; } = [];
 
     public string Cursor { get; private set; } = "";
 
@@ -296,7 +299,8 @@ internal sealed class Listener : IWatchSink
     {
         while (batch.TryTake(out WatchedChange change, out string? cursor))
         {
-            Told.Add(Encoding.UTF8.GetString(change.Key));
+            Told.Add(Encoding.UTF8.GetString(change.Key) + (batch.HasMore ? "+" : ""));
+            Cursors.Add(cursor);
             Cursor = cursor;
         }
     }

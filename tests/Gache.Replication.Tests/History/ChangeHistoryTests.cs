@@ -490,6 +490,35 @@ public sealed class ChangeHistoryTests : IDisposable
         Assert.True(ChangedKeys.After(shard.History, own).HasGap);
     }
 
+    [Theory]
+    [InlineData(1)]
+    [InlineData(1_000)]
+    public void An_entry_is_read_only_when_it_is_whole_and_the_reader_has_reached_all_its_slots(int maxBytes)
+    {
+        ChangeHistory history = NewShard().History;
+        history.KeyChanged(new KeyChange(KeyChangeKind.Put, 0, "a"u8, "v"u8, 1));
+        history.KeyChanged(new KeyChange(KeyChangeKind.Put, 0, "b"u8, new byte[20_000], 2));
+        history.KeyChanged(new KeyChange(KeyChangeKind.Put, 1, "c"u8, "v"u8, 3));
+        history.KeyChanged(new KeyChange(KeyChangeKind.Put, 1, "\0gache/1/hidden"u8, "v"u8, 4));
+        Assert.True(Read(new SlotPlace(0, 1, 1, 0)) is { IsAtEnd: true, Changes.IsEmpty: true });
+        history.EntryApplied();
+
+        Assert.True(Read(new SlotPlace(0, 0, 1, 0)).IsHeldBack);
+        Assert.True(Read(new(0, 0, 1, 0), new(1, 1, 0, 0)).IsHeldBack);
+        Assert.True(IsMarked(Read(new SlotPlace(0, 1, 1, 1))));
+        Assert.False(IsMarked(Read(new(0, 0, 1, 1), new(1, 1, 2, 0)))); // the reader is past the other slot's epoch
+        Assert.False(IsMarked(Read(new SlotPlace(0, 1, 1, 2))));
+
+        HistoryAnswer Read(params SlotPlace[] places) => HistoryReader.Read(history, Everything, places, maxBytes, marksEntries: true);
+
+        static bool IsMarked(HistoryAnswer answer)
+        {
+            ReadOnlyMemory<byte> changes = answer.Changes;
+            Assert.True(WatchedChange.TryTake(ref changes, out WatchedChange change));
+            return change.HasMore;
+        }
+    }
+
     private static void Move(Shard from, Shard to, string tag, ulong epoch) => Move(from, to, Slot.Of(Encoding.UTF8.GetBytes(tag)), epoch);
 
     private static void Move(Shard from, Shard to, int slot, ulong epoch)

@@ -12,7 +12,11 @@ namespace Gache.Simulation.Watching;
 /// <param name="Key">The key.</param>
 /// <param name="Kind">The kind of change.</param>
 /// <param name="Value">The new value in hexadecimal digits; null for a collection.</param>
-internal sealed record CommittedChange(int Slot, ulong Epoch, ulong Revision, string Key, KeyChangeKind Kind, string? Value);
+internal sealed record CommittedChange(int Slot, ulong Epoch, ulong Revision, string Key, KeyChangeKind Kind, string? Value)
+{
+    /// <summary>Names the log entry or group: by its shard, and the revision of its first change.</summary>
+    public (ShardId Shard, ulong Revision) Entry { get; init; }
+}
 
 /// <summary>All changes of all shards, as reported by every replica that applies them. Watches must report the same.</summary>
 internal sealed class CommittedChanges(World world)
@@ -34,8 +38,15 @@ internal sealed class CommittedChanges(World world)
 
     private sealed class Observer(CommittedChanges owner, ShardId shard, KeyValueStore store) : IChangeObserver
     {
+        private ulong? first;
+
         public void KeyChanged(in KeyChange change) => owner.See(shard, new CommittedChange(
             change.Slot, store.SlotAt(change.Slot).Epoch, change.Revision, Encoding.UTF8.GetString(change.Key), change.Kind,
-            change.Collection is null && change.CopiedList.IsEmpty ? Convert.ToHexString(change.Value) : null));
+            change.Collection is null && change.CopiedList.IsEmpty ? Convert.ToHexString(change.Value) : null)
+        {
+            Entry = (shard, first ??= change.Revision),
+        });
+
+        public void EntryApplied() => first = null;
     }
 }

@@ -1,9 +1,12 @@
 using System.Text;
 using Gache.Cluster.Watches;
+using Gache.Node.Scans;
+using Gache.Node.Wiring;
 using Gache.Replication.History;
 using Gache.Simulation.Clock;
 using Gache.Simulation.Nodes;
 using Gache.Simulation.Workload;
+using Gache.Store.Changes;
 
 namespace Gache.Simulation.Watching;
 
@@ -19,6 +22,7 @@ internal sealed class WatchingClient
     private static readonly TimeSpan LongestRight = TimeSpan.FromSeconds(5);
     private const double LosesRight = 0.1;
     private const double Leaves = 0.01;
+    private const double StartsOver = 0.2;
     private const double IsSlow = 0.02;
 
     private readonly World world;
@@ -26,6 +30,7 @@ internal sealed class WatchingClient
     private readonly string name;
     private readonly WatchFilter filter;
     private readonly List<Stretch> stretches = []; // a new one begins where a history did not reach back far enough
+    private readonly bool loadsValues;
     private string? cursor;
     private int watch; // the number of the present watch; reports of earlier ones are ignored
 
@@ -33,6 +38,7 @@ internal sealed class WatchingClient
     public WatchingClient(int number, World world, SeededRandom random, WorkloadOptions workload)
     {
         (this.world, this.random, name) = (world, random, $"w{number}");
+        loadsValues = number >= 2;
         filter = number % 2 == 0
             ? WatchFilter.OfPrefix([])
             : WatchFilter.OfKey(Encoding.UTF8.GetBytes(workload.KeyOf(random.Next(workload.Keys))));
@@ -58,6 +64,7 @@ internal sealed class WatchingClient
                 return;
             }
 
+            var committed = new Dictionary<CommittedChange, CommittedChange>(ReferenceEqualityComparer.Instance);
             ILookup<string, CommittedChange> told = stretch.Told.ToLookup(change => change.Key);
             ILookup<string, CommittedChange> due =
                 wanted.Where(change => !IsBehind(first, change) && IsBehind(last, change)).ToLookup(change => change.Key);
@@ -67,17 +74,54 @@ internal sealed class WatchingClient
                 CommittedChange[] expected = [.. due[key]];
                 int same = 0;
                 while (same < seen.Length && same < expected.Length && IsTold(expected[same], seen[same])) same++;
+                for (int i = 0; i < same; i++) committed[seen[i]] = expected[i];
                 if (same == seen.Length && same == expected.Length) continue;
                 world.Fail(new("a watch missed, doubled or disordered a change",
                     $"{name}, key {key}, change {same} of {expected.Length}: told {(same < seen.Length ? seen[same] : "nothing")}, "
                     + $"committed {(same < expected.Length ? expected[same] : "nothing")}"));
                 return;
             }
+
+            CheckEntries(stretch, committed, wanted.Where(change => IsShown(change) && !IsBehind(first, change)));
+            if (stretch.Loaded is { } loaded) CheckLoaded(loaded, wanted.Where(change => IsShown(change) && IsBehind(first, change)));
         }
     }
 
+    /// <summary>Checks that the changes of an entry came together, also through reconnects, and that all but the last had a mark.</summary>
+    private void CheckEntries(Stretch stretch, Dictionary<CommittedChange, CommittedChange> committed, IEnumerable<CommittedChange> due)
+    {
+        var left = due.CountBy(change => change.Entry).ToDictionary();
+        CommittedChange? open = null;
+        foreach ((CommittedChange told, bool hasMore) in stretch.Told.Zip(stretch.Marks).Where(one => IsShown(one.First)))
+        {
+            CommittedChange change = committed[told];
+            bool isLast = --left[change.Entry] == 0;
+            if (hasMore == isLast || (open is not null && open.Entry != change.Entry))
+            {
+                world.Fail(new("a watch split an entry", $"{name}: {change} has more: {hasMore}, is last: {isLast}, follows {open}"));
+                return;
+            }
+
+            open = hasMore ? change : null;
+        }
+    }
+
+    /// <summary>Checks that the initial values were the state at the cursor of <c>ready</c>.</summary>
+    private void CheckLoaded(Dictionary<string, CommittedChange> loaded, IEnumerable<CommittedChange> before)
+    {
+        foreach (CommittedChange last in before.GroupBy(change => change.Key).Select(group => group.Last()))
+        {
+            CommittedChange? known = loaded.GetValueOrDefault(last.Key);
+            if (known is null ? last.Kind != KeyChangeKind.Put : IsTold(last, known)) continue;
+            world.Fail(new("a watch was ready with a wrong value", $"{name}: has {known}, committed {last}"));
+            return;
+        }
+    }
+
+    private bool IsShown(CommittedChange change) => filter.Shows(Encoding.UTF8.GetBytes(change.Key));
+
     private static bool IsTold(CommittedChange committed, CommittedChange told) =>
-        committed with { Epoch = 0, Value = committed.Value ?? told.Value } == told;
+        committed with { Epoch = 0, Entry = default, Value = committed.Value ?? told.Value } == told;
 
     private static bool IsBehind(List<SlotPlace> places, CommittedChange change)
     {
@@ -93,18 +137,19 @@ internal sealed class WatchingClient
     {
         int opened = ++watch;
         Machine machine = random.Pick(world.Machines);
-        if (machine.Process is not { IsAlive: true } process || machine.Run?.Parts?.Watches is not { } watches)
+        if (machine.Process is not { IsAlive: true } process || machine.Run?.Parts is not { Watches: { } watches, Shard: not null } node)
         {
             world.Scheduler.After(Again, Open);
             return;
         }
 
         process.Killed += () => Ended(opened);
-        process.After(Way, () => _ = WatchAsync(opened, process, watches()));
+        process.After(Way, () => _ = WatchAsync(opened, process, node, watches()));
     }
 
-    private async Task WatchAsync(int opened, SimulatedProcess process, NodeWatches watches)
+    private async Task WatchAsync(int opened, SimulatedProcess process, NodeParts node, NodeWatches watches)
     {
+        if (loadsValues && random.Chance(StartsOver)) cursor = null;
         string? from = cursor;
         var permit = new SimulatedPermit();
         if (random.Chance(LosesRight)) process.After(random.Between(TimeSpan.Zero, LongestRight), permit.End);
@@ -125,7 +170,9 @@ internal sealed class WatchingClient
         }
 
         if (from is not null) world.Count("resumed watches");
-        WatchEnd end = await watcher.RunAsync(new Sink(this, opened, process)).ConfigureAwait(false);
+        var listing = new WatchListing(node.Router, node.Settings.ForwardTimeout);
+        InitialValues? initial = loadsValues && from is null ? listing.For(permit, node.Shard!, filter, withValues: true, default) : null;
+        WatchEnd end = await watcher.RunAsync(new Sink(this, opened, process), initial).ConfigureAwait(false);
         if (opened != watch) return;
         if (end == WatchEnd.Compacted) NoteCompacted();
         Ended(opened);
@@ -146,6 +193,7 @@ internal sealed class WatchingClient
 
     private void Take(string place)
     {
+        if (place.Length == 0) return;
         if (cursor is null) stretches.Add(new Stretch(place));
         (cursor, stretches[^1].Last) = (place, place);
     }
@@ -158,26 +206,52 @@ internal sealed class WatchingClient
         public string Last { get; set; } = first;
 
         public List<CommittedChange> Told { get; } = [];
+
+        /// <summary>Says for each of them whether more was to follow.</summary>
+        public List<bool> Marks { get; } = [];
+
+        /// <summary>The last event of each key before the first place; null without initial values.</summary>
+        public Dictionary<string, CommittedChange>? Loaded { get; set; }
     }
 
     private sealed class Sink(WatchingClient client, int opened, SimulatedProcess process) : IWatchSink
     {
+        private Dictionary<string, CommittedChange>? loading;
+
         private bool IsHeard => client.watch == opened;
+
+        public ValueTask<bool> ResetAsync()
+        {
+            loading = [];
+            return new(IsHeard);
+        }
 
         public ValueTask<bool> ReadyAsync(string cursor)
         {
-            if (IsHeard) client.Take(cursor);
-            return new(IsHeard);
+            if (!IsHeard) return new(false);
+            client.Take(cursor);
+            if (loading is null) return new(true);
+            client.world.Count("watches with initial values");
+            (client.stretches[^1].Loaded, loading) = (loading, null);
+            return new(true);
         }
 
         public ValueTask<bool> SendAsync(WatchBatch batch)
         {
             while (IsHeard && batch.TryTake(out WatchedChange change, out string? cursor))
             {
+                var told = new CommittedChange(
+                    change.Slot, 0, change.Revision, Encoding.UTF8.GetString(change.Key), change.Kind, Convert.ToHexString(change.Value));
                 client.Take(cursor);
+                if (loading is not null)
+                {
+                    loading[told.Key] = told;
+                    continue;
+                }
+
                 client.world.Count("watched changes");
-                client.stretches[^1].Told.Add(new CommittedChange(
-                    change.Slot, 0, change.Revision, Encoding.UTF8.GetString(change.Key), change.Kind, Convert.ToHexString(change.Value)));
+                client.stretches[^1].Told.Add(told);
+                client.stretches[^1].Marks.Add(batch.HasMore);
                 if (client.random.Chance(Leaves)) client.Ended(opened); // possibly in the middle of a batch
             }
 

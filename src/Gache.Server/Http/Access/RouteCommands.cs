@@ -57,8 +57,11 @@ internal static class RouteCommands
         In(database, isDelete ? [.. Scan, .. Delete] : WithValues(withValues, Scan));
 
     /// <summary>Returns the commands of a watch.</summary>
-    public static AclCommand[] OfWatch(bool isPrefix, bool withValues, int database) =>
-        In(database, WithValues(withValues, AclCommand.Named(isPrefix ? "psubscribe" : "subscribe")));
+    public static AclCommand[] OfWatch(bool isPrefix, bool withValues, bool isInitial, int database)
+    {
+        AclCommand[] listing = !isInitial ? [] : isPrefix ? Scan : Get;
+        return In(database, WithValues(withValues, [.. AclCommand.Named(isPrefix ? "psubscribe" : "subscribe"), .. listing]));
+    }
 
     private static AclCommand[] WithValues(bool withValues, AclCommand[] commands) => withValues ? [.. commands, .. GetAny] : commands;
 

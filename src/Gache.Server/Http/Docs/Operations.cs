@@ -325,6 +325,8 @@ internal static class Operations
         new("GET", "/watch", Rights.Read, Keys, "Watch one key, or all keys with a prefix")
         {
             Words = "The response is a stream of Server-Sent Events. The first event is 'ready'. "
+                + "With initial=true, 'reset' and the current values come before it, without ids. "
+                + "An event has \"more\":true if more of its transaction or of the initial values follows. "
                 + "The events 'put', 'delete' and 'expire' report the changes of each key in order. "
                 + "A 'progress' event is sent periodically. A 'close' event says why the stream ends. "
                 + "For a collection, a 'put' event has the fields 'type' and 'count'. "

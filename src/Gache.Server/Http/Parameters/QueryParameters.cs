@@ -179,6 +179,12 @@ internal static class QueryParameters
         Example = "false", Needs = (WatchedPrefix, ""),
     };
 
+    public static readonly Parameter Initial = new("initial", Place.Query, "boolean",
+        "if true, the stream begins with 'reset' and the current values, unless it can resume from an event id")
+    {
+        Example = "true", Needs = (WatchedPrefix, ""),
+    };
+
     public static readonly Parameter WatchedDatabase = Database with { Needs = (WatchedPrefix, "") };
 
     public static readonly Parameter BackedUpSlots = new("slots", Place.Query, "string",
@@ -298,7 +304,7 @@ internal static class QueryParameters
     public static IReadOnlyList<Parameter> OfDeletion { get; } = [RequiredPrefix, Cursor, DryRun];
 
     /// <summary>The parameters of <c>/watch</c>.</summary>
-    public static IReadOnlyList<Parameter> OfWatch { get; } = [WatchedKey, WatchedPrefix, From, WatchedValues, WatchedDatabase];
+    public static IReadOnlyList<Parameter> OfWatch { get; } = [WatchedKey, WatchedPrefix, From, WatchedValues, Initial, WatchedDatabase];
 
     /// <summary>The parameters of <c>/backup</c>.</summary>
     public static IReadOnlyList<Parameter> OfBackup { get; } =

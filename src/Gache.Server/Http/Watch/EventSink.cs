@@ -30,6 +30,7 @@ internal sealed class EventSink(
     private static readonly JsonEncodedText ValueName = JsonEncodedText.Encode("value");
     private static readonly JsonEncodedText RevisionName = JsonEncodedText.Encode("revision");
     private static readonly JsonEncodedText SlotName = JsonEncodedText.Encode("slot");
+    private static readonly JsonEncodedText MoreName = JsonEncodedText.Encode("more");
     private static readonly JsonEncodedText CodeName = JsonEncodedText.Encode("code");
     private static readonly JsonEncodedText DetailName = JsonEncodedText.Encode("detail");
 
@@ -45,6 +46,19 @@ internal sealed class EventSink(
 
     /// <summary>The database of all keys. Events name them without its prefix.</summary>
     public int Database { get; init; }
+
+    /// <summary>Returns <see cref="Watcher.HasMore"/>.</summary>
+    public Func<bool> HasMore { get; init; } = static () => false;
+
+    /// <summary>True if the client has sent an id from which the watch could not resume.</summary>
+    public bool HasStaleId { get; init; }
+
+    /// <inheritdoc/>
+    public ValueTask<bool> ResetAsync()
+    {
+        if (HasStaleId) Write("id: \n"u8); // an empty id makes the client forget its last one
+        return SendEmptyAsync(cursor: "", "reset"u8);
+    }
 
     /// <inheritdoc/>
     public ValueTask<bool> ReadyAsync(string cursor) => SendEmptyAsync(cursor, "ready"u8);
@@ -99,7 +113,7 @@ internal sealed class EventSink(
             JsonBytes.Write(json, change.Value);
         }
 
-        AppendEnd(json, change.Revision, change.Slot);
+        AppendEnd(json, change.Revision, change.Slot, batch.HasMore);
         return true;
     }
 
@@ -113,7 +127,8 @@ internal sealed class EventSink(
             bool isAllowed = holds is null || await holds().ConfigureAwait(false);
             if (content is null || !isAllowed)
             {
-                await CloseAsync(isAllowed ? WatchEnd.Unheard : WatchEnd.AccessChanged, cursor: "").ConfigureAwait(false);
+                await CloseAsync(isAllowed ? WatchEnd.Unheard : WatchEnd.AccessChanged, cursor: "", hasMore: true)
+                    .ConfigureAwait(false);
                 return false;
             }
         }
@@ -128,7 +143,7 @@ internal sealed class EventSink(
             if (!await AppendPiecesAsync(batch, json, value).ConfigureAwait(false)) return false;
         }
 
-        AppendEnd(json, change.Revision, change.Slot);
+        AppendEnd(json, change.Revision, change.Slot, batch.HasMore);
         return true;
     }
 
@@ -174,8 +189,9 @@ internal sealed class EventSink(
         return true;
     }
 
-    private void AppendEnd(Utf8JsonWriter json, ulong revision, int slot)
+    private void AppendEnd(Utf8JsonWriter json, ulong revision, int slot, bool hasMore)
     {
+        if (hasMore) json.WriteBoolean(MoreName, true); // not at the end, where shell scripts look for the revision and the slot
         json.WriteNumber(RevisionName, revision);
         json.WriteNumber(SlotName, slot);
         json.WriteEndObject();
@@ -196,7 +212,9 @@ internal sealed class EventSink(
     public ValueTask<bool> ProgressAsync(string cursor) => SendEmptyAsync(cursor, "progress"u8);
 
     /// <inheritdoc/>
-    public async ValueTask CloseAsync(WatchEnd why, string cursor)
+    public ValueTask CloseAsync(WatchEnd why, string cursor) => CloseAsync(why, cursor, HasMore());
+
+    private async ValueTask CloseAsync(WatchEnd why, string cursor, bool hasMore)
     {
         if (why == WatchEnd.Compacted) counters.CutOffOne();
         (string code, string detail) = why switch
@@ -221,6 +239,7 @@ internal sealed class EventSink(
             json.WriteStartObject();
             json.WriteString(CodeName, code);
             json.WriteString(DetailName, detail);
+            if (hasMore) json.WriteBoolean(MoreName, true);
             json.WriteEndObject();
         }
 
@@ -252,7 +271,7 @@ internal sealed class EventSink(
     private ValueTask<bool> SendEmptyAsync(string cursor, ReadOnlySpan<byte> name)
     {
         Head(cursor, name);
-        Write("data: {}\n\n"u8);
+        Write(HasMore() ? "data: {\"more\":true}\n\n"u8 : "data: {}\n\n"u8);
         return FlushAsync();
     }
 

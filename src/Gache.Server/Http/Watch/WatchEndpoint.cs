@@ -1,9 +1,11 @@
 using System.Globalization;
 using System.Text;
 using Gache.Cluster.Watches;
+using Gache.Commands.Acl;
 using Gache.Node.Access;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
+using Gache.Node.Scans;
 using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Replication.Node;
@@ -19,7 +21,7 @@ using Gache.Store;
 namespace Gache.Server.Http.Watch;
 
 /// <summary><c>GET /watch</c>: sends changes of keys as they happen, from all shards over one connection.</summary>
-internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters, WatchedValues values)
+internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters, WatchedValues values, WatchListing listing)
 {
     /// <summary>Sends events until the client leaves, or refuses the watch.</summary>
     public async Task AnswerAsync(HttpContext context, Grant grant, IShard? shard, Func<NodeWatches>? source, string query)
@@ -51,7 +53,8 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
             return;
         }
 
-        if (Refused.OfCommands(grant, RouteCommands.OfWatch(asked.Filter.IsPrefix, asked.WithValues, asked.Database)) is { } forbidden)
+        AclCommand[] commands = RouteCommands.OfWatch(asked.Filter.IsPrefix, asked.WithValues, asked.IsInitial, asked.Database);
+        if (Refused.OfCommands(grant, commands) is { } forbidden)
         {
             await forbidden.SendAsync(context).ConfigureAwait(false);
             return;
@@ -68,6 +71,9 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
         // A client that reconnects by itself keeps its URL. The header has the last id that it has received since.
         string? last = request.Headers.TryGetValue(Headers.LastEventId, out Microsoft.Extensions.Primitives.StringValues given) && given.Count > 0 ? given.ToString() : asked.From;
         WatchStart start = await source().BeginAsync(permit, asked.Filter, last, context.RequestAborted).ConfigureAwait(false);
+        bool startsOver = asked.IsInitial
+            && start.Why is WatchRefusal.Compacted or WatchRefusal.HistoryUnreachable or WatchRefusal.CursorMalformed;
+        if (startsOver) start = await source().BeginAsync(permit, asked.Filter, cursor: null, context.RequestAborted).ConfigureAwait(false);
         if (start.Watcher is not { } watcher)
         {
             // A leader may have been elected meanwhile.
@@ -91,9 +97,12 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
                     context, counters, (key, revision) => values.TakeAsync(shard, key, revision), isHidden,
                     permit.Ended.CanBeCanceled ? permit.HoldsAsync : null)
                 {
-                    WithValues = asked.WithValues, Database = asked.Database,
+                    WithValues = asked.WithValues, Database = asked.Database, HasMore = () => watcher.HasMore, HasStaleId = startsOver,
                 };
-                await watcher.RunAsync(sink).ConfigureAwait(false);
+                InitialValues? initial = startsOver || (asked.IsInitial && last is null)
+                    ? listing.For(permit, shard, asked.Filter, asked.WithValues, context.RequestAborted)
+                    : null;
+                await watcher.RunAsync(sink, initial).ConfigureAwait(false);
             }
             finally
             {
@@ -144,7 +153,8 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
 /// <param name="From">The id after which to continue; null starts now.</param>
 /// <param name="WithValues">False if events have no values.</param>
 /// <param name="Database">The database. The filter has its prefix.</param>
-internal readonly record struct WatchQuery(WatchFilter Filter, string? From, bool WithValues, int Database)
+/// <param name="IsInitial">True if a watch that does not resume begins with the current values.</param>
+internal readonly record struct WatchQuery(WatchFilter Filter, string? From, bool WithValues, int Database, bool IsInitial)
 {
     /// <summary>Reads a query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
@@ -153,7 +163,7 @@ internal readonly record struct WatchQuery(WatchFilter Filter, string? From, boo
         byte[]? key = null;
         byte[]? prefix = null;
         string? from = null;
-        bool withValues = true;
+        bool withValues = true, isInitial = false;
         int database = 0;
         var parameters = new QueryReader(raw, HttpMethods.Get, "/watch", QueryParameters.OfWatch);
         while (parameters.Read())
@@ -162,13 +172,14 @@ internal readonly record struct WatchQuery(WatchFilter Filter, string? From, boo
             else if (parameters.Parameter == QueryParameters.WatchedPrefix) prefix = parameters.Bytes;
             else if (parameters.Parameter == QueryParameters.WatchedValues) withValues = parameters.IsTrue;
             else if (parameters.Parameter == QueryParameters.WatchedDatabase) database = (int)parameters.Number;
+            else if (parameters.Parameter == QueryParameters.Initial) isInitial = parameters.IsTrue;
             else from = parameters.Text.ToString();
         }
 
         if (parameters.Wrong is null) Check(ref parameters, key, prefix, Databases.MaxNameBytes(database));
         byte[] stored = [.. Databases.PrefixOf(database), .. key ?? prefix ?? []];
         query = parameters.Wrong is not null ? default
-            : new WatchQuery(key is not null ? WatchFilter.OfKey(stored) : WatchFilter.OfPrefix(stored), from, withValues, database);
+            : new(key is not null ? WatchFilter.OfKey(stored) : WatchFilter.OfPrefix(stored), from, withValues, database, isInitial);
         detail = parameters.Detail;
         return parameters.Wrong;
     }
