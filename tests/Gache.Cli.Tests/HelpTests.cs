@@ -96,6 +96,20 @@ public sealed class HelpTests
         Assert.Contains(Below(Root), command => HelpText.NameOf(command).EndsWith($" {meant}", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData("/etc/Redis.conf", "'redis-server /etc/Redis.conf'")]
+    [InlineData("get -p 6379 key", "--at HOST:PORT")]
+    [InlineData("get key -p 6379", "--at HOST:PORT")]
+    [InlineData("ls --port=6379", "--at HOST:PORT")]
+    [InlineData("get -a secret key", "GACHE_PASSWORD")]
+    public async Task A_habit_from_Redis_gets_the_right_form(string typed, string form)
+    {
+        Said said = await Words.TypeAsync(typed.Split(' '));
+
+        Assert.Equal(64, said.ExitCode);
+        Assert.Contains(form, said.Errors, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task With_json_an_error_is_json_too()
     {

@@ -29,6 +29,18 @@ public sealed class ExpiryTests
         Assert.Equal(201, (await node.AskAsync("PUT", "/key/a", "If-None-Match: *\r\n", "v")).Status);
     }
 
+    [Fact]
+    public async Task A_refused_lock_says_how_long_it_is_still_held()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        node.Shard.Time = 1_000;
+        Assert.Equal(201, (await node.AskAsync("PUT", "/key/a?ttl=30s", "If-None-Match: *\r\n", "one")).Status);
+        node.Shard.Time = 3_500;
+        RawAnswer refused = await node.AskAsync("PUT", "/key/a?ttl=30s", "If-None-Match: *\r\n", "other");
+        Assert.Equal((412, "\"1\"", "27500"), (refused.Status, refused["ETag"], refused["Gache-Expires-In"]));
+        Assert.Contains("expires in 27.5 s", refused.Text, StringComparison.Ordinal);
+    }
+
     [Theory]
     [InlineData("ttl=")]
     [InlineData("ttl=0")]

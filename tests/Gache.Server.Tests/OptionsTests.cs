@@ -305,6 +305,7 @@ public sealed class OptionsTests
     [InlineData("--raft-adr is not an option of gache, but --raft-addr is", "--raft-adr", "127.0.0.1:7001")]
     [InlineData("but --raft-join is", "--raftjoin", "127.0.0.1:7001")]
     [InlineData("but --cluster-slot is", "--cluster-slots=0-99")]
+    [InlineData("--bind is not an option of gache, but --listen is", "--bind", "0.0.0.0")]
     [InlineData("--no-such-thing is not an option of gache; see", "--no-such-thing")]
     [InlineData("a list with commas", "--raft-addr", "127.0.0.1:7001", "--raft-join", "127.0.0.1:8001", "127.0.0.1:8002")]
     [InlineData("fractions are not allowed", "--max-value", "1.5MB")]

@@ -2,6 +2,8 @@ using System.Text;
 using System.Text.Json;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
+using Gache.Cli.Values;
+using Gache.Client;
 using Gache.EndToEnd.Harness;
 using Xunit;
 
@@ -112,6 +114,27 @@ public sealed class ValueCommandTests : IAsyncLifetime
         Assert.Contains($"* is not a wildcard: {hint}", (await TypeAsync(line)).Errors, StringComparison.Ordinal);
         await TypeAsync(["set", "app/*", "v"]);
         Assert.Equal("", (await TypeAsync(line)).Errors);
+    }
+
+    [Theory]
+    [InlineData("", "write --prefix 'app/'", "export", "--prefix", "app/*")]
+    [InlineData("""{"key":"app/a","value":"v"}""", "write --prefix 'app/'", "import", "-", "--prefix", "app/*")]
+    [InlineData("\uFEFF# ours\r\nuser app on nopass\r\n", "import --users", "import", "-")]
+    public async Task A_transfer_names_the_form_that_was_meant(string input, string hint, params string[] line) =>
+        Assert.Contains(hint, (await TypeAsync(line, Encoding.UTF8.GetBytes(input))).Errors, StringComparison.Ordinal);
+
+    [Fact]
+    public void A_long_outage_is_reported_once_and_a_failover_is_not()
+    {
+        using var errors = new StringWriter();
+        var clock = new HandClock();
+        var notice = new RetryNotice(new(TextReader.Null, errors, errors, IsScreen: false, CanAsk: false, HasColour: false), clock);
+        foreach ((int pause, int lines) in ((int, int)[])[(0, 0), (300, 0), (60_000, 0), (1_000, 1), (1_000, 1)])
+        {
+            clock.Pass(TimeSpan.FromMilliseconds(pause));
+            notice.Note(new GacheException("no-leader", "no leader"));
+            Assert.Equal(lines, errors.ToString().AsSpan().Count("gache: no leader; retrying"));
+        }
     }
 
     [Fact]

@@ -11,12 +11,14 @@ namespace Gache.Cli.CommandLine;
 internal sealed record ClusterTarget(IReadOnlyList<string> Addresses, Login? Login)
 {
     /// <summary>Creates a client. It uses only the given addresses, so it also works through a tunnel.</summary>
-    public GacheClient Connect() => new(new GacheClientOptions
+    /// <param name="onRetry">Gets each failure after which the client tries again.</param>
+    public GacheClient Connect(Action<GacheException>? onRetry = null) => new(new GacheClientOptions
     {
         Addresses = string.Join(',', Addresses),
         WrapHandler = Login is null ? null : Login.Over,
         UsesOnlyGivenAddresses = true,
         FailsFastWhenUnreachable = true,
+        OnRetry = onRetry,
     });
 }
 

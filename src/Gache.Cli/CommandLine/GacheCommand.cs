@@ -101,6 +101,7 @@ internal static class GacheCommand
         ("gache", "rm" or "remove" or "delete") => "del",
         ("gache", "keys" or "list" or "scan") => "ls",
         ("gache", "status" or "health" or "info") => "cluster show",
+        ("gache", var file) when file.EndsWith(".conf", StringComparison.Ordinal) => $"redis-server {typed}",
         ("cluster", "status" or "health" or "info" or "list" or "ls" or "members" or "nodes") => "show",
         _ => null,
     };

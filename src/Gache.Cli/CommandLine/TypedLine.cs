@@ -28,7 +28,7 @@ internal static class TypedLine
         // A command that takes several arguments takes a misspelt option as one of them.
         IEnumerable<string> taken = parse.CommandResult.Children.OfType<ArgumentResult>().SelectMany(argument => argument.Tokens)
             .Select(token => token.Value)
-            .Where(token => token.StartsWith("--", StringComparison.Ordinal) && parse.UnmatchedTokens.Count > 0);
+            .Where(token => token is ['-', not (>= '0' and <= '9'), ..] && parse.UnmatchedTokens.Count > 0);
         string? unknown = parse.UnmatchedTokens.Concat(taken).FirstOrDefault(token => token.StartsWith('-'));
         if (unknown is null) return $"{parse.Errors[0].Message.TrimEnd('.')}; see {command} --help";
         return $"{Unknown(parse, unknown)}; see {command} --help";
@@ -37,9 +37,21 @@ internal static class TypedLine
     /// <summary>Says that a text is no option of the command, and which option was probably meant.</summary>
     public static string Unknown(ParseResult parse, string typed)
     {
+        string name = typed.Split('=', ' ')[0];
+        if (OptionsOf(parse).Any(option => option.Name == "--at") && InsteadOf(name) is { } form)
+            return $"{name} is not an option here: {form}";
         string? near = OptionSpelling.Nearest(typed, OptionsOf(parse).Where(option => !option.Hidden).Select(option => option.Name));
-        return $"{typed.Split('=', ' ')[0]} is not an option here{(near is null ? "" : $", but {near} is")}";
+        return $"{name} is not an option here{(near is null ? "" : $", but {near} is")}";
     }
+
+    /// <summary>Returns what replaces an option of redis-cli or etcdctl; null for any other.</summary>
+    private static string? InsteadOf(string option) => option switch
+    {
+        "-p" or "--port" or "--host" or "-u" or "--url" or "--endpoints" or ['-', 'p', >= '0' and <= '9', ..]
+            => "name the node with --at HOST:PORT",
+        "-a" or "--pass" or "--password" => "set the password in GACHE_PASSWORD",
+        _ => null,
+    };
 
     private static IEnumerable<Option> OptionsOf(ParseResult parse)
     {

@@ -81,6 +81,7 @@ internal sealed class LockRun(LockOptions options, Terminal terminal)
         try
         {
             IGacheLock? held = await client.TryLockAsync(options.Name, options.Wait, lease, signals.Came).ConfigureAwait(false);
+            if (held is null) notHad += await DescribeHoldAsync(client, signals.Came).ConfigureAwait(false);
             if (signals.Which == 0) return (held, held is null ? terminal.Refuse(ToolExitCode.NotHad, notHad) : 0);
             if (held is not null) await ReleaseAsync(held).ConfigureAwait(false);
         }
@@ -103,6 +104,25 @@ internal sealed class LockRun(LockOptions options, Terminal terminal)
         }
 
         return (null, 128 + signals.Which);
+    }
+
+    /// <summary>Says how long the lock is still held. Returns an empty text if that is not known.</summary>
+    private async Task<string> DescribeHoldAsync(GacheClient client, CancellationToken cancel)
+    {
+        mayReportRetry = false;
+        try
+        {
+            return await client.GetAsync(options.Name, cancel).ConfigureAwait(false) switch
+            {
+                null => "",
+                { ExpiresIn: { } left } => $": it is held for another {left.TotalSeconds:0.#} s, unless its holder renews or releases it",
+                _ => ": its key has no TTL, so it is held until somebody deletes the key",
+            };
+        }
+        catch (GacheException)
+        {
+            return "";
+        }
     }
 
     /// <summary>Says once why the wait for the lock may be in vain.</summary>

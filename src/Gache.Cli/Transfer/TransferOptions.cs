@@ -4,6 +4,7 @@ using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
+using Gache.Cli.Values;
 using Gache.Primitives;
 
 namespace Gache.Cli.Transfer;
@@ -77,6 +78,8 @@ internal sealed class TransferOptions
             await Task.Factory.StartNew(
                 () => transfer(run, RespEndpoint.OfGache(target.Addresses, target.Login), redis),
                 CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default).ConfigureAwait(false);
+            if (report.IsEmpty && ValueCommand.HintAtStar(parse.GetValue(prefix) ?? "", "--prefix ") is { } hint)
+                report.Warn($"no key has this prefix; {hint}");
             return report.Finish(null);
         }
         catch (TransferException stop)

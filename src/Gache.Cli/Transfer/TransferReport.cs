@@ -156,6 +156,9 @@ internal sealed class TransferReport : IDisposable
         return faults > 0 || users.Exists(static user => user.HasFailed) ? ToolExitCode.Failed : ToolExitCode.Done;
     }
 
+    /// <summary>True if the transfer has met no key and no user.</summary>
+    public bool IsEmpty => users.Count == 0 && counts.All(static count => count == 0);
+
     /// <inheritdoc/>
     public void Dispose() => timer.Dispose();
 

@@ -113,8 +113,8 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         IEnumerable<SourceKey> keys = reader.Read(selection);
         if (reader.IsBackup && mode == TransferMode.Copy) report.SkippedDifferent = 0;
         Deliver(keys, null, target);
-        if (reader.IsBackup && selection is not { Prefix: [], Database: null } && Enum.GetValues<KeyOutcome>().All(one => report[one] == 0))
-            report.Warn("no key matches --prefix and --db. Note that a prefix is plain text, not a pattern with *");
+        if (reader.IsBackup && selection is not { Prefix: [], Database: null } && report.IsEmpty)
+            report.Warn("no key matches --prefix and --db");
         ServerLibraries.Deliver(reader.Libraries, target, mode, overwrites, report);
     }
 

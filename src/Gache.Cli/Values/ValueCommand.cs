@@ -19,7 +19,7 @@ internal static class ValueCommand
         {
             ClusterTarget? target = null;
             if ((WhyNotMeant(parse) ?? cluster.Read(parse, out target)) is { } fault) return terminal.Refuse(ToolExitCode.Usage, fault);
-            using GacheClient client = target!.Connect();
+            using GacheClient client = target!.Connect(new RetryNotice(terminal, TimeProvider.System).Note);
             try
             {
                 return await act(parse, client).ConfigureAwait(false);

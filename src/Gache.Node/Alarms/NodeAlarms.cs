@@ -17,6 +17,7 @@ internal sealed class NodeAlarms(Router router, Func<IShard?> shard, Func<IEnume
 
     private readonly AlarmLog log = new(logger, router.Time);
     private readonly VoterAlarms voters = new(router.Time);
+    private readonly MajorityLog majority = new(logger, router.Time);
     private ITimer? timer;
 
     /// <summary>Logs the present alarms, and from now on all changes, also if nobody asks.</summary>
@@ -40,6 +41,7 @@ internal sealed class NodeAlarms(Router router, Func<IShard?> shard, Func<IEnume
     private void Poll()
     {
         Read();
+        if (shard()?.Status is { } status) majority.Update(status);
         timer!.Change(PollInterval, Timeout.InfiniteTimeSpan); // only now, so that slow polls cannot pile up
     }
 

@@ -45,6 +45,9 @@ internal static class Headers
     /// <summary>Marks a read whose user may get a string, but no hash or list. A client that sets it only restricts itself.</summary>
     public const string OnlyStrings = "Gache-Only-Strings";
 
+    /// <summary>Marks a write whose user may not read the key, and so must not learn its TTL (P13).</summary>
+    public const string WriteOnly = "Gache-Write-Only";
+
     /// <summary>Marks a join that a member has forwarded to the leader, so that it is never forwarded again.</summary>
     public const string JoinHop = "Gache-Join-Hop";
 

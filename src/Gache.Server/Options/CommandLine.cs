@@ -108,10 +108,19 @@ internal static class CommandLine
         if (!unknown.StartsWith("--", StringComparison.Ordinal) && args.Any(IsSecretOption))
             return "unexpected argument. It is not shown, because it might be part of the password. Put the password in quotes";
         return unknown.StartsWith('-')
-            ? $"{unknown.Split('=', ' ', ':')[0]} is not an option of gache{Meant(unknown, row => row.Flag)}"
+            ? $"{unknown.Split('=', ' ', ':')[0]} is not an option of gache{Meant(OwnNameOf(unknown), row => row.Flag)}"
             : $"unexpected argument '{unknown}': separate the items of a list with commas. "
                 + "To turn a switch off, add =false, as in --redis-flush=false";
     }
+
+    /// <summary>Returns gache's name for an option of Redis or of other servers. Returns any other text unchanged.</summary>
+    private static string OwnNameOf(string typed) => typed.Split('=', ' ')[0].TrimStart('-').ToLowerInvariant() switch
+    {
+        "bind" or "host" => "listen",
+        "dir" or "data-dir" => "raft-dir",
+        "replicaof" or "slaveof" => "raft-join",
+        _ => typed,
+    };
 
     private static bool IsSecretOption(string arg) =>
         OptionSpelling.Nearest(arg, OptionTable.Rows.Where(row => row.IsSecret).Select(row => row.Name)) is not null;

@@ -21,7 +21,7 @@ internal static class CalmLog
             bool isAboutPeer = line.Event is 303 or 304 or 308 or 330;
             bool isCalm = line.Level == "info" && !isAboutPeer && !line.Message.Contains("slots none", StringComparison.Ordinal);
             bool mayHaveLasted = (isAboutPeer || line.Event == 132) && line.Time - lines[0].Time > Lasting;
-            bool isAboutSpeed = line.Event is 160 or 404 or 416 or 568 || OfBusyMachine.Any(line.Message.Contains);
+            bool isAboutSpeed = line.Event is 160 or 404 or 416 or 568 or 592 || OfBusyMachine.Any(line.Message.Contains);
             if (!isCalm && !mayHaveLasted && !isAboutSpeed) throw new InvalidOperationException($"{node.Name} logs without need: {line}");
         }
 

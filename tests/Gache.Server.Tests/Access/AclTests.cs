@@ -22,6 +22,25 @@ public sealed partial class AclTests
     }
 
     [Fact]
+    public async Task A_refused_lock_and_initial_values_show_only_what_the_user_may_read()
+    {
+        const string Login = "Authorization: Basic dTpw\r\n"; // u:p
+        await using TestNode node = await TestNode.StartRealAsync();
+        await PlayAsync(node.EndPoint.Port, """
+            ACL SETUSER u on >p ~r* %W~w* +@all -scan => OK
+            SET r 1 EX 9000 => OK
+            SET w 1 EX 9000 => OK
+            """);
+        foreach (string key in (string[])["r", "w"])
+        {
+            RawAnswer refused = await node.AskAsync("PUT", $"/key/{key}", Login + "If-None-Match: *\r\n", "v");
+            Assert.Equal((412, key == "r"), (refused.Status, refused["Gache-Expires-In"] is not null));
+        }
+
+        Assert.Equal(403, (await node.AskAsync("GET", "/watch?prefix=r&initial=true", Login)).Status);
+    }
+
+    [Fact]
     public async Task Rules_hold_for_commands_transactions_scripts_and_channels()
     {
         await using TestNode node = await TestNode.StartRealAsync();

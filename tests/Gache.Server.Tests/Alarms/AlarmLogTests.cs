@@ -35,6 +35,22 @@ public sealed class AlarmLogTests : IDisposable
     }
 
     [Fact]
+    public void A_lost_majority_has_one_pair_of_lines_and_an_election_has_none()
+    {
+        var majority = new MajorityLog(lines, clock);
+        foreach ((bool hasLeader, int seconds, int count) in ((bool, int, int)[])[(false, 4, 0), (true, 1, 0), (false, 9, 1), (true, 9, 2)])
+        {
+            for (int i = 0; i < seconds; i++)
+            {
+                majority.Update(MemoryShard.Leading() with { IsLeaderHeard = hasLeader });
+                clock.Pass(TimeSpan.FromSeconds(1));
+            }
+
+            Assert.Equal(count, lines.Of(592, 593).Length);
+        }
+    }
+
+    [Fact]
     public void Alarms_of_one_code_end_apart()
     {
         Alarm first = new(AlarmCode.MemberMissing, "a") { Subject = "a" }, second = new(AlarmCode.MemberMissing, "b") { Subject = "b" };

@@ -48,6 +48,8 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
             IsBackup = BackupReader.Recognizes(start.Head);
             if (IsBackup) return ReadBackup(file.CanSeek ? null : Spool(start.Whole), selection);
             if (CountsDowntime) throw new TransferException(DowntimeNeedsBackup, ToolExitCode.Usage);
+            if (HasUsers(start.Head))
+                throw new TransferException("this is an ACL file, which has no keys: write gache import --users FILE", ToolExitCode.Usage);
             bool isAppendOnly = input.Manifest is not null || AppendOnlyFile.Recognizes(start.Head);
             IEnumerable<SourceKey> keys = isAppendOnly ? ReadAppendOnly(file.CanSeek ? null : Spool(start.Whole), selection)
                 : RdbReader.Recognizes(start.Head) ? ReadRdb(file.CanSeek ? CheckRdb() : start.Whole, selection)
@@ -58,6 +60,15 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
         {
             throw new TransferException($"the input cannot be read: {FileStart.ReasonOf(failure)}");
         }
+    }
+
+    /// <summary>Returns true if the first line after the comments defines a user. After long comments, the file's name decides.</summary>
+    private bool HasUsers(byte[] head)
+    {
+        using var text = new StreamReader(new MemoryStream(head));
+        string? first = text.ReadToEnd().Split('\n', StringSplitOptions.TrimEntries).FirstOrDefault(static line => line is [not '#', ..]);
+        return first?.Split(' ', '\t')[0].Equals("user", StringComparison.OrdinalIgnoreCase)
+            ?? input.All[0].Name.EndsWith(".acl", StringComparison.OrdinalIgnoreCase);
     }
 
     /// <summary>Leaves out the pending entries that their stream has lost, as the reader of a server does.</summary>

@@ -1,5 +1,8 @@
+using System.Globalization;
 using Gache.Node.Problems;
+using Gache.Replication.Node;
 using Gache.Replication.Proposals;
+using Gache.Replication.Reads;
 using Gache.Server.Http.Problems;
 using Gache.Store;
 using Gache.Store.Transactions;
@@ -15,6 +18,25 @@ internal static class DeclinedAnswer
         (Problem problem, string detail) = Of(answer);
         if (answer.Existed) EntityTags.Set(context.Response.Headers, answer.Revision);
         return ProblemAnswer.SendAsync(context, problem, detail);
+    }
+
+    /// <summary>Answers 412 to a write that has found its key taken, such as a lock. It says how long the key still lives.</summary>
+    /// <remarks>The result of apply is kept for repeats, so it cannot have the time. This replica has applied it, and is asked.</remarks>
+    public static async Task SendHeldAsync(HttpContext context, Permit permit, IShard shard, ReadOnlyMemory<byte> key, ulong revision)
+    {
+        string detail = WordsOfCondition(exists: true, revision);
+        using (ReadAnswer held = await shard.ReadAsync(permit, key, ReadLevel.Stale).ConfigureAwait(false))
+        {
+            if (held is { IsFound: true, ExpiresInMilliseconds: { } left } && held.Revision == revision)
+            {
+                context.Response.Headers[Headers.ExpiresIn] = left.ToString(CultureInfo.InvariantCulture);
+                detail = FormattableString.Invariant($"the key has revision {revision}, and expires in {left / 1000.0:0.###} s")
+                    + " unless it is renewed. Retry later, or wait for it with ?wait=";
+            }
+        }
+
+        EntityTags.Set(context.Response.Headers, revision);
+        await ProblemAnswer.SendAsync(context, ProblemTable.PreconditionFailed, detail).ConfigureAwait(false);
     }
 
     /// <summary>Returns the problem and its detail text.</summary>

@@ -66,6 +66,7 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
             KeepsTtl = query.Ttl.Keeps,
             IdempotencyKey = idempotencyKey,
         };
+        if (condition is not null && PermitOf(grant, Rights.Read, key) is null) context.Request.Headers[Headers.WriteOnly] = "1";
         if (query.ReadsValue) context.Features.Set(new ReadsValue());
         int slot = router.Cluster is null ? Router.NoSlot : SlotOf(key);
         return Write(context, shard, new KeyWrite(permit, kind, slot, options, WaitOf(context, query), query.ReadsValue), key);

@@ -195,6 +195,9 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
 
     private Task SendResult(HttpContext context, IShard shard, KeyWrite write, WriteAnswer answer, ReadOnlyMemory<byte> key)
     {
+        if (answer is { Status: ApplyStatus.ConditionFailed, Existed: true } && context.Request.Headers.IfNoneMatch.Count > 0
+            && !context.Request.Headers.ContainsKey(Headers.WriteOnly))
+            return DeclinedAnswer.SendHeldAsync(context, write.Permit, shard, key, answer.Revision);
         if (answer.Status != ApplyStatus.Done) return DeclinedAnswer.SendAsync(context, answer);
 
         HttpResponse response = context.Response;
