@@ -27,7 +27,7 @@ public sealed class Watcher : IDisposable
     private int wantsTick;
 
     /// <summary>Starts at places. Each place is read on from the history of its shard. If the shard is none, it is searched for.</summary>
-    internal Watcher(NodeWatches owner, WatchFilter filter, IEnumerable<ShardPlace> from, int? openSlot)
+    internal Watcher(NodeWatches owner, WatchFilter filter, IEnumerable<ShardPlace> from, int? openSlot = null)
     {
         (this.owner, Filter, this.openSlot) = (owner, filter, openSlot);
         places = new WatchedPlaces(from);

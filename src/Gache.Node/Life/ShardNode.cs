@@ -292,8 +292,15 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         Replica is { } replica ? replica.InspectLatestAsync(look) : Task.FromResult(new Inspected<T>(default, Outside()));
 
     /// <inheritdoc/>
-    public Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, Moment, T> look, ReadLevel level) =>
-        Replica is { } replica ? replica.InspectLatestAsync(look, level: level) : Task.FromResult(new Inspected<T>(default, Outside()));
+    public async Task<Inspected<T>> InspectLatestAsync<T>(Permit permit, Func<KeyValueStore, Moment, T> look, ReadLevel level)
+    {
+        if (Replica is not { } replica) return new Inspected<T>(default, Outside());
+        Task<Inspected<T>> answer = replica.InspectLatestAsync(look, continuesInline: true, level);
+        bool waits = !answer.IsCompleted;
+        Inspected<T> seen = await answer.ConfigureAwait(false);
+        if (waits) await new HandOver(options.Threads.Run); // the thread that ran the step has other answers to give
+        return seen;
+    }
 
     /// <inheritdoc/>
     public Task<EntryCopies?> CountCopiesAsync(ulong index) => Replica?.CountCopiesAsync(index) ?? Task.FromResult<EntryCopies?>(null);

@@ -20,7 +20,7 @@ internal sealed class WatchListing(Router router, TimeSpan timeout)
             var pages = new KeyPages(permit, work, router, own, isInCluster: true); // a stream cannot be redirected
             var bounds = new PageBounds(filter.LastSlot, maxKeys, WatchBounds.PageBytes, withValues);
             RequestFailure? failure = await pages.ReadAsync(page, filter.Bytes, bounds, gone).ConfigureAwait(false);
-            await router.Yield(); // this thread may have run the replica's step
+            await router.Yield(); // the thread that has delivered the page is needed for other answers
             return new(failure is null, WantsRetry: failure is { IsTransient: true });
         }, gone));
 }

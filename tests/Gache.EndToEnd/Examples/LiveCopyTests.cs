@@ -36,10 +36,10 @@ public sealed class LiveCopyTests
 
         async Task WriteAsync()
         {
-            string[] command = ["MSET", .. Keys.SelectMany(key => (string[])[key, $"{written + 1}"])];
-            byte[] body = Encoding.UTF8.GetBytes(JsonSerializer.Serialize(command));
+            string sets = string.Join(',', Keys.Select(key => $$"""{"op":"set","key":"{{key}}","value":"{{written + 1}}"}"""));
+            byte[] body = Encoding.UTF8.GetBytes($$"""{"then":[{{sets}}]}""");
             Answer answer = await Wait.ForAnswerAsync(
-                () => shard.Client.FollowAsync(HttpMethod.Post, $"{shard.Running.First().Url}/redis", body));
+                () => shard.Client.FollowAsync(HttpMethod.Post, $"{shard.Running.First().Url}/txn", body));
             Assert.Equal(200, answer.Status);
             written++;
             await Task.Delay(10, TestContext.Current.CancellationToken); // leaves the processors to other tests

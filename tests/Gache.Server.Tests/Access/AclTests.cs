@@ -37,6 +37,7 @@ public sealed partial class AclTests
             Assert.Equal((412, key == "r"), (refused.Status, refused["Gache-Expires-In"] is not null));
         }
 
+        node.Host.Parts.Watch(static () => throw new InvalidOperationException("no watch may begin"), static () => { });
         Assert.Equal(403, (await node.AskAsync("GET", "/watch?prefix=r&initial=true", Login)).Status);
     }
 
