@@ -25,5 +25,9 @@ internal sealed class PathFinder : JsonBudget
         return remainingBytes >= 0;
     }
 
-    public override bool TrySpend(long bytes) => (remainingBytes -= bytes) >= 0;
+    public override bool TrySpend(long bytes)
+    {
+        remainingBytes = found.Count > Limits.Rows ? -1 : remainingBytes - bytes;
+        return remainingBytes >= 0;
+    }
 }

@@ -89,8 +89,10 @@ internal sealed class ShardSearch
         var best = new Top<Row>(stage.Page.End, Row.OrderBy(keys, stage.ReversesTies));
         Row? row = null;
         long heldBytes = 0;
-        foreach (int id in ids)
+        for (int taken = 0; taken < ids.Count; taken++)
         {
+            // Matches often come sorted, one way or the other. Taking them from both ends finds the best early, and spares the heap.
+            int id = ids[taken % 2 == 0 ? taken / 2 : ids.Count - 1 - (taken / 2)];
             context.Meter.Spend(1);
             row ??= new Row(keys.Length);
             row.Id = id;

@@ -88,14 +88,16 @@ internal sealed record VectorSpace(ElementType Element, int Dimensions, Metric M
         ReadOnlySpan<Vector<T>> wideA = MemoryMarshal.Cast<T, Vector<T>>(a);
         ReadOnlySpan<Vector<T>> wideB = MemoryMarshal.Cast<T, Vector<T>>(b);
         Vector<T> sums = Vector<T>.Zero;
-        for (int i = 0; i < wideA.Length; i++)
+        int at = 0;
+        for (; at + 1 < wideA.Length; at += 2)
         {
-            Vector<T> difference = wideA[i] - wideB[i];
-            sums += difference * difference;
+            Vector<T> first = wideA[at] - wideB[at];
+            Vector<T> second = wideA[at + 1] - wideB[at + 1];
+            sums += (first * first) + (second * second);
         }
 
         T sum = Vector.Sum(sums);
-        for (int i = wideA.Length * Vector<T>.Count; i < a.Length; i++) sum += (a[i] - b[i]) * (a[i] - b[i]);
+        for (int i = at * Vector<T>.Count; i < a.Length; i++) sum += (a[i] - b[i]) * (a[i] - b[i]);
         return sum;
     }
 

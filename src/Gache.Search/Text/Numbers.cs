@@ -15,6 +15,12 @@ internal static class Numbers
     /// <summary>Reads a decimal number or an infinity, but not NaN.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out double number)
     {
+        if (TryParseCount(text, out long whole))
+        {
+            number = whole;
+            return true;
+        }
+
         if (double.TryParse(text, Style, CultureInfo.InvariantCulture, out number)) return !double.IsNaN(number);
         number = text is [(byte)'-', ..] ? double.NegativeInfinity : double.PositiveInfinity;
         return Ascii.EqualsIgnoreCase(text is [(byte)'-' or (byte)'+', ..] ? text[1..] : text, "inf"u8);

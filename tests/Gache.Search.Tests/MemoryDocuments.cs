@@ -1,0 +1,42 @@
+using System.Text;
+
+namespace Gache.Search.Tests;
+
+/// <summary>Hashes and JSON documents in a dictionary. A document is its text, and a hash is a list of fields.</summary>
+internal sealed class MemoryDocuments : IDocuments
+{
+    private object? current;
+
+    public Dictionary<string, object> Keys { get; } = [];
+
+    public Action<int>? OnSpend { get; set; }
+
+    public HashSet<string> Hidden { get; } = [];
+
+    public bool HidesKeys => Hidden.Count > 0;
+
+    public ReadOnlySpan<byte> Json => (byte[])current!;
+
+    private KeyValuePair<byte[], byte[]>[] Hash => (KeyValuePair<byte[], byte[]>[])current!;
+
+    public bool IsHidden(ReadOnlySpan<byte> key) => Hidden.Contains(Encoding.UTF8.GetString(key));
+
+    public bool TryOpen(ReadOnlySpan<byte> key, bool asJson) =>
+        Keys.TryGetValue(Encoding.UTF8.GetString(key), out current) && (current is byte[]) == asJson;
+
+    public bool TryGetField(ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
+    {
+        foreach (KeyValuePair<byte[], byte[]> field in Hash)
+        {
+            value = field.Value;
+            if (name.SequenceEqual(field.Key)) return true;
+        }
+
+        value = default;
+        return false;
+    }
+
+    public void ReadFields(List<KeyValuePair<byte[], byte[]>> fields) => fields.AddRange(Hash);
+
+    public void Spend(int units) => OnSpend?.Invoke(units);
+}

@@ -1,0 +1,81 @@
+using System.Globalization;
+using System.Text;
+using System.Text.RegularExpressions;
+using Xunit;
+
+namespace Gache.Search.Tests;
+
+/// <summary>The index "i" with its documents, on one shard or several.</summary>
+internal sealed partial class TestIndex
+{
+    public TestIndex(string definition, int shards = 1)
+    {
+        CatalogChange change = Catalog.Empty.Change(Args("FT.CREATE i " + definition));
+        Assert.Null(change.Error);
+
+        // As in a cluster, queries and indexes have different copies of the definition.
+        Catalog = Catalog.Decode(change.Catalog!.Encode());
+        Shards = [.. Enumerable.Range(0, shards).Select(_ => new SearchIndex(change.Index!))];
+    }
+
+    public Catalog Catalog { get; }
+
+    public SearchIndex[] Shards { get; }
+
+    public MemoryDocuments Documents { get; } = new();
+
+    /// <summary>Splits a command at blanks. Backticks quote an argument, and "#1,2" is a blob of floats.</summary>
+    public static byte[][] Args(string line) =>
+    [
+        .. Argument().Matches(line).Select(found => found.Value is ['#', .. string numbers]
+            ? [.. numbers.Split(',').SelectMany(number => BitConverter.GetBytes(float.Parse(number, CultureInfo.InvariantCulture)))]
+            : Encoding.UTF8.GetBytes(found.Value.Trim('`'))),
+    ];
+
+    public TestIndex Hash(string key, string fields) => Hash(key, Args(fields));
+
+    public TestIndex Hash(string key, byte[][] fields) =>
+        Put(key, fields.Chunk(2).Select(pair => KeyValuePair.Create(pair[0], pair[1])).ToArray());
+
+    public TestIndex Json(string key, string json) => Put(key, Encoding.UTF8.GetBytes(json));
+
+    public void Delete(string key) => Put(key, null);
+
+    public string Run(string command, bool isResp3 = false) => Run(Args(command), isResp3);
+
+    public string Run(byte[][] args, bool isResp3 = false)
+    {
+        if (IndexQuery.Parse(args, Catalog, out string? error) is { } query) return Run(query, null, isResp3);
+        var reply = new TextReply(isResp3);
+        reply.Error(error!);
+        return reply.Finish();
+    }
+
+    public string Run(IndexQuery query, VectorScan? scan, bool isResp3 = false)
+    {
+        var reply = new TextReply(isResp3);
+        query.WriteReply([.. Shards.Select(shard => query.RunPart(shard, Documents, scan, Shards.Length == 1))], reply);
+        return reply.Finish();
+    }
+
+    /// <summary>Returns the sorted keys of all matches, or the error.</summary>
+    public string Find(string query, string options = "DIALECT 2")
+    {
+        string reply = Run($"FT.SEARCH i `{query}` NOCONTENT LIMIT 0 100000 {options}");
+        if (reply[0] == '-') return reply;
+        string[] items = reply[1..^1].Split(' ');
+        Assert.Equal($"{items.Length - 1}", items[0]);
+        return string.Join(' ', items.Skip(1).Order(StringComparer.Ordinal));
+    }
+
+    [GeneratedRegex("`[^`]*`|[^ ]+")]
+    private static partial Regex Argument();
+
+    private TestIndex Put(string key, object? value)
+    {
+        if (value is null) Documents.Keys.Remove(key);
+        else Documents.Keys[key] = value;
+        Shards[key.Sum(c => c) % Shards.Length].Update(Encoding.UTF8.GetBytes(key), Documents);
+        return this;
+    }
+}
