@@ -20,9 +20,6 @@ public abstract class IndexQuery
     /// <summary>Gets the definition of the index.</summary>
     public IndexDefinition Index { get; }
 
-    /// <summary>Gets whether this is an FT.INFO.</summary>
-    public bool IsInfo => this is InfoQuery;
-
     /// <summary>Parses a command, whose name is the first argument. Returns null and the text of the error if it is refused.</summary>
     public static IndexQuery? Parse(IReadOnlyList<byte[]> args, Catalog catalog, out string? error)
     {

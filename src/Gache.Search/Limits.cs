@@ -18,6 +18,8 @@ internal static class Limits
     /// <summary>Refuses a count above its limit.</summary>
     public static void Check(long count, int limit, string what)
     {
-        if (count > limit) throw new RefusedException($"ERR too many {what}: the limit is {limit}");
+        if (count > limit) throw Exceeded(limit, what);
     }
+
+    private static RefusedException Exceeded(int limit, string what) => new($"ERR too many {what}: the limit is {limit}");
 }

@@ -45,9 +45,6 @@ public sealed class SearchIndex
     /// <summary>Gets a bound above all ids. A key keeps its id for as long as it is indexed.</summary>
     public int IdLimit => records.IdLimit;
 
-    /// <summary>Gets or sets how much of the first build is done, from 0 to 1. Only FT.INFO reads it.</summary>
-    public double Progress { get; set; } = 1;
-
     internal Failures[] Failures { get; }
 
     internal Failures AllFailures { get; private set; }

@@ -110,6 +110,7 @@ public sealed class QueryTests
     [InlineData("FT.AGGREGATE i * APPLY 1 AS x", "expressions")]
     [InlineData("FT.AGGREGATE i * WITHCURSOR", "cursors")]
     [InlineData("FT.AGGREGATE i * GROUPBY 0 REDUCE STDDEV 1 @n", "STDDEV")]
+    [InlineData("FT.AGGREGATE i red SCORER TFIDF ADDSCORES", "BM25")]
     [InlineData("FT.TAGVALS i n", "Not a tag field")]
     public void An_error_names_its_cause(string command, string cause) =>
         Assert.Contains(cause, Shop().Run(command), StringComparison.Ordinal);

@@ -15,6 +15,7 @@ public sealed class ReplyTests
     [InlineData("FT.AGGREGATE i red GROUPBY 0 REDUCE AVG 1 @n REDUCE MIN 1 n AS m", "[1 [__generated_aliasavgn 2.83333333333 m -3]]")]
     [InlineData("FT.AGGREGATE i * GROUPBY 1 @s REDUCE COUNT 0 AS k SORTBY 2 @k DESC LIMIT 0 1", "[3 [s nil k 2]]")]
     [InlineData("FT.AGGREGATE i * GROUPBY 1 @s GROUPBY 0 REDUCE COUNT_DISTINCT 1 @s AS k", "[1 [k 2]]")]
+    [InlineData("FT.AGGREGATE i hat SCORER TFIDF LOAD 1 n", "[1 [n 10]]")]
     [InlineData("FT.TAGVALS i g", "[a@b.c hats new york sport]")]
     public void One_shard_and_three_give_this_reply(string command, string reply)
     {

@@ -13,7 +13,7 @@ internal sealed class VectorMatcher(MatchContext context, VectorClause clause, D
 
     /// <summary>Returns null if the document has no vector within the radius.</summary>
     public double? DistanceOf(Record record) =>
-        NearestOf(record) is (>= 0, double distance) && distance <= clause.Radius ? distance : null;
+        NearestOf(record) is { Slot: >= 0, Distance: double distance } && distance <= clause.Radius ? distance : null;
 
     public override List<int> Collect()
     {

@@ -12,6 +12,7 @@ internal sealed class QueryOptions(IndexDefinition index)
 
     private Dictionary<byte[], byte[]>? parameters;
     private StopWords stopWords = index.StopWords;
+    private string scorer = "BM25";
     private long usedParameterBytes;
 
     public IndexDefinition Index => index;
@@ -38,6 +39,13 @@ internal sealed class QueryOptions(IndexDefinition index)
     /// <summary>Returns the fields of a scope that have one of the names.</summary>
     public Field[] Narrow(Field[]? scope, IEnumerable<byte[]> names) =>
         [.. names.Select(index.FieldNamed).OfType<Field>().DistinctBy(field => field.Number).Where((scope ?? index.TextFields).Contains)];
+
+    /// <summary>Refuses another scorer only if the reply depends on it. redis-py names TFIDF in every aggregation.</summary>
+    public void CheckScorer(Plan plan)
+    {
+        if (scorer is "BM25" or "BM25STD" || !plan.First.Columns.Exists(column => column.Source == ColumnSource.Score)) return;
+        throw RefusedException.Unsupported($"SCORER {scorer}: it ranks by BM25");
+    }
 
     /// <summary>Reads the values of an option that both commands have, and refuses any other.</summary>
     public void Read(string option, ArgumentReader reader)
@@ -68,13 +76,13 @@ internal sealed class QueryOptions(IndexDefinition index)
                 // A search is complete or fails. The caller limits its time through IDocuments.Spend.
                 reader.Count(option);
                 break;
-            case "SCORER" when reader.Take("BM25") || reader.Take("BM25STD"):
             case "FORMAT" when reader.Take("STRING"):
             case "SLOP" when reader.Take("-1"):
             case "WITHCOUNT" or "WITHOUTCOUNT":
                 break;
             case "SCORER":
-                throw RefusedException.Unsupported($"SCORER {reader.Keyword(option)}: it ranks by BM25");
+                scorer = reader.Keyword(option);
+                break;
             case "HIGHLIGHT" or "SUMMARIZE":
                 throw RefusedException.Unsupported($"highlights ({option})");
             case "SLOP" or "INORDER":

@@ -45,6 +45,7 @@ internal sealed class SearchParser(IndexDefinition index, IReadOnlyList<byte[]> 
         }
 
         if (hasSortKeys) plan.SortKeyColumn = sortBy is null ? -1 : stage.Order[0].Column;
+        options.CheckScorer(plan);
         return plan;
     }
 

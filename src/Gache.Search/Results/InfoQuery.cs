@@ -8,7 +8,7 @@ namespace Gache.Search.Results;
 
 /// <summary>
 /// Runs FT.INFO. Some clients read it by position, so it has all entries of RediSearch 2.10 in their order.
-/// Those about structures that gache lacks are 0.
+/// Those about structures that gache lacks are 0. Like any query, it runs only on an index that is built.
 /// </summary>
 internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definition)
 {
@@ -25,7 +25,6 @@ internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definit
         part.Count(fields.Where(field => field is not VectorIndex).Sum(field => field.Bytes));
         part.Count(fields.OfType<VectorIndex>().Sum(field => field.Bytes));
         part.Count(index.Bytes);
-        part.Number(index.Progress);
         foreach (Failures failures in index.Failures.Prepend(index.AllFailures))
         {
             part.Count(failures.Count);
@@ -40,12 +39,11 @@ internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definit
         writer.Map(Entries + (hasStopWords ? 1 : 0));
         WriteDefinition(writer);
         WriteSizes(parts, writer);
-        double progress = parts.Average(part => part.Number());
         Failures failures = ReadFailures(parts);
         writer.Key("hash_indexing_failures"u8).Number(failures.Count);
         writer.Key("total_indexing_time"u8).Fraction(0);
-        writer.Key("indexing"u8).Number(progress < 1 ? 1 : 0);
-        writer.Key("percent_indexed"u8).Fraction(progress);
+        writer.Key("indexing"u8).Number(0);
+        writer.Key("percent_indexed"u8).Fraction(1);
         ZeroCounts(writer, "number_of_uses", "cleaning");
         writer.Key("gc_stats"u8).Map(7);
         Zeros(writer, "bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms", "last_run_time_ms");

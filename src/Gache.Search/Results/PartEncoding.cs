@@ -1,4 +1,3 @@
-using System.Buffers;
 using System.Buffers.Binary;
 
 namespace Gache.Search.Results;
@@ -6,9 +5,10 @@ namespace Gache.Search.Results;
 /// <summary>Writes parts and stored catalogs. Counts are LEB128, doubles are little-endian, and bytes follow their count.</summary>
 internal sealed class PartWriter
 {
-    private readonly ArrayBufferWriter<byte> buffer = new(1024);
+    private byte[] buffer = new byte[1024];
+    private int length;
 
-    public ReadOnlySpan<byte> Written => buffer.WrittenSpan;
+    public ReadOnlySpan<byte> Written => buffer.AsSpan(0, length);
 
     public void Byte(byte value) => Extend(1)[0] = value;
 
@@ -26,16 +26,21 @@ internal sealed class PartWriter
         value.CopyTo(Extend(value.Length));
     }
 
-    public void Clear() => buffer.ResetWrittenCount();
+    public void Clear() => length = 0;
 
     public byte[] ToArray() => Written.ToArray();
 
-    private Span<byte> Extend(int length)
+    private Span<byte> Extend(int count)
     {
-        Limits.Check((long)buffer.WrittenCount + length, Limits.PartBytes, "bytes in the result of one shard");
-        Span<byte> space = buffer.GetSpan(length);
-        buffer.Advance(length);
-        return space;
+        if (count > buffer.Length - length) Grow((long)length + count);
+        length += count;
+        return buffer.AsSpan(length - count, count);
+    }
+
+    private void Grow(long needed)
+    {
+        Limits.Check(needed, Limits.PartBytes, "bytes in the result of one shard");
+        Array.Resize(ref buffer, (int)Math.Min(2 * needed, Limits.PartBytes));
     }
 }
 
@@ -44,7 +49,7 @@ internal sealed class PartReader(ReadOnlyMemory<byte> bytes)
 {
     private int at;
 
-    public byte Byte() => Take(1).Span[0];
+    public byte Byte() => at < bytes.Length ? bytes.Span[at++] : throw EndsEarly();
 
     public long Count()
     {
@@ -71,8 +76,9 @@ internal sealed class PartReader(ReadOnlyMemory<byte> bytes)
         return items;
     }
 
-    private int Checked(long length) =>
-        (ulong)length <= (ulong)(bytes.Length - at) ? (int)length : throw new InvalidDataException("Encoded search data ends too early.");
+    private static InvalidDataException EndsEarly() => new("Encoded search data ends too early.");
+
+    private int Checked(long length) => (ulong)length <= (ulong)(bytes.Length - at) ? (int)length : throw EndsEarly();
 
     private ReadOnlyMemory<byte> Take(long length)
     {

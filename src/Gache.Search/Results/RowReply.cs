@@ -7,7 +7,8 @@ namespace Gache.Search.Results;
 /// <summary>Writes rows in the forms of RediSearch: one flat array in RESP2, and maps in RESP3.</summary>
 internal sealed class RowReply(Plan plan, IReplyWriter writer)
 {
-    private readonly List<(ReadOnlyMemory<byte> Name, Value Value, bool IsDistance)> fields = [];
+    private readonly List<Column> columns = plan.Stages[^1].Columns;
+    private readonly List<int> shown = [];
 
     private int ItemsPerRow =>
         (plan.ShowsKeys ? 1 : 0) + (plan.ScoreColumn is null ? 0 : 1) + (plan.SortKeyColumn is null ? 0 : 1) + (plan.ShowsFields ? 1 : 0);
@@ -44,16 +45,7 @@ internal sealed class RowReply(Plan plan, IReplyWriter writer)
         if (plan.ShowsKeys) Item("id"u8).Bulk(row.Key.Span);
         if (plan.ScoreColumn is int score) Item("score"u8).Fraction(row.Values[score].Number);
         if (plan.SortKeyColumn is int sortKey) WriteSortKey(sortKey < 0 ? default : row.Values[sortKey]);
-        if (!plan.ShowsFields) return;
-        ListFields(row);
-        Item("extra_attributes"u8).Map(fields.Count);
-        foreach ((ReadOnlyMemory<byte> name, Value value, _) in fields)
-        {
-            writer.Bulk(name.Span);
-            if (value.Kind == ValueKind.Text) writer.Bulk(value.Text.Span);
-            else if (value.Kind == ValueKind.Number) writer.Bulk(Encoding.ASCII.GetBytes(Numbers.Format(value.Number, "g12")));
-            else writer.Null();
-        }
+        if (plan.ShowsFields) WriteFields(row);
     }
 
     private void WriteSortKey(Value value)
@@ -64,23 +56,47 @@ internal sealed class RowReply(Plan plan, IReplyWriter writer)
         else writer.Null();
     }
 
-    /// <summary>Lists the columns, and then the content. A hash field replaces a column of its name, unless that is a distance.</summary>
-    private void ListFields(Row row)
+    /// <summary>Writes the columns, and then the content. A hash field replaces a column of its name, unless that is a distance.</summary>
+    private void WriteFields(Row row)
     {
-        fields.Clear();
-        List<Column> columns = plan.Stages[^1].Columns;
+        shown.Clear();
         for (int i = 0; i < columns.Count; i++)
         {
-            if (columns[i].IsShown && !row.Values[i].IsMissing) fields.Add((columns[i].Name, row.Values[i], columns[i].Clause is not null));
+            if (columns[i].IsShown && !row.Values[i].IsMissing) shown.Add(i);
         }
 
-        int shown = fields.Count;
+        int count = shown.Count;
         foreach ((ReadOnlyMemory<byte> name, ReadOnlyMemory<byte> text) in row.Content)
         {
-            int at = 0;
-            while (at < shown && !fields[at].Name.Span.SequenceEqual(name.Span)) at++;
-            if (at == shown) fields.Add((name, Value.Of(text), false));
-            else if (!fields[at].IsDistance) fields[at] = (name, Value.Of(text), false);
+            if (ShownAs(name) is not int column) count++;
+            else if (columns[column].Source != ColumnSource.Distance) row.Values[column] = Value.Of(text);
         }
+
+        Item("extra_attributes"u8).Map(count);
+        foreach (int column in shown)
+        {
+            Value value = row.Values[column];
+            writer.Bulk(columns[column].Name);
+            if (value.Kind == ValueKind.Text) writer.Bulk(value.Text.Span);
+            else if (value.Kind == ValueKind.Number) writer.Bulk(Encoding.ASCII.GetBytes(Numbers.Format(value.Number, "g12")));
+            else writer.Null();
+        }
+
+        foreach ((ReadOnlyMemory<byte> name, ReadOnlyMemory<byte> text) in row.Content)
+        {
+            if (ShownAs(name) is not null) continue;
+            writer.Bulk(name.Span);
+            writer.Bulk(text.Span);
+        }
+    }
+
+    private int? ShownAs(ReadOnlyMemory<byte> name)
+    {
+        foreach (int column in shown)
+        {
+            if (name.Span.SequenceEqual(columns[column].Name)) return column;
+        }
+
+        return null;
     }
 }
