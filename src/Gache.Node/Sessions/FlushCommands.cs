@@ -11,7 +11,6 @@ using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Store;
-using Gache.Store.Commands;
 using Gache.Store.Slots;
 using static Gache.Node.Sessions.CommandOutcome;
 
@@ -89,8 +88,7 @@ internal static class FlushCommands
             DeletionLog.Write(
                 host.Log, first == last ? $"FLUSHDB of database {first}" : "FLUSHALL", grant.IsOpen ? null : AccessLog.NameOf(grant),
                 session.Connection.Address, run.Removed, isExact: outcome.Error is null && !run.HasLostSlice);
-            bool dropsIndexes = outcome.Error is null && first == 0 && slots.Seen!.Contains(StoredCatalog.HomeSlot) && host.HasJson
-                && !host.Settings.Levels.IsAnyBelow(FeatureLevels.Eighth);
+            bool dropsIndexes = outcome.Error is null && first == 0 && slots.Seen!.Contains(StoredCatalog.HomeSlot) && host.HasJson;
             return dropsIndexes ? await DropIndexesAsync(session, permit).ConfigureAwait(false) : outcome;
         }
         finally
@@ -99,9 +97,9 @@ internal static class FlushCommands
         }
     }
 
-    /// <summary>Drops all search indexes, as a flush of database 0 does in Redis.</summary>
+    /// <summary>Drops all search indexes, as a flush of database 0 does in Redis. A leader of an earlier version has none.</summary>
     private static async Task<CommandOutcome> DropIndexesAsync(RedisSession session, Permit permit) =>
-        await new ClusterCatalog(session, permit).ClearAsync().ConfigureAwait(false) is { } error
+        await new ClusterCatalog(session, permit).ClearAsync().ConfigureAwait(false) is { Kind: not ErrorKind.NeedsNewerLeader } error
             ? OfError(RedisErrors.UnknownBecause($"the keys were removed, but search indexes may remain ({error.Text})"), isUnknown: true)
             : new CommandOutcome(CommandOutcomeKind.Done);
 

@@ -36,16 +36,18 @@ public sealed class SearchTests
 
     /// <summary>A leader deletes expired keys only every 50 ms, so most of these searches come before that.</summary>
     [Theory]
-    [InlineData("PEXPIRE d:a 1")]
-    [InlineData("HPEXPIRE d:a 1 FIELDS 1 n")]
-    public async Task A_search_counts_nothing_whose_time_is_over(string expire)
+    [InlineData("PEXPIREAT", "")]
+    [InlineData("HPEXPIREAT", " FIELDS 1 n")]
+    public async Task A_search_counts_nothing_whose_time_is_over(string expire, string fields)
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
         using RespClient client = await node.ConnectAsync();
         await client.AskLineAsync(Create);
         for (int i = 0; i < 10; i++)
         {
-            await client.AskLinesAsync("HSET d:a t x n 1", expire, "BLPOP nothing 0.01");
+            long date = DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() + 10;
+            await client.AskLinesAsync("HSET d:a t x n 1", $"{expire} d:a {date}{fields}");
+            SpinWait.SpinUntil(() => DateTimeOffset.UtcNow.ToUnixTimeMilliseconds() > date);
             Assert.Equal("[:0]", await client.AskLineAsync("FT.SEARCH i * FILTER n 1 1 LIMIT 0 0"));
         }
     }
