@@ -105,7 +105,7 @@ public class PlantedFaultsTests
         LateHeartbeatTrusted => RedisSeedsTests.OfOutages,
         DueItemsRemoved => RedisSeedsTests.OfLastItems,
         MovedSlotNotIndexed or SlotSearchedTwice => RedisSeedsTests.OfSearches with { Faults = [] },
-        IndexOutlivesSnapshot => MixedWorld.Of(Features.Search | Features.LargeCommands) with { Faults = [FaultKind.Isolate] },
+        IndexOutlivesSnapshot => RedisSeedsTests.OfSearchesAndSnapshots,
         ChangeDuringReadMissed => MixedWorld.Of(Features.Tracking),
         RehearsalTakesWholeBatch => FairnessSeedsTests.Options,
         EventOvertakesDerived => MixedWorld.Of(Features.Notifications | Features.Upgrades | Features.Shards),

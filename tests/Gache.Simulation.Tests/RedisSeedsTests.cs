@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Replication;
+using Gache.Simulation.Faults;
 using Gache.Simulation.Redis;
 using Xunit;
 
@@ -50,6 +51,17 @@ public class RedisSeedsTests
         PlayedSeeds.Play(OfLastItems, 2).HaveEach(50, RedisCounts.LastItems);
 
     internal static WorldOptions OfSearches { get; } = MixedWorld.Of(Features.Search | Features.Shards, seconds: 30);
+
+    /// <summary>The log is so short that a member which was cut off needs a snapshot.</summary>
+    internal static WorldOptions OfSearchesAndSnapshots { get; } = MixedWorld.Of(Features.Search, seconds: 60) with
+    {
+        Faults = [FaultKind.Isolate],
+        Replica = Options.Replica with { SnapshotAfterBytes = 2 << 10, KeptBeforeSnapshotBytes = 0 },
+    };
+
+    [Fact]
+    public void Searches_find_the_documents_of_a_loaded_snapshot() =>
+        PlayedSeeds.Play(OfSearchesAndSnapshots, 1).HaveEach(30, RedisCounts.Searches);
 
     [Fact]
     public void Searches_find_what_plain_reads_find_through_faults_and_moves()
