@@ -179,4 +179,7 @@ public enum AlarmCode
 
     /// <summary>The shard has fewer voters than its size, so it survives fewer failures than it should.</summary>
     VotersLacking,
+
+    /// <summary>This node has given up a search index, usually for lack of memory.</summary>
+    IndexFailed,
 }

@@ -121,8 +121,8 @@ internal static partial class Events
     [LoggerMessage(EventId = 194, Level = LogLevel.Warning, Message = "this node cannot maintain its history files (--keep-log): {Why}")]
     public static partial void PastFailed(this ILogger log, string why);
 
-    [LoggerMessage(EventId = 198, Level = LogLevel.Error, Message = "searches fail at this node: {Reason}")]
-    public static partial void IndexFailed(this ILogger log, string reason, Exception? bug);
+    [LoggerMessage(EventId = 198, Level = LogLevel.Error, Message = "a search index hit a bug in gache. Please report this")]
+    public static partial void IndexFailed(this ILogger log, Exception bug);
 
     [LoggerMessage(EventId = 189, Level = LogLevel.Warning,
         Message = "this node is stopping while it is still a voter: no non-voting member ({Waiting}) has replaced it. "

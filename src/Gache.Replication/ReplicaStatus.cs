@@ -181,6 +181,9 @@ public sealed record ReplicaStatus
     /// <summary>True once this process has applied everything that its shard had committed when the process first heard of it.</summary>
     public required bool HasCaughtUp { get; init; }
 
+    /// <summary>The memory of the search indexes, in bytes; 0 only if there are none.</summary>
+    public long IndexBytes { get; init; }
+
     /// <summary>True while the search indexes are built after a start or a loaded snapshot.</summary>
     public bool IsRebuildingIndexes { get; init; }
 

@@ -118,6 +118,7 @@ internal sealed class StatusSource(
             AnswersReadsAsFollower = followerReads.CanServe,
             IsStopped = state.IsBusyWithLargeCommand && core.IsLeaderHeard,
             IsLoading = state.IsLoading,
+            IndexBytes = store.Indexes?.Bytes ?? 0,
             IsRebuildingIndexes = indexes.IsRebuilding,
             SnapshotIndex = core.SnapshotIndex,
             Revision = figures.Revision,
@@ -247,6 +248,7 @@ internal sealed class StatusSource(
         ShardSpace shard = !state.IsLeader && heard.Term == core.Term && heard.Space.LimitBytes > 0 ? heard.Space : OwnSpace;
         if (shard.IsDiskLow || space.IsLow) yield return DiskFull;
         if (comparison.IsUndecided) yield return ChecksumsDiffer;
+        if (store.Indexes?.Failure is { } index) yield return new Alarm(AlarmCode.IndexFailed, index);
         if (store.HasImportMark) yield return ImportUnfinished;
         if (DescribeMemory(figures.Bytes, shard) is { } memory) yield return memory;
         if (space.Answers.Alarm is { } answers) yield return answers;

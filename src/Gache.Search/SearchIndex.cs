@@ -11,6 +11,8 @@ public sealed class SearchIndex
     /// <summary>The first pages, leaves and buffers of a field.</summary>
     private const int BaseBytesPerField = 4096;
 
+    private const int WorkOfOldEntry = 384;
+
     private readonly NameTable records = new();
     private readonly FieldIndex[] fields;
     private readonly DocumentReader reader;
@@ -58,26 +60,35 @@ public sealed class SearchIndex
     public ReadOnlySpan<byte> KeyOf(int id) => records[id].Name;
 
     /// <summary>Adds, replaces or removes a key, as its present state demands. No content makes it throw.</summary>
-    public void Update(ReadOnlySpan<byte> key, IDocuments documents)
+    /// <param name="key">The key.</param>
+    /// <param name="documents">Has its present state.</param>
+    /// <param name="maxWork">The most work, as the bytes that could be copied in the same time.</param>
+    /// <returns>The work. If it is above <paramref name="maxWork"/>, the index has not changed.</returns>
+    public long Update(ReadOnlySpan<byte> key, IDocuments documents, long maxWork = long.MaxValue)
     {
-        if (!Definition.Covers(key) || !documents.TryOpen(key, Definition.IsOnJson))
+        int id = records.Find(key);
+        reader.WorkLeft = maxWork - (id < 0 ? 0 : WorkOfRemoving(RecordOf(id)));
+        bool exists = TryOpen(key, documents);
+        Field? invalid = exists ? reader.Read(documents) : null;
+        if (reader.WorkLeft >= 0)
         {
-            Remove(key);
-            return;
-        }
-
-        if (reader.Read(documents) is { } invalid)
-        {
-            AllFailures = new Failures(AllFailures.Count + 1, invalid.Number, key.ToArray());
-            Failures[invalid.Number] = AllFailures with { Count = Failures[invalid.Number].Count + 1 };
-            Remove(key);
-        }
-        else
-        {
-            Put(key);
+            if (invalid is not null) CountFailure(key, invalid);
+            if (exists && invalid is null) Put(key, id);
+            else Remove(key);
         }
 
         reader.Clear();
+        return maxWork - reader.WorkLeft;
+    }
+
+    /// <summary>Returns whether <see cref="Update"/> would index a key. That counts only if <paramref name="workLeft"/> lasts.</summary>
+    public bool Accepts(ReadOnlySpan<byte> key, IDocuments documents, ref long workLeft)
+    {
+        reader.WorkLeft = workLeft;
+        bool isValid = TryOpen(key, documents) && reader.Read(documents) is null;
+        reader.Clear();
+        workLeft = reader.WorkLeft;
+        return isValid;
     }
 
     /// <summary>Removes a key, if it is indexed.</summary>
@@ -98,9 +109,24 @@ public sealed class SearchIndex
 
     internal T IndexOf<T>(Field field) where T : FieldIndex => (T)fields[field.Number];
 
-    private void Put(ReadOnlySpan<byte> key)
+    private bool TryOpen(ReadOnlySpan<byte> key, IDocuments documents) =>
+        Definition.Covers(key) && documents.TryOpen(key, Definition.IsOnJson);
+
+    private long WorkOfRemoving(Record old)
     {
-        int id = records.Find(key);
+        long entries = 0;
+        for (int number = 0; number < fields.Length; number++) entries += old.Section(number).Length;
+        return entries * WorkOfOldEntry;
+    }
+
+    private void CountFailure(ReadOnlySpan<byte> key, Field invalid)
+    {
+        AllFailures = new Failures(AllFailures.Count + 1, invalid.Number, key.ToArray());
+        Failures[invalid.Number] = AllFailures with { Count = Failures[invalid.Number].Count + 1 };
+    }
+
+    private void Put(ReadOnlySpan<byte> key, int id)
+    {
         bool isNew = id < 0;
         if (isNew) id = records.Add(key);
         Record old = RecordOf(id);

@@ -14,8 +14,7 @@ public sealed class ShardIndexesTests : IDisposable
 
     private static readonly StoredCatalog OneIndex = StoredCatalog.Of(Catalog.Empty.Change(Split("FT.CREATE i SCHEMA t TAG")).Catalog!);
 
-    private readonly TestKeys keys = new() { IsLong = true };
-    private readonly List<string> failures = [];
+    private readonly TestKeys keys = new() { IsLong = true, MaxValueBytes = 2 << 20 };
 
     public void Dispose() => keys.Dispose();
 
@@ -49,18 +48,37 @@ public sealed class ShardIndexesTests : IDisposable
     }
 
     [Fact]
-    public void A_build_that_does_not_fit_fails_once_and_begins_again_with_more_memory()
+    public void A_build_that_does_not_fit_fails_and_begins_again_with_more_memory()
     {
         long before = Fill(new());
         for (int i = 0; i < 3; i++) Finish(limitBytes: before + 20_000);
         Assert.Equal(before, keys.Store.Bytes);
-        Assert.Equal($"-ERR {Assert.Single(failures)}\r\n", Search(7));
-        Assert.Contains("raise --max-memory", failures[0], StringComparison.Ordinal);
+        Assert.Equal($"-ERR {keys.Store.Indexes!.Failure}\r\n", Search(7));
+        Assert.Contains("raise --max-memory", Search(7), StringComparison.Ordinal);
 
         Finish(limitBytes: 1 << 30);
         keys.Ask("HSET key7 t v7");
         Finish(limitBytes: before); // a full store refuses writes, and keeps its built indexes
+        Assert.Null(keys.Store.Indexes.Failure);
         Assert.Contains("key7", Search(7), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Adding_and_removing_a_large_document_are_left_to_another_thread()
+    {
+        Fill(new());
+        Finish(limitBytes: 1 << 30);
+        DerivedIndexes indexes = keys.Store.Indexes!;
+        string tags = string.Join(',', Enumerable.Range(0, 200_000).Select(static i => $"{i:x}"));
+        foreach (string command in (string[])[$"HSET large t {tags}", "DEL large"])
+        {
+            long before = indexes.Bytes;
+            keys.Ask(command);
+            indexes.Work(IndexWork.Keys, freeBytes: 1 << 30);
+            Assert.Equal((IndexWork.LargeDocument, true, before), (indexes.Left, indexes.AreBehind, indexes.Bytes));
+            indexes.Work(IndexWork.LargeDocument, freeBytes: 1 << 30);
+            Assert.NotEqual(before, indexes.Bytes);
+        }
     }
 
     private static byte[][] Split(string line) => [.. line.Split(' ').Select(Encoding.ASCII.GetBytes)];
@@ -68,7 +86,7 @@ public sealed class ShardIndexesTests : IDisposable
     /// <summary>Stores the documents and the definition. Returns the store's memory without the index.</summary>
     private long Fill(IndexOptions options)
     {
-        ShardIndexes.AttachTo(keys.Store, options with { Failed = (reason, _) => failures.Add(reason) });
+        ShardIndexes.AttachTo(keys.Store, options);
         for (int i = 0; i < Documents; i++) keys.Ask($"HSET key{i} t v{i}");
         keys.Run(OneIndex.Replacing(StoredCatalog.Empty.Version).Args);
         return keys.Store.Bytes;

@@ -53,7 +53,7 @@ public class RedisSeedsTests
     internal static WorldOptions OfSearches { get; } = MixedWorld.Of(Features.Search | Features.Shards, seconds: 30);
 
     /// <summary>The log is so short that a member which was cut off needs a snapshot.</summary>
-    internal static WorldOptions OfSearchesAndSnapshots { get; } = MixedWorld.Of(Features.Search, seconds: 60) with
+    internal static WorldOptions OfSearchesAndSnapshots { get; } = MixedWorld.Of(Features.Search | Features.LargeCommands, seconds: 60) with
     {
         Faults = [FaultKind.Isolate],
         Replica = Options.Replica with { SnapshotAfterBytes = 2 << 10, KeptBeforeSnapshotBytes = 0 },
@@ -61,7 +61,7 @@ public class RedisSeedsTests
 
     [Fact]
     public void Searches_find_the_documents_of_a_loaded_snapshot() =>
-        PlayedSeeds.Play(OfSearchesAndSnapshots, 1).HaveEach(30, RedisCounts.Searches);
+        PlayedSeeds.Play(OfSearchesAndSnapshots, 1).HaveEach(5, RedisCounts.SearchesAfterSnapshots);
 
     [Fact]
     public void Searches_find_what_plain_reads_find_through_faults_and_moves()

@@ -10,13 +10,12 @@ namespace Gache.Commands.Indexes;
 /// <summary>One slice of <c>FT.DROPINDEX DD</c>. Only nodes send this command.</summary>
 /// <remarks>
 /// It walks the store, because a position there survives failovers and moves, and because the index may not be built.
-/// A key goes if an empty index would take it. As in Redis, a document with an invalid field stays.
+/// A key goes if the index would take it. As in Redis, a document with an invalid field stays.
 /// </remarks>
 public static class DocumentRemoval
 {
     private const int DefinitionAt = 4;
     private const int KeysOfSlice = 256;
-    private const int WorkOfByte = 24;
 
     /// <summary>The row. Its arguments are a slot, the last key in it, a prefix, and the index's <c>FT.CREATE</c>.</summary>
     internal static CommandRow Row { get; } = StoredCatalog.Row("INDEX.REMOVE", -(DefinitionAt + 1), KeyAccess.Write, Remove);
@@ -38,23 +37,25 @@ public static class DocumentRemoval
         var from = new ScanPosition(StoredCatalog.SlotOf(args), args[2]);
         var query = new ScanQuery(args[3], from, Slot.Count - 1, KeysOfSlice, ScanQuery.MaxBytesOfPage, WithValues: false);
         ScanPage page = store.Scan(query with { Without = outdated });
+        ScanPosition next = page.Next;
         IndexDefinition definition = Catalog.Empty.Change(args.From(DefinitionAt).ToArrays()).Index!;
         (var index, var documents, long removed) = (new SearchIndex(definition), new StoredDocuments(store), 0);
         foreach (ScannedKey found in page.Keys)
         {
             byte[] name = [.. Databases.NameOf(found.Key.Span)];
-            if (ReservedKeys.IsReserved(found.Key.Span) || !definition.Covers(name)) continue;
-            documents.MaxBytes = context.Stored.WorkLeft / WorkOfByte; // a document above that gets the command refused
-            index.Update(name, documents);
-            context.Stored.Spend(documents.ReadBytes * WorkOfByte);
+            long workLeft = context.Stored.WorkLeft;
+            bool isIndexed = !ReservedKeys.IsReserved(found.Key.Span) && index.Accepts(name, documents, ref workLeft);
+            context.Stored.Spend(context.Stored.WorkLeft - workLeft);
             if (context.Stored.IsRefused) return;
-            if (index.DocumentCount > 0 && context.Keys.Delete(name)) removed++;
-            index.Remove(name);
+            if (isIndexed && context.Keys.Delete(name)) removed++;
+            if (context.Stored.WorkLeft > AppliedKeys.MaxCommandWork / 4 * 3) continue;
+            next = new ScanPosition(Slot.Of(found.Key.Span), found.Key); // large documents make a shorter slice
+            break;
         }
 
         context.Reply.Array(3);
-        context.Reply.Bulk(StoredCatalog.BytesOf(page.Next.Slot));
-        context.Reply.Bulk(page.Next.After.Span);
+        context.Reply.Bulk(StoredCatalog.BytesOf(next.Slot));
+        context.Reply.Bulk(next.After.Span);
         context.Reply.Bulk(StoredCatalog.BytesOf(removed));
     }
 }

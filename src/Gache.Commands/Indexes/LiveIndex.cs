@@ -11,14 +11,13 @@ namespace Gache.Commands.Indexes;
 /// <remarks>Work is counted as in <see cref="Store.Effects.Keyspace.Spend"/>. Each method takes its work from <c>left</c>.</remarks>
 internal sealed class LiveIndex
 {
-    /// <summary>The text of a larger document could take so long that an election begins.</summary>
-    private const int MaxBytesInStep = 1 << 20;
+    /// <summary>About 25 ms, or half a megabyte of text. A larger document could take so long that an election begins.</summary>
+    private const int MaxWorkInStep = 64 << 20;
 
     private const int BytesOfMark = 96;
     private const int KeptMarks = 1_024;
     private const int KeysOfPage = 64;
-    private const int WorkOfDocument = 12_000;
-    private const int WorkOfByte = 24;
+    private const int WorkOfDocument = 4_000;
     private const int WorkOfPage = 4_000;
     private const int WorkOfId = 128;
 
@@ -94,7 +93,7 @@ internal sealed class LiveIndex
         {
             marked.Remove(name);
             MarkBytes -= BytesOfMark + name.Length;
-            Update(name.Span, MaxBytesInStep, ref left);
+            Update(name.Span, MaxWorkInStep, ref left);
         }
 
         if (marks.Count > 0 || marks.Capacity <= KeptMarks) return;
@@ -118,13 +117,12 @@ internal sealed class LiveIndex
         Update(name.Span, long.MaxValue, ref left);
     }
 
-    private void Update(ReadOnlySpan<byte> name, long maxBytes, ref long left)
+    private void Update(ReadOnlySpan<byte> name, long maxWork, ref long left)
     {
-        documents.MaxBytes = maxBytes;
-        Index.Update(name, documents);
+        long work = Index.Update(name, documents, maxWork);
         MayExpire |= documents.Expires;
-        if (documents.ReadBytes > maxBytes) large.Add(name.ToArray());
-        left -= WorkOfDocument + (WorkOfByte * documents.ReadBytes);
+        if (work > maxWork) large.Add(name.ToArray());
+        left -= WorkOfDocument + work;
     }
 
     /// <summary>A slot leaves <see cref="unscanned"/> when its scan begins. So a mark during the scan leads to another one.</summary>
@@ -140,7 +138,7 @@ internal sealed class LiveIndex
         {
             left -= WorkOfId;
             ReadOnlySpan<byte> name = Databases.NameOf(found.Key.Span);
-            if (!ReservedKeys.IsReserved(found.Key.Span) && Definition.Covers(name)) Update(name, MaxBytesInStep, ref left);
+            if (!ReservedKeys.IsReserved(found.Key.Span) && Definition.Covers(name)) Update(name, MaxWorkInStep, ref left);
             scan = (new ScanPosition(from.Slot, found.Key), prefix);
             if (left <= 0) return;
         }
@@ -158,7 +156,7 @@ internal sealed class LiveIndex
         for (; left > 0 && id < Index.IdLimit; id++, left -= WorkOfId)
         {
             if (Index.Has(id) && slots.Contains(StoredDocuments.SlotOf(Index.KeyOf(id))))
-                Update(Index.KeyOf(id).ToArray(), MaxBytesInStep, ref left);
+                Update(Index.KeyOf(id).ToArray(), MaxWorkInStep, ref left);
         }
 
         sweep = id < Index.IdLimit ? (slots, id) : null;

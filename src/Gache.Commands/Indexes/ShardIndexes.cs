@@ -20,8 +20,8 @@ public sealed record IndexOptions
     /// <summary>Gets the memory of all indexes in bytes, after it has changed.</summary>
     public Action<long> Resized { get; init; } = static _ => { };
 
-    /// <summary>Gets the reason why an index was given up, and the exception if that is a bug.</summary>
-    public Action<string, Exception?> Failed { get; init; } = static (_, _) => { };
+    /// <summary>Gets the exception of a bug for which an index was given up.</summary>
+    public Action<Exception> Failed { get; init; } = static _ => { };
 }
 
 /// <summary>Derives the search indexes of one replica from its store. See DESIGN.md.</summary>
@@ -99,6 +99,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         (store.Reads, hasChanges) = (reads, false);
         Measure();
         while (FindTooLarge() is { } tooLarge) GiveUp(tooLarge, bug: null);
+        Failure = failed.FirstOrDefault()?.Reason;
         foreach (LiveIndex index in indexes) index.WasBuilt |= (index.Left & ~IndexWork.Keys) == IndexWork.None;
     }
 
@@ -155,7 +156,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
     }
 
     /// <summary>Returns the error of an index that was given up.</summary>
-    internal string ErrorOf(IndexDefinition definition) => failed.Find(one => one.Definition.IsSameAs(definition))!.Error;
+    internal string ErrorOf(IndexDefinition definition) => $"ERR {failed.Find(one => one.Definition.IsSameAs(definition))!.Reason}";
 
     private void Mark(int slot, ReadOnlySpan<byte> name)
     {
@@ -213,21 +214,22 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         string cure = CapacityBytes < lastFreeBytes ? "give the nodes more memory" : "raise --max-memory";
         string reason = bug is null
             ? $"the index '{name}' does not fit into memory. Delete keys, drop an index, or {cure}. It is then built again"
-            : $"the index '{name}' hit a bug in gache. See the log of the shard's leader";
+            : $"the index '{name}' hit a bug in gache. See the log";
         long retryAboveBytes = bug is null ? Math.Max(CapacityBytes, index.Index.Bytes) / 4 * 5 : long.MaxValue;
-        failed.Add(new FailedIndex(index.Definition, $"ERR {reason}", retryAboveBytes, store.ContentBytes / 5 * 4));
-        options.Failed(reason, bug);
+        failed.Add(new FailedIndex(index.Definition, reason, retryAboveBytes, store.ContentBytes / 5 * 4));
+        if (bug is not null) options.Failed(bug);
     }
 
     private void Measure()
     {
         long bytes = 0;
-        (markBytes, Left) = (0, IndexWork.None);
+        (markBytes, Left, AreBehind) = (0, IndexWork.None, false);
         foreach (LiveIndex index in indexes)
         {
             markBytes += index.MarkBytes;
             bytes += index.Index.Bytes + index.MarkBytes;
             Left |= index.Left;
+            AreBehind |= index.Left.HasFlag(IndexWork.Keys) || (index.WasBuilt && index.Left.HasFlag(IndexWork.LargeDocument));
         }
 
         if (bytes == Bytes) return;
@@ -236,5 +238,5 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
     }
 
     /// <summary>An index that was given up. It is built again above so much free memory, or below so much data.</summary>
-    private sealed record FailedIndex(IndexDefinition Definition, string Error, long RetryAboveBytes, long RetryBelowBytes);
+    private sealed record FailedIndex(IndexDefinition Definition, string Reason, long RetryAboveBytes, long RetryBelowBytes);
 }

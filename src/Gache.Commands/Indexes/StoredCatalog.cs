@@ -54,8 +54,15 @@ public sealed class StoredCatalog
     /// <summary>Returns the command that makes this the original, if that still has a version. Its reply is 1 if it has.</summary>
     public Invocation Replacing(long version) => StoredScripts.Of(Replace, BytesOf(HomeSlot), BytesOf(version), encoded);
 
-    /// <summary>Returns the command that makes this the copy at the shard of a slot, if that still has a version.</summary>
-    public Invocation Copying(int slot, long version) => StoredScripts.Of(Copy, BytesOf(slot), BytesOf(version), encoded);
+    /// <summary>Returns the command that replaces a copy if that has not changed meanwhile; null if it equals the original.</summary>
+    /// <param name="slot">A slot of the copy's shard.</param>
+    /// <param name="check">The reply to <see cref="Checking"/>.</param>
+    /// <param name="read">The reply to a later <see cref="Reading"/>.</param>
+    public static Invocation? Copying(int slot, ReadOnlySpan<byte> check, ReadOnlyMemory<byte> read)
+    {
+        (long version, ReadOnlyMemory<byte> original) = (Replies.TakeHead(ref check), Replies.ToArgs(read)[0]);
+        return version == VersionOf(original.Span) ? null : StoredScripts.Of(Copy, BytesOf(slot), BytesOf(version), original);
+    }
 
     /// <summary>Returns the catalog with these bytes. That is this object if they are its own.</summary>
     public StoredCatalog UpdatedTo(ReadOnlySpan<byte> bytes)

@@ -29,12 +29,6 @@ internal sealed class StoredDocuments(KeyValueStore store) : IDocuments
     /// <summary>The slots whose documents a search may find; null for all.</summary>
     public SlotSet? Visible { get; set; }
 
-    /// <summary>The most bytes of one document that are shown. Its other values seem to be missing.</summary>
-    public long MaxBytes { get; set; } = long.MaxValue;
-
-    /// <summary>The bytes of the present document that were asked for.</summary>
-    public long ReadBytes { get; private set; }
-
     /// <summary>True if the present document or one of its fields expires.</summary>
     public bool Expires { get; private set; }
 
@@ -56,23 +50,27 @@ internal sealed class StoredDocuments(KeyValueStore store) : IDocuments
         name.Clear();
         name.WriteBytes(key);
         (this.key, slot) = (Databases.KeyOf(0, name.WrittenMemory), SlotOf(key));
-        (items, ReadBytes, Expires) = (null, 0, false);
+        (items, Expires) = (null, false);
         if (!store.IsServed(slot) || !store.TryGet(slot, this.key.Span, out ValueRef value)) return false;
         CollectionHead? head = value.Head;
         if ((head?.Kind ?? new PackedValue(value.Bytes).Kind) != (asJson ? ValueKind.Json : ValueKind.Hash)) return false;
         Expires = value.Expires || head is { HasExpiringFields: true };
-        if (asJson || head is null) return TryRead(asJson ? value.Document.Length : value.Bytes.Length);
+        Pay(WorkOfField + (asJson ? value.Document.Length : value.Bytes.Length));
+        if (asJson || head is null) return true;
 
         keys.BeginCommand(slot, outdated: null);
         keys.AllowWork(long.MaxValue / 2); // the command has the limits
         items = keys.Open(this.key, ValueKind.Hash);
-        return TryRead(0);
+        return true;
     }
 
     /// <inheritdoc/>
-    public bool TryGetField(ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value) => items is null
-        ? PackedHash.TryGet(new PackedValue(Find().Bytes), name, out value)
-        : HashItems.TryGet(items, name, out value) && TryRead(value.Length);
+    public bool TryGetField(ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
+    {
+        bool exists = items is null ? PackedHash.TryGet(new(Find().Bytes), name, out value) : HashItems.TryGet(items, name, out value);
+        Pay(WorkOfUnit + value.Length);
+        return exists;
+    }
 
     /// <inheritdoc/>
     public void ReadFields(List<KeyValuePair<byte[], byte[]>> fields)
@@ -112,12 +110,6 @@ internal sealed class StoredDocuments(KeyValueStore store) : IDocuments
     {
         store.TryGet(slot, key.Span, out ValueRef value);
         return value;
-    }
-
-    private bool TryRead(int bytes)
-    {
-        Pay(WorkOfField + bytes);
-        return (ReadBytes += bytes) <= MaxBytes;
     }
 
     /// <summary>Ends the search if its command is refused. The caller of a command's function expects that.</summary>

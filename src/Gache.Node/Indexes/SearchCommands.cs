@@ -1,12 +1,7 @@
 using Gache.Commands;
-using Gache.Commands.Indexes;
 using Gache.Node.Access;
-using Gache.Node.Commands;
-using Gache.Node.Scans;
 using Gache.Node.Sessions;
-using Gache.Replication.Node;
 using Gache.Search;
-using Gache.Store.Scans;
 using static Gache.Node.Sessions.CommandOutcome;
 
 namespace Gache.Node.Indexes;
@@ -80,58 +75,11 @@ internal static class SearchCommands
 
     private static async Task ChangeAsync(RedisSession session, RespArgs args, RespWriter reply)
     {
+        session.Login.Identify(out Grant grant);
         CommandOutcome outcome = args.Length > MaxCommandBytes ? OfError(TooLarge)
             : session.Database != 0 && args.Is(0, "FT.CREATE"u8) ? OfError("Cannot create index on db != 0")
-            : await ChangeAsync(session, args.ToArrays()).ConfigureAwait(false);
+            : await new IndexChange(session, grant, args.ToArrays()).RunAsync().ConfigureAwait(false);
         if (outcome.Error is null) reply.Ok();
         else reply.Error(outcome.Error, outcome.Kind == CommandOutcomeKind.Unknown);
-    }
-
-    /// <summary>Computes the change at this node. So an error, such as "Index already exists", needs only a read.</summary>
-    private static async Task<CommandOutcome> ChangeAsync(RedisSession session, byte[][] command)
-    {
-        session.Login.Identify(out Grant grant);
-        Permit permit = grant.Present;
-        var catalog = new ClusterCatalog(session, permit);
-        (CommandOutcome? outcome, long removed) = (null, 0);
-        while (outcome is null) outcome = await TryChangeAsync().ConfigureAwait(false);
-        if (removed == 0) return outcome.Value;
-
-        RespError? error = outcome.Value.Error;
-        string? user = grant.IsOpen ? null : AccessLog.NameOf(grant);
-        DeletionLog.Write(session.Host.Log, "FT.DROPINDEX DD", user, session.Connection.Address, removed, isExact: error is null);
-        return error is null
-            ? outcome.Value
-            : OfError(RedisErrors.UnknownBecause($"documents were deleted, but the index may remain ({error.Text})"), isUnknown: true);
-
-        async Task<CommandOutcome?> TryChangeAsync()
-        {
-            if (await catalog.ReadAsync().ConfigureAwait(false) is { } unread) return OfError(unread);
-            CatalogChange change = catalog.Known.Catalog.Change(command);
-            RespError? refusal = change.Error
-                ?? ErrorOfRights(grant, change.Index, KeyAccess.ReadWrite)
-                ?? ErrorOfRights(grant, catalog.Known.Catalog.Find(command[1]), KeyAccess.ReadWrite); // the index that loses an alias
-            if (refusal is not null) return OfError(refusal);
-
-            // The documents go first. After a failure the index is still there, so the client can repeat its command.
-            foreach (byte[] prefix in change.DeletesDocuments ? change.Index!.Prefixes : [])
-                if (await RemoveDocumentsAsync(change.Index!, prefix).ConfigureAwait(false) is { } failure) return failure;
-            return await catalog.TryReplaceAsync(change.Catalog!).ConfigureAwait(false);
-        }
-
-        async Task<CommandOutcome?> RemoveDocumentsAsync(IndexDefinition index, byte[] prefix)
-        {
-            for (ScanPosition next = ScanPosition.Start; !next.IsEnd;)
-            {
-                CommandOperation slice =
-                    await ScriptLookup.RunAsync(session, DocumentRemoval.Of(index, prefix, next), permit).ConfigureAwait(false);
-                if (slice.Error is { } failure) return OfError(failure, slice.IsUnknown);
-                (next, long keys) = DocumentRemoval.ReadReply(slice.Result.Value);
-                removed += keys;
-                if (session.Deadline.MayStart()) session.Deadline.Start();
-            }
-
-            return null;
-        }
     }
 }

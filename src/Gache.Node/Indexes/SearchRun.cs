@@ -3,6 +3,7 @@ using Gache.Commands.Indexes;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Sessions;
+using Gache.Replication.Node;
 using Gache.Search;
 using Gache.Store.Slots;
 
@@ -18,6 +19,7 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
 
     private static readonly RespError NotReady = "TRYAGAIN the index is still being built, or is overloaded; try again in a moment";
 
+    private readonly Permit permit = grant.Present;
     private readonly ClusterCatalog catalog = new(session, grant.Present);
     private readonly List<ReadOnlyMemory<byte>> parts = [];
     private SlotSet? left; // null once all slots were searched
@@ -54,8 +56,9 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
     {
         // A follower gets only the first round. It may have just started, or have less memory, while the leader has the index.
         bool isFirst = rounds++ == 0, differs = false, isNotReady = false;
-        IEnumerable<Invocation> questions = catalog.ByShard(left!).Select(slots => SearchPart.Asking(slots, used, command));
-        foreach (CommandOperation answer in await catalog.AskAsync(questions, mayReadHere: isFirst).ConfigureAwait(false))
+        IEnumerable<Invocation> questions =
+            session.Host.CatalogCopies.ByShard(left!).Select(slots => SearchPart.Asking(slots, used, command));
+        foreach (CommandOperation answer in await AskAsync(questions, mayReadHere: isFirst).ConfigureAwait(false))
         {
             if (answer.Error is { Kind: ErrorKind.Ordinary } && isFirst) continue;
             if (answer.Error is { } error) return error;
@@ -72,6 +75,34 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
         var pause = TimeSpan.FromMilliseconds(Math.Min(rounds - 1, LongestPauseMilliseconds));
         await Task.Delay(pause, session.Host.Router.Time).ConfigureAwait(false);
         return null;
+    }
+
+    /// <summary>Sends commands to their shards at once. The task completes on a thread that must not block.</summary>
+    /// <param name="commands">One command for each shard.</param>
+    /// <param name="mayReadHere">True if this node's replica may answer, as it does for the client's other reads.</param>
+    private async ValueTask<List<CommandOperation>> AskAsync(IEnumerable<Invocation> commands, bool mayReadHere)
+    {
+        CallOptions options = (mayReadHere ? session.ReadOptions : session.Options) with { ReportsKeys = false };
+        List<CommandOperation> operations = [];
+        foreach (Invocation command in commands)
+            operations.Add(new CommandOperation { Deadline = session.Deadline }.Begin(permit, command, options));
+
+        while (session.Host.Shard is { } own && session.Deadline.MayStart() && operations.FindAll(IsOpen) is [_, ..] open)
+        {
+            var run = new RunOptions(session.Deadline.MayStart) { Level = mayReadHere ? session.LevelOfReads(own) : null };
+            await session.Host.Runner.RunAsync(own, open, run).ConfigureAwait(false);
+            if (open.TrueForAll(IsOpen)) break;
+        }
+
+        foreach (CommandOperation operation in operations)
+        {
+            if (!operation.IsDone) operation.FailAsLate();
+            session.RunMicroseconds += operation.Call!.RunMicroseconds;
+        }
+
+        return operations;
+
+        static bool IsOpen(CommandOperation operation) => !operation.IsDone;
     }
 
     /// <summary>Finds out whether this node or a shard has an old catalog, and replaces that one. Returns the error, or null.</summary>

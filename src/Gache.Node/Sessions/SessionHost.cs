@@ -7,6 +7,7 @@ using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Indexes;
 using Gache.Node.Requests;
 using Gache.Node.Tracking;
 using Gache.Node.Wiring;
@@ -47,6 +48,7 @@ internal abstract class SessionHost : IDisposable
         Tracking = new TrackingHub(router, () => Shard, settings.Memory);
         freePlaces = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns) - 1; // an idle run may keep 32 KiB
         timer = router.Time.CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        CatalogCopies = node.CatalogCopies;
         FlushCommands.Serve(this);
     }
 
@@ -67,6 +69,9 @@ internal abstract class SessionHost : IDisposable
 
     /// <summary>The scripts that this node has compiled.</summary>
     public ScriptCache Scripts { get; }
+
+    /// <inheritdoc cref="NodeParts.CatalogCopies"/>
+    public CatalogCopies CatalogCopies { get; }
 
     /// <summary>The catalog of indexes that a session has read last. It may be out of date.</summary>
     public StoredCatalog LastCatalog { get; set; } = StoredCatalog.Empty;

@@ -4,6 +4,7 @@ using Gache.Node.Alarms;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Indexes;
 using Gache.Node.Life;
 using Gache.Node.Operate;
 using Gache.Node.Requests;
@@ -63,6 +64,7 @@ internal class NodeParts
         Live.Follow(Use);
         Commands.Survival = new LeaderSurvival(Router, AllNodes, () => Shard, () => Live.Values.MaxCommandTime);
         SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
+        CatalogCopies = new CatalogCopies(Router, () => Shard, settings.Memory, Commands);
         Alarms = new NodeAlarms(Router, () => Shard, OtherAlarms, log);
         ClusterAlarms = new ClusterAlarms(Alarms, AllNodes, Router);
         var keeper = new AccessKeeper(settings.Access, settings.Access?.Time ?? settings.Time, log)
@@ -112,6 +114,9 @@ internal class NodeParts
 
     /// <summary>Brings the cluster's settings to all nodes.</summary>
     public SettingsExchange SettingsExchange { get; }
+
+    /// <summary>Brings the definitions of search indexes to all shards.</summary>
+    public CatalogCopies CatalogCopies { get; }
 
     /// <summary>Asks all living nodes.</summary>
     public AllNodes AllNodes { get; }

@@ -87,6 +87,7 @@ internal sealed class WiredNode : IDisposable
     {
         lock (gate) isStopped = true;
         ticking?.Dispose();
+        parts.CatalogCopies.Dispose();
     }
 
     /// <inheritdoc/>
@@ -106,6 +107,7 @@ internal sealed class WiredNode : IDisposable
             if (isStopped) return;
             ticking = parts.Runtime.Threads.StartClusterTicks("gache cluster", Tick, () => cluster.QuietTicks, out Action hurry);
             cluster.Hurry = hurry;
+            parts.CatalogCopies.Start();
         }
 
         // Clients of a node that serves must not see the empty map with which gossip begins.

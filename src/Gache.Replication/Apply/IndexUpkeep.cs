@@ -21,10 +21,11 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
 
     /// <summary>True while changed keys are not indexed. A leader then proposes nothing.</summary>
     /// <remarks>So writes cannot outrun the indexes, and each check of the memory sees what all applied writes need.</remarks>
-    public bool IsBehind => left.HasFlag(IndexWork.Keys);
+    public bool IsBehind { get; private set; }
 
     /// <summary>A store may have been full before its restart, and its indexes must fit again.</summary>
-    private long FreeBytes => Math.Min(space.OwnLimitBytes, long.MaxValue / 4) / 8 * (isStarting ? 9 : 8) - state.Store.Bytes;
+    /// <remarks>A node plans for a quarter above its limit. With more, the system could kill it at each start.</remarks>
+    private long FreeBytes => (Math.Min(space.OwnLimitBytes, long.MaxValue / 4) / 4 * (isStarting ? 5 : 4)) - state.Store.Bytes;
 
     /// <summary>Does a slice of the work. Call this after apply.</summary>
     /// <param name="hasCaughtUp">True once the store has what its shard had committed at this node's start.</param>
@@ -35,7 +36,7 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
         if (indexes is null || state.IsLoading) return false;
         bool wasBehind = IsBehind;
         indexes.Work(isResting ? IndexWork.Keys : IndexWork.Keys | IndexWork.Slots, FreeBytes);
-        left = indexes.Left;
+        (left, IsBehind) = (indexes.Left, indexes.AreBehind);
         if (hasCaughtUp && !IsRebuilding) isStarting = false;
         if (left != IndexWork.None && !isResting)
         {

@@ -25,10 +25,21 @@ internal sealed class DocumentReader(IndexDefinition definition)
     /// <summary>Paths that overlap can read the same value many times.</summary>
     private const int MaxValueBytes = 64 * 1024 * 1024;
 
+    private const int WorkOfValue = 1_024;
+    private const int WorkOfTextByte = 128;
+    private const int WorkOfNumberByte = 24;
+
     private readonly Scratch<byte> bytes = new();
     private readonly Scratch<Range> values = new();
     private readonly Range?[] fields = new Range?[definition.Fields.Length];
     private readonly PathFinder finder = new();
+
+    /// <summary>Gets or sets the work that reading and indexing may still take. If it is negative, the last read does not count.</summary>
+    public long WorkLeft
+    {
+        get => finder.WorkLeft;
+        set => finder.WorkLeft = value;
+    }
 
     /// <summary>Reads the current document. Returns the first field whose value does not fit, or null.</summary>
     public Field? Read(IDocuments documents)
@@ -95,7 +106,7 @@ internal sealed class DocumentReader(IndexDefinition definition)
         JsonKind kind = JsonText.KindOf(value);
         if (kind == JsonKind.Null) return true;
         if (bytes.Length > MaxValueBytes) return false;
-        if (field.Space is { } space) return space.TryFromJson(value, Append(space.StoredBytes));
+        if (field.Space is { } space) return TrySpend(value, WorkOfNumberByte) && space.TryFromJson(value, Append(space.StoredBytes));
         if (field.Type == FieldType.Numeric) return kind is JsonKind.Whole or JsonKind.Fraction && TryAdd(field, value);
         return kind == JsonKind.Text && TryAdd(field, JsonText.StringOf(value));
     }
@@ -103,6 +114,7 @@ internal sealed class DocumentReader(IndexDefinition definition)
     private bool TryAdd(Field field, ReadOnlySpan<byte> value)
     {
         if (value.Length > MaxValueBytes - bytes.Length) return false;
+        if (!TrySpend(value, field.Type == FieldType.Vector ? 2 : WorkOfTextByte)) return false;
         switch (field.Type)
         {
             case FieldType.Numeric when Numbers.TryParse(value, out double number):
@@ -121,6 +133,8 @@ internal sealed class DocumentReader(IndexDefinition definition)
                 return false;
         }
     }
+
+    private bool TrySpend(ReadOnlySpan<byte> value, long workOfByte) => (WorkLeft -= WorkOfValue + (workOfByte * value.Length)) >= 0;
 
     private Span<byte> Append(int length)
     {

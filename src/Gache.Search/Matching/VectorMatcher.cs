@@ -7,6 +7,10 @@ namespace Gache.Search.Matching;
 /// <summary>Matches a VECTOR_RANGE, and finds the neighbors of a KNN. A document is as near as its nearest vector.</summary>
 internal sealed class VectorMatcher(MatchContext context, VectorClause clause, DistanceCache? cache) : Matcher(context)
 {
+    /// <summary>A known distance is cheap. At full cost, a large scan would be repeated as a large command.</summary>
+    private const int LookupsOfUnit = 16;
+
+    private int lookups;
     private readonly VectorIndex vectors = context.Index.IndexOf<VectorIndex>(clause.Field);
 
     public override bool Matches(Record record) => DistanceOf(record) is not null;
@@ -82,7 +86,7 @@ internal sealed class VectorMatcher(MatchContext context, VectorClause clause, D
 
     private double DistanceAt(int slot)
     {
-        Context.Meter.Spend(1);
+        if (++lookups % LookupsOfUnit == 0) Context.Meter.Spend(1);
         if (cache is not null && cache.TryGet(slot, out double distance)) return distance;
         ReadOnlySpan<byte> vector = vectors.VectorAt(slot);
         Context.Meter.SpendOnBytes(vector.Length);

@@ -10,6 +10,12 @@ public abstract class DerivedIndexes
     /// <summary>The kinds of work that were left after the last call of <see cref="Work"/>.</summary>
     public IndexWork Left { get; protected set; }
 
+    /// <summary>True if applied writes were not indexed yet after that call. A build does not count.</summary>
+    public bool AreBehind { get; protected set; }
+
+    /// <summary>Says why an index was given up, and what to do; null if none was.</summary>
+    public string? Failure { get; protected set; }
+
     /// <summary>Does one slice of each of the given kinds of work. It is cheap if there is none.</summary>
     /// <param name="allowed">The kinds of work.</param>
     /// <param name="freeBytes">The further memory that the first build of an index may take.</param>

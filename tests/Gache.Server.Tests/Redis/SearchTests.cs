@@ -84,6 +84,19 @@ public sealed class SearchTests
     }
 
     [Fact]
+    public async Task A_drop_deletes_only_the_documents_of_its_index_although_the_alias_moves()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync(), other = await node.ConnectAsync();
+        await client.AskLinesAsync(Create, "FT.CREATE next PREFIX 1 e: SCHEMA n TAG", "FT.ALIASADD live i", "HSET e:1 n 1");
+        await client.AskAsync("EVAL", "for i = 1, 5000 do redis.call('HSET', 'd:' .. i, 'n', i) end", "0");
+        Task<string> dropping = client.AskLineAsync("FT.DROPINDEX live DD");
+        while (!dropping.IsCompleted && await other.AskLineAsync("DBSIZE") == ":5001") await Task.Yield();
+        Assert.Equal(["OK", "OK"], await Task.WhenAll(other.AskLineAsync("FT.ALIASUPDATE live next"), dropping));
+        Assert.Equal(["[next]", ":1"], await client.AskLinesAsync("FT._LIST", "DBSIZE"));
+    }
+
+    [Fact]
     public async Task Transactions_and_scripts_name_the_way_to_search()
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);

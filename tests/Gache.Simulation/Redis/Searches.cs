@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Simulation.Clock;
+using Gache.Store.Commands;
 
 namespace Gache.Simulation.Redis;
 
@@ -32,6 +33,15 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
         if (endsThem) await UseOwnIndexAsync(connection, own).ConfigureAwait(false);
         if (mayStillChange || endsThem) ofClients.Remove(connection.Client);
     }
+
+    /// <inheritdoc/>
+    /// <remarks>Without any further search, each shard with slots must get the indexes that the others have.</remarks>
+    public Task<bool> TryFinishAsync(RedisSocket connection) => Task.FromResult(redis.World.Shards
+        .Select(static shard => shard.Leader?.Run?.Store)
+        .Where(static store => store?.ServedSlots().Count > 0 && store.FeatureLevel >= FeatureLevels.Eighth)
+        .Select(static store => store!.Indexes!.Bytes > 0)
+        .Distinct()
+        .Count() <= 1);
 
     private static bool IsAnswered(RedisReply reply) =>
         reply.IsExecuted && !reply.Wire.Contains(MissingCommands.JsonIsOff, StringComparison.Ordinal);
@@ -97,7 +107,9 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
     private async Task<RedisReply?> SearchAsync(RedisSocket connection, string index, Documents own)
     {
         string command = $"FT.SEARCH {index} @owner:{{{own.Owner}}} FILTER n 3 +inf RETURN 1 n";
-        RedisReply reply = (await (redis.Connect(connection.Client) ?? connection).SendAsync(command).ConfigureAwait(false))[0];
+        RedisSocket asked = redis.Connect(connection.Client) is { Node.Shard.Status.IsLeaderHeard: true } any ? any : connection;
+        RedisReply reply = (await asked.SendAsync(command).ConfigureAwait(false))[0];
+        if (asked.Node.Shard?.Counters.SnapshotsInstalled > 0) redis.Count(RedisCounts.SearchesAfterSnapshots);
         return IsAnswered(reply) ? reply : null;
     }
 
