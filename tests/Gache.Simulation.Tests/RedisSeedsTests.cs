@@ -1,6 +1,5 @@
 using Gache.Commands;
 using Gache.Replication;
-using Gache.Simulation.Faults;
 using Gache.Simulation.Redis;
 using Xunit;
 
@@ -53,9 +52,10 @@ public class RedisSeedsTests
     internal static WorldOptions OfSearches { get; } = MixedWorld.Of(Features.Search | Features.Shards, seconds: 30);
 
     /// <summary>The log is so short that a member which was cut off needs a snapshot.</summary>
-    internal static WorldOptions OfSearchesAndSnapshots { get; } = MixedWorld.Of(Features.Search | Features.LargeCommands, seconds: 60) with
+    internal static WorldOptions OfSearchesAndSnapshots { get; } = MixedWorld.Of(Features.Search, seconds: 25) with
     {
-        Faults = [FaultKind.Isolate],
+        Faults = [],
+        Plot = RedisPlot.LongCuts,
         Replica = Options.Replica with { SnapshotAfterBytes = 2 << 10, KeptBeforeSnapshotBytes = 0 },
     };
 

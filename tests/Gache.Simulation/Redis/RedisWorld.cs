@@ -50,7 +50,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.FollowerLeases) && plot == RedisPlot.Coups)
             workloads.Add(new ExpiringKeys(this, random.Fork(), losses) { ReadsInARow = 8 });
 
-        if (world.Has(Features.Search)) workloads.Add(new Searches(this, random.Fork()));
+        if (world.Has(Features.Search)) workloads.Add(new Searches(this, random.Fork()) { HasLongCuts = plot == RedisPlot.LongCuts });
         if (world.Has(Features.Search)) Keys = [.. Keys, "{catalog}", "{06S}"]; // the catalog moves, and so does a copy in slot 0
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
         if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));
@@ -89,7 +89,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     public bool TakesLargeCommands => HasLevel(FeatureLevels.Fourth);
 
     /// <summary>True if only the workload disturbs the world.</summary>
-    private bool IsScripted => plot is RedisPlot.LastItems or RedisPlot.Outages;
+    private bool IsScripted => plot is RedisPlot.LastItems or RedisPlot.Outages or RedisPlot.LongCuts;
 
     /// <inheritdoc/>
     public void Begin() => World.Scheduler.After(random.Between(TimeSpan.Zero, MostGap), () =>
@@ -251,4 +251,7 @@ internal enum RedisPlot
 
     /// <summary>Most machines are paused or killed together, and nothing else fails.</summary>
     Outages,
+
+    /// <summary>A member is cut off for so long that it needs a snapshot, and nothing else fails.</summary>
+    LongCuts,
 }

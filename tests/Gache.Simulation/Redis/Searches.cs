@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Simulation.Clock;
+using Gache.Simulation.Nodes;
 using Gache.Store.Commands;
 
 namespace Gache.Simulation.Redis;
@@ -15,14 +16,23 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
     /// <summary>Faults leave indexes behind, and the catalog must fit into an entry of the simulated log.</summary>
     private const int MaxOwnIndexes = 8;
 
+    /// <summary>A leader keeps its log for a silent member for ten seconds.</summary>
+    private static readonly TimeSpan LongCut = TimeSpan.FromSeconds(15);
+
     private readonly Dictionary<int, Documents> ofClients = [];
     private readonly HashSet<string> created = [];
     private int owners;
     private int ownIndexes;
+    private (Machine? Machine, TimeSpan Until) cut;
+
+    /// <summary>True in the plot <see cref="RedisPlot.LongCuts"/>.</summary>
+    public bool HasLongCuts { get; init; }
 
     /// <inheritdoc/>
     public async Task ActAsync(RedisSocket connection, int focus)
     {
+        if (HasLongCuts && created.Count == 2 && cut.Machine is null) CutOff(connection.Machine);
+        if (connection.Machine == cut.Machine && redis.Now < cut.Until) return;
         if (!ofClients.TryGetValue(connection.Client, out Documents? own)) ofClients[connection.Client] = own = NewDocuments();
         if (!created.Contains(own.Type) && !await TryCreateAsync(connection, own.Type, "doc:", own).ConfigureAwait(false)) return;
         string[] writes = [.. own.Keys.Where(_ => random.Chance(0.3)).Select(key => WriteTo(key, own))];
@@ -58,6 +68,14 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
 
     private static string Describe(IEnumerable<string> found, long? count = null) =>
         $"{count ?? found.Count()}: {string.Join(' ', found.Order(StringComparer.Ordinal))}";
+
+    private void CutOff(Machine machine)
+    {
+        World world = redis.World;
+        cut = (machine, redis.Now + LongCut);
+        world.Network.Lines.Split([machine.RaftAddress], [.. world.Machines.Select(static one => one.RaftAddress)]);
+        world.Scheduler.After(LongCut, world.Network.Lines.Heal);
+    }
 
     private Documents NewDocuments()
     {
