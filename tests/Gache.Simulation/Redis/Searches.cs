@@ -33,6 +33,7 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
     {
         if (HasLongCuts && created.Count == 2 && cut.Machine is null) CutOff(connection.Machine);
         if (connection.Machine == cut.Machine && redis.Now < cut.Until) return;
+        if (redis.Now < cut.Until) await connection.SendAsync($"SET filler {redis.NewValue()}").ConfigureAwait(false); // fills segments
         if (!ofClients.TryGetValue(connection.Client, out Documents? own)) ofClients[connection.Client] = own = NewDocuments();
         if (!created.Contains(own.Type) && !await TryCreateAsync(connection, own.Type, "doc:", own).ConfigureAwait(false)) return;
         string[] writes = [.. own.Keys.Where(_ => random.Chance(0.3)).Select(key => WriteTo(key, own))];
