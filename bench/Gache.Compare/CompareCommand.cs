@@ -70,7 +70,7 @@ internal static class CompareCommand
             var word = name == "builds" ? new Command(name, what) { other, rounds, seconds } : new Command(name, what) { rounds, seconds, only, dry };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
             if (name == "growth") word.Options.Add(mostCallers);
-            if (name is "large" or "backup") word.Options.Add(items);
+            if (name is "json" or "large" or "backup") word.Options.Add(items);
             if (name == "commands") Array.ForEach<Option>([items, works, beside], word.Options.Add);
             if (name == "network") word.Options.Add(roundTrips);
             if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup" or "web" or "leases" or "failover")
@@ -117,6 +117,7 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word(
             "collections", "Measures large collections, their memory, and blocking.", 5, CollectionsMode.RunAsync, 1));
         compare.Subcommands.Add(Word("memory", "Compares the memory for data of many shapes with Valkey's.", 1, MemoryMode.RunAsync, 60));
+        compare.Subcommands.Add(Word("json", "Measures JSON documents: speed, log and memory.", 3, JsonMode.RunAsync, 1));
         compare.Subcommands.Add(Word("large", "Compares single large commands with Valkey.", 3, LargeMode.RunAsync, 1));
         compare.Subcommands.Add(Word("growth", "Measures many keys, many connections and large values.", 3, GrowthMode.RunAsync, 2));
         compare.Subcommands.Add(Word("stalls", "Measures the slowest writes at a steady rate.", 1, StallsMode.RunAsync, 120));

@@ -28,7 +28,7 @@ public enum CommandTraits
     /// <summary>The write counts as a hit or a miss, as reads do.</summary>
     Lookup = 1 << 7,
 
-    /// <summary>The command only returns the string of one key, so a plain read can answer it.</summary>
+    /// <summary>The command only returns the string or the document of one key, so a plain read can answer it.</summary>
     PlainRead = 1 << 8,
 
     /// <summary>The command adds its keys to the watched ones.</summary>

@@ -14,9 +14,23 @@ public sealed partial class KeyValueStore
         int slot = Slot.Of(view.Key);
         if (!ownership.IsServed(slot)) return new ApplyResult(ApplyStatus.NotServed, Revision, false);
         if (HasExpired) ExpireIfOver(slot, view.Key);
-        ApplyResult answer = view.Options.IsEmpty ? Write(slot, view) : WriteWithOptions(slot, view);
+        ApplyResult answer = view.Kind == CommandKind.SetDocument ? SetDocument(slot, view.Key, view.Value)
+            : view.Options.IsEmpty ? Write(slot, view)
+            : WriteWithOptions(slot, view);
         if (table.Dues.Version != scheduledVersion) ScheduleChanged(slot);
         return answer;
+    }
+
+    private ApplyResult SetDocument(int slot, ReadOnlySpan<byte> key, ReadOnlySpan<byte> text)
+    {
+        bool exists = table.Blocks.TryFind(slot, key, out BlockRecord present);
+        if (exists && new ValueRef(present, ledger).Document.IsEmpty) return new(ApplyStatus.ConditionFailed, present.Revision, true);
+        ulong revision = ++Revision;
+        TellHead(slot, key, table.SetDocument(slot, key, revision, text, exists ? present.Due : 0));
+        NoteChange(slot, key);
+        if (!exists) Notify(KeyEvents.New, "new"u8, slot, key);
+        Notify(KeyEvents.Modules, "json.set"u8, slot, key);
+        return new ApplyResult(ApplyStatus.Done, revision, exists);
     }
 
     private ApplyResult WriteWithOptions(int slot, in CommandView view)

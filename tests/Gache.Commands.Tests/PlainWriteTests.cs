@@ -29,7 +29,9 @@ public sealed class PlainWriteTests
                 byFunction.Pass(passed, passed);
                 byShortcut.Pass(passed, passed);
 
-                string[] words = RandomLines.Next(random, RandomLines.OnKeys);
+                string[] words = i % 20 == 0
+                    ? ["JSON.SET", RandomLines.Keys[i % 3], "$", $"[ {i} ]"]
+                    : RandomLines.Next(random, RandomLines.OnKeys);
                 RespArgs args = RandomLines.ArgsOf(words);
                 CommandRow row = CommandTable.Find(args.Span(0))!;
                 byte[]? write = row.Plain?.Encode(args, new PlainOptions(MaxValueBytes, knowsDate ? byShortcut.Now.Date : 0));
@@ -69,7 +71,7 @@ public sealed class PlainWriteTests
         keys.Begin(stored.Now);
         keys.BeginCommand(0, outdated: null);
         string shown = string.Join(' ', RandomLines.Keys.Select(key => keys.Find(Encoding.Latin1.GetBytes(key)) is { Exists: true } found
-            ? $"{key}={Encoding.Latin1.GetString(found.Value)}/{found.ExpiresIn}"
+            ? $"{key}={Encoding.Latin1.GetString(found.Value)}/{Encoding.Latin1.GetString(found.Document)}/{found.ExpiresIn}"
             : ""));
         keys.End();
         return shown;

@@ -14,6 +14,8 @@ internal static class RandomLines
     private static readonly string[] Values =
         ["1", "1", "2", "2", "50", "5000", "0", "-1", "007", "x", "", "9223372036854775807", "-9223372036854775808"];
 
+    private static readonly string[] Paths = ["$", "$", ".", "$.a"];
+
     private static readonly string[] FieldTypes = ["u1", "u8", "i5", "u63", "i64", "u64"];
 
     /// <summary>Returns a command with the right arity. Its other arguments may be wrong.</summary>
@@ -33,7 +35,8 @@ internal static class RandomLines
         for (int i = 1; i < count; i++)
         {
             bool isKey = i >= row.Keys.First && i < keysEnd && (i - row.Keys.First) % row.Keys.Step == 0;
-            words.Add(Pick(isKey ? Keys : i == 1 && subcommands.Length > 0 ? subcommands : Values));
+            bool isPath = i == 2 && row.Group == CommandGroup.Json;
+            words.Add(Pick(isKey ? Keys : isPath ? Paths : i == 1 && subcommands.Length > 0 ? subcommands : Values));
         }
 
         for (int left = options.Length > 0 && row.Arity < 0 ? random.Next(3) : 0; left > 0; left--)

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Gache.Cluster.Routing;
 using Gache.Commands;
 using Gache.Commands.Types;
+using Gache.Commands.Types.Documents;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Commands;
@@ -9,6 +10,7 @@ using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
+using Gache.Store.Commands;
 using Gache.Store.Slots;
 
 namespace Gache.Node.Sessions;
@@ -17,10 +19,12 @@ namespace Gache.Node.Sessions;
 /// <remarks>
 /// Writes need no rehearsal, and large values are not copied. If all goes well, the commands need no <see cref="CommandOperation"/> either,
 /// which would cost more than a read does. Its owner can use the object again.
+/// <c>JSON.GET</c> of whole documents takes this way, too.
 /// </remarks>
 internal sealed class PlainRun(SessionHost host)
 {
     private const int KeptCommands = 64;
+    private const int ReplyHeadBytes = 32;
 
     private readonly KeyReads reads = new();
     private Write[] writes = [];
@@ -40,8 +44,10 @@ internal sealed class PlainRun(SessionHost host)
     /// <summary>The permit for all commands.</summary>
     public Permit Permit { get; private set; } = null!;
 
-    /// <summary>The level of the reads if the first has found a string with items, which only its function can read; else null.</summary>
-    public ReadLevel? LevelForItems => reads.Count > 0 && reads[0].Collection is { IsString: true } ? level : null;
+    /// <summary>The level of the reads if the first has found a value that only its function can read; else null.</summary>
+    public ReadLevel? LevelForItems => reads.Count > 0 && NeedsFunction(reads[0]) ? level : null;
+
+    private bool ReadsDocuments => reads.MaxDocumentBytes > 0;
 
     /// <summary>Counts a session's commands up to the next one that is not on keys. Returns 0 unless all may take the shortcut.</summary>
     public int CountCandidates(RedisSession session, RedisCommand first)
@@ -51,6 +57,7 @@ internal sealed class PlainRun(SessionHost host)
         if (host.Router.LevelHere(own, onlyReads: !first.IsWrite, session.LevelOfReads(own)) is not { } ofReads) return 0;
         if (ofReads == ReadLevel.LinearizableAtAnyMember && session.MayUseAnyLease) ofReads = ReadLevel.LeasedAtAnyMember;
         (Own, level, only, HasWrites) = (own, ofReads, first, first.IsWrite);
+        reads.MaxDocumentBytes = first is { NeedsJson: true, IsWrite: false } ? host.FlushAt : 0;
         ReadOnlySpan<RespArgs> all = NextOf(session);
         ReadOnlySpan<byte> name = all[0].Span(0);
         for (int count = 1; count < all.Length; count++)
@@ -59,6 +66,7 @@ internal sealed class PlainRun(SessionHost host)
             RedisCommand? other = host.Rows.Find(all[count].Span(0));
             if (other is { IsOnKeys: false }) return count;
             if (other is not { IsPlain: true } || other.IsWrite != HasWrites) return 0;
+            if (!HasWrites && other.NeedsJson != ReadsDocuments) return 0;
             only = null;
         }
 
@@ -95,7 +103,7 @@ internal sealed class PlainRun(SessionHost host)
         return Own.ReadAsync(Permit, reads, level);
     }
 
-    /// <summary>Returns true if the replica has refused nothing, and all values are strings that fit into one flush together.</summary>
+    /// <summary>Returns true if the replica has refused nothing, and all values have the right type and fit into one flush together.</summary>
     public bool HasGoneWell()
     {
         foreach (ref Write write in writes.AsSpan(0, writeCount))
@@ -104,7 +112,8 @@ internal sealed class PlainRun(SessionHost host)
         for (int i = 0, freeBytes = host.FlushAt; i < reads.Count; i++)
         {
             ref readonly ReadAnswer read = ref reads[i];
-            if (read.Refusal is not null || read.MustDispose || read.Collection is not null) return false;
+            if (read.Refusal is not null || read.MustDispose) return false;
+            if (ReadsDocuments ? NeedsFunction(read) : read.Collection is not null) return false;
             if ((freeBytes -= read.Value.Length) < 0) return false;
         }
 
@@ -122,6 +131,7 @@ internal sealed class PlainRun(SessionHost host)
             RedisCommand command = RowOf(all[i]);
             int errors = reply.Errors;
             if (HasWrites) CommandOperation.ReplyToWrite(command, writes[i].Answer, reply);
+            else if (ReadsDocuments) GetCommands.ReplyWithRoot(reply, all[i], reads[i].Value.Span);
             else StringCommands.ReplyToGet(reply, reads[i].IsFound, reads[i].Value.Span);
             CommandOutcome outcome = reply.Errors > errors ? CommandOutcome.OfError(reply.LastError!)
                 : HasWrites ? new(CommandOutcomeKind.Done)
@@ -159,6 +169,8 @@ internal sealed class PlainRun(SessionHost host)
     {
         ReadOnlyMemory<byte> key = command.Args[1];
         if (key.IsEmpty) return false; // the store has another key for it
+        if (command.Row.NeedsJson && !(host.HasJson && Own.Status.FeatureLevel >= FeatureLevels.Eighth)) return false;
+        if (ReadsDocuments && !GetCommands.AsksForRoot(command.Args)) return false;
         int slot = Slot.Of(key.Span);
         if (command.Row.Plain is not { } plain)
         {
@@ -183,10 +195,20 @@ internal sealed class PlainRun(SessionHost host)
         writeCount = 0;
     }
 
-    /// <summary>Ends a read, without a copy of its value. Returns false if another node can answer it; then it stays open.</summary>
-    private static bool TryEnd(CommandOperation operation, in ReadAnswer read)
+    /// <summary>Returns true for a string with items. For documents, returns true for a large one and for another type.</summary>
+    private bool NeedsFunction(in ReadAnswer read) =>
+        ReadsDocuments ? read.IsFound && (read.Collection is null || read.Value.IsEmpty) : read.Collection is { IsString: true };
+
+    /// <summary>Ends a read, without a copy of a string. Returns false if another node can answer it; then it stays open.</summary>
+    private bool TryEnd(CommandOperation operation, in ReadAnswer read)
     {
-        if (read.Refusal is not { } refusal) operation.End(read);
+        if (read.Refusal is null && ReadsDocuments)
+        {
+            var reply = new ByteWriter(read.Value.Length + ReplyHeadBytes);
+            GetCommands.ReplyWithRoot(new(reply) { IsVersion3 = operation.Options.IsVersion3 }, operation.Command.Args, read.Value.Span);
+            operation.End(new ShardResult(ShardResultKind.Replied, Value: reply.WrittenMemory));
+        }
+        else if (read.Refusal is not { } refusal) operation.End(read);
         else if (operation.Deadline!.RenewIfBusy(ShardResult.Refused(refusal)) is { MayGoElsewhere: false } end) operation.End(end);
         return operation.IsDone;
     }
@@ -212,7 +234,7 @@ internal sealed class PlainRun(SessionHost host)
         for (long held = 0; ended < operations.Count && held <= host.Settings.MaxHeldBytes; held += operations[ended++].Result.Value.Length)
         {
             bool lacksMemory = ended > 0 && reads[ended].Refusal is { } refusal && refusal == reads.NoRoom; // they are read again later
-            if (lacksMemory || reads[ended].Collection is { IsString: true } || !TryEnd(operations[ended], reads[ended])) break;
+            if (lacksMemory || NeedsFunction(reads[ended]) || !TryEnd(operations[ended], reads[ended])) break;
         }
 
         for (int i = ended; i < operations.Count; i++) reads[i].Dispose();

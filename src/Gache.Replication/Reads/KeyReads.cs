@@ -43,6 +43,9 @@ public sealed class KeyReads
     /// </summary>
     public BudgetShare? Room { get; set; }
 
+    /// <summary>The answer for a JSON document has its text up to this length, whatever <see cref="MaxPackedBytes"/> is.</summary>
+    public int MaxDocumentBytes { get; set; }
+
     /// <summary>The number of keys.</summary>
     public int Count { get; private set; }
 
@@ -159,6 +162,9 @@ public sealed class KeyReads
         if (value.IsHead)
         {
             CollectionHead head = value.Head!.Value;
+            if (head.Kind == ValueKind.Json && head.Count <= MaxDocumentBytes)
+                return new ReadAnswer(true, value.Revision, Copy(value.Document), null, expiresIn) { Collection = head.Size };
+
             byte[]? packed = store.Pack(slot, value, SkipsValueAt(index) ? 0 : MaxPackedBytes);
             bool isOrdinary = head.Size.IsString && (packed is not null || SkipsValueAt(index));
             CollectionSize? size = isOrdinary ? null : store.SizeOf(slot, head);

@@ -140,13 +140,13 @@ public static class Command
             return true;
         }
 
-        if (format == FormatWithOptions) return TryParseWithOptions(command, kind, time, out view);
+        if (format == FormatWithOptions) return kind != CommandKind.SetDocument && TryParseWithOptions(command, kind, time, out view);
         if (command.Length < KeyOffset) return false;
         int keyLength = BinaryPrimitives.ReadUInt16LittleEndian(command[HeadBytes..]);
         if (keyLength is 0 or > StoreLimits.MaxLongKeyBytes || command.Length < KeyOffset + keyLength) return false;
 
         ReadOnlySpan<byte> value = command[(KeyOffset + keyLength)..];
-        if (value.Length > MaxValueOf(kind)) return false;
+        if (value.Length > MaxValueOf(kind) || (kind == CommandKind.SetDocument && value.IsEmpty)) return false;
 
         view = new CommandView(kind, time, command.Slice(KeyOffset, keyLength), value);
         return true;
@@ -176,6 +176,7 @@ public static class Command
     /// a change of the rights: a stolen token must be revocable on a full disk, too.</summary>
     public static bool NeedsSpace(ReadOnlySpan<byte> command) =>
         ((CommandKind)command[0] is CommandKind.Set or CommandKind.Put or CommandKind.Add or CommandKind.Touch or CommandKind.Import && !IsOfAccess(command))
+        || (CommandKind)command[0] == CommandKind.SetDocument
         || ((CommandKind)command[0] == CommandKind.Txn && (command[HeadBytes] & TxnView.NeedsSpaceFlag) != 0)
         || ((CommandKind)command[0] == CommandKind.Bundle && (CommandKind)BundleCommand.FirstOf(command)[0] == CommandKind.Import);
 

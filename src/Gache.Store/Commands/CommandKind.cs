@@ -88,6 +88,9 @@ public enum CommandKind : byte
 
     /// <summary>Says which date the store time has (see <see cref="Store.Time.StoreCalendar"/>).</summary>
     Calendar = 28,
+
+    /// <summary>Sets the whole text of a JSON document, unless the key has another type. It keeps the expiry, and has no options.</summary>
+    SetDocument = 29,
 }
 
 /// <summary>Groups of command kinds.</summary>
@@ -98,14 +101,15 @@ internal static class CommandKinds
 
     /// <summary>Returns true if a command of this kind can have no options. An addition needs them for the number to add, and a touch for the time to live.</summary>
     public static bool IsPlain(this CommandKind kind) =>
-        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.Calendar);
+        kind is (>= CommandKind.Set and <= CommandKind.Recover) or (>= CommandKind.Txn and <= CommandKind.SetDocument);
 
     /// <summary>Returns true if the command changes one key. Only such a command can have options.</summary>
-    public static bool IsOfKey(this CommandKind kind) => kind is CommandKind.Set or CommandKind.Put or CommandKind.Delete or CommandKind.Add or CommandKind.Touch;
+    public static bool IsOfKey(this CommandKind kind) =>
+        kind is CommandKind.Set or CommandKind.Put or CommandKind.Delete or CommandKind.Add or CommandKind.Touch or CommandKind.SetDocument;
 
     /// <summary>Returns true if the body of the command names its keys.</summary>
     public static bool IsOfKeys(this CommandKind kind) => kind is CommandKind.Txn or CommandKind.DeleteRange;
 
     /// <summary>Returns true if a value follows the key.</summary>
-    public static bool HasValue(this CommandKind kind) => kind is CommandKind.Set or CommandKind.Put;
+    public static bool HasValue(this CommandKind kind) => kind is CommandKind.Set or CommandKind.Put or CommandKind.SetDocument;
 }

@@ -42,6 +42,7 @@ public static class FeatureLevels
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
     {
+        CommandKind.SetDocument => Eighth,
         _ when Command.IsTagged(command) => Seventh,
         _ when command.Length > StoreLimits.MaxKeyBytes && IsOverReleasedLimits(command) => Fifth,
         _ when Command.IsNumbered(command) => Fourth,

@@ -4,8 +4,8 @@ namespace Gache.Store.Effects;
 
 /// <summary>Describes the text of a document by ranges of its old text, and by the new bytes between them.</summary>
 /// <remarks>
-/// Format (P5), little-endian: pieces. Each has a range's offset and length (4 bytes each), then the length (4) of the new bytes that follow
-/// the range, and those. The ranges rise and do not overlap. Apply only copies bytes, so no rule of JSON is a format.
+/// Format (P5), little-endian: pieces. Each has a range's offset and length (4 bytes each), then the length (4) of the new bytes that
+/// follow the range, and those. The ranges rise and do not overlap. Apply only copies bytes, so no rule of JSON is a format.
 /// </remarks>
 public static class DocumentSplice
 {

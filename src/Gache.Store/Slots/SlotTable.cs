@@ -216,12 +216,13 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         return value;
     }
 
-    /// <summary>Sets a key to a document.</summary>
-    public void SetDocument(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> text, ulong due)
+    /// <summary>Sets a key to a document. Returns its head, which is valid until the next change.</summary>
+    public ReadOnlySpan<byte> SetDocument(int slot, ReadOnlySpan<byte> key, ulong revision, ReadOnlySpan<byte> text, ulong due)
     {
         Span<byte> value = BeginDocument(slot, key, text.Length, out LargeBytes? large);
         text.CopyTo(value[DocumentRecord.HeadBytes..]);
         EndDocument(slot, key, revision, value, large, due);
+        return value;
     }
 
     /// <summary>Applies a <see cref="DocumentSplice"/> to a key. Returns the new head, which is valid until the next change.</summary>

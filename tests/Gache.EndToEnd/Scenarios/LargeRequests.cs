@@ -31,8 +31,9 @@ internal sealed class LargeRequests(Random random)
     {
         string[] small = [.. Enumerable.Range(0, SmallItems).Select(static i => $"item{i}")];
         string[] large = [.. "abc".Select(static last => new string('x', LargeItemBytes) + last)];
-        yield return ["DEL", "@s", "@e", "@b", "@h", "@l", "@t", "@z", "@p", "@x", "@o"];
+        yield return ["DEL", "@s", "@e", "@b", "@h", "@l", "@t", "@z", "@p", "@x", "@j", "@o"];
         foreach (string key in (string[])["@s", "@e", "@b"]) yield return ["SET", key, new string(key[1], 1_000_000)];
+        yield return ["JSON.SET", "@j", "$", $$"""{"n":2,"list":[{{string.Join(',', Enumerable.Range(0, 100_000))}}]}"""];
         yield return ["PFADD", "@p", .. small];
         foreach (string[] items in (string[][])[small, large])
         {

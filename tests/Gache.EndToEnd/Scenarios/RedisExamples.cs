@@ -27,6 +27,7 @@ internal static class RedisExamples
         ["@l"] = ["RPUSH @l a b c"],
         ["@t"] = ["SADD @t a"],
         ["@z"] = ["ZADD @z 1 a 2 b 3 c"],
+        ["@j"] = ["""JSON.SET @j $ {"n":2,"on":true,"text":"a","list":[1,2,3]}"""],
         ["@p"] = ["PFADD @p a"],
         ["@x"] = ["XADD @x 1-1 f 1", "XADD @x 1-2 f 2", "XGROUP CREATE @x g 0", "XREADGROUP GROUP g c COUNT 1 STREAMS @x >"],
     };
@@ -74,6 +75,12 @@ internal static class RedisExamples
         "XREAD STREAMS @x 1-1", "XREAD BLOCK 10 STREAMS @x $", "XGROUP CREATE @x other 0", "XINFO GROUPS @x",
         "XREADGROUP GROUP g d BLOCK 0 STREAMS @x >", "XACK @x g 1-1", "XPENDING @x g", "XCLAIM @x g d 0 1-1", "XAUTOCLAIM @x g d 0 0",
         "XACKDEL @x g ACKED IDS 1 1-1", "XDELEX @x DELREF IDS 1 1-1",
+
+        "JSON.GET @j", "JSON.MGET @j @o $.n", "JSON.SET @o $ 1", "JSON.SET @j $.m 1 NX", "JSON.MSET @j $.n 1 @o $ 1", "JSON.MERGE @j $.n 1",
+        "JSON.DEL @j $.n", "JSON.FORGET @j", "JSON.CLEAR @j $.*", "JSON.TOGGLE @j $.on", "JSON.NUMINCRBY @j $.n 1", "JSON.RESP @j",
+        "JSON.NUMMULTBY @j $.n 2", "JSON.NUMPOWBY @j $.n 2", "JSON.STRAPPEND @j $.text \"b\"", "JSON.ARRAPPEND @j $.list 4",
+        "JSON.ARRINSERT @j $.list 0 4", "JSON.ARRPOP @j $.list", "JSON.ARRTRIM @j $.list 1 -1", "JSON.TYPE @j", "JSON.STRLEN @j $.text",
+        "JSON.ARRLEN @j $.list", "JSON.ARRINDEX @j $.list 2", "JSON.OBJLEN @j", "JSON.OBJKEYS @j", "JSON.DEBUG MEMORY @j",
 
         "DUMP @z", "RESTORE @o 0 \u0002\u0001\u0006126043\u0006\u00007X9eAvbI", // a set
         "DEL @s @l", "UNLINK @s", "EXISTS @s @o", "TOUCH @s", "TYPE @s", "RENAME @s @o", "RENAMENX @s @o", "COPY @s @o", "MOVE @s 1",

@@ -16,7 +16,9 @@ public sealed class EveryCommandTests
     public void Every_row_of_the_table_has_a_case()
     {
         IEnumerable<string> named = Cases.Groups.SelectMany(static group => group.Cases).Select(static one => one.Name);
-        Assert.Empty(CommandTable.All.Select(static row => row.Name).Except(named));
+
+        // The real server has no modules. DocumentTests runs the JSON commands on many values.
+        Assert.Empty(CommandTable.All.Where(static row => !row.NeedsJson).Select(static row => row.Name).Except(named));
     }
 
     [Fact]

@@ -19,7 +19,7 @@ internal static class CommandsMarkdown
         text.Append(Begin).Append('\n');
         foreach (IGrouping<CommandGroup, RedisCommand> group in RedisCommands.All.Where(one => !IsDescribed(one)).GroupBy(one => one.Group))
         {
-            text.Append("## ").Append(group.Key == CommandGroup.SortedSets ? "Sorted sets" : group.Key.ToString()).Append("\n\n");
+            text.Append("## ").Append(TitleOf(group.Key)).Append("\n\n");
             foreach (IGrouping<string, RedisCommand> sameRights in group.OrderBy(NeedsOf, StringComparer.Ordinal).GroupBy(NeedsOf))
             {
                 IEnumerable<string> lines = sameRights.GroupBy(
@@ -41,6 +41,9 @@ internal static class CommandsMarkdown
 
     /// <summary>Returns true for the groups whose commands often mean something else than in Redis.</summary>
     private static bool IsDescribed(RedisCommand command) => command.Group is CommandGroup.Connection or CommandGroup.Cluster;
+
+    private static string TitleOf(CommandGroup group) =>
+        group == CommandGroup.SortedSets ? "Sorted sets" : group == CommandGroup.Json ? "JSON" : group.ToString();
 
     private static string NeedsOf(RedisCommand command)
     {

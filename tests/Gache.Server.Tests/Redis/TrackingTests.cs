@@ -25,6 +25,7 @@ public sealed class TrackingTests
         [
             ("GET k", "SET k 1"), ("PTTL k", "EXPIRE k 1000"), ("MULTI;PTTL k;GET k;EXEC", "PERSIST k"), ("MGET a k", "DEL k"),
             ("EVAL return(redis.call('EXISTS','k')) 0", "SADD k a"), ("SMEMBERS k", "SADD k b"), ("SCARD k", "RENAME k b"),
+            ("JSON.GET k", "JSON.SET k $ [1]"), ("JSON.GET k $", "JSON.ARRPOP k"), ("JSON.TYPE k", "JSON.DEL k"),
             ("HGET k f", "HSET k f 1"), ("HGETALL k", "HEXPIRE k 1000 FIELDS 1 f"),
             ("SELECT 3;GET k", "SET k other;SELECT 3;SET k 1"), ("GET k", "PEXPIRE k 1"),
         ];

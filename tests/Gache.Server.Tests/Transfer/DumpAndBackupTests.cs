@@ -51,6 +51,27 @@ public sealed class DumpAndBackupTests
         Assert.Equal(await from.Client.AskLinesAsync(Reads), await to.Client.AskLinesAsync(Reads));
     }
 
+    [Theory]
+    [InlineData("rdb")]
+    [InlineData("jsonl")]
+    public async Task Documents_come_back_and_their_order_of_members_is_not_verified(string format)
+    {
+        await using TransferRig from = await TransferRig.StartRealAsync(), to = await TransferRig.StartRealAsync();
+        await from.Client.AskLinesAsync(
+            """JSON.SET j $ {"a":[1.0,2],"b":"é"}""", "PEXPIREAT j 4102444800000", $"JSON.SET large $ \"{new string('x', 1_048_570)}\"");
+        using var output = new MemoryStream();
+        await TransferRig.RunAsync([], output, "export", "--format", format, "--at", $"127.0.0.1:{from.Port}");
+        byte[] file = output.ToArray();
+
+        Assert.Equal("copied=2", (await to.ImportAsync(file)).Counts);
+        string[] reads = ["JSON.GET j", "PEXPIRETIME j", "JSON.STRLEN large"];
+        Assert.Equal(await from.Client.AskLinesAsync(reads), await to.Client.AskLinesAsync(reads));
+        await to.Client.AskLinesAsync("JSON.DEL j a", "JSON.SET j a [1.0,2]");
+        Assert.Equal("equal=2", (await to.ImportAsync(file, "--verify")).Counts);
+        await to.Client.AskLineAsync("JSON.SET j a [2,1.0]");
+        Assert.Contains("the content differs", (await to.ImportAsync(file, "--verify")).Errors, StringComparison.Ordinal);
+    }
+
     [Fact]
     public async Task Functions_and_the_expiry_of_fields_come_over_and_a_missing_type_is_named()
     {

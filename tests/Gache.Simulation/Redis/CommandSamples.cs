@@ -4,7 +4,7 @@ namespace Gache.Simulation.Redis;
 internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
 {
     /// <summary>The number of keys that the commands use.</summary>
-    public const int Keys = 8;
+    public const int Keys = 9;
 
     // Lower-case letters stand for the key of a string (s), a hash (h), a list (l), a set (t), a sorted set (z), a stream (x), a copy (o)
     // or any of them (k), for a field or a member (f), for a number (n), and for a brief wait (b). No reply depends on the time.
@@ -58,6 +58,18 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
         "MOVE s 1", "COPY s w DB 2", "EVAL swap 1 s s n", "EVALSHA fail 1 s n", "EVAL_RO read 1 k k", "EVALSHA_RO read 1 s k",
     ];
 
+    // The letter j stands for the key of a document.
+    private static readonly string[] OnDocuments =
+    [
+        .. Enumerable.Repeat("""JSON.SET j $ {"name":"long-enough-for-a-splice","n":1,"on":true,"list":[1,{"n":2.5},3]}""", 4),
+        "JSON.SET j $.new n NX", "JSON.MSET j $.n n o $ n", """JSON.MERGE j $ {"on":false,"new":null}""", "JSON.GET j", "JSON.GET k $",
+        "JSON.GET j $..n .name", "JSON.MGET j o k $..n", "JSON.DEL j $.list[?(@>50)]", "JSON.FORGET j .new", "JSON.CLEAR j $.list[*]",
+        "JSON.TOGGLE j $.on", "JSON.NUMINCRBY j $..n n", "JSON.NUMMULTBY j .n 2", "JSON.NUMPOWBY j $.n 1", "JSON.STRAPPEND j $.name \"s\"",
+        "JSON.ARRAPPEND j $.list n n", "JSON.ARRINSERT j $.list 0 n", "JSON.ARRPOP j $.list", "JSON.ARRTRIM j $.list 0 5", "JSON.RESP j",
+        "JSON.TYPE j $.*", "JSON.STRLEN j .name", "JSON.ARRLEN j $.list", "JSON.ARRINDEX j $.list 3", "JSON.OBJLEN j", "JSON.OBJKEYS j $",
+        "JSON.DEBUG MEMORY j", "COPY j o REPLACE", "EVAL dump-and-restore 2 j o",
+    ];
+
     /// <summary>A member that no compact collection holds.</summary>
     public static readonly string LongMember = new('m', Store.Items.CompactFormat.MaxPartBytes + 1);
 
@@ -70,24 +82,30 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
     ];
 
     private readonly Stack<string> deck = []; // so that even a short world meets every command
+    private readonly Stack<string> documentDeck = [];
 
     /// <summary>Draws a command on some of <see cref="Keys"/> keys. Now and then a key has the wrong type.</summary>
-    public string Draw(string[] keys)
-    {
-        if (deck.Count == 0)
-            foreach (string sample in All.OrderBy(_ => random.Next())) deck.Push(sample);
+    public string Draw(string[] keys) => Draw(deck, All, keys);
 
-        return Fill(deck.Pop(), keys);
-    }
+    /// <summary>Draws a command on JSON documents in the same way.</summary>
+    public string DrawOnDocuments(string[] keys) => Draw(documentDeck, OnDocuments, keys);
 
     /// <summary>Draws a command that gives a collection or a string items. It may fill most of an entry.</summary>
     public string Growth(string[] keys) => Fill(random.Pick(Growths), keys);
 
+    private string Draw(Stack<string> rest, string[] all, string[] keys)
+    {
+        if (rest.Count == 0)
+            foreach (string sample in all.OrderBy(_ => random.Next())) rest.Push(sample);
+
+        return Fill(rest.Pop(), keys);
+    }
+
     private string Fill(string sample, string[] keys) => string.Join(' ', sample.Split(' ').Select(part => part switch
     {
-        "s" or "h" or "l" or "t" or "z" or "x" when random.Chance(0.05) => random.Pick(keys),
+        "s" or "h" or "l" or "t" or "z" or "x" or "j" when random.Chance(0.05) => random.Pick(keys),
         "s" or "w" => keys[random.Next(2)],
-        "h" or "l" or "t" or "z" or "x" or "o" => keys[2 + "hltzxo".IndexOf(part, StringComparison.Ordinal)],
+        "h" or "l" or "t" or "z" or "x" or "o" or "j" => keys[2 + "hltzxoj".IndexOf(part, StringComparison.Ordinal)],
         "k" => random.Pick(keys),
         "f" => $"f{random.Next(3)}",
         "n" => $"{1 + random.Next(99)}",

@@ -1,4 +1,7 @@
 using Gache.Commands;
+using Gache.Simulation.Nodes;
+using Gache.Store.Commands;
+using Gache.Store.Settings;
 
 namespace Gache.Simulation.Redis;
 
@@ -10,6 +13,7 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
 {
     private const int MostCommands = 8;
     private const double Grows = 0.15;
+    private const double UsesDocuments = 0.25;
 
     private readonly LoneStore model = new();
     private readonly CommandSamples samples = new(redis, random);
@@ -26,7 +30,8 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
         }
 
         int count = random.Chance(0.2) ? 1 : 1 + random.Next(MostCommands);
-        string[] commands = random.Chance(Grows) ? [samples.Growth(keys)] : [.. Enumerable.Range(0, count).Select(_ => samples.Draw(keys))];
+        Func<string[], string> draw = HasJson(connection) && random.Chance(UsesDocuments) ? samples.DrawOnDocuments : samples.Draw;
+        string[] commands = random.Chance(Grows) ? [samples.Growth(keys)] : [.. Enumerable.Range(0, count).Select(_ => draw(keys))];
         if (!hasLibrary && Array.Exists(commands, static line => line.StartsWith("FCALL", StringComparison.Ordinal)))
         {
             if (!(await connection.SendAsync("FUNCTION LOAD REPLACE").ConfigureAwait(false))[0].IsExecuted) return;
@@ -56,6 +61,17 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
         ["ZRANDMEMBER", var key] => $"EVAL has-member 1 {key} {reply.Text}",
         _ => null,
     };
+
+    /// <summary>Returns true if a node takes JSON commands. After an upgrade it turns them on first, as an operator would.</summary>
+    private bool HasJson(RedisSocket connection)
+    {
+        if (!redis.HasLevel(FeatureLevels.Eighth)) return false;
+        if (connection.Node.HasJson) return true;
+        foreach (SimulatedNode? leader in redis.World.Shards.Select(static shard => shard.Leader?.Run))
+            leader?.Run(() => leader.Settings?.Merge(ClusterSettings.OfNewCluster));
+
+        return false;
+    }
 
     private void Compare(string line, RedisReply reply, bool isInTransaction)
     {

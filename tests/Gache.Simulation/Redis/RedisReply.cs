@@ -21,7 +21,8 @@ internal sealed record RedisReply(string Wire)
 
     /// <summary>True if the node says that the command had no effect.</summary>
     public bool IsRefused =>
-        NeedsUpgrade || (IsError && Array.Exists(Refusals, code => Wire.AsSpan(1).StartsWith(code, StringComparison.Ordinal)));
+        NeedsUpgrade || (IsError && Array.Exists(Refusals, code => Wire.AsSpan(1).StartsWith(code, StringComparison.Ordinal)))
+        || (IsError && Wire.Contains(Gache.Commands.MissingCommands.JsonIsOff, StringComparison.Ordinal));
 
     /// <summary>True if the command was refused because its shard is below feature level 3.</summary>
     /// <remarks>A spare that waits for an upgrade names it in <c>LOADING</c>. That says nothing about the command.</remarks>

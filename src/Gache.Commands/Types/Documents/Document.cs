@@ -30,7 +30,9 @@ internal static class Document
     /// <summary>Turns a client's JSON into canonical text that this shard may store.</summary>
     public static bool TryRead(CommandContext context, ReadOnlySpan<byte> input, out ReadOnlySpan<byte> text)
     {
-        if (!JsonText.TryCanonicalize(input, out text, out string? error, context.Budget)) return context.Fail($"ERR invalid JSON: {error}");
+        if (!JsonText.TryCanonicalize(input, out text, out string? error, context.Budget))
+            return context.Fail($"ERR invalid JSON: {error}");
+
         return context.Stored.HoldsDocuments ? context.Fits(text.Length) : context.Fail(AfterUpgrade);
     }
 

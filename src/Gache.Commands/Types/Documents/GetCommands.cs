@@ -12,7 +12,10 @@ public static class GetCommands
     /// <summary>The rows of the table.</summary>
     internal static IEnumerable<CommandRow> All =>
     [
-        Row("JSON.GET", "key [INDENT text] [NEWLINE text] [SPACE text] [path…]", -2, "returns values as JSON", Read, Get),
+        Row("JSON.GET", "key [INDENT text] [NEWLINE text] [SPACE text] [path…]", -2, "returns values as JSON", Read, Get) with
+        {
+            Traits = CommandTraits.PlainRead,
+        },
         Row("JSON.MGET", "key… path", -3, "returns values of several documents", Read, GetOfAll) with
         {
             Keys = new(1, -2, 1),

@@ -87,7 +87,8 @@ internal static class InspectCommands
         if (!context.Passes(args.Count <= 6 ? null : CommandErrors.WrongCount("JSON.ARRINDEX"))) return;
         if (!EditCommands.TryReadIndex(context, args, 4, out long start)) return;
         if (!EditCommands.TryReadIndex(context, args, 5, out long stop)) return;
-        if (!TryFind(context, args[1], out ReadOnlySpan<byte> text) || !TryRead(context, args.Span(3), out ReadOnlySpan<byte> value)) return;
+        if (!TryFind(context, args[1], out ReadOnlySpan<byte> text)) return;
+        if (!TryRead(context, args.Span(3), out ReadOnlySpan<byte> value)) return;
         byte[] wanted = [.. value];
         var path = new PathArgument(context, args, 2);
         if (text.IsEmpty) context.Fail(NoKey);

@@ -1,6 +1,7 @@
 using Gache.Json;
 using Gache.Json.Edits;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Effects;
 using static Gache.Commands.KeyAccess;
 using static Gache.Commands.Types.Documents.Document;
@@ -10,6 +11,9 @@ namespace Gache.Commands.Types.Documents;
 /// <summary>Commands that create documents and members, or replace values.</summary>
 internal static class PutCommands
 {
+    /// <summary>The shortcut reads its text on the thread of many sockets, and without a budget.</summary>
+    private const int MaxPlainBytes = 16 * 1024;
+
     private enum Mode
     {
         Set,
@@ -24,10 +28,24 @@ internal static class PutCommands
         Row("JSON.SET", "key path json [NX \\| XX]", -4, "sets values, or adds a member", ReadWrite, Set) with
         {
             HasCondition = static args => args.HasFrom(4, "NX"u8),
+            Plain = new(EncodeRoot, ReplyToRoot),
         },
         Row("JSON.MSET", "(key path json)…", -4, "sets all values or none", ReadWrite, SetAll) with { Keys = new(1, -1, 3) },
         Row("JSON.MERGE", "key path json", -4, "applies a merge patch", ReadWrite, Merge),
     ];
+
+    private static byte[]? EncodeRoot(in RespArgs args, in PlainOptions plain)
+    {
+        if (args.Count != 4 || args.Span(2) is not [(byte)'$' or (byte)'.'] || args.LengthOf(3) > MaxPlainBytes) return null;
+        bool isValid = JsonText.TryCanonicalize(args.Span(3), out ReadOnlySpan<byte> text, out _);
+        return isValid ? plain.Encode(CommandKind.SetDocument, args.Span(1), text) : null;
+    }
+
+    private static void ReplyToRoot(RespWriter reply, in ApplyResult result)
+    {
+        if (result.Status == ApplyStatus.Done) reply.Ok();
+        else reply.Error(CommandErrors.WrongType);
+    }
 
     private static void Set(CommandContext context, in RespArgs args) => Put(context, args, Mode.Set, "json.set"u8);
 
