@@ -3,6 +3,7 @@ using Gache.Rdb;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
+using Gache.Store.Settings;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -66,6 +67,22 @@ public sealed class DocumentTests : IDisposable
         })]);
         Assert.Contains(cause, reply, StringComparison.Ordinal);
         Assert.Equal((0, Cart), (keys.LoggedBytes, keys.Ask("JSON.GET k")));
+    }
+
+    [Theory]
+    [InlineData("JSON.SET new $ 1", "Put new json.set")]
+    [InlineData("JSON.SET k $.n 1 NX", "")]
+    [InlineData("JSON.NUMINCRBY k $..n 1", "Put json.numincrby")]
+    [InlineData("JSON.FORGET k", "Delete json.del")]
+    public void Watches_and_subscribers_see_each_change(string line, string changes)
+    {
+        var seen = new SeenChanges();
+        keys.Apply(new ShardSettings(ClusterSettings.None, KeyEvents.Misses - 1).EncodeCommand());
+        keys.Store.Observe(seen);
+        RespArgs args = RandomLines.ArgsOf(line.Split(' '));
+        if (CommandTable.Find(args.Span(0))!.Plain?.Encode(args, new(keys.MaxValueBytes)) is { } shortcut) keys.Apply(shortcut);
+        else keys.Run(args);
+        Assert.Equal(changes, string.Join(' ', seen.Names));
     }
 
     [Fact]

@@ -1,6 +1,4 @@
-using System.Text;
 using Gache.Store;
-using Gache.Store.Changes;
 using Gache.Store.Commands;
 using Gache.Store.Settings;
 using Gache.Store.Time;
@@ -113,14 +111,4 @@ public sealed class FieldExpiryTests : IDisposable
     }
 
     public void Dispose() => keys.Dispose();
-
-    private sealed class SeenChanges : IChangeObserver
-    {
-        public List<string> Names { get; } = [];
-
-        public void KeyChanged(in KeyChange change) => Names.Add(
-            change.Kind == KeyChangeKind.Message && EventTopic.TryRead(change.Key[ReservedKeys.Messages.Length..], out _, out var name)
-                ? Encoding.ASCII.GetString(name)
-                : $"{change.Kind}");
-    }
 }

@@ -38,20 +38,6 @@ public sealed class AddMemberEdit(ReadOnlyMemory<byte> name, byte[] content) : J
     }
 }
 
-/// <summary>Merges a patch into a value (see <see cref="JsonMerge"/>).</summary>
-public sealed class MergeEdit(ReadOnlySpan<byte> canonicalPatch) : JsonEdit
-{
-    private readonly byte[] patch = canonicalPatch.ToArray();
-
-    internal override ReadOnlySpan<byte> Added => patch;
-
-    internal override void Apply(ReadOnlySpan<byte> text, JsonMatch value, JsonChange change)
-    {
-        JsonMerge.Into(text, value, patch, change.Splices, change.Budget);
-        change.Accept();
-    }
-}
-
 /// <summary>Removes a value from its array or object. The root stays.</summary>
 public sealed class RemoveEdit : JsonEdit
 {

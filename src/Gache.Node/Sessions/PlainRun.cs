@@ -103,7 +103,7 @@ internal sealed class PlainRun(SessionHost host)
         return Own.ReadAsync(Permit, reads, level);
     }
 
-    /// <summary>Returns true if the replica has refused nothing, and all values have the right type and fit into one flush together.</summary>
+    /// <summary>Returns true if the replica has refused nothing, and all values have the right type and fit into one flush.</summary>
     public bool HasGoneWell()
     {
         foreach (ref Write write in writes.AsSpan(0, writeCount))

@@ -97,6 +97,28 @@ public sealed class FollowTests
     }
 
     [Fact]
+    public async Task Changes_of_documents_reach_their_shards()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards);
+        using RespClient client = await node.ConnectAsync();
+        string at = $"127.0.0.1:{node.Node.EndPoint.Port}";
+        string writes = Encode("JSON.MSET a $ [1] b . [7,2]", "JSON.NUMINCRBY a $[0] 2", "JSON.DEL b $[?@>2]", "SET end 1");
+        using var redis = new ScriptedRedis { Status = () => $"master_replid:id master_repl_offset:{writes.Length}" };
+        redis.Replace = line => line.Split(' ') switch
+        {
+            ["REPLCONF", "ACK", _] => ScriptedRedis.Silence,
+            ["REPLCONF", ..] => "+OK",
+            ["PSYNC", ..] => Snapshot + writes[..^2],
+            _ => null,
+        };
+
+        Task<TransferResult> following = ImportAsync(at, "--from", $"127.0.0.1:{redis.Port}", "--follow");
+        await UntilAsync(following, async () => await client.AskLineAsync("EXISTS end") == ":1");
+        Assert.Equal((0, 0), ((await ImportAsync(at, "--finish")).ExitCode, (await following).ExitCode));
+        Assert.Equal("[\"3\" nil \"2\" \"3\"]", await client.AskLineAsync("JSON.MGET a end b a [0]"));
+    }
+
+    [Fact]
     public async Task Keys_over_a_limit_are_named_and_hold_up_the_end_only_while_they_exist_also_after_a_restart()
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards, static old => old with { MaxValueBytes = 4_096 });

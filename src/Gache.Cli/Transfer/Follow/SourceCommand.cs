@@ -79,6 +79,7 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
         {
             ("DEL" or "UNLINK", > 2) => all.Skip(1).Select(key => With("DEL", key)),
             ("MSET" or "MSETNX", _) => all.Skip(1).Chunk(2).Select(pair => With("SET", pair)), // a condition has held if it is sent
+            ("JSON.MSET", _) => all.Skip(1).Chunk(3).Select(triple => With("JSON.SET", triple)),
             ("MSETEX", _) when 2 + (2 * NumberAt(1)) is > 2 and long end && end <= all.Length =>
                 all[2..(int)end].Chunk(2).Select(pair => With("SET", [.. pair, .. all[(int)end..].Where(IsNoCondition)])),
             ("EXPIRE" or "PEXPIRE", >= 3) => [With("PEXPIREAT", all[1], DateOf(2, Name == "EXPIRE"))],

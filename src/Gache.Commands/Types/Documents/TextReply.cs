@@ -81,7 +81,7 @@ internal ref struct TextReply(CommandContext context, ReadOnlySpan<byte> text, T
         PutEnd(value[^1..], count, depth);
     }
 
-    /// <summary>Writes all that precedes a child's value. Returns false if the command is refused.</summary>
+    /// <summary>Writes all that precedes a child's value. Returns false if the command is refused, or will be for its reply.</summary>
     private bool TryBeginChild(int index, ReadOnlySpan<byte> name, int depth)
     {
         if (index > 0) Put(","u8);
@@ -93,7 +93,7 @@ internal ref struct TextReply(CommandContext context, ReadOnlySpan<byte> text, T
             Put(layout.Space.Span);
         }
 
-        return !context.Keys.IsRefused;
+        return !context.Keys.IsRefused && !(isCounting && length > context.Replies.Capacity);
     }
 
     private void PutEnd(ReadOnlySpan<byte> bracket, int children, int depth)

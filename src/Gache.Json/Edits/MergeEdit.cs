@@ -1,21 +1,20 @@
-using System.Buffers;
-using Gache.Json.Edits;
-
-namespace Gache.Json;
+namespace Gache.Json.Edits;
 
 /// <summary>Applies a merge patch (RFC 7396). Members keep their order, and new ones come last.</summary>
-public static class JsonMerge
+public sealed class MergeEdit(ReadOnlySpan<byte> canonicalPatch) : JsonEdit
 {
-    /// <summary>Writes the result for a canonical target and patch. It is no deeper than the deeper of the two.</summary>
-    public static void Apply(ReadOnlySpan<byte> target, ReadOnlySpan<byte> patch, IBufferWriter<byte> output, JsonBudget? budget = null)
+    private readonly byte[] wholePatch = canonicalPatch.ToArray();
+
+    internal override ReadOnlySpan<byte> Added => wholePatch;
+
+    internal override void Apply(ReadOnlySpan<byte> text, JsonMatch value, JsonChange change)
     {
-        var splices = new JsonSplices();
-        Into(target, new JsonMatch(0, target.Length), patch, splices, budget ?? JsonBudget.Unlimited);
-        splices.Apply(target, output);
+        Into(text, value, wholePatch, change.Splices, change.Budget);
+        change.Accept();
     }
 
     /// <summary>Adds the changes that merge a patch into one value of a text.</summary>
-    internal static void Into(ReadOnlySpan<byte> text, JsonMatch target, ReadOnlySpan<byte> patch, JsonSplices splices, JsonBudget budget)
+    private static void Into(ReadOnlySpan<byte> text, JsonMatch target, ReadOnlySpan<byte> patch, JsonSplices splices, JsonBudget budget)
     {
         if (patch[0] != '{' || text[target.Offset] != '{')
         {
