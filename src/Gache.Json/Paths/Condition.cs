@@ -60,6 +60,9 @@ internal sealed class Comparison(Operand left, string symbol, Operand right) : C
     /// <summary>Nothing can stop the compiler of regular expressions, so a longer pattern counts as too much work.</summary>
     private const int MaxPatternBytes = 1024;
 
+    /// <summary>The work on so short a text is small. A timeout would only make it fail when the machine stalls.</summary>
+    private const int MaxUntimedBytes = 64;
+
     /// <inheritdoc/>
     public override bool Holds(in Search search, int offset)
     {
@@ -85,7 +88,8 @@ internal sealed class Comparison(Operand left, string symbol, Operand right) : C
         try
         {
             const RegexOptions Options = RegexOptions.NonBacktracking | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture;
-            return Regex.IsMatch(Encoding.UTF8.GetString(text), Encoding.UTF8.GetString(pattern), Options, TimeSpan.FromSeconds(1));
+            TimeSpan timeout = text.Length <= MaxUntimedBytes ? Regex.InfiniteMatchTimeout : TimeSpan.FromSeconds(1);
+            return Regex.IsMatch(Encoding.UTF8.GetString(text), Encoding.UTF8.GetString(pattern), Options, timeout);
         }
         catch (RegexMatchTimeoutException)
         {
