@@ -51,9 +51,10 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
             "-n", $"{requests}", "--csv", .. work.IsForCluster ? ["--cluster"] : (string[])[], .. work.Options, .. command,
         ];
 
-        // "test","rps","avg_latency_ms",…
+        // The fields are the command, the rate and six latencies. The tool does not escape the quotes of a command.
         string line = await LoadProgram.RunAsync(tool, arguments, stop).ConfigureAwait(false);
-        if (line.Split("\",\"") is not [_, string rate, ..] || !double.TryParse(rate, CultureInfo.InvariantCulture, out perSecond))
+        if (line.Split("\",\"") is not [.., string rate, _, _, _, _, _, _]
+            || !double.TryParse(rate, CultureInfo.InvariantCulture, out perSecond))
             throw new CompareException($"{tool} printed no rate for {work.Name} at {address}: {line}");
 
         return perSecond;

@@ -58,7 +58,8 @@ public sealed class DumpAndBackupTests
     {
         await using TransferRig from = await TransferRig.StartRealAsync(), to = await TransferRig.StartRealAsync();
         await from.Client.AskLinesAsync(
-            """JSON.SET j $ {"a":[1.0,2],"b":"\u00e9"}""", "PEXPIREAT j 4102444800000", $"JSON.SET large $ \"{new string('x', 1_048_570)}\"");
+            """JSON.SET j $ {"a":[1.0,2],"b":"\u00e9"}""", "PEXPIREAT j 4102444800000",
+            $"JSON.SET large $ \"{new string('x', 1_048_570)}\"");
         using var output = new MemoryStream();
         await TransferRig.RunAsync([], output, "export", "--format", format, "--at", $"127.0.0.1:{from.Port}");
         byte[] file = output.ToArray();

@@ -102,7 +102,7 @@ public sealed class FollowTests
         await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards);
         using RespClient client = await node.ConnectAsync();
         string at = $"127.0.0.1:{node.Node.EndPoint.Port}";
-        string writes = Encode("JSON.MSET a $ [1] b . [7,2]", "JSON.NUMINCRBY a $[0] 2", "JSON.DEL b $[?@>2]", "SET end 1");
+        string writes = Encode("JSON.MSET a $ [1] b . [\"x\",2]", "JSON.NUMINCRBY a $[0] 2", "JSON.DEL b $[?@=~'x']", "SET end 1");
         using var redis = new ScriptedRedis { Status = () => $"master_replid:id master_repl_offset:{writes.Length}" };
         redis.Replace = line => line.Split(' ') switch
         {
