@@ -56,8 +56,8 @@ public sealed class SearchIndex
     /// <summary>Returns whether a document has this id.</summary>
     public bool Has(int id) => records.Has(id);
 
-    /// <summary>Returns the key of a document. The span stays valid when the index changes.</summary>
-    public ReadOnlySpan<byte> KeyOf(int id) => records[id].Name;
+    /// <summary>Returns the key of a document. It is valid until the index changes, and may be passed to that change.</summary>
+    public ReadOnlySpan<byte> KeyOf(int id) => records.NameOf(id);
 
     /// <summary>Adds, replaces or removes a key, as its present state demands. No content makes it throw.</summary>
     /// <param name="key">The key.</param>
@@ -105,7 +105,7 @@ public sealed class SearchIndex
 
     internal int IdOf(ReadOnlySpan<byte> key) => records.Find(key);
 
-    internal Record RecordOf(int id) => new(records[id]);
+    internal Record RecordOf(int id) => new(records, id);
 
     internal T IndexOf<T>(Field field) where T : FieldIndex => (T)fields[field.Number];
 
@@ -146,7 +146,7 @@ public sealed class SearchIndex
         }
 
         draft.Span[section] = draft.Length;
-        if (!old.TryOverwrite(draft.Span)) records.SetContent(id, Record.Create(key, draft.Span));
+        Record.Store(records, id, draft.Span);
         draft.Clear();
         sortText.Clear();
 

@@ -1,7 +1,11 @@
+using System.Numerics;
+using System.Runtime.InteropServices;
+
 namespace Gache.Search.Collections;
 
 /// <summary>
-/// Gives each name a stable id. An entry is one array that begins with the name, and two integers for the owner.
+/// Gives each name a stable id. An entry has a content that begins with the name, and two integers for the owner.
+/// A content lies behind its id in a cell of about its size. Any change of the table may move it.
 /// The table uses extendible hashing: a full segment splits alone, so no insertion rehashes more than one segment.
 /// </summary>
 internal sealed class NameTable
@@ -9,11 +13,12 @@ internal sealed class NameTable
     private const int MinSlots = 8;
     private const int MaxSlots = 2048;
 
-    /// <summary>An array's header and padding, and two slots, since segments are about half full.</summary>
-    private const int OverheadBytes = 28 + 16;
+    /// <summary>Two slots, since segments are about half full.</summary>
+    private const int OverheadBytes = 16;
 
     private readonly Pool<Entry> entries = new();
     private Segment[] directory = [new Segment(MinSlots, 0)];
+    private Cells?[] sizeClasses = [];
     private long contentBytes;
 
     public int Count => entries.Count;
@@ -26,6 +31,10 @@ internal sealed class NameTable
 
     public bool Has(int id) => entries.Has(id);
 
+    public ArraySegment<byte> ContentOf(in Entry entry) => sizeClasses[entry.SizeClass]!.SegmentOf(entry.Cell)[sizeof(int)..];
+
+    public ReadOnlySpan<byte> NameOf(int id) => NameOf(entries[id]);
+
     /// <summary>Returns the id of a name, or -1.</summary>
     public int Find(ReadOnlySpan<byte> name)
     {
@@ -34,39 +43,72 @@ internal sealed class NameTable
         for (int at = segment.Home(hash); segment.Slots[at].IsUsed; at = segment.After(at))
         {
             Slot slot = segment.Slots[at];
-            if (slot.Hash == hash && entries[slot.Id].Name.SequenceEqual(name)) return slot.Id;
+            if (slot.Hash == hash && NameOf(slot.Id).SequenceEqual(name)) return slot.Id;
         }
 
         return -1;
     }
 
-    /// <summary>Adds a name that the table lacks. The caller must give it a content before the next search.</summary>
+    /// <summary>Adds a name that the table lacks.</summary>
     public int Add(ReadOnlySpan<byte> name)
     {
         uint hash = HashOf(name);
         while (SegmentOf(hash).IsFull) Grow(hash);
-        int id = entries.Add(new Entry { Content = [], NameLength = name.Length, Head = -1 });
+        int id = entries.Add(new Entry { NameLength = name.Length, Head = -1 });
+        Place(id, name, name.Length);
         SegmentOf(hash).Add(new Slot(hash, id));
         return id;
     }
 
-    public void SetContent(int id, byte[] content)
+    /// <summary>Gives a content at least this length. Only its name is kept.</summary>
+    public void Resize(int id, int length)
     {
-        contentBytes += content.Length - entries[id].Content.Length;
-        entries[id].Content = content;
+        Entry old = entries[id];
+        if (SizeClassOf(length).Number == old.SizeClass) return;
+        Place(id, NameOf(old), length);
+        Free(old);
     }
 
     public void Remove(int id)
     {
-        uint hash = HashOf(entries[id].Name);
+        uint hash = HashOf(NameOf(id));
         SegmentOf(hash).Remove(new Slot(hash, id));
-        contentBytes -= entries[id].Content.Length;
+        Free(entries[id]);
         entries.Remove(id);
+    }
+
+    /// <summary>Rounds an id and a content up to a multiple of 8 bytes. Above 128 bytes, each doubling has eight sizes.</summary>
+    private static (int Number, int CellBytes) SizeClassOf(int length)
+    {
+        int last = sizeof(int) + length - 1;
+        int shift = Math.Max(3, BitOperations.Log2((uint)last) - 3);
+        return (((shift - 3) * 8) + (last >> shift), ((last >> shift) + 1) << shift);
     }
 
     private static uint HashOf(ReadOnlySpan<byte> name) => Math.Max(1, (uint)BytesComparer.Hash(name));
 
     private Segment SegmentOf(uint hash) => directory[hash & (uint)(directory.Length - 1)];
+
+    private ReadOnlySpan<byte> NameOf(in Entry entry) => sizeClasses[entry.SizeClass]![entry.Cell].Slice(sizeof(int), entry.NameLength);
+
+    private void Place(int id, ReadOnlySpan<byte> name, int length)
+    {
+        (int number, int cellBytes) = SizeClassOf(length);
+        if (number >= sizeClasses.Length) Array.Resize(ref sizeClasses, number + 1);
+        Cells cells = sizeClasses[number] ??= new Cells(cellBytes);
+        int cell = cells.Add();
+        MemoryMarshal.Write(cells[cell], id);
+        name.CopyTo(cells[cell][sizeof(int)..]);
+        entries[id] = entries[id] with { SizeClass = number, Cell = cell };
+        contentBytes += cellBytes;
+    }
+
+    private void Free(Entry entry)
+    {
+        Cells cells = sizeClasses[entry.SizeClass]!;
+        if (cells.RemoveAt(entry.Cell)) entries[MemoryMarshal.Read<int>(cells[entry.Cell])].Cell = entry.Cell;
+        contentBytes -= cells.Size;
+    }
 
     private void Grow(uint hash)
     {
@@ -90,7 +132,8 @@ internal sealed class NameTable
 
     internal struct Entry
     {
-        public byte[] Content;
+        public int SizeClass;
+        public int Cell;
         public int NameLength;
 
         /// <summary>For a term, its first posting, or -1.</summary>
@@ -98,8 +141,6 @@ internal sealed class NameTable
 
         /// <summary>For a term, its number of documents. For a document, its number of words.</summary>
         public int Count;
-
-        public readonly ReadOnlySpan<byte> Name => Content.AsSpan(0, NameLength);
     }
 
     private readonly record struct Slot(uint Hash, int Id)

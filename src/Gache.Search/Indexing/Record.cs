@@ -4,26 +4,34 @@ using Gache.Search.Collections;
 namespace Gache.Search.Indexing;
 
 /// <summary>
-/// All that an index knows of one document, in one array: the key, the offsets of the sections, and the sections, which are integers.
+/// All that an index knows of one document: the key, the offsets of the sections, and the sections, which are integers.
 /// Each field has a section, and after them each sortable text has one. The section of a missing value is empty.
+/// It is valid until a record is stored or removed.
 /// </summary>
-internal readonly struct Record(in NameTable.Entry entry)
+internal readonly struct Record
 {
-    private readonly byte[] content = entry.Content;
-    private readonly int keyLength = entry.NameLength;
+    private readonly ArraySegment<byte> content;
+    private readonly int keyLength;
 
-    public int WordCount { get; } = entry.Count;
+    public Record(NameTable records, int id)
+    {
+        ref NameTable.Entry entry = ref records[id];
+        content = records.ContentOf(entry);
+        keyLength = entry.NameLength;
+        WordCount = entry.Count;
+    }
 
-    public ReadOnlyMemory<byte> Key => new(content, 0, keyLength);
+    public int WordCount { get; }
+
+    public ReadOnlyMemory<byte> Key => content.AsMemory(0, keyLength);
 
     private Span<int> Body => MemoryMarshal.Cast<byte, int>(content.AsSpan(Padded(keyLength)));
 
-    public static byte[] Create(ReadOnlySpan<byte> key, ReadOnlySpan<int> body)
+    /// <summary>Replaces the offsets and sections of a document.</summary>
+    public static void Store(NameTable records, int id, ReadOnlySpan<int> body)
     {
-        byte[] content = new byte[Padded(key.Length) + (body.Length * sizeof(int))];
-        key.CopyTo(content);
-        MemoryMarshal.AsBytes(body).CopyTo(content.AsSpan(Padded(key.Length)));
-        return content;
+        records.Resize(id, Padded(records[id].NameLength) + (body.Length * sizeof(int)));
+        body.CopyTo(new Record(records, id).Body);
     }
 
     /// <summary>Appends a section that <see cref="TryGetText"/> reads.</summary>
@@ -45,10 +53,6 @@ internal readonly struct Record(in NameTable.Entry entry)
         text = section.IsEmpty ? default : content.AsMemory(Padded(keyLength) + ((Body[number] + 1) * sizeof(int)), section[0]);
         return !section.IsEmpty;
     }
-
-    /// <summary>Stores a body of the same length in place, which spares the garbage collector.</summary>
-    public bool TryOverwrite(ReadOnlySpan<int> body) =>
-        content.Length == Padded(keyLength) + (body.Length * sizeof(int)) && body.TryCopyTo(Body);
 
     private static int Padded(int length) => (length + 3) & ~3;
 }

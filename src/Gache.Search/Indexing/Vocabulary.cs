@@ -25,7 +25,6 @@ internal sealed class Vocabulary(bool hasStems)
         int id = Terms.Find(term);
         if (id >= 0) return id;
         id = Terms.Add(term);
-        Terms.SetContent(id, term.ToArray());
         byStart.Add(new Pair(StartOf(term, 0), id));
         if (StemKeyOf(term) is { } key) byStem.Add(new Pair(key, id));
         return id;
@@ -33,7 +32,7 @@ internal sealed class Vocabulary(bool hasStems)
 
     public void Remove(int id)
     {
-        ReadOnlySpan<byte> term = Terms[id].Name;
+        ReadOnlySpan<byte> term = Terms.NameOf(id);
         byStart.Remove(new Pair(StartOf(term, 0), id));
         if (StemKeyOf(term) is { } key) byStem.Remove(new Pair(key, id));
         Terms.Remove(id);
@@ -53,7 +52,7 @@ internal sealed class Vocabulary(bool hasStems)
         if (pattern.IsTooShort) return;
         foreach (Pair pair in byStart.Between(StartOf(pattern.Start, 0), StartOf(pattern.Start, byte.MaxValue)))
         {
-            ReadOnlySpan<byte> term = Terms[pair.Id].Name;
+            ReadOnlySpan<byte> term = Terms.NameOf(pair.Id);
             meter.SpendOnBytes(term.Length);
             if (pattern.Matches(term, meter)) ids.Add(pair.Id);
         }
@@ -75,7 +74,7 @@ internal sealed class Vocabulary(bool hasStems)
         ulong key = (uint)BytesComparer.Hash(stem);
         foreach (Pair pair in byStem.Between(key, key))
         {
-            if (EnglishStemmer.Stem(Terms[pair.Id].Name, buffer).SequenceEqual(stem)) ids.Add(pair.Id);
+            if (EnglishStemmer.Stem(Terms.NameOf(pair.Id), buffer).SequenceEqual(stem)) ids.Add(pair.Id);
         }
     }
 

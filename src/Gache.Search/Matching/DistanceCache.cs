@@ -1,3 +1,4 @@
+using Gache.Search.Collections;
 using Gache.Search.Indexing;
 using Gache.Search.Parsing;
 
@@ -15,7 +16,7 @@ internal sealed class DistanceCache(VectorClause clause, VectorIndex vectors, Li
     /// <summary>Chunks stay out of the large object heap, whose growth would start full collections.</summary>
     private const int ChunkLength = 4096;
 
-    private readonly VectorIndex.View view = vectors.TakeView();
+    private readonly Cells view = vectors.ShareVectors();
     private readonly long version = vectors.Version;
     private readonly int count = slots?.Count ?? vectors.Count;
     private readonly double[][] chunks = new double[(vectors.Count / ChunkLength) + 1][];

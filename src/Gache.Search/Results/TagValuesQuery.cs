@@ -21,7 +21,7 @@ internal sealed class TagValuesQuery(IndexDefinition definition, Field field) : 
         }
 
         part.Count(visible.Count);
-        foreach (int tag in visible) part.Bytes(tags[tag].Name);
+        foreach (int tag in visible) part.Bytes(tags.NameOf(tag));
 
         bool IsVisible(int tag)
         {
