@@ -66,6 +66,13 @@ public sealed class GacheClient : IGacheClient, IDisposable
     public async Task<GacheResult> ExecuteAsync(GacheOperation operation, CancellationToken cancel = default)
     {
         ArgumentNullException.ThrowIfNull(operation);
+        if (operation.WritesDocument)
+        {
+            if (KeyRequests.HasForbiddenPart(operation.Key))
+                throw new GacheException("key-malformed", "the key of a document cannot have byte 0, or . or .. between slashes");
+            return KeyRequests.Read(operation, await sender.SendAsync(KeyRequests.Create(operation, null), cancel).ConfigureAwait(false));
+        }
+
         if (!KeyRequests.FitsInPath(operation.Key))
         {
             GacheResult result = (await BatchAsync([operation], cancel).ConfigureAwait(false))[0];
@@ -80,14 +87,14 @@ public sealed class GacheClient : IGacheClient, IDisposable
     public Task<IReadOnlyList<GacheResult>> BatchAsync(IEnumerable<GacheOperation> operations, CancellationToken cancel = default)
     {
         ArgumentNullException.ThrowIfNull(operations);
-        return new BatchCall(sender, writes, [.. operations]).RunAsync(cancel);
+        return new BatchCall(sender, writes, WithoutDocuments([.. operations])).RunAsync(cancel);
     }
 
     /// <inheritdoc/>
     public async Task<GacheTransactionResult> TransactAsync(GacheTransaction transaction, CancellationToken cancel = default)
     {
         ArgumentNullException.ThrowIfNull(transaction);
-        GacheOperation[] operations = [.. transaction.Then, .. transaction.Else];
+        GacheOperation[] operations = WithoutDocuments([.. transaction.Then, .. transaction.Else]);
         if (operations.Any(operation => operation.Condition != default))
             throw new ArgumentException(
                 "An operation in a transaction cannot have its own condition. Move the condition to the transaction's If list.",
@@ -211,4 +218,8 @@ public sealed class GacheClient : IGacheClient, IDisposable
             // The answers expire by themselves.
         }
     }
+
+    private static GacheOperation[] WithoutDocuments(GacheOperation[] operations) => operations.Any(one => one is { WritesDocument: true })
+        ? throw new ArgumentException("A batch or a transaction cannot write a document. Use ExecuteAsync.", nameof(operations))
+        : operations;
 }

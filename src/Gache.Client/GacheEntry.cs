@@ -6,6 +6,9 @@ namespace Gache.Client;
 /// <param name="revision">The revision of its last write.</param>
 public sealed class GacheEntry(GacheBytes key, GacheBytes value, ulong revision)
 {
+    /// <summary>The name that Redis has for the type of JSON documents.</summary>
+    internal const string DocumentType = "ReJSON-RL";
+
     /// <summary>The key.</summary>
     public GacheBytes Key { get; } = key;
 
@@ -22,6 +25,9 @@ public sealed class GacheEntry(GacheBytes key, GacheBytes value, ulong revision)
     /// <remarks>It is "string" if the value of a large string could not be sent. The item count then is its length in bytes.</remarks>
     public string? CollectionType { get; init; }
 
-    /// <summary>The number of items of that collection.</summary>
+    /// <summary>True if the key holds a JSON document. The value is its text, and the collection type is "ReJSON-RL".</summary>
+    public bool IsDocument => CollectionType == DocumentType;
+
+    /// <summary>The number of items of that collection, or the bytes of a document.</summary>
     public long ItemCount { get; init; }
 }

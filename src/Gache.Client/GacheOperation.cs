@@ -17,6 +17,12 @@ public enum GacheOperationKind
 
     /// <summary>Renews the time to live.</summary>
     Touch,
+
+    /// <summary>Sets a JSON document.</summary>
+    SetDocument,
+
+    /// <summary>Changes a part of a JSON document.</summary>
+    PatchDocument,
 }
 
 /// <summary>One operation on one key: by itself, in a batch, or in a transaction.</summary>
@@ -40,7 +46,7 @@ public sealed class GacheOperation
     /// <summary>The condition. An operation in a transaction has none; the transaction has comparisons instead.</summary>
     public GacheCondition Condition { get; }
 
-    /// <summary>The value of a set.</summary>
+    /// <summary>The value of a set, or the text of a patch.</summary>
     public GacheBytes Value { get; private init; }
 
     /// <summary>True if a set keeps the time that the key has left.</summary>
@@ -55,6 +61,9 @@ public sealed class GacheOperation
     /// <summary>The highest sum that an addition may have, or null.</summary>
     public long? Max { get; private init; }
 
+    /// <summary>True for the operations that only a request of their own can carry.</summary>
+    internal bool WritesDocument => Kind is GacheOperationKind.SetDocument or GacheOperationKind.PatchDocument;
+
     /// <summary>Returns an operation that reads a key.</summary>
     public static GacheOperation Get(GacheBytes key) => new(GacheOperationKind.Get, key, null, default);
 
@@ -65,6 +74,19 @@ public sealed class GacheOperation
     /// <summary>Returns an operation that sets a value and keeps the time that the key has left.</summary>
     public static GacheOperation SetKeepingTtl(GacheBytes key, GacheBytes value, GacheCondition condition = default) =>
         new(GacheOperationKind.Set, key, null, condition) { Value = value, KeepsTtl = true };
+
+    /// <summary>Returns an operation that sets a JSON document. Without <paramref name="ttl"/> the key is permanent afterwards.</summary>
+    /// <remarks>
+    /// Only <see cref="IGacheClient.ExecuteAsync"/> takes it, and never repeats it after an unknown outcome. The result's revision is 0 if
+    /// the key has changed again meanwhile.
+    /// </remarks>
+    public static GacheOperation SetDocument(GacheBytes key, GacheBytes json, TimeSpan? ttl = null, GacheCondition condition = default) =>
+        new(GacheOperationKind.SetDocument, key, ttl, condition) { Value = json };
+
+    /// <summary>Returns an operation that merges a patch (RFC 7396) into an existing document, which keeps its TTL.</summary>
+    /// <inheritdoc cref="SetDocument" path="/remarks"/>
+    public static GacheOperation PatchDocument(GacheBytes key, GacheBytes patch, GacheCondition condition = default) =>
+        new(GacheOperationKind.PatchDocument, key, null, condition) { Value = patch };
 
     /// <summary>Returns an operation that removes a key.</summary>
     public static GacheOperation Delete(GacheBytes key, GacheCondition condition = default) =>

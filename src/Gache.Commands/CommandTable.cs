@@ -4,6 +4,7 @@ using Gache.Commands.Indexes;
 using Gache.Commands.Scripts;
 using Gache.Commands.Scripts.Functions;
 using Gache.Commands.Types;
+using Gache.Commands.Types.Documents;
 using Gache.Commands.Types.Dumps;
 using Gache.Commands.Types.Sorting;
 using Gache.Commands.Types.Streams;
@@ -28,6 +29,7 @@ public static class CommandTable
     [
         .. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, Imports.Row, .. StoredScripts.All, .. StoredLibraries.All,
         .. StoredCatalog.All, SearchPart.Row, DocumentRemoval.Row,
+        .. DocumentWrite.Rows,
     ]);
 
     /// <summary>Finds a command by its name, in upper or lower case.</summary>

@@ -48,7 +48,8 @@ public static class MissingCommands
     public static IEnumerable<string> Names => ByName.Keys;
 
     /// <summary>Returns the error for a command that gache does not have. Clients look for its first words.</summary>
-    public static RespError ErrorOf(in RespArgs args, bool isTurnedOff = false) => HintFor(args, isTurnedOff, out string name) is { } instead
+    public static RespError ErrorOf(in RespArgs args, bool isTurnedOff = false) =>
+        HintFor(args, isTurnedOff, out string name) is { } instead
         ? Unknown(name, $"ERR unknown command '{name}': {instead}")
         : Unknown(name, $"ERR unknown command '{name}'; COMMAND lists the supported commands");
 

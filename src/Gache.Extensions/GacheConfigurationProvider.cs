@@ -205,6 +205,7 @@ internal sealed class GacheConfigurationProvider(GacheClientOptions options, str
                 string name = entry.Key.ToString()[prefix.Length..].Replace('/', ':');
                 bool isFolder = name.EndsWith(':') && entry.Value.Span.IsEmpty; // as Consul has them; it would bind as an empty element
                 if (name.Length > 0 && !isFolder && entry.CollectionType is null) settings[name] = TextOf(entry.Value);
+                if (entry.IsDocument) DocumentSettings.AddTo(settings, name, entry.Value);
             }
 
             if (settings.Count == Data.Count && settings.All(one => Data.TryGetValue(one.Key, out string? old) && old == one.Value))

@@ -46,7 +46,7 @@ public sealed partial class KeyValueStore
             var change = new KeyChange(KeyChangeKind.Put, slot, key, value: default, Revision) { CopiedList = copy };
             foreach (IChangeObserver observer in observers) observer.KeyChanged(change);
         }
-        else Tell(KeyChangeKind.Put, slot, key, collection: SizeOf(slot, head));
+        else Tell(KeyChangeKind.Put, slot, key, DocumentRecord.TextOf(value), SizeOf(slot, head));
     }
 
     private void TellTouched(int slot, ReadOnlySpan<byte> key)

@@ -165,6 +165,20 @@ public sealed class ConfigurationTests : IDisposable
         await nodes.RunUntilAsync(() => settings["a"] == "1");
     }
 
+    [Fact]
+    public async Task A_document_becomes_a_section_and_keys_below_it_win()
+    {
+        ScriptedStream watch = await StartAsync("""{"key":"app/Shop/theme","value":"own","revision":1}""");
+        await PutAsync(2, """{"theme":"dark","limits":{"cart":1.0},"hosts":["a",{"on":true}],"x":1,"X":null}""");
+        await nodes.RunUntilAsync(() => settings["shop:limits:cart"] == "1.0");
+        Assert.Equal(["own", "a", "True", null], "theme hosts:0 hosts:1:on x".Split(' ').Select(name => settings[$"Shop:{name}"]));
+        await PutAsync(3, "{}");
+        await nodes.RunUntilAsync(() => !settings.GetSection("Shop:hosts").Exists());
+
+        Task PutAsync(int revision, string value) => watch.SendAsync(
+            $"{revision}", "put", System.Text.Json.JsonSerializer.Serialize(new { key = "app/Shop", type = "ReJSON-RL", value, revision }));
+    }
+
     public void Dispose()
     {
         settings.Dispose();

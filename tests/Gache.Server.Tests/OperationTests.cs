@@ -81,7 +81,6 @@ public sealed class OperationTests
     }
 
     [Theory]
-    [InlineData("PATCH")]
     [InlineData("OPTIONS")]
     [InlineData("TRACE")]
     [InlineData("FOO")]
@@ -91,7 +90,7 @@ public sealed class OperationTests
         await using TestNode node = await TestNode.StartAsync();
         RawAnswer answer = await node.AskAsync(method, "/key/a");
         AssertProblem.Is(answer, 405, "method-not-allowed");
-        Assert.Equal("GET, HEAD, POST, PUT, DELETE", answer["Allow"]);
+        Assert.Equal("GET, HEAD, POST, PUT, PATCH, DELETE", answer["Allow"]);
     }
 
     [Theory]

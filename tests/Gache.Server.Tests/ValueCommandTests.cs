@@ -158,6 +158,22 @@ public sealed class ValueCommandTests : IAsyncLifetime
         Assert.Equal("list\t(list, 1001 items)\nscores\t(zset, 1 item)\n", (await TypeAsync(["ls", "--values"])).Output);
     }
 
+    [Fact]
+    public async Task A_document_stays_one_when_its_text_is_set_again()
+    {
+        await node.DisposeAsync();
+        node = await TestNode.StartRealAsync();
+        Assert.Equal((0, "", ""), await TypeAsync(["set", "doc", "1", "--type", "JSON"]));
+        Assert.Equal((0, "", ""), await TypeAsync(["set", "doc"], "\uFEFF{ \"a\": 1 }\r\n"u8.ToArray()));
+        Assert.Equal((0, "", ""), await TypeAsync(["set", "doc", """{"b":2}""", "--merge"]));
+        Assert.Matches("not valid JSON.*column", (await TypeAsync(["set", "doc", "{a"])).Errors);
+        Assert.Equal("doc\t{\"a\":1,\"b\":2}\n", (await TypeAsync(["ls", "--values"])).Output);
+        Assert.Matches("\"type\":\"ReJSON-RL\".*\"value\"", (await TypeAsync(["get", "doc", "--json"])).Output);
+
+        await TypeAsync(["set", "doc", "{ }", "--type", "string"]);
+        Assert.Equal("{ }", (await TypeAsync(["get", "doc"])).Output);
+    }
+
     private async Task<(int Code, string Output, string Errors)> TypeAsync(string[] line, byte[]? input = null, bool isScreen = false)
     {
         using var output = new MemoryStream();

@@ -72,6 +72,11 @@ public class RedisSeedsTests
     }
 
     [Fact]
+    public void No_seed_loses_a_patch_of_a_document() =>
+        PlayedSeeds.Play(MixedWorld.Of(Features.Shards, seconds: 20) with { Plot = RedisPlot.Patches }, 1)
+            .HaveEach(10, DocumentPatches.Checked);
+
+    [Fact]
     public void A_TTL_counts_every_outage_once() => PlayedSeeds.Play(OfOutages, 4).HaveEach(3, RedisCounts.Outages);
 
     [Fact]

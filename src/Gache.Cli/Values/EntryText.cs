@@ -30,18 +30,17 @@ internal static class EntryText
             json.WriteString("type", type);
             json.WriteNumber("count", entry.ItemCount);
         }
-        else if (withValue)
-        {
-            JsonBytes.Write(json, "value"u8, entry.Value.Span);
-        }
+
+        if (withValue && HasText(entry)) JsonBytes.Write(json, "value"u8, entry.Value.Span);
     }
 
     /// <summary>Returns a value as one line. A collection is described by its type and size.</summary>
-    public static string ValueOf(GacheEntry entry) => entry.CollectionType == "string"
-        ? string.Create(CultureInfo.InvariantCulture, $"(string, {entry.ItemCount} bytes)")
-        : entry.CollectionType is { } type
-        ? string.Create(CultureInfo.InvariantCulture, $"({type}, {entry.ItemCount} {(entry.ItemCount == 1 ? "item" : "items")})")
-        : Escape(entry.Value.Span);
+    public static string ValueOf(GacheEntry entry)
+    {
+        if (HasText(entry)) return Escape(entry.Value.Span);
+        string unit = entry.IsDocument || entry.CollectionType == "string" ? "bytes" : entry.ItemCount == 1 ? "item" : "items";
+        return string.Create(CultureInfo.InvariantCulture, $"({entry.CollectionType}, {entry.ItemCount} {unit})");
+    }
 
     /// <summary>Returns bytes as text that cannot control a terminal. Control characters and bytes that are no UTF-8 are escaped.</summary>
     /// <param name="bytes">The bytes.</param>
@@ -59,6 +58,8 @@ internal static class EntryText
 
         return text.ToString();
     }
+
+    private static bool HasText(GacheEntry entry) => entry is { CollectionType: null } or { IsDocument: true, Value.Length: > 0 };
 
     private static string Escape(byte one) => (char)one switch
     {

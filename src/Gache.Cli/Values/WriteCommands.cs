@@ -29,12 +29,24 @@ internal static class WriteCommands
             Arity = ArgumentArity.Zero,
         };
         Option<ulong?> ifRevision = RevisionOption();
-        return new Command("set", $"Sets the value of a key.\n{ExitCodes}") { key, value, ttl, ifMissing, ifRevision }
+        var type = new Option<string?>("--type")
+        {
+            HelpName = "TYPE", Description = "string or json [json for an object or array that replaces a document; else string]",
+        };
+        var merge = new Option<bool>("--merge")
+        {
+            Description = "Merges the value into a JSON document, which keeps its TTL", Arity = ArgumentArity.Zero,
+        };
+        return new Command("set", $"Sets the value of a key.\n{ExitCodes}") { key, value, ttl, ifMissing, ifRevision, type, merge }
             .WithExamples("gache set app/color blue --ttl 1h", "gache set app/logo < logo.png", "gache set app/color red --if-revision 7")
             .Runs(terminal, async (parse, client) =>
             {
                 if (parse.GetValue(ifMissing) && parse.GetValue(ifRevision) is not null)
                     return terminal.Refuse(ToolExitCode.Usage, "give either --if-missing or --if-revision");
+                string? kind = parse.GetValue(type) is { } given ? TypedText.Clean(given).ToLowerInvariant() : null;
+                if (kind is not (null or "string" or "json")) return terminal.Refuse(ToolExitCode.Usage, "--type must be string or json");
+                if (parse.GetValue(merge) && (kind == "string" || parse.GetValue(ttl) is not null || parse.GetValue(ifMissing)))
+                    return terminal.Refuse(ToolExitCode.Usage, "--merge cannot be combined with --ttl, --if-missing or --type string");
                 string? typed = parse.GetValue(value);
                 if (typed is null && terminal.CanAsk)
                     return terminal.Refuse(ToolExitCode.Usage, "the value is missing: type it after the key, or give a file with < FILE");
@@ -51,7 +63,11 @@ internal static class WriteCommands
 
                 GacheCondition condition = parse.GetValue(ifMissing) ? GacheCondition.IfMissing : ConditionOf(parse, ifRevision);
                 string name = parse.GetRequiredValue(key);
-                return Report(terminal, name, await client.SetAsync(name, bytes, parse.GetValue(ttl), condition).ConfigureAwait(false));
+                GacheOperation write = parse.GetValue(merge) ? GacheOperation.PatchDocument(name, bytes, condition)
+                    : kind == "json" || (kind is null && await ReplacesDocumentAsync(client, name, bytes).ConfigureAwait(false))
+                    ? GacheOperation.SetDocument(name, bytes, parse.GetValue(ttl), condition)
+                    : GacheOperation.Set(name, bytes, parse.GetValue(ttl), condition);
+                return Report(terminal, name, await client.ExecuteAsync(write).ConfigureAwait(false));
             });
     }
 
@@ -94,6 +110,20 @@ internal static class WriteCommands
 
                 return ToolExitCode.Done;
             });
+    }
+
+    /// <summary>A document that went through gache get and an editor must stay one. Its application could not read a string.</summary>
+    private static async Task<bool> ReplacesDocumentAsync(GacheClient client, string name, GacheBytes value)
+    {
+        if (value.Span.TrimStart("\uFEFF \t\r\n"u8) is not [(byte)'{' or (byte)'[', ..]) return false;
+        try
+        {
+            return await client.GetAsync(name).ConfigureAwait(false) is { IsDocument: true };
+        }
+        catch (GacheException failure) when (failure.Status is 401 or 403 or 409)
+        {
+            return false; // the user may only write, or the key holds a collection
+        }
     }
 
     /// <summary>Deletes a key whose name looks like a pattern. Only a condition tells whether there was such a key.</summary>

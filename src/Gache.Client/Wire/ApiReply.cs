@@ -14,6 +14,9 @@ internal sealed record ApiReply(ApiRequest Request, string Address)
 
     public byte[] Body { get; init; } = [];
 
+    /// <summary>True if the body has the media type of JSON.</summary>
+    public bool IsJson { get; init; }
+
     public ulong? Revision { get; init; }
 
     public TimeSpan? ExpiresIn { get; init; }
@@ -41,6 +44,8 @@ internal sealed record ApiReply(ApiRequest Request, string Address)
         {
             Status = (int)response.StatusCode,
             Body = await response.Content.ReadAsByteArrayAsync(cancel).ConfigureAwait(false),
+            IsJson = response.Content.Headers.NonValidated.TryGetValues("Content-Type", out HeaderStringValues type)
+                && type.ToString().StartsWith("application/json", StringComparison.Ordinal),
             Revision = NumberOf(response.Headers, "Gache-Revision"),
             ExpiresIn = TimeOf(response.Headers, "Gache-Expires-In"),
         };

@@ -38,12 +38,14 @@ internal static class KeyRequests
             .WithNumber("min", operation.Min)
             .WithNumber("max", operation.Max)
             .WithText(kind == GacheOperationKind.Touch ? "touch" : "ttl", TtlOf(operation))
+            .WithText("type", kind == GacheOperationKind.SetDocument ? "json" : null)
             .WithText("wait", TargetText.Milliseconds(wait))
             .ToString();
         HttpMethod method = kind switch
         {
             GacheOperationKind.Get => HttpMethod.Get,
-            GacheOperationKind.Set => HttpMethod.Put,
+            GacheOperationKind.Set or GacheOperationKind.SetDocument => HttpMethod.Put,
+            GacheOperationKind.PatchDocument => HttpMethod.Patch,
             GacheOperationKind.Delete => HttpMethod.Delete,
             _ => HttpMethod.Post,
         };
@@ -69,6 +71,7 @@ internal static class KeyRequests
         if (reply.Error is { } error)
             return ApiErrors.IsDeclined(error) ? new GacheResult { Error = error, Revision = reply.Revision ?? 0 } : throw error;
         if (operation.Kind == GacheOperationKind.Delete && reply.Status == 204) return new GacheResult();
+        if (operation.WritesDocument && reply is { Revision: null, Body: [] }) return new GacheResult { IsNew = reply.Status == 201 };
 
         // Without this check the page of any web server would count as a value, or as a stored write.
         if (reply.Revision is not { } revision) throw reply.Unexpected();
@@ -81,7 +84,12 @@ internal static class KeyRequests
             Revision = revision,
             IsNew = reply.Status == 201,
             Sum = sum,
-            Entry = isRead ? new GacheEntry(operation.Key, reply.Body, revision) { ExpiresIn = reply.ExpiresIn } : null,
+            Entry = !isRead ? null : new GacheEntry(operation.Key, reply.Body, revision)
+            {
+                ExpiresIn = reply.ExpiresIn,
+                CollectionType = reply.IsJson ? GacheEntry.DocumentType : null,
+                ItemCount = reply.IsJson ? reply.Body.Length : 0,
+            },
         };
     }
 }

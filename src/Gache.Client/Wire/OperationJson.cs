@@ -17,6 +17,8 @@ internal static class OperationJson
         GacheOperationKind.Set => "set",
         GacheOperationKind.Delete => "delete",
         GacheOperationKind.Add => "add",
+        GacheOperationKind.SetDocument => "set-document",
+        GacheOperationKind.PatchDocument => "patch-document",
         _ => "touch",
     };
 

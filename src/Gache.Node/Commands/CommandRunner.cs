@@ -96,6 +96,17 @@ internal sealed class CommandRunner
         await ShardOperation.AuthorizeAsync(open).ConfigureAwait(false);
     }
 
+    /// <summary>Executes an operation that has no session. No try begins after <paramref name="within"/>.</summary>
+    public async Task RunAloneAsync(IShard own, CommandOperation operation, ReadLevel level, TimeSpan within, CancellationToken gone)
+    {
+        long began = router.Time.GetTimestamp();
+        await RunAsync(own, [operation], new(MayGoOn) { Level = level, Until = gone }).ConfigureAwait(false);
+        await router.Yield(); // this thread may have run the replica's step
+
+        // A running call has its own timeout, which is longer for a long request.
+        bool MayGoOn() => !gone.IsCancellationRequested && router.Time.GetElapsedTime(began) < within;
+    }
+
     /// <summary>Runs the last stage of <see cref="RunAsync"/>: rounds at the leaders. The parts of a split call begin here.</summary>
     /// <param name="own">This node's shard.</param>
     /// <param name="operations">The operations, with their calls.</param>

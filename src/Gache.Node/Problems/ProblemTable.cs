@@ -33,6 +33,7 @@ internal static class ProblemTable
     public static readonly Problem CrossOrigin =
         new("cross-origin", 403, "This cross-origin request is not allowed", NotApplied, false);
     public static readonly Problem KeyNotFound = new("key-not-found", 404, "There is no such key", NotApplied, false);
+    public static readonly Problem PathNotFound = new("path-not-found", 404, "The document has no such path", NotApplied, false);
     public static readonly Problem PathUnknown = new("path-unknown", 404, "There is nothing at this path", NotApplied, false);
     public static readonly Problem ShardUnknown = new("shard-unknown", 404, "No such shard is known", NotApplied, false);
     public static readonly Problem NodeUnknown = new("node-unknown", 404, "No such node is known", NotApplied, false);
@@ -56,6 +57,8 @@ internal static class ProblemTable
     public static readonly Problem OutOfRange = new("out-of-range", 409, "The sum is out of range", NotApplied, false);
     public static readonly Problem AnswerTooLarge = new("answer-too-large", 409, "The answer would be too large", NotApplied, false);
     public static readonly Problem KeyIsCollection = new("key-is-collection", 409, "The key holds a collection", NotApplied, false);
+    public static readonly Problem NotADocument = new("not-a-document", 409, "The key holds no JSON document", NotApplied, false);
+    public static readonly Problem JsonOff = new("json-off", 409, "JSON is turned off", NotApplied, false);
     public static readonly Problem NoVoter = new("no-voter", 409, "The node is not a voter of the shard", NotApplied, false);
     public static readonly Problem WatchCompacted =
         new("watch-compacted", 410, "The requested changes are older than the retained history", NotApplied, false);
@@ -122,9 +125,9 @@ internal static class ProblemTable
         KeyEmpty, KeyMalformed, ParameterUnknown, ParameterAmbiguous, ParameterMalformed, PrefixRequired, TtlMalformed, ConditionMalformed,
         IdempotencyKeyMalformed, HeaderUnsupported, TxnCrossSlot, BodyMalformed, BodyIncomplete, LoginRequired, LoginUnknown, Forbidden,
         ClearText, CertificateRequired,
-        CrossOrigin, KeyNotFound, PathUnknown, ShardUnknown, NodeUnknown, UserUnknown, MethodNotAllowed, BodyTooSlow,
+        CrossOrigin, KeyNotFound, PathNotFound, PathUnknown, ShardUnknown, NodeUnknown, UserUnknown, MethodNotAllowed, BodyTooSlow,
         AddressInUse, NotReachable, WrongShard, OptionsDiffer, SlotsThere, SlotsBusy, NodeAlive, LastVoter, NoVoter, NotANumber, OutOfRange,
-        KeyIsCollection, RestoreConflict,
+        KeyIsCollection, NotADocument, JsonOff, RestoreConflict,
         AnswerTooLarge, WatchCompacted, LengthRequired, PreconditionFailed, ValueTooLarge, TxnTooLarge, BatchTooLarge, KeyTooLong,
         IdempotencyKeyReused, Overloaded, IdempotencyFull, DiskFull, MemoryFull, NoLeader, NoQuorum, QueueTimeout, Superseded,
         RevisionNotReached, HistoryUnreachable, NodeSilent, NotServing, SlotMoving, SlotsUnassigned, MemberTooOld, ChangeUnderWay,

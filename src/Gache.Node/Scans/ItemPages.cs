@@ -57,7 +57,7 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
                 IsTransaction = true, Options = new CallOptions(IsVersion3: false, settings.MaxValueBytes, maxBytes),
             };
             CommandOperation operation = new CommandOperation().Begin(permit, call);
-            await RunAsync(own, operation, query.Level, gone).ConfigureAwait(false);
+            await runner.RunAloneAsync(own, operation, query.Level, settings.RedisTimeout, gone).ConfigureAwait(false);
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return (null, Refused.OfEnded(permit));
             if (!operation.IsDone) return (null, operation.WaitsBecause ?? NoAnswer);
             if (operation.Failure is { } failure) return (null, failure);
@@ -101,14 +101,4 @@ internal sealed class ItemPages(ApiSettings settings, Router router, ByteBudget 
         ["TRYAGAIN", var detail] => new(ProblemTable.Overloaded, detail),
         var words => new(ProblemTable.AnswerTooLarge, words[^1]),
     };
-
-    private async Task RunAsync(IShard own, CommandOperation operation, ReadLevel level, CancellationToken gone)
-    {
-        long began = router.Time.GetTimestamp();
-        await runner.RunAsync(own, [operation], new(MayGoOn) { Level = level, Until = gone }).ConfigureAwait(false);
-        await router.Yield(); // this thread may have run the replica's step
-
-        // A running call has its own timeout, which is longer for a long request.
-        bool MayGoOn() => !gone.IsCancellationRequested && router.Time.GetElapsedTime(began) < settings.RedisTimeout;
-    }
 }

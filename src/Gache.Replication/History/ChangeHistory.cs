@@ -11,6 +11,9 @@ namespace Gache.Replication.History;
 /// After a start the history begins where the loaded snapshot ends, and the log's entries after that fill it again.</remarks>
 public sealed class ChangeHistory : IChangeObserver, IDisposable
 {
+    /// <summary>Watchers read a longer document from the store. Its small edits would otherwise push all other changes out.</summary>
+    internal const int MaxDocumentBytes = 64 * 1024;
+
     /// <summary>The limit on a node's history, in bytes, unless the node's memory limit is small.</summary>
     public const long DefaultBytes = 64 << 20;
 
@@ -32,6 +35,7 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
     private readonly ulong nonce;
     private readonly long capacityBytes; // the file has this size, so a later limit cannot raise it
     private readonly HistorySpace space;
+    private readonly ByteWriter sizeAndText = new();
     private readonly List<HistoryChunk> list = [];
     private volatile HistoryChunks chunks;
     private volatile Coverage coverage;
@@ -278,7 +282,10 @@ public sealed class ChangeHistory : IChangeObserver, IDisposable
 
     private void AppendCollection(in KeyChange change, CollectionSize size)
     {
-        Span<byte> value = size.Write(stackalloc byte[CollectionSize.Bytes]);
+        sizeAndText.Clear();
+        size.WriteTo(sizeAndText);
+        if (change.Value.Length <= MaxDocumentBytes) sizeAndText.WriteBytes(change.Value);
+        ReadOnlySpan<byte> value = sizeAndText.Written;
         AppendRecord(HistoryChunk.CollectionPut, change.Slot, latest.Epoch, change.Revision, change.Key, value);
     }
 

@@ -51,7 +51,7 @@ public readonly ref struct WatchedChange
     /// <summary>The key.</summary>
     public ReadOnlySpan<byte> Key { get; private init; }
 
-    /// <summary>The new value; empty if the key is gone, or has a <see cref="Collection"/>.</summary>
+    /// <summary>The new value; empty if the key is gone, or has a <see cref="Collection"/> other than a small document.</summary>
     public ReadOnlySpan<byte> Value { get; private init; }
 
     /// <summary>The size of the key's collection, if it has a head.</summary>
@@ -75,7 +75,7 @@ public readonly ref struct WatchedChange
         if (size is not null)
         {
             kind = KeyChangeKind.Put;
-            value = default;
+            value = value[CollectionSize.Bytes..];
         }
 
         change = new WatchedChange
@@ -103,13 +103,15 @@ public readonly ref struct WatchedChange
         ArgumentNullException.ThrowIfNull(writer);
         ReadOnlySpan<byte> value = key.Value.GetValueOrDefault().Span;
         bool isWhole = key.Collection is null || CollectionSize.Of(new PackedValue(value)) is not null;
+        bool hasText = key.Collection is { Kind: ValueKind.Json, Count: <= ChangeHistory.MaxDocumentBytes };
+        if (!isWhole) value = (byte[])[.. key.Collection!.Value.Write(new byte[CollectionSize.Bytes]), .. hasText ? value : []];
         Write(writer, new HistoryRecord
         {
             Kind = isWhole ? (byte)KeyChangeKind.Put : HistoryChunk.CollectionPut,
             Slot = Store.Slots.Slot.Of(key.Key.Span),
             Revision = key.Revision,
             Key = key.Key.Span,
-            Value = isWhole ? value : key.Collection!.Value.Write(new byte[CollectionSize.Bytes]),
+            Value = value,
         });
     }
 

@@ -3,6 +3,7 @@ using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Node.Operate;
 using Gache.Node.Problems;
+using Gache.Node.Requests;
 using Gache.Node.Scans;
 using Gache.Node.Top;
 using Gache.Primitives;
@@ -76,7 +77,8 @@ internal sealed partial class Dispatcher
         ByteBudget collections = settings.Memory.Part(ManyLimits.MaxAnswerBytes);
         var packed = new PackedAnswer(settings, collections, node.Clients);
         var items = new ReadItems(new ItemPages(settings, node.Router, collections, node.Commands), collections, node.Clients);
-        keys = new KeyEndpoint(settings, settings.Memory.Part(BodyLimits.MaxBytesOfAll), router, packed, items);
+        var documents = new DocumentWrites(settings, node.Router, collections, node.Commands);
+        keys = new KeyEndpoint(settings, settings.Memory.Part(BodyLimits.MaxBytesOfAll), router, packed, items, documents);
         cluster = new ClusterPage(settings, node.Access, node.Live);
         join = new JoinEndpoint(new JoinHop(peers));
         init = new InitEndpoint(peers);

@@ -48,6 +48,9 @@ internal static class Headers
     /// <summary>Marks a write whose user may not read the key, and so must not learn its TTL (P13).</summary>
     public const string WriteOnly = "Gache-Write-Only";
 
+    /// <summary>Marks a request whose user may get no JSON document (P13).</summary>
+    public const string NoDocuments = "Gache-No-Documents";
+
     /// <summary>Marks a join that a member has forwarded to the leader, so that it is never forwarded again.</summary>
     public const string JoinHop = "Gache-Join-Hop";
 

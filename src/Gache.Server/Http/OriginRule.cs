@@ -10,7 +10,7 @@ namespace Gache.Server.Http;
 /// <remarks>curl and other programs send neither <c>Origin</c> nor <c>Sec-Fetch-Site</c>. For them this rule only reads a few headers.</remarks>
 internal sealed class OriginRule(ApiSettings settings)
 {
-    private const string AllowedMethods = "GET, HEAD, POST, PUT, DELETE";
+    private const string AllowedMethods = "GET, HEAD, POST, PUT, PATCH, DELETE";
 
     // First the API's own headers, then those that tracing libraries add. * allows all others except Authorization, which a proxy may require.
     private const string AllowedHeaders =

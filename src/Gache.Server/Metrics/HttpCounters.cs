@@ -9,7 +9,7 @@ internal sealed class HttpCounters
     private const int FirstStatus = 100;
     private const int Statuses = 500;
 
-    private static readonly string[] Methods = ["GET", "HEAD", "POST", "PUT", "DELETE", "other"];
+    private static readonly string[] Methods = ["GET", "HEAD", "POST", "PUT", "DELETE", "PATCH", "other"];
 
     private readonly long[] answers = new long[Methods.Length * Statuses];
     private long connections;
@@ -62,5 +62,6 @@ internal sealed class HttpCounters
         : method == HttpMethods.Post ? 2
         : method == HttpMethods.Put ? 3
         : method == HttpMethods.Delete ? 4
-        : method == HttpMethods.Head ? 1 : 5;
+        : method == HttpMethods.Head ? 1
+        : method == HttpMethods.Patch ? 5 : 6;
 }

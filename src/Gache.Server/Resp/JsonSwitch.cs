@@ -1,5 +1,4 @@
 using Gache.Commands;
-using Gache.Commands.Types;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
@@ -75,7 +74,7 @@ internal sealed class JsonSwitch(RedisSession session)
             var page = new ScanMerge(at, bounds.LastSlot, bounds.MaxKeys, bounds.MaxBytes);
             RequestFailure? stop = await pages.ReadAsync(page, prefix, bounds, CancellationToken.None).ConfigureAwait(false);
             await server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
-            if (page.Keys.Any(static key => key.Collection is { } size && DataType.Of(size.Kind).Name == "ReJSON-RL"))
+            if (page.Keys.Any(static key => key.Collection is { Kind: ValueKind.Json }))
                 return $"ERR JSON stays on, because database {database} has documents. To find them, use SCAN with TYPE ReJSON-RL";
             if (stop is not null) return RedisErrors.Of(stop.Declined);
             if (!session.Deadline.MayStart()) return RedisErrors.Late; // the deadline may have answered

@@ -55,7 +55,7 @@ internal static class ServerCommands
             Answer = static (RedisSession session, in RespArgs args, RespWriter reply) =>
             {
                 if (args.Is(1, "LIST"u8) && args.Count == 2) BuiltInModules.Write(session, reply);
-                else reply.Error(RedisCommands.UnknownSubcommand(args).FollowedBy(". gache loads no modules. JSON and search are built in"));
+                else reply.Error(RedisCommands.UnknownSubcommand(args).FollowedBy(". gache loads no modules. JSON is built in"));
             },
         },
         Of("LASTSAVE", "", 1, "returns the time of the last `gache backup`, in seconds since 1970; 0 if there was none", Fast) with

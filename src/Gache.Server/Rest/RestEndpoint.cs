@@ -8,6 +8,7 @@ using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Server.Hosting;
 using Gache.Server.Http;
+using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Many;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
@@ -115,7 +116,7 @@ internal sealed class RestEndpoint(RedisServer server)
     {
         bool isJson = route != RedisPath.Spelled;
         using var share = new BudgetShare(bodies);
-        if (await ManyBody.TakeAsync(context, share, server.Settings.MaxRequestBytes, ProblemTable.BatchTooLarge, server.Clients, isJson)
+        if (await WholeBody.TakeAsync(context, share, server.Settings.MaxRequestBytes, ProblemTable.BatchTooLarge, server.Clients, isJson)
             .ConfigureAwait(false) is not { } body) return false;
         if (body.Length > SmallBodyBytes) await server.Router.Yield();
         Declined? declined = isJson ? commands.ReadJson(body.Span) : commands.ReadTarget(Target.Parse(RawTarget.Of(context)), body);

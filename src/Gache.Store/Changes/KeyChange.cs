@@ -40,7 +40,8 @@ public readonly ref struct KeyChange(KeyChangeKind kind, int slot, ReadOnlySpan<
     /// <summary>The <see cref="Items.ListCopy"/> of a small list or hash with a head, or empty. It is valid only during the call.</summary>
     public ReadOnlySpan<byte> CopiedList { get; init; }
 
-    /// <summary>The type and size of the key's collection; null for an ordinary value. <see cref="Value"/> is empty then.</summary>
+    /// <summary>The type and size of the key's collection; null for an ordinary value.</summary>
+    /// <remarks><see cref="Value"/> is empty then, or has the text of a document.</remarks>
     public Items.CollectionSize? Collection { get; init; }
 
     /// <summary>The revision of this change.</summary>

@@ -80,7 +80,7 @@ public sealed class AccessTableTests
     {
         Assert.Equal(Rights.Operate, Operations.NeedsOf("PATCH", "/cluster/move"));
         Assert.Equal(Rights.Admin, Operations.NeedsOf("GET", "/access/ann/tokens"));
-        Assert.Equal(Rights.Read | Rights.Write, Operations.NeedsOf("PATCH", "/key/a/b"));
+        Assert.Equal(Rights.Read | Rights.Write, Operations.NeedsOf("TRACE", "/key/a/b"));
         Assert.Null(Operations.NeedsOf("GET", "/access/ann/tokens/1/2"));
         Assert.Null(Operations.NeedsOf("GET", "/nothing"));
     }

@@ -16,6 +16,7 @@ using Gache.Server.Http.Parameters;
 using Gache.Server.Tests.Access;
 using Gache.Server.Tests.Many;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Links;
 using Gache.Store.Scans;
 using Gache.Store.Settings;
@@ -172,6 +173,7 @@ public sealed class DocumentedRequestsTests
             .Select(one => one.Path.Contains("cursor=", StringComparison.Ordinal)
                 ? one with { Path = one.Path.Replace("greeting", "list", StringComparison.Ordinal) }
                 : one)
+            .Select(one => one.Path.Contains("type=json", StringComparison.Ordinal) ? one with { Body = "{}" } : one)
             .Concat(more.Select(one => new DocumentedRequest(one.Target, method, one.Target, "", one.Body)));
     }
 
@@ -280,6 +282,9 @@ public sealed class DocumentedRequestsTests
         node.Shard.Fill(["user:1", "user:2", "tmp:1"]);
         foreach (string line in (string[])["HSET hash f v", "RPUSH list a b", "SADD set a", "ZADD zset 1 a", "XADD stream * f v"])
             await Collections.RunAsync(node.Shard, line);
+
+        node.Shard.Apply(FeatureLevels.Encode(FeatureLevels.Latest));
+        await Collections.RunAsync(node.Shard, "JSON.SET shop $ {}");
 
         await node.AskAsync("POST", "/key/%FF?ttl=30m", body: "v"); // an example of a batch reads it
         return node;

@@ -51,6 +51,7 @@ internal sealed class JsonShape(JsonElement root)
     public static IEnumerable<string> FieldsOf(JsonElement schema, string where)
     {
         if (schema.TryGetProperty("$ref", out _)) return []; // checked where it is defined
+        if (schema.TryGetProperty("anyOf", out JsonElement forms)) return FieldsOf(forms[0], where);
         if (schema.TryGetProperty("items", out JsonElement items)) return FieldsOf(items, where + "[]");
         return schema.TryGetProperty("properties", out JsonElement fields)
             ? fields.EnumerateObject().SelectMany(field => FieldsOf(field.Value, $"{where}.{field.Name}").Prepend($"{where}.{field.Name}"))
@@ -59,6 +60,7 @@ internal sealed class JsonShape(JsonElement root)
 
     private JsonElement Resolve(JsonElement schema)
     {
+        if (schema.TryGetProperty("anyOf", out JsonElement forms)) return forms[0]; // the other one allows any document
         if (!schema.TryGetProperty("$ref", out JsonElement reference)) return schema;
         JsonElement found = root;
         foreach (string part in reference.GetString()!.Split('/').Skip(1)) found = found.GetProperty(part);

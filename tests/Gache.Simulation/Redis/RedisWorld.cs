@@ -52,6 +52,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
 
         if (world.Has(Features.Search)) workloads.Add(new Searches(this, random.Fork()) { HasLongCuts = plot == RedisPlot.LongCuts });
         if (world.Has(Features.Search)) Keys = [.. Keys, "{catalog}", "{06S}"]; // the catalog moves, and so does a copy in slot 0
+        if (plot == RedisPlot.Patches) workloads.Add(new DocumentPatches(this, random.Fork()));
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
         if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));
         if (!world.Has(Features.Commands)) return;
@@ -248,6 +249,9 @@ internal enum RedisPlot
 
     /// <summary>Nothing fails. Items are removed right after they were added for blocked clients.</summary>
     LastItems,
+
+    /// <summary>Documents are patched as over HTTP.</summary>
+    Patches,
 
     /// <summary>Most machines are paused or killed together, and nothing else fails.</summary>
     Outages,

@@ -46,6 +46,7 @@ internal sealed record Reply(string From, int Status, byte[] Body, string Fault 
             }
             if (Code == "login-required") return $"{From} needs a login: {LoginOption.Advice}";
             if (Problem() is { Title: not null } problem) return $"{From} refused: {problem.Title}{(problem.Detail is { } detail ? $": {detail}" : "")} ({problem.Code ?? $"HTTP {Status}"})";
+            if (Problem() is { Error: { } ofRedis }) return $"{From} refused: {ofRedis}";
             string text = Encoding.UTF8.GetString(Body.AsSpan(0, Math.Min(Body.Length, MaxShown))).Trim();
             return $"{From} answered HTTP {Status}{(text.Length > 0 ? $": {text}" : "")}";
         }

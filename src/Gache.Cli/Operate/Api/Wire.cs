@@ -160,7 +160,7 @@ internal sealed record AlarmJson(
     [property: JsonRequired] string Code, [property: JsonRequired] string Text, [property: JsonRequired] string[] Nodes);
 
 /// <summary>A problem as in RFC 9457, with gache's stable error code.</summary>
-internal sealed record ProblemJson(string? Title, string? Detail, string? Code);
+internal sealed record ProblemJson(string? Title, string? Detail, string? Code, string? Error = null);
 
 /// <summary>The body of <c>POST /cluster/move</c>.</summary>
 internal sealed record MoveRequest(int[][] Slots, string To);

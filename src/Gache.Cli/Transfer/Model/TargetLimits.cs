@@ -1,5 +1,4 @@
 using Gache.Commands;
-using Gache.Commands.Types;
 using Gache.Store;
 
 namespace Gache.Cli.Transfer.Model;
@@ -42,7 +41,7 @@ internal sealed class TargetLimits(long maxValueBytes, bool takesLongKeys)
     private IEnumerable<KeyItem> CheckedItems(SourceKey key)
     {
         if (FaultOfName(key.Database, key.Name) is { } fault) throw new BadKeyException(fault);
-        if (DataType.Of(key.Type).Name == "ReJSON-RL" && !TakesDocuments.Value) throw new BadKeyException(MissingCommands.JsonIsOff);
+        if (key.Type == ValueKind.Json && !TakesDocuments.Value) throw new BadKeyException(MissingCommands.JsonIsOff);
         bool isString = key.Type == ValueKind.String;
         long maxBytes = isString && maxValueBytes >= StoreLimits.ReleasedMaxValueBytes ? StoreLimits.MaxStringBytes : maxValueBytes;
         long stringBytes = 0;

@@ -33,8 +33,14 @@ internal static class Document
         if (!JsonText.TryCanonicalize(input, out text, out string? error, context.Budget))
             return context.Fail($"ERR invalid JSON: {error}");
 
-        return context.Stored.HoldsDocuments ? context.Fits(text.Length) : context.Fail(AfterUpgrade);
+        return MayStore(context, text.Length);
     }
+
+    /// <summary>Returns true if this shard may store a text of this length. RESTORE comes here also while JSON is off.</summary>
+    public static bool MayStore(CommandContext context, int length) =>
+        !context.Stored.HoldsDocuments ? context.Fail(AfterUpgrade)
+        : context.HasJson ? context.Fits(length)
+        : context.Fail($"ERR {MissingCommands.JsonIsOff}");
 
     /// <summary>Edits all matches in the text of a key, stores the result, and sends a keyspace notification.</summary>
     public static bool TryChange(

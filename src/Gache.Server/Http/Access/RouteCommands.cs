@@ -13,6 +13,9 @@ internal static class RouteCommands
     /// <summary>A read that may also answer with a packed hash or list.</summary>
     public static readonly AclCommand[] GetAny = AclCommand.Named("get", "hgetall", "lrange");
 
+    /// <summary>See <see cref="DocumentRight"/>.</summary>
+    public static readonly AclCommand[] GetDocument = AclCommand.Named("json.get");
+
     /// <summary>A transaction, beside its operations.</summary>
     public static readonly AclCommand[] Transaction = AclCommand.Named("multi", "exec");
 
@@ -24,6 +27,8 @@ internal static class RouteCommands
 
     private static readonly AclCommand[] Items = [.. GetAny, .. AclCommand.Named("smembers", "zrange", "xrange")];
     private static readonly AclCommand[] Set = AclCommand.Named("set");
+    private static readonly AclCommand[] SetDocument = AclCommand.Named("json.set", "set"); // only SET replaces any type, and the TTL
+    private static readonly AclCommand[] Merge = AclCommand.Named("json.merge");
     private static readonly AclCommand[] Delete = AclCommand.Named("del");
     private static readonly AclCommand[] Add = AclCommand.Named("incrby");
     private static readonly AclCommand[] Expire = AclCommand.Named("expire");
@@ -45,7 +50,9 @@ internal static class RouteCommands
     /// <summary>Returns the commands of a request at <c>/key</c>.</summary>
     public static AclCommand[] OfKey(string method, bool isRead, in KeyQuery query)
     {
-        if (isRead) return In(query.Database, query.Page is null ? Get : Items);
+        if (isRead) return In(query.Database, query.DocumentPath is not null ? GetDocument : query.Page is null ? Get : Items);
+        if (method == HttpMethods.Patch) return Merge;
+        if (query.IsDocument) return SetDocument;
         TxnOperationKind kind = method == HttpMethods.Delete ? TxnOperationKind.Delete
             : query.IsTouch ? TxnOperationKind.Touch
             : query.Counter is null ? TxnOperationKind.Set : TxnOperationKind.Add;

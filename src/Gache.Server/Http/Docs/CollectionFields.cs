@@ -12,13 +12,13 @@ internal static class CollectionFields
         [.. DataType.All.OrderBy(static type => type.Shape == ItemShape.Whole).Select(static type => type.Name)];
 
     private static readonly Field Name = new("field", Bytes, "for a hash: the field name");
-    private static readonly Field Value = new("value", Bytes, "for a hash, list or string: the value");
+    private static readonly Field Value = new("value", Bytes, "for a hash, list, string or document: the value");
 
     /// <summary>The fields that a key with a collection has in addition.</summary>
     public static IReadOnlyList<Field> Size { get; } =
     [
         new("type", "string", "the type of the collection, or \"string\" for a string that is too large to include") { Choices = Types },
-        new("count", "integer", "the number of items in the collection, or the length of a large string in bytes"),
+        new("count", "integer", "the number of items in the collection, or the length of a document or a large string in bytes"),
     ];
 
     /// <summary>The answer to <c>format=json</c>.</summary>
@@ -43,5 +43,8 @@ internal static class CollectionFields
                 ],
             },
         },
-        new("next", "string", "the cursor for the next page; absent on the last page"));
+        new("next", "string", "the cursor for the next page; absent on the last page"))
+    {
+        MayBeDocument = true,
+    };
 }

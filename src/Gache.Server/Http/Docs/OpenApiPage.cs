@@ -251,8 +251,20 @@ internal sealed class OpenApiPage(ApiSettings settings)
         json.WritePropertyName("schema");
         bool isText = content.Type.StartsWith("text/", StringComparison.Ordinal);
         var one = new Field("", content.Fields.Count > 0 ? "object" : isText ? "string" : "", "") { Fields = content.Fields };
-        WriteSchema(json, content.IsArray || content.Item is not null ? new Field("", "array", "") { Item = content.Item ?? one } : one);
+        if (content.IsArray || content.Item is not null) one = new Field("", "array", "") { Item = content.Item ?? one };
+        if (content.MayBeDocument) WriteOrDocument(json, one);
+        else WriteSchema(json, one);
         if (content.Examples.Count > 0) WriteExamples(json, content);
+        json.WriteEndObject();
+    }
+
+    private static void WriteOrDocument(Utf8JsonWriter json, Field other)
+    {
+        json.WriteStartObject();
+        json.WriteStartArray("anyOf");
+        WriteSchema(json, other);
+        WriteSchema(json, new Field("", "", "a JSON document, or a part of one"));
+        json.WriteEndArray();
         json.WriteEndObject();
     }
 
@@ -263,7 +275,8 @@ internal sealed class OpenApiPage(ApiSettings settings)
         {
             json.WriteStartObject((i + 1).ToString(CultureInfo.InvariantCulture));
             json.WritePropertyName("value");
-            WriteValue(json, content.Item is not null ? "array" : content.Fields.Count > 0 ? "object" : "string", content.Examples[i]);
+            bool isObject = content.Fields.Count > 0 || content.Type.EndsWith("+json", StringComparison.Ordinal);
+            WriteValue(json, content.Item is not null ? "array" : isObject ? "object" : "string", content.Examples[i]);
             json.WriteEndObject();
         }
 

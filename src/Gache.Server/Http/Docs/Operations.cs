@@ -89,7 +89,7 @@ internal static class Operations
     private static readonly Problem[] OfReads =
     [
         .. OfKeys, RevisionNotReached, KeyNotFound, ConditionMalformed, PreconditionFailed, KeyIsCollection, HeaderUnsupported,
-        AnswerTooLarge,
+        AnswerTooLarge, PathNotFound, NotADocument,
     ];
 
     private static readonly Problem[] OfWrites =
@@ -98,7 +98,7 @@ internal static class Operations
         ValueTooLarge, LengthRequired, Superseded, ProblemTable.Timeout, LeadershipLost,
     ];
 
-    private static readonly Problem[] OfPuts = [.. OfWrites, TtlMalformed, DiskFull, MemoryFull];
+    private static readonly Problem[] OfPuts = [.. OfWrites, TtlMalformed, DiskFull, MemoryFull, HeaderUnsupported, JsonOff, MemberTooOld];
 
     private static readonly Problem[] OfPages =
     [
@@ -263,7 +263,7 @@ internal static class Operations
             ],
             Answers =
             [
-                new(200, "the value, byte for byte. "
+                new(200, "the value, byte for byte. A JSON document, or its part at ?path=, has the type application/json. "
                     + "With format=json, the body is a page of the key's items, and the headers listed here are absent",
                     new Content(Bytes, "the value"), Tag, Revision, ExpiresIn) { OtherBody = CollectionFields.Page },
                 new(304, "the key's revision matches If-None-Match", null, Tag, Revision), Elsewhere,
@@ -314,6 +314,23 @@ internal static class Operations
             Problems = OfPuts,
             Curl = "-L -X PUT -H 'If-None-Match: *' -d me 'ADDRESS/key/lock?ttl=30s&wait=1m'",
         },
+        new("PATCH", "/key/{key}", Rights.Write, Keys, "Change a part of a JSON document")
+        {
+            Words = "The key keeps its TTL. To create a document, use POST or PUT with ?type=json. "
+                + "These writes take no Idempotency-Key. Their response has no revision if the key has changed again meanwhile.",
+            Parameters = [Key, QueryParameters.IfMatch, QueryParameters.IfNoneMatch],
+            Body = new Content("application/merge-patch+json", "a merge patch (RFC 7396): null removes a member")
+            {
+                Examples = ["""{"limits":{"cart":50}}"""],
+            },
+            Answers = [new(200, "a majority of the voters has the write on disk", null, Tag, Revision)],
+            Problems =
+            [
+                .. OfPuts.Except([IdempotencyKeyMalformed, IdempotencyKeyReused, IdempotencyFull, TtlMalformed]),
+                KeyNotFound, NotADocument,
+            ],
+            Curl = """-X PATCH -d '{"limits":{"cart":50}}' ADDRESS/key/shop""",
+        },
         new("DELETE", "/key/{key}", Rights.Write, Keys, "Remove a key")
         {
             Words = "The request also succeeds if the key does not exist, so a retry does not fail.",
@@ -330,7 +347,7 @@ internal static class Operations
                 + "The events 'put', 'delete' and 'expire' report the changes of each key in order. "
                 + "A 'progress' event is sent periodically. A 'close' event says why the stream ends. "
                 + "For a collection, a 'put' event has the fields 'type' and 'count'. "
-                + "It includes 'value' only for a hash or list that is small enough to be sent as one value.",
+                + "It includes 'value' only for a document, or for a hash or list that is small enough to be sent as one value.",
             Parameters = [.. QueryParameters.OfWatch, LastEventId],
             Answers = [new(200, "the event stream. A later watch can resume from any event id", new Content(Events, "events")), Elsewhere],
             Problems =

@@ -43,6 +43,8 @@ internal static class DeclinedAnswer
     public static (Problem Problem, string Detail) Of(WriteAnswer answer) => answer.Status switch
     {
         ApplyStatus.ConditionFailed => (ProblemTable.PreconditionFailed, WordsOfCondition(answer.Existed, answer.Revision)),
+        ApplyStatus.NotANumber when answer.Number == (long)ValueKind.Json && answer.Revision != 0 => (
+            ProblemTable.NotANumber, "the key holds a JSON document. To add to a number in it, use JSON.NUMINCRBY"),
         ApplyStatus.NotANumber when answer.Number != (long)ValueKind.String && answer.Revision != 0 => (
             ProblemTable.NotANumber, "the key holds a collection, not a number"),
         ApplyStatus.NotANumber => (

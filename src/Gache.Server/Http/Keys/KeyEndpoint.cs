@@ -1,28 +1,31 @@
 using System.Runtime.CompilerServices;
 using Gache.Cluster.Routing;
+using Gache.Commands.Types.Documents;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
-using Gache.Replication.Reads;
 using Gache.Server.Http.Access;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 using Gache.Store.Slots;
 
 namespace Gache.Server.Http.Keys;
 
 /// <summary>Answers <c>/key/{key}</c>. It checks the head of the request, then reads or writes the key.</summary>
-internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, RequestRouter router, PackedAnswer packed, ReadItems items)
+internal sealed class KeyEndpoint(
+    ApiSettings settings, ByteBudget bodies, RequestRouter router, PackedAnswer packed, ReadItems items, DocumentWrites documents)
 {
-    private const string Allowed = "GET, HEAD, POST, PUT, DELETE";
+    private const string Allowed = "GET, HEAD, POST, PUT, PATCH, DELETE";
 
     private readonly WriteKey writes = new(settings, bodies, router, packed);
+    private readonly WriteDocument documentWrites = new(settings, bodies, router, documents);
     private readonly ReadKey reads = new(settings, router, packed);
 
     /// <summary>Answers a request whose path begins with <c>/key/</c>; <paramref name="rawKey"/> is what follows.</summary>
@@ -30,7 +33,7 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
     {
         string method = context.Request.Method;
         bool isRead = method == HttpMethods.Get || method == HttpMethods.Head;
-        if (!isRead && method != HttpMethods.Post && method != HttpMethods.Put && method != HttpMethods.Delete)
+        if (!isRead && method != HttpMethods.Post && method != HttpMethods.Put && method != HttpMethods.Delete && method != HttpMethods.Patch)
         {
             context.Response.Headers.Allow = Allowed;
             return ProblemAnswer.SendAsync(context, ProblemTable.MethodNotAllowed, $"a key takes {Allowed}");
@@ -45,11 +48,20 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
         {
             if (Refused.OfCommands(grant, RouteCommands.OfKey(method, isRead, query)) is { } forbidden) return forbidden.SendAsync(context);
             if (isRead && grant.FindForbidden(RouteCommands.GetAny) is not null) context.Request.Headers[Headers.OnlyStrings] = "1";
+            DocumentRight.Note(context, grant);
         }
 
         if (isRead) return Read(context, permit, shard, key.ToArray(), query);
         if (!ConditionHeaders.TryParse(context.Request.Headers, out Condition? condition))
             return ProblemAnswer.SendAsync(context, ProblemTable.ConditionMalformed, ConditionHeaders.Words);
+        if (query.IsDocument || method == HttpMethods.Patch)
+        {
+            Expiry expiry = query.Ttl.Milliseconds > 0 ? new(ExpiryKind.After, query.Ttl.Milliseconds)
+                : query.Ttl.Keeps ? Expiry.Keep : Expiry.Never;
+            var write = new DocumentWrite(key.ToArray(), IsMerge: !query.IsDocument) { Condition = condition, Expiry = expiry };
+            return documentWrites.AnswerAsync(context, permit, shard, write);
+        }
+
         if (query.Wait > TimeSpan.Zero && condition is null) return ProblemAnswer.SendAsync(context, ProblemTable.ParameterMalformed, WaitWords);
         if (!IdempotencyKeyHeader.TryParse(context.Request.Headers, out ReadOnlyMemory<byte> idempotencyKey))
             return ProblemAnswer.SendAsync(context, ProblemTable.IdempotencyKeyMalformed, IdempotencyKeyHeader.Words);
@@ -89,7 +101,7 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
         }
 
         return query.Page is { } page ? items.AnswerAsync(context, permit, shard, key, page with { Level = query.Level })
-            : query is { Wait.Ticks: 0, MinRevision: 0 } ? Read(context, permit, shard, key, query.Level, null)
+            : query is { Wait.Ticks: 0, MinRevision: 0 } ? Read(context, permit, shard, key, query, null)
             : ReadWaiting(context, permit, shard, key, query);
     }
 
@@ -103,13 +115,13 @@ internal sealed class KeyEndpoint(ApiSettings settings, ByteBudget bodies, Reque
                 return ProblemAnswer.SendAsync(context, ProblemTable.ConditionMalformed, ConditionHeaders.Words);
         }
 
-        return Read(context, permit, shard, key, query.Level, new WaitingTerms(query.Level, query.MinRevision, condition, WaitOf(context, query)));
+        return Read(context, permit, shard, key, query, new WaitingTerms(query.Level, query.MinRevision, condition, WaitOf(context, query)));
     }
 
-    private Task Read(HttpContext context, Permit permit, IShard shard, byte[] key, ReadLevel level, WaitingTerms? terms)
+    private Task Read(HttpContext context, Permit permit, IShard shard, byte[] key, in KeyQuery query, WaitingTerms? terms)
     {
         int slot = router.Cluster is null ? Router.NoSlot : Slot.Of(key);
-        return reads.AnswerAsync(context, new KeyRead(permit, shard, key, slot, level, terms));
+        return reads.AnswerAsync(context, new KeyRead(permit, shard, key, slot, query.Level, terms) { DocumentPath = query.DocumentPath });
     }
 
     private Task Write(HttpContext context, IShard shard, KeyWrite write, KeyPath key) =>

@@ -20,6 +20,12 @@ internal readonly record struct KeyQuery(
     /// <summary>The page that <c>format=json</c> asks for; null without that parameter.</summary>
     public ItemQuery? Page { get; init; }
 
+    /// <summary>True if <c>type=json</c> says that the body is a document.</summary>
+    public bool IsDocument { get; init; }
+
+    /// <summary>The part of a document that is read; null for a whole value.</summary>
+    public byte[]? DocumentPath { get; init; }
+
     /// <summary>The database of a key that is read.</summary>
     public int Database { get; init; }
 
@@ -49,6 +55,8 @@ internal readonly record struct KeyQuery(
             else if (parameter == QueryParameters.Max) counter = counter with { Max = (long)parameters.Number };
             else if (parameter == QueryParameters.Value) query = query with { ReadsValue = parameters.IsTrue };
             else if (parameter == QueryParameters.Database) query = query with { Database = (int)parameters.Number };
+            else if (parameter == QueryParameters.Type) query = query with { IsDocument = true };
+            else if (parameter == QueryParameters.DocumentPath) query = query with { DocumentPath = parameters.Bytes };
             else if (parameter == QueryParameters.ItemLimit) limit = (int)parameters.Number;
             else if (parameter == QueryParameters.ItemCursor) from = TakeCursor(ref parameters);
             else if (parameter != QueryParameters.Format) TakeTime(ref parameters, ref query);
@@ -98,6 +106,10 @@ internal readonly record struct KeyQuery(
         else if (isPage && (parameters.Has(QueryParameters.MinRevision) || parameters.Has(QueryParameters.WaitForChange)))
             parameters.Refuse(ProblemTable.ParameterMalformed,
                 "format=json cannot be combined with the parameters 'wait' and 'min-revision'");
+        else if (isPage && query.DocumentPath is not null)
+            parameters.Refuse(ProblemTable.ParameterMalformed, "the parameter 'path' cannot be combined with format=json");
+        else if (query.IsDocument && (isAddition || query.IsTouch || query.Wait > TimeSpan.Zero))
+            parameters.Refuse(ProblemTable.ParameterMalformed, "type=json cannot be combined with 'add', 'touch' or 'wait'");
         else if (parameters.Has(QueryParameters.MinRevision) && query.Level != ReadLevel.Stale)
             parameters.Refuse(ProblemTable.ParameterMalformed,
                 "min-revision needs level=stale. A linearizable read already sees all acknowledged writes");

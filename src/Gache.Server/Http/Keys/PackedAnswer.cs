@@ -7,11 +7,12 @@ using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
+using Gache.Store;
 using Gache.Store.Items;
 
 namespace Gache.Server.Http.Keys;
 
-/// <summary>Answers a read that has found a head: with a string, with the packed bytes of a hash or list, or with 409.</summary>
+/// <summary>Answers a read that has found a head: with a string, a document, the packed bytes of a hash or list, or with 409.</summary>
 /// <remarks>The first read packs nothing. So a plain value needs no reserved memory, and a failed condition costs O(1).</remarks>
 /// <param name="settings">Has the largest value.</param>
 /// <param name="answers">The budget of the packed bytes, until they are sent.</param>
@@ -37,13 +38,27 @@ internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, Slo
     /// <summary>Reads a key again, and packs it.</summary>
     /// <remarks>The local state has all that the first read saw. So this read keeps the first one's promise without a round (P6).</remarks>
     public async Task<ReadAnswer> ReadAsync(
-        Permit permit, IShard shard, ReadOnlyMemory<byte> key, BudgetShare share, CancellationToken gone)
+        Permit permit, IShard shard, ReadOnlyMemory<byte> key, int maxBytes, BudgetShare share, CancellationToken gone)
     {
-        var terms = new ReadTerms { Level = ReadLevel.Stale, MaxPackedBytes = settings.MaxValueBytes };
+        var terms = new ReadTerms { Level = ReadLevel.Stale, MaxPackedBytes = maxBytes };
         if (!await clients.WaitForRoomAsync(share, terms.MaxPackedBytes, gone).ConfigureAwait(false)) return new ReadAnswer(NoRoom);
         ReadAnswer answer = await shard.ReadAsync(permit, key, terms, gone).ConfigureAwait(false);
         share.Become(answer.Value.Length);
         return answer;
+    }
+
+    /// <summary>Sends the values at a path of a document. Disposes the answer.</summary>
+    public async Task SendPartAsync(HttpContext context, ReadAnswer answer, byte[] path)
+    {
+        ReadOnlyMemory<byte> document = answer.Value; // the bytes outlive the answer
+        ValueAnswer.Describe(context.Response.Headers, answer);
+        answer.Dispose();
+        var search = new PathSearch(settings.Time, settings.MaxValueBytes);
+        (ReadOnlyMemory<byte> part, Declined? why) = await search.RunAsync(path, document, context.RequestAborted).ConfigureAwait(false);
+        using BudgetShare share = NewShare();
+        if (why is null && !share.TryGrow(part.Length)) why = Declined.Of(NoRoom);
+        if (why is not null) await why.SendAsync(context).ConfigureAwait(false);
+        else if (Page.HasBody(context, Headers.Json, part.Length)) await clients.SendAsync(context, part, answers).ConfigureAwait(false);
     }
 
     /// <summary>Sends the packed bytes, or the problem if the answer has none. Disposes the answer.</summary>
@@ -57,7 +72,7 @@ internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, Slo
         answer.Dispose();
         if (!packed.IsEmpty)
         {
-            bool hasBody = Page.HasBody(context, Headers.OctetStream, packed.Length);
+            bool hasBody = Page.HasBody(context, size.Kind == ValueKind.Json ? Headers.Json : Headers.OctetStream, packed.Length);
             return hasBody ? clients.SendAsync(context, packed, answers) : Task.CompletedTask;
         }
 

@@ -8,6 +8,7 @@ using Gache.Node.Scans;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Problems;
 using Gache.Store;
 
@@ -34,6 +35,7 @@ internal sealed class ReadItems(ItemPages pages, ByteBudget answers, SlowClients
             context.Request.Headers is { IfMatch.Count: > 0 } or { IfNoneMatch.Count: > 0 } ? (null, NoConditions)
             : !await clients.TakeAnswerShareAsync(share, BodyLimits.AnswerShareBytes, gone).ConfigureAwait(false) ? (null, NoRoom)
             : await pages.ReadAsync(permit, shard, key, query, gone).ConfigureAwait(false);
+        if (DocumentRight.Hides(context, page?.Size)) (page, why) = (null, DocumentRight.Missing);
         if (page is null)
         {
             await why!.SendAsync(context).ConfigureAwait(false);

@@ -2,9 +2,11 @@ using Gache.Cluster.Routing;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
@@ -28,7 +30,7 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
 
     // A method of its own, because a closure's variables are allocated where the method begins. Local reads do not pay for them.
     private Repeatable ToForward(HttpContext context, KeyRead read) =>
-        new(read.Slot, _ => AnswerHere(context, read with { IsPacking = false }), read.Level == ReadLevel.Stale);
+        new(read.Slot, _ => AnswerHere(context, read with { PackedBytes = 0 }), read.Level == ReadLevel.Stale);
 
     /// <summary>Asks this node's replica. It does not await if the replica answers at once.</summary>
     private Task AnswerHere(HttpContext context, in KeyRead read)
@@ -95,7 +97,14 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
             return Task.CompletedTask;
         }
 
-        if (context.Request.Headers.ContainsKey(Headers.OnlyStrings)
+        bool isDocument = answer.Collection is { Kind: ValueKind.Json };
+        if (isDocument ? DocumentRight.Hides(context, answer.Collection) : read.DocumentPath is not null)
+        {
+            answer.Dispose();
+            return (isDocument ? DocumentRight.Missing : DocumentWrites.NoDocument).SendAsync(context);
+        }
+
+        if (!isDocument && context.Request.Headers.ContainsKey(Headers.OnlyStrings)
             && (answer.Collection?.Kind ?? new PackedValue(answer.Value.Span).Kind) != ValueKind.String)
         {
             answer.Dispose();
@@ -104,15 +113,20 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
         }
 
         if (answer.Collection is not { } size) return ValueAnswer.SendAsync(context, answer, settings.BufferBytes);
-        if (read.IsPacking || !size.HasPackedForm) return packed.SendAsync(context, answer);
+        if (!answer.Value.IsEmpty && read.DocumentPath is { } path) return packed.SendPartAsync(context, answer, path);
+
+        // The size of a document is known, so its read reserves less memory. It reads once more if the document has doubled since.
+        int maxBytes = isDocument && read.PackedBytes == 0 ? (int)Math.Min(2 * size.Count, settings.MaxValueBytes) : settings.MaxValueBytes;
+        if (!answer.Value.IsEmpty || read.PackedBytes >= maxBytes || !size.HasPackedForm) return packed.SendAsync(context, answer);
         answer.Dispose();
-        return PackAsync(context, read with { IsPacking = true });
+        return PackAsync(context, read with { PackedBytes = maxBytes });
     }
 
     private async Task PackAsync(HttpContext context, KeyRead read)
     {
         using BudgetShare share = packed.NewShare();
-        ReadAnswer answer = await packed.ReadAsync(read.Permit, read.Shard, read.Key, share, context.RequestAborted).ConfigureAwait(false);
+        CancellationToken gone = context.RequestAborted;
+        ReadAnswer answer = await packed.ReadAsync(read.Permit, read.Shard, read.Key, read.PackedBytes, share, gone).ConfigureAwait(false);
         await Send(context, read, answer).ConfigureAwait(false);
     }
 
@@ -143,8 +157,11 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
 /// <param name="Terms">The wait or the minimum revision; null for a plain read.</param>
 internal readonly record struct KeyRead(Permit Permit, IShard Shard, byte[] Key, int Slot, ReadLevel Level, WaitingTerms? Terms)
 {
-    /// <summary>True for the second read of a large hash or list; see <see cref="PackedAnswer"/>.</summary>
-    public bool IsPacking { get; init; }
+    /// <summary>The limit for the second read of a key with a head, or 0 for the first; see <see cref="PackedAnswer"/>.</summary>
+    public int PackedBytes { get; init; }
+
+    /// <inheritdoc cref="KeyQuery.DocumentPath"/>
+    public byte[]? DocumentPath { get; init; }
 }
 
 /// <summary>The options of a GET or HEAD with a wait or a minimum revision.</summary>

@@ -11,6 +11,7 @@ using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
@@ -225,10 +226,11 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         if (share is not null)
         {
             answer.Dispose();
-            answer = await packed.ReadAsync(permit, shard, key, share, context.RequestAborted).ConfigureAwait(false);
+            answer = await packed.ReadAsync(permit, shard, key, settings.MaxValueBytes, share, context.RequestAborted).ConfigureAwait(false);
         }
 
-        if (answer.IsFound && await permit.HoldsAsync().ConfigureAwait(false))
+        bool isHidden = DocumentRight.Hides(context, answer.Collection);
+        if (answer.IsFound && !isHidden && await permit.HoldsAsync().ConfigureAwait(false))
         {
             if (answer.Collection is null) await ValueAnswer.SendAsync(context, answer, settings.BufferBytes).ConfigureAwait(false);
             else await packed.SendAsync(context, answer, isAfterTouch: true).ConfigureAwait(false);
@@ -236,6 +238,13 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         }
 
         answer.Dispose();
+        if (isHidden)
+        {
+            Problem partly = ProblemTable.Forbidden with { Outcome = Outcomes.Unknown };
+            await ProblemAnswer.SendAsync(context, partly, $"the TTL was set, but {DocumentRight.Missing.Detail}").ConfigureAwait(false);
+            return;
+        }
+
         string why = answer.IsFound ? ReadsValue.RightEnded : answer.Refusal is null
             ? "the TTL was set, but the key expired or was deleted by another client before its value could be read"
             : "the TTL was set, but this node could not read the value. Read the key to get the value";

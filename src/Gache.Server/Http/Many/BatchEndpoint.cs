@@ -9,6 +9,7 @@ using Gache.Node.Top;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 
@@ -37,7 +38,7 @@ internal sealed class BatchEndpoint(
     {
         Permit permit = grant.Present; // for all lines
         using var share = new BudgetShare(bodies);
-        if (await ManyBody.TakeAsync(context, share, settings.MaxRequestBytes, ProblemTable.BatchTooLarge, clients)
+        if (await WholeBody.TakeAsync(context, share, settings.MaxRequestBytes, ProblemTable.BatchTooLarge, clients)
             .ConfigureAwait(false) is not { } body) return;
         (int lines, bool isAny) = Count(body.Span);
         if (lines > ManyLimits.MaxLines || !isAny)

@@ -32,7 +32,11 @@ internal sealed class BatchLine : ShardOperation
     /// <summary>True if the result is an error: the line was not carried out, is not known to be, or reads a key without a value.
     /// Read this only when the line is done.</summary>
     public bool HasError => Failure is not null || Result.Answer.Status != ApplyStatus.Done
-        || (Result.Kind == ShardResultKind.Read && !Result.Answer.Existed) || Result.IsUnpacked;
+        || (Result.Kind == ShardResultKind.Read && !Result.Answer.Existed) || Result.IsUnpacked || IsHidden;
+
+    private Grant? Client { get; init; }
+
+    private bool IsHidden => Result.Collection is { Kind: ValueKind.Json } && DocumentRight.IsMissing(Client!);
 
     /// <summary>Parses a line.</summary>
     /// <param name="grant">The rights of the client.</param>
@@ -52,7 +56,7 @@ internal sealed class BatchLine : ShardOperation
                 Declined? forbidden = isJudgedLater ? null
                     : grant.For(operation.Needs, operation.Key) is null ? Refused.OfKeys(grant, operation.Needs)
                     : Refused.OfCommands(grant, RouteCommands.Of(operation.Kind, operation.Ttl.Milliseconds));
-                if (forbidden is null) return new BatchLine(operation, permit, null, "");
+                if (forbidden is null) return new BatchLine(operation, permit, null, "") { Client = grant };
                 (wrong, detail, _) = forbidden;
             }
 
@@ -78,6 +82,10 @@ internal sealed class BatchLine : ShardOperation
         if (Result.Kind == ShardResultKind.Read && !answer.Existed)
         {
             ResultText.Write(json, ProblemTable.KeyNotFound, "the key does not exist", 0);
+        }
+        else if (IsHidden)
+        {
+            ResultText.Write(json, ProblemTable.Forbidden, DocumentRight.Missing.Detail, 0);
         }
         else if (answer.Status != ApplyStatus.Done)
         {

@@ -10,6 +10,7 @@ using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
+using Gache.Server.Http.Access;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
 using Gache.Store;
@@ -55,7 +56,7 @@ internal sealed class ListKeys(
             return;
         }
 
-        ByteWriter body = Write(permit, shard, query.Database, listed, watch);
+        ByteWriter body = Write(context, permit, shard, query.Database, listed, watch);
         if (Page.HasBody(context, Headers.Json, body.Length))
             await clients.SendAsync(context, body.WrittenMemory, answers).ConfigureAwait(false);
     }
@@ -140,7 +141,7 @@ internal sealed class ListKeys(
         }
     }
 
-    private static ByteWriter Write(Permit permit, IShard own, int database, Listed listed, string? watch) =>
+    private static ByteWriter Write(HttpContext context, Permit permit, IShard own, int database, Listed listed, string? watch) =>
         JsonText.ObjectLine(JsonText.Options, 4_096, json =>
         {
             json.WriteStartArray("keys"u8);
@@ -153,7 +154,7 @@ internal sealed class ListKeys(
                 json.WriteNumber("revision"u8, key.Revision);
                 if (key.ExpiresInMilliseconds is { } left) json.WriteNumber("expiresInMs"u8, left);
                 if (key.Collection is { } size) JsonSize.Write(json, size);
-                if (key.Value is { } value) JsonBytes.Write(json, "value"u8, value.Span);
+                if (key.Value is { } value && !DocumentRight.Hides(context, key.Collection)) JsonBytes.Write(json, "value"u8, value.Span);
                 json.WriteEndObject();
             }
 

@@ -76,6 +76,7 @@ internal sealed class ManyEndpoints
         if (Refused.OfCommands(grant, RouteCommands.OfKeys(isDelete, query.WithValues, query.Database)) is { } forbidden)
             return forbidden.SendAsync(context);
 
+        DocumentRight.Note(context, grant);
         return LeaderToAsk(context, shard) is { } leader
             ? Redirect.SendAsync(context, leader)
             : isDelete ? deletions.AnswerAsync(context, permit, shard, query) : list.AnswerAsync(context, permit, shard, query);

@@ -10,6 +10,7 @@ using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Access;
+using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Keys;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
@@ -67,7 +68,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     private async Task CarryOutAsync(HttpContext context, Grant grant, IShard shard, ReadOnlyMemory<byte> idempotencyKey, BudgetShare place, UnderWay under)
     {
         using var share = new BudgetShare(bodies);
-        if (await ManyBody.TakeAsync(context, share, TxnCommand.MaxBytes, ProblemTable.TxnTooLarge, clients).ConfigureAwait(false) is not { } body) return;
+        if (await WholeBody.TakeAsync(context, share, TxnCommand.MaxBytes, ProblemTable.TxnTooLarge, clients).ConfigureAwait(false) is not { } body) return;
         (TxnCommand? txn, Problem? wrong, string detail) = TxnText.Read(body, settings.MaxValueBytes, idempotencyKey);
         if (txn is null)
         {
@@ -81,6 +82,8 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
             await (forbidden ?? Refused.OfKeys(grant, Rights.None)).SendAsync(context).ConfigureAwait(false);
             return;
         }
+
+        DocumentRight.Note(context, grant);
 
         // Check this before the transaction is proposed or forwarded. Only apply knows how long the answer is, and then it cannot be refused any more (P10, P11).
         if (txn.Reads
@@ -239,7 +242,7 @@ internal sealed class TxnEndpoint(ApiSettings settings, RequestRouter router, By
     private async Task SendTextAsync(HttpContext context, TxnAnswer done, UnderWay under, object? held, object? alsoHeld)
     {
         if (!await MayTellAsync(context, under).ConfigureAwait(false)) return;
-        ReadOnlyMemory<byte> text = TxnText.Write(done);
+        ReadOnlyMemory<byte> text = TxnText.Write(done, size => DocumentRight.Hides(context, size));
         if (Page.HasBody(context, Headers.Json, text.Length)) await clients.SendAsync(context, text, held, alsoHeld).ConfigureAwait(false);
     }
 

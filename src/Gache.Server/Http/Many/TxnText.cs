@@ -1,7 +1,9 @@
 using System.Text.Json;
 using Gache.Node.Json;
 using Gache.Node.Problems;
+using Gache.Server.Http.Access;
 using Gache.Store;
+using Gache.Store.Items;
 using Gache.Store.Transactions;
 
 namespace Gache.Server.Http.Many;
@@ -27,14 +29,20 @@ internal static class TxnText
         }
     }
 
-    /// <summary>Writes the answer.</summary>
-    public static ReadOnlyMemory<byte> Write(TxnAnswer answer) => JsonText.ObjectLine(JsonText.Options, 1_024, json =>
-    {
-        json.WriteBoolean("succeeded"u8, answer.Succeeded);
-        json.WriteStartArray("results"u8);
-        foreach (TxnResult result in answer.Results) ResultText.Write(json, result);
-        json.WriteEndArray();
-    }).WrittenMemory;
+    /// <summary>Writes the answer. A read of a hidden value gets an error.</summary>
+    public static ReadOnlyMemory<byte> Write(TxnAnswer answer, Predicate<CollectionSize?> isHidden) =>
+        JsonText.ObjectLine(JsonText.Options, 1_024, json =>
+        {
+            json.WriteBoolean("succeeded"u8, answer.Succeeded);
+            json.WriteStartArray("results"u8);
+            foreach (TxnResult result in answer.Results)
+            {
+                if (isHidden(result.Collection)) ResultText.Write(json, ProblemTable.Forbidden, DocumentRight.Missing.Detail, 0);
+                else ResultText.Write(json, result);
+            }
+
+            json.WriteEndArray();
+        }).WrittenMemory;
 
     private static (TxnCommand?, Problem?, string) Read(JsonElement root, int maxValueBytes, ReadOnlyMemory<byte> idempotencyKey)
     {

@@ -12,6 +12,9 @@ internal sealed record Content(string Type, string Words, params IReadOnlyList<F
     /// <summary>The items, if the body is a JSON array of other values than objects; else null.</summary>
     public Field? Item { get; init; }
 
+    /// <summary>True if any other JSON value can come in place of the described object.</summary>
+    public bool MayBeDocument { get; init; }
+
     /// <summary>True if the request makes no sense without the body.</summary>
     public bool IsRequired { get; init; } = true;
 

@@ -125,6 +125,17 @@ internal static class QueryParameters
         Choices = ["json"], Example = "json",
     };
 
+    public static readonly Parameter Type = new("type", Place.Query, "string", "'json' stores the body as a JSON document")
+    {
+        Choices = ["json"], Example = "json",
+    };
+
+    public static readonly Parameter DocumentPath = new("path", Place.Query, "string",
+        "returns the value at this path in a JSON document. A JSONPath that begins with $ returns an array of all matches")
+    {
+        Example = "limits.cart",
+    };
+
     public static readonly Parameter ItemLimit = Limit with
     {
         Words = $"with format=json: the maximum number of items in a page; the default is {DefaultLimit}",
@@ -292,9 +303,9 @@ internal static class QueryParameters
         Example = "127.0.0.1:8002",
     };
 
-    private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor, Database];
-    private static readonly Parameter[] OfKeyPost = [Ttl, Add, Min, Max, Touch, Value, WaitForTurn];
-    private static readonly Parameter[] OfKeyPut = [Ttl, WaitForTurn];
+    private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor, Database, DocumentPath];
+    private static readonly Parameter[] OfKeyPost = [Ttl, Add, Min, Max, Touch, Value, WaitForTurn, Type];
+    private static readonly Parameter[] OfKeyPut = [Ttl, WaitForTurn, Type];
     private static readonly Parameter[] OfKeyDelete = [WaitForTurn];
 
     /// <summary>The parameters of <c>GET /keys</c>.</summary>
@@ -329,6 +340,7 @@ internal static class QueryParameters
         method == HttpMethods.Get || method == HttpMethods.Head ? OfKeyRead
         : method == HttpMethods.Post ? OfKeyPost
         : method == HttpMethods.Put ? OfKeyPut
+        : method == HttpMethods.Patch ? []
         : OfKeyDelete;
 
     /// <summary>Returns the methods whose requests on a path take a parameter.</summary>

@@ -17,6 +17,7 @@ internal static class UnknownParameter
         string start = $"'{(name.Length <= MaxShown ? name : name[..MaxShown] + "…")}' is not a parameter of {method} {path}";
         string[] methods = [.. QueryParameters.MethodsWith(path, name)];
         if (methods.Length > 0) return $"{start}, only of {string.Join(" and ", methods)}";
+        if (known.Count == 0) return $"{start}, which takes none";
 
         string[] names = [.. known.Select(parameter => parameter.Name)];
         string all = string.Join(", ", names);

@@ -31,7 +31,7 @@ internal sealed class ForwardClient(Router router, ApiSettings settings, SlowCli
     private static readonly string[] Passed =
     [
         "If-Match", "If-None-Match", "If-Modified-Since", "If-Unmodified-Since", "If-Range", "Idempotency-Key", "Content-Type",
-        "tracestate", Headers.OnlyStrings, Headers.WriteOnly,
+        "tracestate", Headers.OnlyStrings, Headers.WriteOnly, Headers.NoDocuments,
     ];
 
     private static readonly Problem[] OfLostLeader =

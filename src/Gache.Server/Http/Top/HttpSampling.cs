@@ -21,7 +21,8 @@ internal sealed class HttpSampling
         string user = ConnectionLogin.Of(context).Grant?.Name ?? Passwords.DefaultUser;
         byte[] client = label.With(user, "", context.Request.Headers.UserAgent.ToString());
         (string method, int status) = (context.Request.Method, context.Response.StatusCode);
-        if (status == StatusCodes.Status307TemporaryRedirect || method is not ("GET" or "HEAD" or "POST" or "PUT" or "DELETE")) return;
+        if (status == StatusCodes.Status307TemporaryRedirect) return;
+        if (method is not ("GET" or "HEAD" or "POST" or "PUT" or "PATCH" or "DELETE")) return;
 
         Target target = Target.Parse(RawTarget.Of(context));
         bool isKey = target.Path.StartsWith(Dispatcher.KeyPrefix, StringComparison.Ordinal);

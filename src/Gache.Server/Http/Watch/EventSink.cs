@@ -6,6 +6,7 @@ using System.Text.Unicode;
 using Gache.Cluster.Watches;
 using Gache.Node.Json;
 using Gache.Replication.History;
+using Gache.Server.Http.Access;
 using Gache.Server.Metrics;
 using Gache.Store;
 using Gache.Store.Changes;
@@ -96,8 +97,9 @@ internal sealed class EventSink(
         while (isHidden?.Invoke(NameOf(change.Key)) is true);
 
         CollectionSize? size = change.Collection ?? CollectionSize.Of(new PackedValue(change.Value));
-        bool hasValue = WithValues && change is { Kind: KeyChangeKind.Put, Collection: null };
-        bool isUnread = WithValues && change.Collection is { HasPackedForm: true };
+        bool showsValue = WithValues && !DocumentRight.Hides(context, size);
+        bool hasValue = showsValue && change.Kind == KeyChangeKind.Put && (change.Collection is null || !change.Value.IsEmpty);
+        bool isUnread = showsValue && !hasValue && change.Collection is { HasPackedForm: true };
         if (isUnread || change.Key.Length > StoreLimits.MaxKeyBytes || (hasValue && change.Value.Length > PieceBytes))
         {
             large = new LargeChange(cursor, change.Kind, change.Key.ToArray(), size, change.Revision, change.Slot, hasValue, isUnread);

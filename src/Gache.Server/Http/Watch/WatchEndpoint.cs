@@ -60,6 +60,7 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
             return;
         }
 
+        DocumentRight.Note(context, grant);
         if (LeaderToAsk(context, shard) is { } leader)
         {
             await Redirect.SendAsync(context, leader).ConfigureAwait(false);

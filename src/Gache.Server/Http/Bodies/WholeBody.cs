@@ -1,14 +1,13 @@
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Server.Hosting.Clients;
-using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Problems;
 
-namespace Gache.Server.Http.Many;
+namespace Gache.Server.Http.Bodies;
 
-/// <summary>Reads the whole body of a request on many keys before any of it is carried out. So a body that is cut off has no effect, and a client may send all of it
-/// before it reads anything.</summary>
-internal static class ManyBody
+/// <summary>Reads the whole body of a request before any of it is executed.</summary>
+/// <remarks>So a body that is cut off has no effect, and a client may send all of it before it reads anything.</remarks>
+internal static class WholeBody
 {
     /// <summary>Reads the body.</summary>
     /// <param name="context">The request.</param>

@@ -1,0 +1,128 @@
+using System.Text.Json;
+using Gache.EndToEnd.Harness;
+using Gache.Server.Tests.Access;
+using Gache.Server.Tests.Redis;
+using Xunit;
+
+namespace Gache.Server.Tests;
+
+/// <summary>JSON documents over HTTP, and the right to read them (P13).</summary>
+public sealed class DocumentTests
+{
+    private const string Shop = """{"theme":"dark","limits":{"cart":20}}""";
+    private const string Get = """{"op":"get","key":"shop"}""";
+
+    private static readonly (string Method, string Target, string Body)[] ReadsInJson =
+    [
+        ("GET", "/keys?values=true", ""), ("GET", "/key/shop?format=json", ""), ("POST", "/batch", Get),
+        ("POST", "/txn", $$"""{"then":[{{Get}}]}"""),
+    ];
+
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    [InlineData(Way.TwoShards)]
+    public async Task Writes_keep_their_conditions_and_the_TTL(Way way)
+    {
+        await using RedisNode redis = await RedisNode.StartRealAsync(way);
+        using RespClient client = await redis.ConnectAsync();
+        TestNode node = redis.Node;
+        RawAnswer made = await node.AskAsync("PUT", "/key/shop?type=json&ttl=1h", "If-None-Match: *\r\n", Shop);
+        RawAnswer patched = await node.AskAsync("PATCH", "/key/shop", IfMatch(made), """{"theme":null,"limits":{"day":1.0}}""");
+        RawAnswer late = await node.AskAsync("PATCH", "/key/shop", IfMatch(made), """{"late":1}""");
+        Assert.Equal((201, 200, 412, patched["ETag"]), (made.Status, patched.Status, late.Status, late["ETag"]));
+        Assert.Equal(
+            ["[\"limits\"]", "\"1.0\"", ":3600"], await client.AskLinesAsync("JSON.OBJKEYS shop", "JSON.GET shop limits.day", "TTL shop"));
+
+        Assert.Equal(200, (await node.AskAsync("POST", "/key/shop?type=json&ttl=keep", IfMatch(patched), "[ 1,\r\n2 ]\r\n")).Status);
+        Assert.Equal(["\"[1,2]\"", ":3600", ":1"], await client.AskLinesAsync("JSON.GET shop", "TTL shop", "SADD set a"));
+        foreach (string key in (string[])["shop", "set"])
+        {
+            Assert.Equal(200, (await node.AskAsync("PUT", $"/key/{key}?type=json", body: "7")).Status);
+            Assert.Equal(["\"7\"", ":-1"], await client.AskLinesAsync($"JSON.GET {key}", $"TTL {key}"));
+        }
+    }
+
+    [Fact]
+    public async Task Only_one_of_the_patches_with_the_same_revision_succeeds()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        RawAnswer made = await node.AskAsync("POST", "/key/shop?type=json", body: Shop);
+        RawAnswer[] all = await Task.WhenAll(Enumerable.Range(0, 16).Select(_ => node.AskAsync("PATCH", "/key/shop", IfMatch(made), "[]")));
+        RawAnswer won = Assert.Single(all, static one => one.Status != 412);
+        Assert.All(all, one => Assert.Equal(won["ETag"], one["ETag"]));
+    }
+
+    [Fact]
+    public async Task Each_read_gives_the_document()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        RawAnswer made = await node.AskAsync("POST", "/key/shop?type=json", body: Shop);
+        (string Query, string Text)[] reads =
+            [("", Shop), ("path=limits.cart", "20"), ("path=theme&level=stale", "\"dark\""), ("path=$..cart", "[20]"), ("path=$.x", "[]")];
+        foreach ((string query, string text) in reads)
+        {
+            RawAnswer read = await node.AskAsync("GET", $"/key/shop?{query}");
+            Assert.Equal((text, "application/json", made["ETag"]), (read.Text, read["Content-Type"], read["ETag"]));
+        }
+
+        foreach ((string method, string target, string body) in ReadsInJson)
+        {
+            string text = (await node.AskAsync(method, target, body: body)).Text;
+            Assert.Contains("\"type\":\"ReJSON-RL\"", text, StringComparison.Ordinal);
+            Assert.Contains(Shop.Replace("\"", "\\\"", StringComparison.Ordinal), text, StringComparison.Ordinal);
+        }
+    }
+
+    [Fact]
+    public async Task A_refused_request_names_its_cause_and_changes_nothing()
+    {
+        await using TestNode node = await TestNode.StartRealAsync(static all => all with { MaxValueBytes = 1_000 });
+        await node.AskAsync("POST", "/key/shop?type=json", body: Shop);
+        await node.AskAsync("POST", "/key/plain", "Content-Type: application/json\r\n", Shop);
+        (string Request, string Headers, string Code)[] cases =
+        [
+            ("PATCH shop {a:1}", "", "body-malformed"), ("POST shop?type=json ", "", "body-malformed"),
+            ($"PATCH shop {new string('[', 200)}{new string(']', 200)}", "", "body-malformed"),
+            ($"PATCH shop {{\"a\":\"{new string('x', 980)}\"}}", "", "value-too-large"),
+            ("PATCH shop 1", "Idempotency-Key: a\r\n", "header-unsupported"), ("PATCH shop?wait=1s 1", "", "parameter-unknown"),
+            ("PATCH shop []", "Content-Type: application/json-patch+json\r\n", "header-unsupported"),
+            ("PUT shop?type=json&wait=1s 1", "If-Match: *\r\n", "parameter-malformed"), ("PATCH shop?x=1 1", "", "parameter-unknown"),
+            ("PATCH shop 1", "If-Match: \"other\"\r\n", "precondition-failed"), ("POST shop?add=1 ", "", "not-a-number"),
+            ("PATCH none {}", "", "key-not-found"), ("PATCH plain {}", "", "not-a-document"), ("GET plain?path=a ", "", "not-a-document"),
+            ("GET shop?path=a ", "", "path-not-found"), ("GET shop?path=$%5B ", "", "parameter-malformed"),
+        ];
+        foreach ((string request, string headers, string code) in cases)
+        {
+            string[] parts = request.Split(' ');
+            RawAnswer answer = await node.AskAsync(parts[0], $"/key/{parts[1]}", headers, parts[2]);
+            Assert.Equal((request, code), (request, JsonElement.Parse(answer.Text).GetProperty("code").GetString()));
+        }
+
+        Assert.Equal(Shop, (await node.AskAsync("GET", "/key/shop")).Text);
+    }
+
+    [Theory]
+    [InlineData("+json.get", true)]
+    [InlineData("-json.get", false)]
+    public async Task Only_documents_need_the_right_to_read_documents(string rule, bool isShown)
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskLinesAsync($"JSON.SET shop $ {Shop}", "SET plain light", $"ACL SETUSER u on >p ~* +@all -@json {rule}");
+        string login = PasswordTests.Basic("u", "p");
+        (string, string, string)[] reads =
+            [.. ReadsInJson, ("GET", "/key/shop", ""), ("GET", "/key/shop?path=theme", ""), ("POST", "/key/shop?touch=1h&value=true", "")];
+        foreach ((string method, string target, string body) in reads)
+        {
+            RawAnswer answer = await node.AskAsync(method, target, login, body);
+            Assert.True(isShown == answer.Text.Contains("dark", StringComparison.Ordinal), target);
+        }
+
+        Assert.Contains("light", (await node.AskAsync("GET", "/keys?values=true", login)).Text, StringComparison.Ordinal);
+        Assert.Equal(403, (await node.AskAsync("PATCH", "/key/shop", login, "{}")).Status);
+        Assert.Equal(403, (await node.AskAsync("PUT", "/key/shop?type=json", login, "{}")).Status);
+    }
+
+    private static string IfMatch(RawAnswer earlier) => $"If-Match: {earlier["ETag"]}\r\n";
+}
