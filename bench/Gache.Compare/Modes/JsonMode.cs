@@ -59,10 +59,15 @@ internal static class JsonMode
         // One command at a time, so that each pays for a whole entry.
         const int Increments = 200;
         using RespConnection connection = await RespConnection.OpenAsync(own, stop).ConfigureAwait(false);
-        double before = await LogBytesAsync(bench, own, stop).ConfigureAwait(false);
-        for (int i = 0; i < Increments; i++) await connection.AskAsync(increment, stop).ConfigureAwait(false);
-        double logged = await LogBytesAsync(bench, own, stop).ConfigureAwait(false) - before;
-        table.Add("bytes of log for one such `JSON.NUMINCRBY`", Show(logged / Increments, "0"), "", "");
+        List<double> totals = [await LogBytesAsync(bench, own, stop).ConfigureAwait(false)];
+        while (totals.Count <= options.Rounds)
+        {
+            for (int i = 0; i < Increments; i++) await connection.AskAsync(increment, stop).ConfigureAwait(false);
+            totals.Add(await LogBytesAsync(bench, own, stop).ConfigureAwait(false));
+        }
+
+        Spread logged = Spread.Of(totals.Skip(1).Zip(totals, static (after, before) => (after - before) / Increments));
+        table.Add("bytes of log for one such `JSON.NUMINCRBY`", logged.Show("0"), "", "");
         server.Kill();
         node.Processes[0].Kill();
 
@@ -100,6 +105,7 @@ internal static class JsonMode
 
     private static async Task<double> LogBytesAsync(Workbench bench, string address, CancellationToken stop)
     {
+        await Task.Delay(TimeSpan.FromMilliseconds(400), stop).ConfigureAwait(false); // the exporter keeps its last page for 300 ms
         string page = await bench.Http.GetStringAsync(new Uri($"http://{address}/metrics"), stop).ConfigureAwait(false);
         string line = page.Split('\n').Single(static one => one.StartsWith("gache_disk_wal_write_bytes_total", StringComparison.Ordinal));
         return double.Parse(line.Split(' ')[1], CultureInfo.InvariantCulture);
