@@ -107,19 +107,37 @@ internal sealed class BrowserPage : IAsyncDisposable
     /// <summary>Types a text where the focus is, as a person does.</summary>
     public async Task TypeAsync(string text) => await CallAsync("Input.insertText", new { text });
 
-    /// <summary>Replaces the text of a field, and presses Enter.</summary>
-    public async Task EnterAsync(string selector, string text)
+    /// <summary>Replaces the text of a field.</summary>
+    public async Task FillAsync(string selector, string text)
     {
         await RunAsync($"{{ const field = document.querySelector('{selector}'); field.focus(); field.select(); }}");
         await TypeAsync(text);
+    }
+
+    /// <summary>Replaces the text of a field, and presses Enter.</summary>
+    public async Task EnterAsync(string selector, string text)
+    {
+        await FillAsync(selector, text);
         await PressAsync("Enter");
     }
 
+    /// <summary>Waits until an expression is true.</summary>
+    public Task UntilAsync(string expression) =>
+        Wait.UntilAsync(expression, async () => (await RunAsync($"Boolean({expression})")).GetBoolean(), LongWait);
+
+    /// <summary>Follows the link to a view of <c>/ui</c>.</summary>
+    public async Task ViewAsync(string view)
+    {
+        await ClickAsync($"[data-view={view}]:not([hidden])");
+        await UntilAsync($"!document.getElementById('{view}').hidden");
+    }
+
     /// <summary>Presses a key.</summary>
-    public async Task PressAsync(string key)
+    public async Task PressAsync(string key, bool withControl = false)
     {
         int code = key switch { "Enter" => 13, "Tab" => 9, "ArrowDown" => 40, _ => 0 };
-        await CallAsync("Input.dispatchKeyEvent", new { type = "keyDown", key, windowsVirtualKeyCode = code, text = key == "Enter" ? "\r" : "" });
+        (string text, int modifiers) = (key == "Enter" ? "\r" : "", withControl ? 2 : 0);
+        await CallAsync("Input.dispatchKeyEvent", new { type = "keyDown", key, windowsVirtualKeyCode = code, text, modifiers });
         await CallAsync("Input.dispatchKeyEvent", new { type = "keyUp", key, windowsVirtualKeyCode = code });
     }
 

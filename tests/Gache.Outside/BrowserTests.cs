@@ -54,7 +54,7 @@ public sealed class BrowserTests
     }
 
     [Fact]
-    public async Task Link_of_a_page_opens_a_node_which_its_script_cannot_read()
+    public async Task Link_of_a_page_opens_a_node_which_its_script_cannot_read_or_change()
     {
         using var page = new ServedPage();
         await using Shard shard = await Shard.StartAsync(1);
@@ -62,8 +62,16 @@ public sealed class BrowserTests
         page.Html = $"<a href='{shard.First.Url}/cluster'>cluster</a><script>document.links[0].click()</script>";
         Assert.Contains("\"apiAddr\"", await ShownAsync(), StringComparison.Ordinal);
 
-        page.Html = $"<script>fetch('{shard.First.Url}/cluster').then(() => document.title = 'read', () => document.title = 'refused')</script>";
+        page.Html = $$"""
+            <script>
+            const post = (path, body) => fetch('{{shard.First.Url}}' + path, {method: 'POST', mode: 'no-cors', body});
+            Promise.allSettled([post('/key/planted?type=json', '{}'), post('/redis/pipeline', '[["SET","planted",1]]')])
+                .then(() => fetch('{{shard.First.Url}}/cluster')).then(() => document.title = 'read', () => document.title = 'refused');
+            </script>
+            """;
         Assert.Contains("<title>refused</title>", await ShownAsync(), StringComparison.Ordinal);
+        using var redis = new RedisCaller(shard.First);
+        Assert.Equal(":0", (await redis.RepeatAsync("EXISTS planted"))[0]);
 
         async Task<string> ShownAsync()
         {

@@ -7,7 +7,10 @@ namespace Gache.Outside;
 /// <summary>Looks at collections in <c>/ui</c> of a follower, while a Redis client changes them.</summary>
 public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFixture<UiCollectionTests.Three>
 {
-    private const string Rows = "[...document.querySelectorAll('.items tr')].map(row => row.innerText).join('\\n')";
+    private const string Rows = """
+        [...document.querySelectorAll('.items tr')]
+          .map(row => [...row.cells].slice(0, -1).map(cell => cell.innerText).join('\t')).join('\n')
+        """;
 
     private BrowserPage Page => three.Page;
 
@@ -18,17 +21,17 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
             "HSET all:hash name Ann", "RPUSH all:list a b", "SADD all:set m", "ZADD all:zset 1.5 low +inf high", "XADD all:stream 1-1 f v",
             "EXPIRE all:zset 100000");
         await OpenAsync("all%3A");
-        (string Type, string Summary, string Size, string Table)[] expected =
+        (string Type, string Name, string Size, string Table)[] expected =
         [
-            ("hash", "hash · 1", "1 field", "Field\tValue\nname\tAnn"),
-            ("list", "list · 2", "2 items", "Index\tValue\n0\ta\n1\tb"),
-            ("set", "set · 1", "1 member", "Member\nm"),
-            ("stream", "stream · 1", "1 entry", "ID\tFields\n1-1\t\nf v"),
-            ("zset", "sorted set · 2", "2 members", "Member\tScore\nlow\t1.5\nhigh\tinf"),
+            ("hash", "hash", "1 field", "Field\tValue\nname\tAnn"),
+            ("list", "list", "2 items", "Index\tValue\n0\ta\n1\tb"),
+            ("set", "set", "1 member", "Member\nm"),
+            ("stream", "stream", "1 entry", "ID\tFields\n1-1\tf v"),
+            ("zset", "sorted set", "2 members", "Member\tScore\nlow\t1.5\nhigh\tinf"),
         ];
-        foreach ((string type, string summary, string size, string table) in expected)
+        foreach ((string type, string name, string size, string table) in expected)
         {
-            await Page.ShowsAsync("#list", $"{type}\n{summary}");
+            await Page.ShowsAsync("#list", $"{type}\n{name}\n{size}");
             await Page.ClickAsync($".rows [data-key='all%3A{type}']");
             await Page.ShowsAsync("#value .facts", size);
             Assert.Equal(table, (await Page.RunAsync(Rows)).GetString()!.TrimEnd());
@@ -40,7 +43,7 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
 
         await AskAsync("SET all:zset text");
         await Page.ShowsAsync("#value pre", "text");
-        await Page.ShowsAsync("#list", "zset\ncurl");
+        await Page.ShowsAsync("#list", "zset\nstring\n4 B\n–");
         Assert.Empty(Page.Faults);
     }
 
@@ -112,7 +115,7 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
         string length = (await AskAsync("LPUSH busy:queue last"))[0].TrimStart(':');
         string? count = (await Page.RunAsync($"({length}).toLocaleString('en')")).GetString();
         await Page.ShowsAsync(".items", "0\tlast");
-        await Page.ShowsAsync("#list", $"list · {count}");
+        await Page.ShowsAsync("#list", $"list\n{count} items");
         await Page.ShowsAsync("#changes", $"list · {count}");
         await Page.ShowsAsync("#changes", "busy:calm"); // the queue has not pushed it out
 
@@ -127,6 +130,7 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
     public async Task A_search_by_pattern_and_type_follows_changes_and_survives_a_reload()
     {
         await AskAsync($"MSET {string.Join(' ', Enumerable.Range(1, 300).Select(n => $"shop:user:{n} v"))}", "HSET shop:[a*]:7 f v");
+        await OpenAsync("nothing");
         (string Text, int Count)[] searches = [("shop:user:*", 300), ("*p:user:[^3-9]?", 20), (@"shop:\[a\*]", 1), ("shop:*:7", 2)];
         foreach ((string text, int count) in searches)
         {
@@ -171,6 +175,7 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
     [Fact]
     public async Task The_console_runs_only_what_the_user_types_and_confirms_and_its_replies_are_text()
     {
+        await Page.ViewAsync("console");
         await RunAsync("select 3", "OK");
         await Page.ShowsAsync("#prompt", "db 3");
         await RunAsync("""RPUSH FLUSHDB '<img src=x>' "\xff" "a\nb" ''""", "(integer) 4");
@@ -187,7 +192,7 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
         await Page.ShowsAsync("#replies", "may or may not have run");
 
         await Page.ClickAsync("[data-key=FLUSHDB]");
-        await Page.RunAsync("location.hash = '#console&line=FLUSHDB'");
+        await Page.RunAsync("location.hash = '#console&db=3&line=FLUSHDB'");
         await Page.EnterAsync("#line", """ "\x66lushDB" """);
         await Page.ShowsAsync("#question", "can delete");
         Assert.Empty(await Page.FindBarriersAsync());
@@ -206,6 +211,39 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
             await Page.EnterAsync("#line", line);
             await Page.ShowsAsync("#replies > :last-child samp", reply);
         }
+    }
+
+    [Fact]
+    public async Task A_filter_pages_through_all_matches_and_an_items_button_only_prepares_its_command()
+    {
+        await AskAsync("DEL sieve", $"RPUSH sieve {string.Join(' ', Enumerable.Range(0, 2_400).Select(n => n % 30 == 0 ? "Hit" : "no"))}");
+        await OpenAsync("sieve&key=sieve");
+        await Page.ShowsAsync(".pages", "1 to 50");
+        await Page.EnterAsync("#filter", "hIT");
+        await Page.ShowsAsync(".pages", "page: 50. Searched 1,471 of 2,400.");
+        await Page.ClickAsync("[data-page=next]");
+        await Page.ShowsAsync(".pages", "page: 30. Searched 2,400 of 2,400.");
+        await Page.ClickAsync("[data-prepare=edit]");
+        Assert.Equal("#console LSET sieve 1500 Hit", (await Page.RunAsync("`${location.hash} ${line.value}`")).GetString());
+        await Page.TypeAsync("ch");
+        await Page.PressAsync("Enter");
+        await Page.ShowsAsync("#replies", "Hitch\nOK");
+        await Page.RunAsync("history.back()");
+        await Page.ShowsAsync(".items", "1500\tHitch");
+
+        await AskAsync("SADD signs {\"a\":1} it's\r\n\"\\ \u00ff\0\"\\");
+        await OpenAsync("signs&key=signs");
+        for (int left = 3; left > 0; left--)
+        {
+            await Page.ShowsAsync("#value .facts", $"{left} member");
+            await Page.ClickAsync("[data-prepare=remove]");
+            Assert.Equal($":{left}", (await AskAsync("SCARD signs"))[0]);
+            await Page.PressAsync("Enter");
+            await Page.ShowsAsync("#replies > :last-child samp", "(integer) 1");
+            await Page.ViewAsync("keys");
+        }
+
+        Assert.Empty(Page.Faults);
     }
 
     private async Task OpenAsync(string prefix)
@@ -232,7 +270,7 @@ public sealed class UiCollectionTests(UiCollectionTests.Three three) : IClassFix
 
         public async ValueTask InitializeAsync()
         {
-            Shard = await Shard.StartAsync(3, "--redis-mode", "standalone");
+            Shard = await Shard.StartAsync(3, [.. Shard.Steady, "--redis-mode", "standalone"]);
             Node leader = await Shard.LeaderAsync();
             Page = await BrowserPage.OpenAsync(Shard.Folder["browser"]);
             await Page.GoToAsync($"{Shard.Nodes.First(node => node != leader).Url}/ui");

@@ -74,6 +74,22 @@ public sealed class UiOverlapTests
         Assert.Equal(from, (await page.RunAsync("places[1]")).GetString());
     }
 
+    [Fact]
+    public async Task An_open_node_never_asks_for_a_login_although_its_first_answers_fail()
+    {
+        await using Shard shard = await Shard.StartAsync(size: 1);
+        await using BrowserPage page = await OpenAsync(shard, """
+            window.prompts = [];
+            window.fetch = async (path, options) => {
+              const tries = path === '/access/me' && prompts.push(document.getElementById('token').textContent);
+              if (tries === 1) throw new DOMException('late', 'TimeoutError');
+              return tries === 2 ? new Response('', { status: 504 }) : plain(path, options);
+            };
+            """);
+        await page.ShowsAsync("#count", "0 keys");
+        Assert.Equal("", (await page.RunAsync("prompts.join('') + token.textContent")).GetString());
+    }
+
     /// <summary>Opens the page. The script runs before the page's own, and finds the browser's own fetch as <c>plain</c>.</summary>
     private static async Task<BrowserPage> OpenAsync(Shard shard, string script)
     {

@@ -31,6 +31,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
     {
         await using BrowserPage page = await OpenAsync();
         await page.ShowsAsync("#sentence", "All is well: 3 shards on 9 nodes serve all keys.");
+        await page.ViewAsync("cluster");
         await page.ShowsAsync("#slots", "All 16,384 slots have an owner.");
         foreach (Node node in Cluster.Nodes) await page.ShowsAsync("#shards", node.Api);
         await Wait.UntilAsync("each shard has a leader", async () => await CountAsync("""[...document.querySelectorAll('[data-label="Role"]')].filter(cell => cell.innerText === 'leader')""") == 3, Long);
@@ -38,6 +39,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#charts", "Requests per second");
         await page.ShowsAsync("#next", $"gache cluster show --at {First.Api}");
 
+        await page.ViewAsync("keys");
         await SetAsync("seen:a:1", "one");
         await SetAsync("seen:a:2", """{"name":"Ann","ages":[1,12345678901234567890]}""", "ttl=1d");
         await SetAsync("seen:b", "three");
@@ -68,7 +70,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
     }
 
     [Fact]
-    public async Task The_first_screen_has_all_nodes_and_the_keys_in_natural_order_and_the_open_key_stands_out()
+    public async Task Keys_are_in_natural_order_and_the_open_key_stands_out_and_all_nodes_fit_on_a_screen()
     {
         foreach (string name in (string[])["10", "b", "2", "C", "02", "10:a", "10:b", "9:a", "9:b"]) await SetAsync($"job:{name}", "v");
         await using BrowserPage page = await OpenAsync("#prefix=job%3A&key=job%3A2");
@@ -81,11 +83,12 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await Wait.UntilAsync("the keys are in order", async () => (await page.RunAsync(
             "[...document.querySelectorAll('.rows li > :first-child')].map(row => row.innerText).join(' ')")).GetString()
             == "9: 10: 2 3 10 a b C");
-        Assert.NotEqual(await ColourAsync(page, "#changes .key", "background"), await ColourAsync(page, "[aria-current]", "background"));
+        Assert.NotEqual(await ColourAsync(page, "#changes .key", "background"), await ColourAsync(page, ".open .key", "background"));
 
-        await Wait.UntilAsync("all nodes and the field for the prefix are in sight", async () => (await page.RunAsync("""
+        await page.ViewAsync("cluster");
+        await Wait.UntilAsync("all nodes are in sight", async () => (await page.RunAsync("""
             shards.querySelectorAll('[data-label=Role]').length === 9 && shards.scrollHeight <= shards.clientHeight
-            && [shards, prefix].every(one => one.getBoundingClientRect().bottom + scrollY < innerHeight)
+            && shards.getBoundingClientRect().bottom + scrollY < innerHeight
             """)).GetBoolean(), Long);
     }
 
@@ -98,7 +101,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
             await using BrowserPage page = await OpenAsync("#prefix=lines%2F");
             await page.ClickAsync(".rows .key");
             await page.ShowsAsync("#value pre", "it's");
-            string read = await LineAsync(".rows [data-copy]"), write = await LineAsync(".line:nth-child(2) [data-copy]"), remove = await LineAsync(".line:nth-child(3) [data-copy]");
+            string read = await LineAsync(".rows [data-copy]"), write = await LineAsync("#value .line:nth-child(2) [data-copy]"), remove = await LineAsync("#value .line:nth-child(3) [data-copy]");
             Assert.Equal("it's", await SucceedsAsync(read));
             await SucceedsAsync(write.Replace("--data-raw 'it", "--data-raw 'that", StringComparison.Ordinal));
             await page.ShowsAsync("#value pre", "that's");
@@ -214,7 +217,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await Wait.UntilAsync("a follower names the leader", async () =>
         {
             Node leader = await Cluster.LeaderAsync(0); // the browser's start may cause an election
-            if (follower is null || follower == leader) await page.GoToAsync($"{(follower = Cluster.Nodes.Take(3).First(node => node != leader)).Url}/ui");
+            if (follower is null || follower == leader) await page.GoToAsync($"{(follower = Cluster.Nodes.Take(3).First(node => node != leader)).Url}/ui#cluster");
             return (await page.TextAsync("#charts")).Contains("leader measures write latency. See: ", StringComparison.Ordinal);
         }, TimeSpan.FromSeconds(60));
 
@@ -244,7 +247,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
     [Fact]
     public async Task A_killed_leader_is_told_within_two_seconds_and_the_page_recovers()
     {
-        await using BrowserPage page = await OpenAsync();
+        await using BrowserPage page = await OpenAsync("#cluster");
         await page.ShowsAsync("#sentence", "All is well");
         await IsFastAsync(Soon, async () =>
         {
@@ -312,7 +315,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
     {
         Node leader = await Cluster.LeaderAsync(0);
         await using BrowserPage page = await OpenAsync();
-        await page.GoToAsync($"{Cluster.Nodes.Take(3).First(node => node != leader).Url}/ui");
+        await page.GoToAsync($"{Cluster.Nodes.Take(3).First(node => node != leader).Url}/ui#cluster");
         await page.ShowsAsync("#sentence", "All is well");
         await Wait.UntilAsync("each node has a figure", async () => (await page.RunAsync("""[...document.querySelectorAll('[data-label="Behind by"]')].filter(cell => /^\d/.test(cell.innerText)).length""")).GetInt32() == 9, Long);
     }
@@ -323,7 +326,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await using Shard shard = await Shard.StartAsync(3);
         await shard.WriteAsync(await shard.LeaderAsync(), "only", "v");
         await using BrowserPage page = await BrowserPage.OpenAsync(shard.Folder["browser"]);
-        await page.GoToAsync($"{shard.First.Url}/ui");
+        await page.GoToAsync($"{shard.First.Url}/ui#cluster");
         await Wait.UntilAsync("each node says how many keys it has", async () => (await page.RunAsync("""[...document.querySelectorAll('[data-label="Keys"]')].filter(cell => cell.innerText === '1').length""")).GetInt32() == 3, Long);
         await page.ShowsAsync("#count", "1 key");
     }
@@ -367,7 +370,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
     [Fact]
     public async Task Moving_slots_are_shown_with_what_is_left()
     {
-        await using BrowserPage page = await OpenAsync();
+        await using BrowserPage page = await OpenAsync("#cluster");
         await page.ShowsAsync("#sentence", "All is well");
         string[] shards = [.. (await ShardedCluster.ShardsAsync(First)).Select(shard => shard.GetProperty("shard").GetString()!)];
         await page.RunAsync("window.told = []; new MutationObserver(() => { const moves = document.querySelector('.moves')?.innerText; if (moves) told.push(moves); }).observe(document.body, { subtree: true, childList: true, characterData: true })");
@@ -403,8 +406,12 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await SetAsync("read:4", "a change");
         await page.ShowsAsync("#changes", "read:4");
         Assert.Equal(language, (await page.RunAsync("document.documentElement.lang === 'en' ? 'en-US' : document.documentElement.lang")).GetString());
-        Assert.True((await page.RunAsync("document.documentElement.scrollWidth <= innerWidth")).GetBoolean(), "the page is wider than the screen");
-        Assert.Empty(await page.FindBarriersAsync());
+        foreach (string view in (string[])["keys", "cluster"])
+        {
+            await page.ViewAsync(view);
+            Assert.True((await page.RunAsync("document.documentElement.scrollWidth <= innerWidth")).GetBoolean(), $"{view} is too wide");
+            Assert.Empty(await page.FindBarriersAsync());
+        }
     }
 
     [Fact]
@@ -472,10 +479,13 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         Assert.DoesNotContain("-X DELETE", await page.TextAsync("#value"), StringComparison.Ordinal);
         Assert.Equal("", await page.TextAsync("#shards"));
         Assert.Equal("Keys\nConsole", await page.TextAsync("header nav")); // and no link to the rest
+        Assert.True((await page.RunAsync("create.hidden && !document.querySelector('#value .actions')")).GetBoolean());
+        await page.ViewAsync("console");
         await page.EnterAsync("#line", "GET app/1");
         await page.ShowsAsync("#replies", "\"shown\"");
         await page.EnterAsync("#line", "DEL app/1");
         await page.ShowsAsync("#replies", "NOPERM");
+        await page.ViewAsync("keys");
         Assert.Equal("HTTP API", await page.TextAsync("footer"));
         await page.RunAsync("location.hash = '#prefix=other%2F'");
         await page.ShowsAsync("#changes", "Choose a prefix that you have permission to read.");
@@ -530,6 +540,11 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await LogInAsync(user: "");
         await page.ShowsAsync("#shards", node.Api);
         await page.ShowsAsync("#keys", "curl -u default -L");
+        await page.ClickAsync("#create");
+        await page.FillAsync("#new-name", "greeting");
+        await page.FillAsync("#text", "hello");
+        await page.ClickAsync("#save");
+        await page.ShowsAsync("#value pre", "hello");
 
         async Task LogInAsync(string user)
         {

@@ -10,7 +10,7 @@ public sealed class UiTopTests(UiCollectionTests.Three three) : IClassFixture<Ui
     {
         const string Key = "job:<b>bold";
         BrowserPage page = three.Page;
-        await page.ClickAsync("header a[href='#load']");
+        await page.ViewAsync("top");
 
         await Wait.UntilAsync("the key is hot, and the chart counts Redis commands", async () =>
         {

@@ -60,13 +60,13 @@ export async function refusalOf(response) {
 /** Returns the user's name and rights, and in 'told' the node's own words. On a node without logins everybody may do everything. */
 export async function askRights() {
   try {
-    const told = await (await ask('/access/me', {}, 3_000)).text();
+    const told = await (await ask('/access/me', {}, 30_000)).text();
     const me = JSON.parse(told);
     hasLogins = true;
     return { ...me, told, read: me.admin ? [''] : me.read ?? [], write: me.admin ? [''] : me.write ?? [], observe: me.observe || me.admin };
   } catch (error) {
     if (error.code === 'path-unknown') return { isOpen: true, read: [''], write: [''], observe: true };
-    hasLogins = true;
+    hasLogins ||= error.status === 401;
     throw error;
   }
 }

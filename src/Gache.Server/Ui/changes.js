@@ -4,6 +4,7 @@ import { refusalOf, send } from './api.js';
 import { inDatabase } from './database.js';
 import { byId, el, show } from './dom.js';
 import { summaryOf } from './items.js';
+import { DOCUMENT } from './json.js';
 import { idOf, nameOf, visible } from './keytext.js';
 import { paced } from './pace.js';
 import { t } from './text.js';
@@ -136,7 +137,8 @@ function parse(block) {
   if (kind !== 'put' && kind !== 'delete' && kind !== 'expire') return null;
   const { key, value, revision, type, count } = JSON.parse(data);
   if (type === 'string') return { kind, id: idOf(key), revision, value: null, at: new Date() }; // a large one, without its value
-  return { kind, id: idOf(key), revision, type, count, value: typeof value === 'string' && !type ? value.slice(0, 100) : null, at: new Date() };
+  const isText = typeof value === 'string' && (!type || type === DOCUMENT);
+  return { kind, id: idOf(key), revision, type, count, value: isText ? value.slice(0, 100) : null, at: new Date() };
 }
 
 function tell(events) {
@@ -163,7 +165,7 @@ function draw() {
     latest.length > 0 && el('ol', { class: 'changes' }, latest.map(({ kind, id, type, count, value, at }) => el('li', null,
       el('time', null, at.toLocaleTimeString('en-GB')), el('span', { class: `kind ${kind}` }, type ? t('change.items') : t(`change.${kind}`)),
       el('button', { type: 'button', class: 'key', 'data-key': id }, nameOf(id)),
-      type && el('span', { class: 'size' }, summaryOf({ type, count })),
+      type && value === null && el('span', { class: 'size' }, summaryOf({ type, count })),
       kind === 'put' && value !== null && el('span', { class: 'new' }, visible(value))))));
 }
 

@@ -2,6 +2,7 @@
 
 import { ask, ownRequests } from './api.js';
 import { byId, el, show } from './dom.js';
+import { ownCommands } from './redis.js';
 import { bytes, number, t } from './text.js';
 
 const MINUTES = 5;
@@ -30,9 +31,9 @@ const names = ['gache_http_answers_total', 'gache_redis_commands_total', 'gache_
 
 /** Takes a sample, and returns the metrics. If only leaders have a figure, the charts name the leader of this node's shard. */
 export async function sample(of) {
-  const own = ownRequests();
+  const [own, commands] = [ownRequests(), ownCommands()];
   const metrics = await (await ask('/metrics', {}, 5_000)).text();
-  const now = { at: performance.now(), own, ...sumsOf(metrics, names) };
+  const now = { at: performance.now(), own, commands, ...sumsOf(metrics, names) };
   leader = of; // only here, because another sample may have begun meanwhile
   const before = last;
   last = now;
@@ -47,7 +48,7 @@ function compare(before, now) {
   const seconds = (now.at - before.at) / 1000;
   return {
     at: now.at,
-    redis: grown('gache_redis_commands_total') / seconds,
+    redis: Math.max(0, grown('gache_redis_commands_total') - grown('commands')) / seconds,
     http: Math.max(0, grown('gache_http_answers_total') - (now.own - before.own)) / seconds,
     stages: STAGES.map(stage => {
       const count = grown(`gache_server_${stage}_duration_seconds_count`);
@@ -108,7 +109,7 @@ export function drawCharts() {
     figure(t('stages'), total ? milliseconds(total) : '–', milliseconds(topWrites),
       chart(STAGES.map((_, stage) => samples.map(one => one.stages[stage])), topWrites, t('chart', { title: t('stages'), now: total ? milliseconds(total) : '–', most: milliseconds(Math.max(0, ...writes)) })),
       el('ul', { class: 'legend' }, STAGES.map((stage, at) => el('li', null, el('i', { class: `swatch layer${at}` }), t(`stage.${stage}`), lastStages && ` ${milliseconds(lastStages[at])}`))),
-      !last.gache_server_is_leader && leader && el('p', null, t('stages.follower'), ' ', el('a', { href: `${location.protocol}//${leader}/ui` }, leader))),
+      !last.gache_server_is_leader && leader && el('p', null, t('stages.follower'), ' ', el('a', { href: `${location.protocol}//${leader}/ui#cluster` }, leader))),
     figure(t('memory'), t('of', { part: bytes(size), all: bytes(limit) }), bytes(topMemory),
       chart([memory], topMemory, t('chart', { title: t('memory'), now: bytes(size), most: bytes(most) }))));
 }

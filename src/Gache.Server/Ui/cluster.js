@@ -80,7 +80,7 @@ function rangesOf(shard) {
   return shard.slots.length > RANGES_SHOWN ? `${shown} ${t('and-more', { n: shard.slots.length - RANGES_SHOWN })}` : shown;
 }
 
-/** Draws the shard beside its members, so that the table is low enough to leave the keys in sight. */
+/** Draws the shard beside its members, so that the table stays low. */
 function shardCell(shard, colours) {
   return el('th', { rowspan: shard.members.length + 1, scope: 'rowgroup' },
     el('i', { class: `swatch ${colours.get(shard.shard)}` }), t('shard', { name: nameOfShard(shard) }), ' ',
@@ -97,7 +97,7 @@ function memberRow(member, place, isSilent, hasZones) {
   const cell = (name, ...content) => el('td', { 'data-label': t(`col.${name}`), class: isOld && 'old', title: isOld && t('last-known') }, content);
   return el('tr', { class: state },
     el('th', { scope: 'row' }, el('i', { class: `dot ${state}` }),
-      isHere ? member.apiAddr : el('a', { href: `${location.protocol}//${member.apiAddr}/ui`, rel: 'noreferrer' }, member.apiAddr),
+      isHere ? member.apiAddr : el('a', { href: `${location.protocol}//${member.apiAddr}/ui#cluster`, rel: 'noreferrer' }, member.apiAddr),
       isHere && [' ', el('small', null, t('here'))],
       state === 'down' && [' ', el('b', { class: 'bad' }, t('silent-node'))],
       state === 'late' && [' ', el('b', null, t('late'))]),

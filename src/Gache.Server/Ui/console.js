@@ -1,11 +1,12 @@
-// The console. Only its own form and its own button run a command, and nothing but the user and the history writes into its line.
+// The console. Only its own form and its own button run a command. The address never writes into its line.
 
-import { addressOf, database } from './database.js';
+import { database } from './database.js';
 import { byId, el, show } from './dom.js';
 import { visible } from './keytext.js';
-import { pairsOf, pipeline } from './redis.js';
-import { argumentsOf, replyText } from './replytext.js';
+import { call, pairsOf, pipeline } from './redis.js';
+import { argumentsOf, lineOf, replyText } from './replytext.js';
 import { t } from './text.js';
+import { consoleAddress } from './views.js';
 
 const HISTORY = 'gache-history';
 const KEPT = 100; // lines of the history, and replies on the page
@@ -40,6 +41,13 @@ export function enterConsole(user) {
   [history, back, question, input.value] = [{ user, lines: [] }, 0, null, ''];
   sessionStorage.removeItem(HISTORY);
   show(byId('replies'));
+}
+
+/** Writes a command into the line, for the user to change and run. */
+export function prepare(command) {
+  [input.value, back] = [lineOf(command), 0];
+  edited();
+  input.focus();
 }
 
 async function readDocs() {
@@ -77,16 +85,14 @@ async function run({ line, words, start, db }) {
   replies.scrollTop = replies.scrollHeight;
   let reply;
   try {
-    // A pipeline goes on after a refused SELECT, and the command would run in database 0.
-    if (db) [reply] = await pipeline(0, [['SELECT', db]], running.signal);
-    if (!reply?.error) [reply] = await pipeline(db, [words], running.signal);
+    reply = await call(db, words, running.signal);
   } catch (error) {
     reply = { error: error.problem?.detail ?? t('console.unknown') };
   }
   running = null;
   output.textContent = replyText(reply, isReport.test(start));
   output.className = reply?.error ? 'bad' : '';
-  if (start.startsWith('SELECT ') && reply === 'OK') location.hash = addressOf(Number(words[1]), '');
+  if (start.startsWith('SELECT ') && reply === 'OK') location.hash = consoleAddress(Number(words[1]));
   drawConsole();
   replies.scrollTop = replies.scrollHeight;
   if (document.activeElement === input) byId('hint').scrollIntoView({ block: 'nearest' });
@@ -114,7 +120,7 @@ export function drawConsole() {
   show(byId('hint'), running ? button('abort', t('stop')) : hint());
   show(byId('question'), question && [
     el('p', null, el('code', null, visible(question.line)), ' ', t(`danger.${question.danger}`)),
-    button('cancel', t('console.cancel')), button('confirm', t('console.confirm'))]);
+    button('cancel', t('cancel')), button('confirm', t('console.confirm'))]);
 }
 
 function edited() {
@@ -132,6 +138,9 @@ input.addEventListener('paste', event => {
   fault = 'console.lines';
   drawConsole();
 });
+
+// The Enter that prepared a command may still be held down.
+input.addEventListener('keydown', event => event.key === 'Enter' && event.repeat && event.preventDefault());
 
 input.addEventListener('keydown', event => {
   const to = back + { ArrowUp: 1, ArrowDown: -1 }[event.key];

@@ -1,4 +1,4 @@
-// The database whose keys the page shows. Redis clients have 16; over HTTP only database 0 can be changed.
+// The database whose keys the page shows. Redis clients have 16.
 
 import { byId, el, show } from './dom.js';
 import { t } from './text.js';

@@ -1,8 +1,9 @@
 // Draws a page of a collection's items as a table.
 
 import { el } from './dom.js';
+import { DOCUMENT } from './json.js';
 import { bytesAsText, visible } from './keytext.js';
-import { duration, number, t } from './text.js';
+import { bytes, duration, number, t } from './text.js';
 
 const CELL = 160; // characters; a button shows the rest
 const FIELDS = 12; // of a stream's entry; the line for curl reads all
@@ -10,29 +11,49 @@ const FIELDS = 12; // of a stream's entry; the line for curl reads all
 /** The columns of each type. All but the index are properties of the items. */
 const columns = { hash: ['field', 'value'], list: ['index', 'value'], set: ['member'], zset: ['member', 'score'], stream: ['id', 'fields'] };
 
+/** The commands that buttons prepare in the console, without their key. Those for a new item have placeholders. */
+const commands = {
+  hash: { add: () => ['HSET', 'field', 'value'], edit: item => ['HSET', item.field, item.value], remove: item => ['HDEL', item.field] },
+  list: { add: () => ['RPUSH', 'value'], edit: item => ['LSET', `${item.index}`, item.value], remove: item => ['LREM', '1', item.value] },
+  set: { add: () => ['SADD', 'member'], remove: item => ['SREM', item.member] },
+  zset: { add: () => ['ZADD', '0', 'member'], edit: item => ['ZADD', `${item.score}`, item.member], remove: item => ['ZREM', item.member] },
+  stream: { add: () => ['XADD', '*', 'field', 'value'], remove: item => ['XDEL', item.id] },
+};
+
+/** Returns the command to 'add' an item to a key, or to 'edit' or 'remove' the one in a row of the result. */
+export const commandOf = (key, { type, items, place }, verb, row) =>
+  commands[type][verb](items && { index: place.offset + row, ...items[row] }).toSpliced(1, 0, key);
+
 let cut = []; // the whole contents of the drawn cells that were too long
 
 /** Returns the type and the number of items in few words, as a row of a list has them. */
-export const summaryOf = ({ type, count }) => `${t(`type.${type}`)} · ${number(count)}`;
+export const summaryOf = ({ type, count }) => `${t(`type.${type}`)} · ${type === DOCUMENT ? bytes(count) : number(count)}`;
 
 /** Returns the content of a cell that was too long, by the number that its button has. */
 export const contentOf = at => cut[at];
 
 /** Draws the items of a result, and the buttons that lead to other pages. */
-export function itemTable({ type, count, items, next, place }, name, isGone) {
+export function itemTable({ type, count, items, next, place, searched }, name, isGone, mayWrite) {
   cut = [];
   if (!items) return el('p', null, t('items.no-url'));
   if (count === 0) return el('p', null, t('items.none'));
   const turn = (to, isPossible) => el('button', { type: 'button', 'data-page': to, 'aria-disabled': !isPossible && 'true' }, t(`page.${to}`));
+  const buttons = row => ['edit', 'remove'].filter(verb => commands[type][verb]).map(verb =>
+    el('button', { type: 'button', 'data-prepare': verb, 'data-row': row, title: t('items.prepare') }, t(`verb.${verb}`)));
+  const isFiltered = searched !== undefined;
   return [
     // The id differs from page to page, so that another page begins at its top.
-    el('div', { id: `items-${place.offset}`, class: `items ${type}`, tabindex: 0, role: 'group', 'aria-label': t('value-of', { key: name }) },
+    el('div',
+      { id: `items-${searched ?? place.offset}`, class: `items ${type}`, tabindex: 0, role: 'group', 'aria-label': t('value-of', { key: name }) },
       el('table', null,
-        el('thead', null, el('tr', null, columns[type].map(column => el('th', { scope: 'col', class: column }, t(`item.${column}`))))),
+        el('thead', null, el('tr', null, columns[type].map(column => el('th', { scope: 'col', class: column }, t(`item.${column}`))),
+          mayWrite && el('th', { scope: 'col' }, el('span', { class: 'unseen' }, t('column.command'))))),
         el('tbody', null, items.map((item, at) =>
-          el('tr', null, columns[type].map(column => el('td', { class: column }, cellOf(column, item, place.offset + at)))))))),
-    !isGone && (next || place.before) && el('p', { class: 'pages' },
-      el('span', null, t('items.range', { first: place.offset + 1, last: place.offset + items.length })),
+          el('tr', null, columns[type].map(column => el('td', { class: column }, cellOf(column, item, item.index ?? place.offset + at))),
+            mayWrite && el('td', { class: 'verbs' }, buttons(at))))))),
+    !isGone && (next || place.before || isFiltered) && el('p', { class: 'pages' },
+      el('span', null, isFiltered ? t('items.matches', { n: items.length, searched, all: count })
+        : t('items.range', { first: place.offset + 1, last: place.offset + items.length })),
       turn('first', place.before), turn('previous', place.before), turn('next', next)),
   ];
 }

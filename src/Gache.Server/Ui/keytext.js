@@ -122,10 +122,12 @@ export const curlRead = (id, rights, isBinary = false) => (hasUrl(id) ? `curl ${
 export const curlReadItems = (id, rights) => (hasUrl(id) ? `curl ${loginOf(rights)}-L ${urlOf(id, '?format=json')}` : curlRead(id, rights));
 
 /** Returns the line that changes a key, with its present value or with a file. A time to live is kept. Null if there is no such line. */
-export function curlWrite(id, rights, value, expires) {
+export function curlWrite(id, rights, value, expires, isDocument) {
   const argument = quoteValue(value);
-  if (!hasUrl(id)) return argument === null ? null : curlBatch(id, rights, 'set', { value, ...(expires ? { ttl: 'keep' } : {}) });
-  return `curl ${loginOf(rights)}-L ${argument === null ? '-T FILE' : `--data-raw ${argument}`} ${urlOf(id, expires ? '?ttl=keep' : '')}`;
+  if (!hasUrl(id) && (argument === null || isDocument)) return null;
+  if (!hasUrl(id)) return curlBatch(id, rights, 'set', { value, ...(expires ? { ttl: 'keep' } : {}) });
+  const query = [isDocument && 'type=json', expires && 'ttl=keep'].filter(Boolean).join('&');
+  return `curl ${loginOf(rights)}-L ${argument === null ? '-T FILE' : `--data-raw ${argument}`} ${urlOf(id, query && `?${query}`)}`;
 }
 
 /** Returns the line that removes a key. */

@@ -2,14 +2,15 @@
 
 import { ask } from './api.js';
 import { copyButton } from './copy.js';
-import { database, hasOthers, inDatabase } from './database.js';
+import { addressOf, database, hasOthers, inDatabase } from './database.js';
 import { byId, el, show } from './dom.js';
-import { summaryOf } from './items.js';
+import { DOCUMENT } from './json.js';
 import { curlRead, curlReadItems, folderEnd, foldersOf, idOf, loginOf, mayRead, nameOf, server, shortName } from './keytext.js';
 import { paced } from './pace.js';
 import { matcherOf } from './search.js';
+import { measure } from './sizes.js';
 import { Sorted } from './sorted.js';
-import { t } from './text.js';
+import { bytes, duration, t } from './text.js';
 
 const PAGE = 1_000; // keys in an answer, the most that a node gives
 const FIRST = 20_000; // keys that are read without being asked to
@@ -146,7 +147,7 @@ function add(found) {
   const freshBranches = [];
   for (const { id, type, count } of found) {
     if (keys.has(id)) continue;
-    const row = { id, name: '', type, count };
+    const row = { id, name: '', type: type === 'string' ? undefined : type, count };
     keys.set(id, row);
     const end = endOfFolder(id);
     if (end < 0) {
@@ -189,6 +190,7 @@ export function follow(events) {
     const row = keys.get(id);
     if (kind === 'put' && hasType(event.type)) {
       gone.delete(id);
+      remeasure(id);
       if (!row) put.push(event);
       else if (row.type !== event.type || row.count !== event.count) [row.type, row.count, isChanged] = [event.type, event.count, true];
       continue;
@@ -204,6 +206,24 @@ export function follow(events) {
 
 const drawSoon = paced(PAUSE, draw);
 
+/** Marks a key's size and TTL as old. */
+export const remeasure = id => delete keys.get(id)?.dueAt;
+
+/** Returns the rows of the keys that are in sight, each with its element. */
+function rowsInSight() {
+  const box = byId('list').querySelector('.rows');
+  if (document.hidden || !box?.offsetParent) return [];
+  return [...box.children]
+    .filter(line => line.offsetTop + line.offsetHeight > box.scrollTop && line.offsetTop < box.scrollTop + box.clientHeight)
+    .map(line => ({ line, row: keys.get(line.firstChild.dataset.key) })).filter(({ row }) => row);
+}
+
+/** Reads the sizes and TTLs of the rows in sight if they are old, and counts the TTLs down. */
+export const tickList = paced(2 * PAUSE, async () => {
+  await measure(rowsInSight().map(({ row }) => row));
+  for (const { line, row } of rowsInSight()) show(line, [...keyRow(row).childNodes]);
+});
+
 /** Draws the texts again in another language. */
 export const redrawList = draw;
 
@@ -211,8 +231,9 @@ function draw() {
   if (!rights) return;
   const isAllowed = mayList(prefix, rights);
   const isWhole = cursor === null && !gap;
-  show(byId('path'), el('a', { href: '#keys', 'data-prefix': '' }, t('all-keys')), foldersOf(prefix).map((folder, at, all) =>
-    el('a', { href: '#keys', 'data-prefix': folder }, nameOf(folder.slice((all[at - 1] ?? '').length)))));
+  show(byId('path'), el('a', { href: addressOf(database(), ''), 'data-prefix': '' }, t('all-keys')),
+    foldersOf(prefix).map((folder, at, all) =>
+      el('a', { href: addressOf(database(), folder), 'data-prefix': folder }, nameOf(folder.slice((all[at - 1] ?? '').length)))));
   show(byId('count'),
     !isAllowed ? t('choose-prefix') : isWhole ? t('count', { n: keys.size }) : t(search.pattern || search.type ? 'count.searched' : 'count.some', { n: keys.size, searched }),
     isAllowed && cursor !== null && (reading ? el('button', { type: 'button', 'data-do': 'stop' }, t('stop')) : el('button', { type: 'button', 'data-do': 'read-on' }, t('read-on'))),
@@ -230,11 +251,13 @@ function draw() {
   const all = branches.rows.length + leaves.rows.length;
   const shownFolders = branches.rows.slice(0, rows);
   show(byId('list'),
+    el('p', { class: 'heads' }, ['column.key', 'search.type', 'column.size', 'ttl'].map(name => el('span', null, t(name)))),
     el('ul', { class: 'rows' },
       // A folder with one key would only be in the way.
       shownFolders.map(({ id, count, first }) => (count === 1 && first && isWhole ? keyRow(first) : folderRow(id, count, isWhole))),
       leaves.rows.slice(0, rows - shownFolders.length).map(keyRow)),
     all > rows && el('button', { type: 'button', 'data-do': 'show-more' }, t('show-more', { n: all - rows })));
+  tickList();
 }
 
 function empty() {
@@ -249,10 +272,15 @@ const folderRow = (id, count, isWhole) => el('li', null,
   el('button', { type: 'button', class: 'folder', 'data-prefix': id }, shortName(id, prefix)),
   count !== null && el('span', { class: 'number' }, t(isWhole ? 'count' : 'count.least', { n: count })));
 
-function keyRow({ id, type, count }) {
+function keyRow({ id, type, count, size, expiresAt }) {
+  const isCollection = type && type !== DOCUMENT;
+  const length = type ? count : size;
+  const left = expiresAt - performance.now();
   const name = shortName(id, prefix);
   return el('li', { class: id === open && 'open' },
     el('button', { type: 'button', class: 'key', 'data-key': id, 'aria-current': id === open && 'true' }, name),
-    el('span', { class: 'number', hidden: !type }, type && summaryOf({ type, count })),
-    mayRead(id) && copyButton((type ? curlReadItems : curlRead)(id, rights), 'curl', t('copy.read', { key: name })));
+    el('span', { class: 'type' }, t(`type.${type ?? 'string'}`)),
+    el('span', { class: 'length' }, isCollection ? t(`size.${type}`, { n: count }) : length !== undefined && bytes(length)),
+    el('span', { class: 'ttl' }, expiresAt && (left === Infinity ? '–' : duration(left))),
+    mayRead(id) && copyButton((isCollection ? curlReadItems : curlRead)(id, rights), 'curl', t('copy.read', { key: name })));
 }

@@ -5,16 +5,22 @@ import { isWatched, redrawChanges, resume, watch, watchFrom } from './changes.js
 import { drawCharts, sample } from './charts.js';
 import { drawCluster } from './cluster.js';
 import { adviceList, commandsFor } from './commands.js';
-import { drawConsole, enterConsole } from './console.js';
+import { drawConsole, enterConsole, prepare } from './console.js';
 import { copyOf } from './copy.js';
 import { addressOf, chooseDatabase, database, drawDatabases, noteDatabases } from './database.js';
 import { byId, el, show } from './dom.js';
+import { afterEdit, beginEdit, drawEditor, enterEditor, leaveEditor } from './editor.js';
 import { judge } from './health.js';
-import { follow, list, mark, mayList, readOn, redrawList, showMore, stop } from './list.js';
+import { foldersOf } from './keytext.js';
+import { follow, list, mark, mayList, readOn, redrawList, showMore, stop, tickList } from './list.js';
 import { parseSearch, searchText, TYPES } from './search.js';
 import { changeLanguage, languageNow, t } from './text.js';
 import { drawTop, forgetTop, lookAtTop, pauseTop, resizeTop } from './top.js';
-import { chooseMode, chooseOrder, followValue, openItem, openKey, openValue, readValue, showWhole, tick, turnPage } from './value.js';
+import {
+  askChange, chooseMode, chooseOrder, editValue, followValue, itemCommand, openItem, openKey, openValue, readValue, refreshValue,
+  showWhole, tick, turnPage,
+} from './value.js';
+import { consoleAddress, drawViews } from './views.js';
 
 const LOOK = 800; // milliseconds between two questions about health
 const MOVES = 2_000;
@@ -123,22 +129,22 @@ async function logIn() {
       await logIn();
       return;
     }
-    state.isSilent = error.status === undefined;
-    if (error.status === undefined || error.status === 503) setTimeout(logIn, 1_000);
-    else state.refusal = error.message;
+    // Only a refusal says that a login is needed. After a timeout, or an error of a proxy, the page asks again.
+    const isRefused = error.status === 401 || error.status === 403;
+    state.isSilent = !isRefused && !error.problem;
+    if (isRefused) state.refusal = error.message;
+    else setTimeout(logIn, 1_000);
+    drawToken();
     draw();
     return;
   }
-  const isReader = state.rights.read.length > 0;
-  byId('keys').hidden = !isReader;
-  byId('console').hidden = !isReader && state.rights.write.length === 0 && !state.rights.observe;
   enterConsole(state.rights.name ?? '');
-  for (const id of ['cluster', 'load', 'activity', 'commands']) byId(id).hidden = !state.rights.observe;
-  for (const link of document.querySelectorAll('header nav a')) link.hidden = byId(link.hash.slice(1)).hidden;
+  enterEditor(state.rights.name ?? '');
+  byId('create').hidden = state.rights.write.length === 0;
   byId('metrics').hidden = !state.rights.observe || !isStranger() && !state.rights.isOpen; // a link carries no token
   forgetTop();
   drawToken();
-  restore();
+  restore(true);
 }
 
 /** Logs in, and shows the cluster at once. */
@@ -150,7 +156,7 @@ async function enter() {
 const isStranger = () => !state.rights || state.rights.name === 'anyone';
 
 function drawToken() {
-  const isAsked = isStranger() && !state.rights?.isOpen;
+  const isAsked = state.rights ? isStranger() : state.refusal !== '';
   const hasNothing = !state.rights?.observe && !state.rights?.read.length;
   byId('token').hidden = !isAsked;
   show(byId('token'), isAsked && el('form', { id: 'login-form' },
@@ -171,34 +177,52 @@ function go(start, pattern = '') {
   byId('type').value = search.type;
   watch(mayList(prefix, state.rights) ? prefix : null, changed, () => {
     list(prefix, search, state.rights);
-    readOpenValue();
+    refreshValue();
   });
   list(prefix, search, state.rights, from => {
     watchFrom(from);
-    readOpenValue(); // it may have changed after it was read and before this place
+    refreshValue(); // it may have changed after it was read and before this place
   });
 }
 
-const readOpenValue = async () => openKey() !== null && readValue();
+const keysAddress = () => addressOf(database(), prefix, openKey(), search);
 
 /** Writes what is shown into the address, so that a reload and the browser's buttons work. */
-function remember() {
-  const address = addressOf(database(), prefix, openKey(), search);
+function remember(address = keysAddress()) {
   if (address !== location.hash) history.pushState(null, '', address);
+  drawViews(state.rights, keysAddress());
 }
 
-/** Shows the keys that the address names. */
-function restore() {
-  const form = /^#prefix=([^&]*)(?:&db=(\d+))?(&match=[^&]*)?(?:&type=(\w+))?(?:&key=(.+))?$/;
-  const [, start, db, match, type, named] = form.exec(location.hash) ?? form.exec(addressOf(database(), prefix, openKey(), search));
-  search.type = TYPES.includes(type) ? type : '';
-  chooseDatabase(Number(db ?? 0));
-  const key = byId('keys').hidden ? null : named ?? null;
-  openValue(key, state.rights);
-  go(start, new URLSearchParams(match).get('match') ?? '');
-  mark(key);
+/** Shows what the address names. Behind another view the keys stay as they are, unless the database or the rights have changed. */
+function restore(hasNewRights = false) {
+  const form = /^#prefix=([^&]*)(?:&db=\d+)?(&match=[^&]*)?(?:&type=([\w-]+))?(?:&key=(.+))?$/;
+  const db = Number(/&db=(\d+)/.exec(location.hash)?.[1] ?? 0);
+  const behind = db === database() && location.hash ? keysAddress() : addressOf(db, '');
+  const [address, start, match, type, named] = form.exec(location.hash) ?? form.exec(behind);
+  if (hasNewRights || address !== keysAddress()) {
+    search.type = TYPES.includes(type) ? type : '';
+    chooseDatabase(db);
+    const key = state.rights.read.length > 0 ? named ?? null : null;
+    leaveEditor();
+    openValue(key, state.rights);
+    go(start, new URLSearchParams(match).get('match') ?? '');
+    mark(key);
+  } else if (named && byId('keys').hidden) {
+    readValue(); // the console may have changed a filtered collection
+  }
+  drawViews(state.rights, keysAddress());
   drawConsole();
 }
+
+afterEdit(saved => {
+  if (saved?.db === database() && !byId('keys').hidden) {
+    if (!saved.id.startsWith(prefix)) go(foldersOf(saved.id).at(-1) ?? '');
+    openOne(saved.id);
+  }
+  byId(openKey() === null ? 'create' : 'value').focus();
+  show(byId('said'), saved && t('saved'));
+  setTimeout(() => show(byId('said')), 1_500);
+});
 
 function changed(events) {
   follow(events);
@@ -206,6 +230,7 @@ function changed(events) {
 }
 
 async function openOne(id) {
+  leaveEditor();
   const reading = openValue(id, state.rights);
   mark(id);
   remember();
@@ -240,11 +265,17 @@ function drawWords() {
   drawDatabases();
   show(byId('type'), ['', ...TYPES].map(value => el('option', { value }, t(`type.${value || 'any'}`))));
   drawConsole();
+  drawEditor();
   drawTop();
   redrawChanges();
 }
 
 const actions = {
+  create: () => beginEdit(foldersOf(prefix).at(-1) ?? ''),
+  edit: editValue,
+  ttl: () => askChange('ttl'),
+  delete: () => askChange('delete'),
+  keep: () => askChange(null),
   'read-on': readOn,
   stop,
   'show-more': showMore,
@@ -263,6 +294,7 @@ const actions = {
   'log-out': () => {
     token.value = null;
     enterConsole(null);
+    enterEditor(null);
     location.reload();
   },
 };
@@ -270,15 +302,18 @@ const actions = {
 document.addEventListener('click', event => {
   const target = event.target.closest('button, a');
   if (!target) return;
-  const { copy, key, mode, page, item, reveal, prefix: start, do: action } = target.dataset;
+  const { copy, key, mode, page, item, view, row, prepare: verb, prefix: start, do: action } = target.dataset;
   if (copy !== undefined) copyOf(target);
   else if (key !== undefined) openOne(key);
-  else if (reveal !== undefined) setTimeout(() => byId('keys').scrollIntoView()); // after the browser has noted the place to come back to
+  else if (view === 'console') setTimeout(() => byId('line').focus()); // after the browser has followed the link
   else if (mode) chooseMode(mode);
   else if (page) turnPage(page);
   else if (item) openItem(Number(item));
   else if (action) actions[action]();
-  else if (start !== undefined) {
+  else if (verb) {
+    remember(consoleAddress());
+    prepare(itemCommand(verb, Number(row)));
+  } else if (start !== undefined) {
     event.preventDefault();
     go(start);
     remember();
@@ -286,9 +321,7 @@ document.addEventListener('click', event => {
   }
 });
 
-addEventListener('popstate', () => {
-  if (location.hash.startsWith('#prefix=') || !location.hash) restore();
-});
+addEventListener('popstate', () => state.rights && restore());
 
 // In a list of rows, the arrows go from row to row.
 document.addEventListener('keydown', event => {
@@ -303,7 +336,7 @@ function find() {
   const typed = parseSearch(byId('prefix').value);
   search.type = byId('type').value;
   go(typed.prefix, typed.pattern);
-  remember();
+  remember(byId('keys').hidden ? location.hash : keysAddress()); // the user may have left while the typing paused
 }
 
 let typing = 0;
@@ -340,8 +373,9 @@ await enter();
 repeat(LOOK, look);
 repeat(() => Math.max(MOVES, (state.shards?.length ?? 0) * 50), lookAtMoves); // this question goes to all shards
 repeat(() => Math.max(ALARMS, (state.shards?.length ?? 0) * 150), lookAtAlarms); // this one goes to all nodes
-repeat(UNWATCHED, async () => openKey() !== null && !isWatched(openKey()) && readValue());
+repeat(UNWATCHED, async () => openKey() !== null && !isWatched(openKey()) && refreshValue());
 repeat(() => (isFirstRound ? 50 : NEXT_NODE), lookAtNode);
 repeat(2_000, async () => state.rights.observe && noteDatabases(await sample(ownLeader())) && redrawList());
 repeat(2_000, lookAtTop);
 setInterval(tick, 1_000);
+setInterval(tickList, 1_000);

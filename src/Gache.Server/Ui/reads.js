@@ -1,21 +1,27 @@
-// Reads one key: a string with its value, or a collection with one page of its items.
+// Reads one key: a string or document with its value, or a collection with one page of its items.
 
 import { ask, refusalOf, Refused, send } from './api.js';
 import { database, inDatabase } from './database.js';
-import { hasUrl, jsonOf } from './keytext.js';
+import { DOCUMENT } from './json.js';
+import { bytesAsText, hasUrl, jsonOf } from './keytext.js';
 import { readGroups, readNewest } from './streams.js';
 
 const ITEMS = 50; // on a page
+const BATCH = 1_000; // items that a filter reads at once
+const SEARCHED = 100_000; // items that a filter reads for one page
 const TIMEOUT = 30_000; // milliseconds
 
 /** The place of the first page. A place has the page's cursor, the number of items before it, and the place of the page before it. */
 export const FIRST_PAGE = { cursor: null, offset: 0, before: null };
 
 /** Returns the place of the page after that of a result. */
-export const placeAfter = ({ next, items, place }) => ({ cursor: next, offset: place.offset + items.length, before: place });
+export const placeAfter = ({ next, items, place, rest }) => ({ cursor: next, offset: place.offset + items.length, ...rest, before: place });
+
+const isText = type => !type || type === 'string' || type === DOCUMENT;
 
 /**
- * Returns a key's revision and expiresInMs, and its value or else type, count, items, next and place. Throws if the key does not exist.
+ * Returns a key's revision and expiresInMs, and its value and isDocument, or else type, count, items, next and place.
+ * Throws if the key does not exist.
  * @param last is the result before. After a collection the value is not read, because that would pack a whole hash or list.
  * @param wantsNewest is true to read a stream from its end.
  */
@@ -26,14 +32,21 @@ export async function readKey(id, place, last, wantsNewest) {
   }
   const [page, facts] = await Promise.all([wantsNewest ? readFromEnd(id, place, last) : readPage(id, place), readFacts(id)]);
   if (page.type === 'stream') Object.assign(page, await readGroups(id));
-  if (page.type !== 'string') return { ...page, ...facts };
-  return database() === 0 ? readWhole(id) : { value: page.items[0].value, ...facts };
+  if (!isText(page.type)) return { ...page, ...facts };
+  return database() === 0 ? readWhole(id) : { ...textIn(page), ...facts };
 }
+
+const textIn = ({ type, items }) => (isText(type) ? { value: items[0].value, isDocument: type === DOCUMENT } : { type });
+
+/** Returns value and isDocument of a key in any database, and in database 0 its revision. A collection has only its type. */
+export const readText = async (db, id) =>
+  (db === 0 ? readWhole(id) : textIn(await (await ask(`/key/${id}?format=json&limit=1&db=${db}`, {}, TIMEOUT)).json()));
 
 async function readWhole(id) {
   const text = await (await ask('/batch', { method: 'POST', body: JSON.stringify({ op: 'get', key: jsonOf(id) }) }, TIMEOUT)).text();
   const told = JSON.parse(text);
-  if (told.error && !told.type) throw new Refused(told.status, told.error);
+  if (told.error && isText(told.type)) throw new Refused(told.status, told.error);
+  if (isText(told.type)) [told.isDocument, told.type] = [told.type === DOCUMENT, undefined];
   return { ...told, revision: /"revision":(\d+)/.exec(text)?.[1] }; // a number in JavaScript may be too short for it
 }
 
@@ -45,15 +58,44 @@ async function readFromEnd(id, place, last) {
 }
 
 /** Reads a page. It is the first one if the collection has become too short for the place, or has another type. */
-async function readPage(id, place) {
+async function readPage(id, place, limit = ITEMS) {
   const cursor = place.cursor === null ? '' : `&cursor=${encodeURIComponent(place.cursor)}`;
   try {
-    const page = await (await ask(`/key/${id}?format=json&limit=${ITEMS}${inDatabase('&')}${cursor}`, {}, TIMEOUT)).json();
+    const page = await (await ask(`/key/${id}?format=json&limit=${limit}${inDatabase('&')}${cursor}`, {}, TIMEOUT)).json();
     if (!cursor || page.items.length > 0 || page.next) return { ...page, place };
   } catch (error) {
     if (!cursor || error.code !== 'parameter-malformed') throw error;
   }
-  return readPage(id, FIRST_PAGE);
+  return readPage(id, FIRST_PAGE, limit);
+}
+
+function contains(part, text) {
+  if (typeof part !== 'object') return `${part}`.toLowerCase().includes(text);
+  if (part.base64) return contains(bytesAsText(Array.from(atob(part.base64), char => char.charCodeAt(0))), text);
+  return Object.values(part).some(inner => contains(inner, text));
+}
+
+/**
+ * Returns a page of the items that contain a text, in any letter case. Each has its index, and 'searched' counts the items so far.
+ * A page may end within a batch. The next one, at the place 'rest', then reads that batch again, and skips its first items.
+ * @param isWanted returns false once the user has asked for something else.
+ */
+export async function readMatches(id, place, text, isWanted) {
+  const items = [];
+  let rest = place;
+  for (let batches = 1; ; batches++) {
+    const page = await readPage(id, rest, BATCH);
+    if (isText(page.type)) return readKey(id, FIRST_PAGE);
+    if (page.place !== rest) [items.length, place] = [0, FIRST_PAGE];
+    const { cursor, offset, skipped = 0 } = page.place;
+    let at = skipped;
+    for (; at < page.items.length && items.length < ITEMS; at++) {
+      if (contains(page.items[at], text.toLowerCase())) items.push({ ...page.items[at], index: offset + at });
+    }
+    rest = at < page.items.length ? { cursor, offset, skipped: at } : page.next && { cursor: page.next, offset: offset + at };
+    if (rest && items.length < ITEMS && batches < SEARCHED / BATCH && isWanted()) continue;
+    return { ...page, ...await readFacts(id), items, place, rest, next: Boolean(rest), searched: offset + at };
+  }
 }
 
 /** Reads what a page does not have. The condition fails for every key that exists, so the node sends only headers. */

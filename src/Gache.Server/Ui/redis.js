@@ -6,8 +6,14 @@ import { bytes, t } from './text.js';
 const MOST_BYTES = 16 << 20; // of an answer
 const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true });
 
+let sent = 0;
+
+/** Returns how many commands this page has sent. The charts leave them out. */
+export const ownCommands = () => sent;
+
 /** Returns a reply for each command: a string, {base64}, a BigInt, null, {error}, or an array of these. */
 export async function pipeline(db, commands, signal = AbortSignal.timeout(30_000)) {
+  sent += commands.length + (db ? 1 : 0);
   const body = JSON.stringify(db ? [['SELECT', db], ...commands] : commands);
   const headers = { 'Content-Type': 'application/json', 'Upstash-Encoding': 'base64' };
   const answer = await send('/redis/pipeline', { method: 'POST', headers, body, signal });
@@ -15,6 +21,13 @@ export async function pipeline(db, commands, signal = AbortSignal.timeout(30_000
   const replies = JSON.parse(await textOf(answer), decode).map(reply => ('error' in reply ? reply : reply.result));
   const selected = db && replies.shift();
   return selected.error ? commands.map(() => selected) : replies;
+}
+
+/** Returns the reply to one command, which may write. */
+export async function call(db, command, signal) {
+  // A pipeline goes on after a refused SELECT, and the command would run in database 0.
+  const [selected] = db ? await pipeline(0, [['SELECT', db]], signal) : [];
+  return selected?.error ? selected : (await pipeline(db, [command], signal))[0];
 }
 
 /** Turns a flat list of names and values into pairs. */

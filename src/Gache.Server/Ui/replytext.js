@@ -26,13 +26,24 @@ const idOfQuoted = text => text.split(/(\\x[\da-fA-F]{2}|\\u\{[\da-f]{1,5}\}|\\.
   return part.length > 3 ? idOfName(part.toLowerCase()) : idOf(controls[part[1]] ?? part.slice(1));
 }).join('');
 
+/** Returns the line that argumentsOf splits into these arguments. */
+export const lineOf = command => command.map(argument => {
+  if (typeof argument !== 'string') return quoted(argument);
+  if (/^[\w.:/@*{}+-]+$/.test(argument)) return argument;
+  const isPlain = visible(argument) === argument && !/['\\]/.test(argument);
+  return isPlain && argument.includes('"') ? `'${argument}'` : quoted(argument);
+}).join(' ');
+
+function quoted(value, most) {
+  if (typeof value === 'string') return `"${visible(value.slice(0, most).replace(/[\n\r\t"\\]/g, char => escapes[char]))}"`;
+  return `"${bytesAsText(Array.from(atob(value.base64).slice(0, most), char => char.charCodeAt(0))).replaceAll('"', '\\"')}"`;
+}
+
 function textOf(reply) {
   if (reply === null) return '(nil)';
   if (typeof reply === 'bigint') return `(integer) ${reply}`;
   if (Array.isArray(reply)) return '(empty array)';
-  if (typeof reply === 'string') return `"${visible(reply.slice(0, CHARACTERS).replace(/[\n\r\t"\\]/g, char => escapes[char]))}"`;
-  if ('error' in reply) return `(error) ${visible(reply.error)}`;
-  return `"${bytesAsText(Array.from(atob(reply.base64).slice(0, CHARACTERS), char => char.charCodeAt(0))).replaceAll('"', '\\"')}"`;
+  return reply.error === undefined ? quoted(reply, CHARACTERS) : `(error) ${visible(reply.error)}`;
 }
 
 function* linesOf(reply, head) {

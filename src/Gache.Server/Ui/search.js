@@ -3,7 +3,7 @@
 import { bytesOf, idOfName, nameOf } from './keytext.js';
 
 /** The types that a search can ask for. */
-export const TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream'];
+export const TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'ReJSON-RL'];
 
 const STAR = null;
 

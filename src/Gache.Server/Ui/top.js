@@ -1,4 +1,4 @@
-// Hot and large keys, slow commands and clients of the whole cluster. The nodes sample only while this section is on the screen.
+// Hot and large keys, slow commands and clients of the whole cluster. The nodes sample only while this view is on the screen.
 
 import { ask } from './api.js';
 import { addressOf } from './database.js';
@@ -59,7 +59,7 @@ const note = text => (text ? [' ', el('small', null, el('bdi', null, visible(tex
 
 function link(db, id, address) {
   const name = nameOf(id) || t('items.empty');
-  return [db > 0 && [el('small', { class: 'db' }, t('database.short', { n: db })), ' '], el('a', { href: address, 'data-reveal': true }, el('bdi', null, name))];
+  return [db > 0 && [el('small', { class: 'db' }, t('database.short', { n: db })), ' '], el('a', { href: address }, el('bdi', null, name))];
 }
 
 const keyLink = ({ db, key }, id = idOf(key)) => link(db, id, addressOf(db, foldersOf(id).at(-1) ?? '', id));

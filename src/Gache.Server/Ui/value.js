@@ -1,14 +1,17 @@
-// Shows one key: the value of a string, or the items of a collection.
+// Shows one key: the value of a string or document, or the items of a collection. Its buttons change the key.
 
 import { copyLine } from './copy.js';
 import { database } from './database.js';
 import { byId, el, show } from './dom.js';
-import { contentOf, groupTables, itemTable } from './items.js';
-import { curlRead, curlReadItems, curlRemove, curlWrite, idOf, mayRead, nameOf } from './keytext.js';
+import { beginEdit, whyNotEditable } from './editor.js';
+import { commandOf, contentOf, groupTables, itemTable } from './items.js';
+import { curlRead, curlReadItems, curlRemove, curlWrite, jsonOf, mayRead, nameOf } from './keytext.js';
+import { remeasure } from './list.js';
 import { paced } from './pace.js';
-import { FIRST_PAGE, placeAfter, readKey } from './reads.js';
+import { FIRST_PAGE, placeAfter, readKey, readMatches } from './reads.js';
 import { bytes, duration, t } from './text.js';
 import { format, piecesOf } from './valuetext.js';
+import { deleteKey, mayWrite, parseTtl, reasonOf, setTtl, ttlText } from './writes.js';
 
 const RETRY = 2_000; // milliseconds
 const PAUSE = 1_000; // milliseconds between two reads of a key that changes all the time
@@ -23,6 +26,9 @@ let mode = null;
 let isWhole = false;
 let place = FIRST_PAGE; // of the page of items that is read
 let item = null; // a copy of the item that is shown in full; it stays while its queue moves on
+let filter = '';
+let typing = 0; // the timer that applies the filter
+let change = null; // the open form: its kind ('ttl' or 'delete'), its fault, and isTyped once its rounded TTL was changed
 let wantsNewest = true;
 let readAt = 0;
 let asked = 0;
@@ -34,7 +40,8 @@ export const openKey = () => id;
 /** Shows a key, or nothing. */
 export function openValue(key, who) {
   [id, rights, result, fault, isGone, mode, isWhole, place, item] = [key, who, null, '', false, null, false, FIRST_PAGE, null];
-  readSoon = paced(PAUSE, () => id === key && readValue());
+  [filter, change] = ['', null];
+  readSoon = paced(PAUSE, () => id === key && refreshValue());
   draw();
   return key === null ? undefined : readValue();
 }
@@ -42,7 +49,10 @@ export function openValue(key, who) {
 /** Reads the value again after a change. A thousand changes in a second cause one read. */
 export const followValue = () => readSoon();
 
-/** Reads the value again. */
+/** Reads the value again, unless a filter would have to search the whole collection for that. */
+export const refreshValue = async () => id !== null && !filter && readValue();
+
+/** Reads the open key again. */
 export async function readValue() {
   const mine = ++asked;
   const key = id;
@@ -51,16 +61,19 @@ export async function readValue() {
     draw();
     return;
   }
-  const { told, error } = await readKey(key, place, result, wantsNewest).then(told => ({ told }), error => ({ error }));
-  if (mine !== asked || key !== id) return;
+  const isWanted = () => mine === asked && key === id;
+  const reading = filter ? readMatches(key, place, filter, isWanted) : readKey(key, place, result, wantsNewest);
+  const { told, error } = await reading.then(told => ({ told }), error => ({ error }));
+  if (!isWanted()) return;
   if (told) {
     if (told.type !== result?.type) item = null;
+    if (!told.type) filter = '';
     [result, fault, isGone, place, readAt] = [told, '', false, told.place ?? FIRST_PAGE, performance.now()];
   } else if (error.code === 'key-not-found') {
-    [fault, isGone, place] = [t('gone'), true, FIRST_PAGE];
+    [fault, isGone, place, filter, change] = [t('gone'), true, FIRST_PAGE, '', null];
   } else {
     fault = error.problem?.detail ?? t('not-read');
-    if (error.problem?.retryable !== false) setTimeout(() => mine === asked && key === id && readValue(), RETRY);
+    if (error.problem?.retryable !== false) setTimeout(() => isWanted() && readValue(), RETRY);
   }
   draw();
 }
@@ -104,6 +117,86 @@ export function tick() {
   if (result?.expiresInMs !== undefined || result?.pending?.length > 0) draw();
 }
 
+/** Opens the editor for the value that is shown. */
+export const editValue = () => beginEdit(id, result);
+
+/** Returns the command that a button of the collection prepares. */
+export const itemCommand = (verb, row) => commandOf(jsonOf(id), result, verb, row);
+
+/** Opens the form that changes the 'ttl' or confirms a 'delete'. Null closes it. */
+export function askChange(kind) {
+  const closed = change?.kind;
+  change = kind && { kind };
+  draw();
+  if (kind === 'ttl' && result?.expiresInMs !== undefined) {
+    byId('ttl').value = ttlText(result.expiresInMs - (performance.now() - readAt));
+    byId('ttl').select();
+  }
+  byId('value').querySelector(kind ? '.change :is(input, [data-do])' : `[data-do=${closed}]`)?.focus(); // a second Enter must not delete
+}
+
+async function submitChange() {
+  const [mine, key] = [change, id];
+  try {
+    if (mine.kind === 'delete') await deleteKey(database(), key);
+    else if (mine.isTyped) await setTtl(database(), key, parseTtl(byId('ttl').value));
+  } catch (error) {
+    mine.fault = reasonOf(error);
+    draw();
+    return;
+  }
+  remeasure(key);
+  if (key !== id) return;
+  if (change === mine) askChange(null);
+  if (mine.kind === 'delete') byId('value').querySelector('[data-do=close]').focus();
+  readValue();
+}
+
+function applyFilter() {
+  clearTimeout(typing);
+  if (!byId('filter')) return;
+  [filter, place] = [byId('filter').value.trim(), FIRST_PAGE];
+  readValue();
+}
+
+byId('value').addEventListener('input', ({ target }) => {
+  if (target.id === 'ttl') change.isTyped = true;
+  if (target.id !== 'filter') return;
+  clearTimeout(typing);
+  typing = setTimeout(applyFilter, 250);
+});
+
+byId('value').addEventListener('submit', event => {
+  event.preventDefault();
+  if (event.target.matches('.change')) submitChange();
+  else applyFilter();
+});
+
+byId('value').addEventListener('keydown', ({ key }) => key === 'Escape' && change && askChange(null));
+
+const button = (action, text, look) => el('button', { type: 'button', 'data-do': action, class: look }, text);
+
+/** A key that cannot be read, such as a very long string, can still be deleted. */
+function actions() {
+  if (isGone || !(result || fault) || !mayWrite(id, rights)) return null;
+  const isText = result && !result.type;
+  const why = isText && whyNotEditable(result.value);
+  return [
+    el('p', { class: 'actions' },
+      isText && !why && button('edit', t('verb.edit'), 'primary'),
+      result?.type && el('button', { type: 'button', 'data-prepare': 'add', title: t('items.prepare') }, t('verb.add')),
+      button('ttl', t('ttl.change')), button('delete', t('delete'), 'bad'), why && el('small', null, why)),
+    change && el('form', { id: `change-${change.kind}`, class: 'change actions' },
+      change.kind === 'ttl' ? [
+        el('label', { for: 'ttl' }, t('ttl.new')), el('input', { id: 'ttl', autocomplete: 'off', autocapitalize: 'off' }),
+        el('button', { class: 'primary' }, t('save')), button('keep', t('cancel')),
+      ] : [
+        el('span', { role: 'alert' }, t('question.delete')), button('keep', t('cancel')), el('button', { class: 'bad' }, t('delete.yes')),
+      ],
+      change.fault && el('p', { class: 'bad', role: 'alert' }, change.fault)),
+  ];
+}
+
 const closeButton = action => el('button', { type: 'button', 'data-do': action, 'aria-label': t('close') }, '×');
 
 function draw() {
@@ -112,7 +205,10 @@ function draw() {
     return;
   }
   const name = nameOf(id);
-  const head = el('h3', null, el('span', { class: 'name', tabindex: name.length > LONG_NAME && 0 }, name), closeButton('close'));
+  const head = [
+    el('h3', null, el('span', { class: 'name', tabindex: name.length > LONG_NAME && 0 }, name), closeButton('close')),
+    el('div', null, actions()),
+  ];
   if (!result) {
     show(byId('value'), head, el('p', { class: fault && 'bad' }, fault || t('reading')));
     return;
@@ -122,23 +218,23 @@ function draw() {
     el('span', null, t('revision', { revision: result.revision })),
     !isGone && el('span', null, expires === null ? t('permanent') : t('expires', { time: duration(Math.max(0, expires)) })),
   ];
-  const mayWrite = database() === 0 && rights.write.some(start => id.startsWith(idOf(start)));
+  const hasWriteLines = database() === 0 && mayWrite(id, rights);
   const { view, read, write } = result.type ? ofCollection(name, facts) : ofString(name, facts, expires !== null);
   show(byId('value'), head,
     el('p', { hidden: !fault }, el('span', { class: 'bad' }, fault), isGone && ` ${t('gone.value')}`), // always there: the rest keeps its place
     view,
     el('div', { class: 'lines' },
       !isGone && copyLine(read, t('line.read')),
-      mayWrite && write && copyLine(write, t(isGone ? 'line.again' : 'line.write')),
-      mayWrite && !isGone && copyLine(curlRemove(id, rights), t('line.remove'))));
+      hasWriteLines && write && copyLine(write, t(isGone ? 'line.again' : 'line.write')),
+      hasWriteLines && !isGone && copyLine(curlRemove(id, rights), t('line.remove'))));
 }
 
 function ofString(name, facts, expires) {
   const shown = format(result.value, mode, isWhole);
   return {
-    view: textView(shown, t('value-of', { key: name }), facts),
+    view: textView(shown, t('value-of', { key: name }), facts, t(result.isDocument ? 'type.ReJSON-RL' : 'type.string')),
     read: curlRead(id, rights, shown.isBinary),
-    write: curlWrite(id, rights, result.value, expires),
+    write: curlWrite(id, rights, result.value, expires, result.isDocument),
   };
 }
 
@@ -149,8 +245,11 @@ function ofCollection(name, facts) {
   return {
     view: [
       el('p', { class: 'facts' }, el('b', null, t(`type.${type}`)), el('span', null, t(`size.${type}`, { n: count })), facts,
-        type === 'stream' && el('span', { class: 'modes' }, order('newest', result.isNewestFirst), order('oldest', !result.isNewestFirst))),
-      el('div', null, itemTable(result, name, isGone)),
+        type === 'stream' && !filter
+          && el('span', { class: 'modes' }, order('newest', result.isNewestFirst), order('oldest', !result.isNewestFirst))),
+      el('form', null, result.items && !isGone && el('input',
+        { id: 'filter', type: 'search', autocomplete: 'off', placeholder: t('items.filter'), 'aria-label': t('items.filter') })),
+      el('div', null, itemTable(result, name, isGone, !isGone && mayWrite(id, rights))),
       item !== null && el('div', { id: 'item' },
         el('h4', null, t('items.copy'), closeButton('close-item')), textView(format(item, mode, isWhole), t('items.copy'))),
       type === 'stream' && !isGone && el('div', { class: 'groups' }, groupTables(result, performance.now() - readAt)),
@@ -159,9 +258,9 @@ function ofCollection(name, facts) {
   };
 }
 
-function textView({ text, left, modes, chosen, size }, label, facts) {
+function textView({ text, left, modes, chosen, size }, label, facts, type) {
   return [
-    el('p', { class: 'facts' }, el('span', null, bytes(size)), facts,
+    el('p', { class: 'facts' }, type && el('b', null, type), el('span', null, bytes(size)), facts,
       el('span', { role: 'group', 'aria-label': t('shown-as'), class: 'modes' }, modes.map(one =>
         el('button', { type: 'button', 'data-mode': one, 'aria-pressed': one === chosen ? 'true' : 'false' }, t(`as.${one}`))))),
     size === 0 ? el('p', null, t('empty-value')) : el('pre', { tabindex: 0, class: chosen, 'aria-label': label }, piecesOf(text)),

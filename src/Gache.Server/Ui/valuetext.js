@@ -1,33 +1,12 @@
 // Writes a value as text, as JSON or in hexadecimal digits.
 
 import { el } from './dom.js';
+import { indented, isJson } from './json.js';
 import { sizeOf, visible } from './keytext.js';
 
 const CHARACTERS = 50_000; // drawn at once: a browser needs long to lay out a mebibyte
 const PIECE = 8_000; // characters of a text that are laid out together
 const MODES = ['text', 'json', 'hex'];
-
-/** Returns the value as JSON text with line ends; null if it is not JSON. Only spaces differ: JavaScript would round long numbers. */
-function asJson(text) {
-  if (!/^\s*[[{]/.test(text)) return null;
-  try {
-    JSON.parse(text);
-  } catch {
-    return null;
-  }
-  let made = '';
-  let line = '\n';
-  let before = '';
-  for (const [token] of text.matchAll(/"[^"\\]*(?:\\.[^"\\]*)*"|[{}[\],:]|[^\s{}[\],:"]+/g)) {
-    const isEnd = token === '}' || token === ']';
-    if (isEnd) line = line.slice(0, -2);
-    if (before === '{' || before === '[' ? !isEnd : isEnd || before === ',') made += line;
-    made += token === ':' ? ': ' : token;
-    if (token === '{' || token === '[') line += '  ';
-    before = token;
-  }
-  return made;
-}
 
 const digitsOf = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, '0'));
 const signOf = Array.from({ length: 256 }, (_, byte) => (byte >= 32 && byte < 127 ? String.fromCharCode(byte) : '·'));
@@ -66,7 +45,7 @@ const formatted = { value: null, mode: null, isWhole: false, text: '', left: 0, 
 /** Returns the text of a value, what is left out of it, the modes that fit the value, the chosen one, and its size in bytes. */
 export function format(value, mode, isWhole) {
   if (formatted.value === value && formatted.mode === mode && formatted.isWhole === isWhole) return formatted;
-  const json = typeof value === 'string' ? asJson(value) : null;
+  const json = typeof value === 'string' && isJson(value) ? indented(value) : null;
   const modes = MODES.filter(one => (one === 'json' ? json !== null : one === 'hex' || typeof value === 'string'));
   const chosen = modes.includes(mode) ? mode : json !== null ? 'json' : modes[0];
   let text;

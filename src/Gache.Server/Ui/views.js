@@ -1,0 +1,25 @@
+// Shows one view at a time. The address names it: #keys or #prefix=…, #cluster, #console and #top.
+
+import { database, inDatabase } from './database.js';
+import { byId } from './dom.js';
+
+/** Anchors that bookmarks of released versions may have. */
+const aliases = { load: 'top', activity: 'cluster', commands: 'cluster' };
+
+/** Returns the address of the console, for the chosen database. */
+export const consoleAddress = (db = database()) => `#console${db ? `&db=${db}` : ''}`;
+
+/** Shows the view that the address names, or else the first one that the user may see. */
+export function drawViews({ read, write, observe }, keysAddress) {
+  const allowed = { keys: read.length > 0, cluster: observe, console: observe || read.length + write.length > 0, top: observe };
+  const [name] = location.hash.slice(1).split('&');
+  const views = Object.keys(allowed).filter(view => allowed[view]);
+  const shown = views.find(view => view === (aliases[name] ?? name)) ?? views[0];
+  for (const link of document.querySelectorAll('[data-view]')) {
+    const { view } = link.dataset;
+    byId(view).hidden = view !== shown;
+    link.hidden = !allowed[view];
+    link.ariaCurrent = view === shown ? 'page' : null;
+    link.hash = view === 'keys' ? keysAddress : `#${view}${inDatabase('&')}`;
+  }
+}

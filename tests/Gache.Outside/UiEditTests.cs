@@ -1,0 +1,250 @@
+using System.Globalization;
+using System.Text;
+using System.Text.Json;
+using Gache.EndToEnd.Harness;
+
+namespace Gache.Outside;
+
+/// <summary>Changes keys in <c>/ui</c> of a follower, and reads the results with a Redis client.</summary>
+public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<UiCollectionTests.Three>, IAsyncLifetime
+{
+    private BrowserPage Page => three.Page;
+
+    /// <summary>Discards the text that a failed test has left.</summary>
+    public async ValueTask InitializeAsync() =>
+        await Page.RunAsync($"import('/ui/editor.js').then(editor => editor.enterEditor('{Guid.NewGuid()}'))");
+
+    public ValueTask DisposeAsync()
+    {
+        Assert.Empty(Page.Faults);
+        return ValueTask.CompletedTask;
+    }
+
+    [Fact]
+    public async Task Two_browsers_edit_one_document_and_neither_loses_its_change()
+    {
+        await using BrowserPage other = await BrowserPage.OpenAsync(three.Shard.Folder["other"]);
+        await other.GoToAsync($"{three.Shard.First.Url}/ui");
+        await other.ShowsAsync("#count", "key");
+        foreach (int db in (int[])[0, 2])
+        {
+            await Page.RunAsync($"location.hash = '#prefix=shop&db={db}'");
+            await Page.UntilAsync($"prefix.value === 'shop' && database.value === '{db}'");
+            await Page.ClickAsync("#create");
+            await Page.FillAsync("#new-name", "shop");
+            await Page.PressAsync("Tab");
+            await Page.PressAsync("ArrowDown");
+            await Page.FillAsync("#new-ttl", "1d");
+            await Page.FillAsync("#text", """{"id":9223372036854775807,"2":1.0,"1":"😀","limits":{"cart":20},}""");
+            await SaveAsync(Page, "#notice", "must be valid JSON");
+            await ReplaceAsync(Page, ",}", "}");
+            await SaveAsync(Page, "#list", "shop\nJSON\n66 B");
+
+            await EditAsync(Page, "shop", db);
+            await EditAsync(other, "shop", db);
+            await ReplaceAsync(Page, ": 20", ": 50");
+            await ReplaceAsync(other, ": 20", ": 20, \"wishes\": 7");
+            await SaveAsync(Page, "#value pre", "\"cart\": 50");
+            await SaveAsync(other, "#theirs ins", "\"cart\": 50");
+            await other.PressAsync("Enter"); // merges
+            await other.ShowsAsync("#notice", "has both changes");
+            await SaveAsync(other, "#value pre", "wishes");
+
+            string both = """{"id":9223372036854775807,"2":1.0,"1":"😀","limits":{"cart":50,"wishes":7}}""";
+            Assert.Equal($"\"{Utf8(both)}\"", await AskAsync("JSON.GET shop", db));
+            Assert.InRange(await TtlAsync("shop", db), 80_000, 86_400);
+            await Page.ShowsAsync("#value pre", "wishes");
+        }
+
+        Assert.Empty(other.Faults);
+    }
+
+    [Theory]
+    [InlineData(0)]
+    [InlineData(5)]
+    public async Task An_edit_keeps_the_ttl_and_each_byte_that_was_not_touched(int db)
+    {
+        const string Rest = "\r\nb=\u00a0\u202e😀\t\nc=</textarea>\r";
+        await AskAsync(Utf8($"SET ini \ufeffa=1{Rest}d=4\r\n\n EX 9000"), db);
+        await EditAsync(Page, "ini", db);
+        await ReplaceAsync(Page, "a=1", "a=2\nnew");
+        await ReplaceAsync(Page, "d=4", "d=5");
+        await SaveAsync(Page, "#value pre", "d=5");
+        Assert.Equal(Utf8($"\"\ufeffa=2\r\nnew{Rest}d=5\r\n\n\""), await AskAsync("GET ini", db));
+        Assert.InRange(await TtlAsync("ini", db), 7_000, 9_000);
+    }
+
+    [Fact]
+    public async Task The_users_text_outlives_conflicts_other_views_and_the_key_itself()
+    {
+        await AskAsync("SET note old EX 9000");
+        await EditAsync(Page, "note");
+        await Page.FillAsync("#text", "mine");
+        await AskAsync("SET note <img/src=x>");
+        await SaveAsync(Page, "#theirs ins", "<img/src=x>");
+        await Page.ClickAsync("#merge");
+        await Page.ShowsAsync("#notice", "both changed the same part");
+        Assert.Empty(await Page.FindBarriersAsync());
+        await AskAsync("SET note newer");
+        await Page.ClickAsync("#overwrite"); // only the version that the user saw
+        await Page.ShowsAsync("#theirs ins", "newer");
+
+        await Page.ViewAsync("cluster");
+        await Page.RunAsync("location.hash = '#prefix=&db=7'");
+        await Page.ShowsAsync("#editor-title", "database 0");
+        await Page.ClickAsync("#create");
+        await Page.ShowsAsync("#notice", "cancel this edit first");
+        await AskAsync("DEL note");
+        await SaveAsync(Page, "#notice", "was deleted");
+        await AskAsync("SADD note member");
+        await SaveAsync(Page, "#notice", "exists already");
+        await AskAsync("DEL note");
+        await SaveAsync(Page);
+        Assert.Equal("\"mine\"", await AskAsync("GET note"));
+        Assert.InRange(await TtlAsync("note"), 7_000, 9_000);
+    }
+
+    [Fact]
+    public async Task Broken_json_needs_a_confirmation_and_a_retry_after_a_lost_answer_is_no_conflict()
+    {
+        await AskAsync("SET lost [1,\n2]");
+        await EditAsync(Page, "lost");
+        await ReplaceAsync(Page, "2", "2,");
+        await Page.ShowsAsync("#check", "line 2, column 3");
+        await SaveAsync(Page, "#notice", "your text is not");
+        await Page.RunAsync("""
+            (plain => window.fetch = async (path, options) => {
+              const answer = await plain(path, options);
+              if (!options.body?.includes('IFEQ')) return answer;
+              window.fetch = plain;
+              throw new TypeError('Failed to fetch');
+            })(fetch)
+            """);
+        await Page.ClickAsync("#save-anyway");
+        await Page.ShowsAsync("#notice", "may or may not");
+        await Page.ClickAsync("#save");
+        await Page.ClickAsync("#save-anyway");
+        await Page.UntilAsync("editor.hidden");
+        Assert.Equal("\"[1,\n2,]\"", await AskAsync("GET lost"));
+    }
+
+    [Fact]
+    public async Task A_keyboard_creates_a_key_changes_its_ttl_and_deletes_it()
+    {
+        await Page.RunAsync("location.hash = '#prefix=typed%3A'");
+        await Page.ShowsAsync("#path", "typed:");
+        await Page.RunAsync("prefix.focus()");
+        await TabToAsync("#create");
+        await Page.PressAsync("Enter");
+        await Page.TypeAsync("one");
+        await TabToAsync("#text");
+        await Page.TypeAsync("first");
+        await Page.PressAsync("Escape");
+        await Page.ShowsAsync("#notice", "Discard your changes?");
+        await Page.PressAsync("Enter"); // keeps them
+        await Page.PressAsync("Enter");
+        await SaveAsync(Page, "#list", "one\nstring\n6 B\n–");
+        await Page.ShowsAsync("#value pre", "first");
+
+        await TabToAsync("[data-do=ttl]");
+        await Page.PressAsync("Enter");
+        await Page.EnterAsync("#ttl", "0");
+        await Page.ShowsAsync(".change", "above zero");
+        await Page.EnterAsync("#ttl", " 2D 90 min");
+        await Page.UntilAsync("!document.querySelector('.change')");
+        await Page.ShowsAsync("#list", "2 d 1 h");
+        await Page.ShowsAsync("#value .facts", "expires in 2 d 1 h");
+        await Page.PressAsync("Enter");
+        await Page.PressAsync("Enter"); // the rounded TTL in the form is not stored
+        await Page.UntilAsync("!document.querySelector('.change')");
+        Assert.InRange(await TtlAsync("typed:one"), (49 * 3_600) + 1, 50 * 3_600);
+        await Page.PressAsync("Enter");
+        await Page.EnterAsync("#ttl", " ");
+        await Page.UntilAsync("!document.querySelector('.change')");
+        Assert.Equal(-1, await TtlAsync("typed:one"));
+
+        await TabToAsync("[data-do=delete]");
+        for (int presses = 0; presses < 3; presses++) await Page.PressAsync("Enter"); // asks, cancels and asks
+        Assert.Equal("\"first\n\"", await AskAsync("GET typed:one"));
+        await Page.PressAsync("Tab");
+        await Page.PressAsync("Enter");
+        await Page.ShowsAsync("#value", "does not exist any more");
+
+        Task TabToAsync(string selector) => Wait.UntilAsync($"Tab reaches {selector}", async () =>
+        {
+            await Page.PressAsync("Tab");
+            return (await Page.RunAsync($"document.activeElement.matches('{selector}')")).GetBoolean();
+        });
+    }
+
+    [Theory]
+    [InlineData("SET bytes \u00ff", "binary value")]
+    [InlineData("SET zero a\0b", "binary value")]
+    [InlineData("SETRANGE huge 20000000 x", "GETRANGE")]
+    public async Task A_value_that_is_no_whole_text_can_be_deleted_but_not_edited(string command, string reason)
+    {
+        string key = command.Split(' ')[1];
+        await AskAsync(command);
+        await OpenAsync(Page, key, db: 0);
+        await Page.ShowsAsync("#value", reason);
+        Assert.Equal("", await Page.TextAsync("[data-do=edit]"));
+        await Page.ClickAsync("[data-do=delete]");
+        await Page.ClickAsync(".change .bad");
+        await Page.ShowsAsync("#value", "does not exist any more");
+    }
+
+    [Theory]
+    [InlineData("mergeLines", "a\r\nb\nc", "A\r\nb\nc", "a\r\nB\nc\nd", "A\r\nB\nc\nd")]
+    [InlineData("mergeLines", "a\nb\nc\n", "b\nC\n", "b\nc\n", "b\nC\n")]
+    [InlineData("mergeLines", "a\nb\nc\n", "c\n", "a\nB\nc\n", null)]
+    [InlineData("mergeLines", "a\n", "a\nb\n", "a\nc\n", null)]
+    [InlineData("mergeMembers", """{"a":1,"b":[1]}""", """{"b":[1],"c":null}""", """{"a":1,"b":[2]}""", """{"b":[2],"c":null}""")]
+    [InlineData("mergeMembers", """{"a":1}""", "{}", """{"a":1.0}""", null)]
+    [InlineData("mergeMembers", """{"a":1}""", """{"x":1,"a":1}""", """{"a":1,"x":2}""", null)]
+    public async Task A_merge_has_both_changes_or_is_refused(string merge, string old, string mine, string theirs, string? expected)
+    {
+        string versions = JsonSerializer.Serialize<string[]>([old, mine, theirs]);
+        Assert.Equal(expected, (await Page.RunAsync($"import('/ui/merge.js').then(all => all.{merge}(...{versions}))")).GetString());
+    }
+
+    /// <summary>Returns a character for each byte of a text, as the Redis client of the tests has it.</summary>
+    private static string Utf8(string text) => Encoding.Latin1.GetString(Encoding.UTF8.GetBytes(text));
+
+    private static async Task OpenAsync(BrowserPage page, string key, int db)
+    {
+        await page.RunAsync($"location.hash = '#prefix={key}&db={db}&key={key}'");
+        await page.UntilAsync($"prefix.value === '{key}' && database.value === '{db}'");
+    }
+
+    private static async Task EditAsync(BrowserPage page, string key, int db = 0)
+    {
+        await OpenAsync(page, key, db);
+        await page.ClickAsync("[data-do=edit]");
+    }
+
+    /// <summary>Selects a part of the editor's text, and types over it.</summary>
+    private static async Task ReplaceAsync(BrowserPage page, string old, string text)
+    {
+        await page.RunAsync($"{{ const at = text.value.indexOf('{old}'); text.focus(); text.setSelectionRange(at, at + {old.Length}); }}");
+        await page.TypeAsync(text);
+    }
+
+    /// <summary>Presses Ctrl+Enter, and waits for the node's answer, and then for a text.</summary>
+    private static async Task SaveAsync(BrowserPage page, string selector = "body", string text = "")
+    {
+        await page.PressAsync("Enter", withControl: true);
+        await page.UntilAsync("editor.hidden || !text.readOnly");
+        await page.ShowsAsync(selector, text);
+    }
+
+    private async Task<long> TtlAsync(string key, int db = 0) =>
+        long.Parse((await AskAsync($"TTL {key}", db)).AsSpan(1), CultureInfo.InvariantCulture);
+
+    private async Task<string> AskAsync(string command, int db = 0)
+    {
+        using var redis = new RedisCaller(three.Shard.First);
+        string reply = (await redis.RepeatAsync($"SELECT {db}", command))[1];
+        Assert.False(reply.StartsWith('-'), reply);
+        return reply;
+    }
+}
