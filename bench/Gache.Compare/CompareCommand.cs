@@ -6,6 +6,7 @@ using Gache.Compare.Commands;
 using Gache.Compare.Leases;
 using Gache.Compare.Modes;
 using Gache.Compare.Network;
+using Gache.Compare.Search;
 using Gache.Compare.Shards;
 using Gache.Compare.Subjects;
 using Gache.Compare.Web;
@@ -70,7 +71,7 @@ internal static class CompareCommand
             var word = name == "builds" ? new Command(name, what) { other, rounds, seconds } : new Command(name, what) { rounds, seconds, only, dry };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
             if (name == "growth") word.Options.Add(mostCallers);
-            if (name is "json" or "large" or "backup") word.Options.Add(items);
+            if (name is "json" or "large" or "backup" or "search") word.Options.Add(items);
             if (name == "commands") Array.ForEach<Option>([items, works, beside], word.Options.Add);
             if (name == "network") word.Options.Add(roundTrips);
             if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup" or "web" or "leases" or "failover")
@@ -119,6 +120,7 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word("memory", "Compares the memory for data of many shapes with Valkey's.", 1, MemoryMode.RunAsync, 60));
         compare.Subcommands.Add(Word("json", "Measures JSON documents: speed, log and memory.", 3, JsonMode.RunAsync, 1));
         compare.Subcommands.Add(Word("large", "Compares single large commands with Valkey.", 3, LargeMode.RunAsync, 1));
+        compare.Subcommands.Add(Word("search", "Measures queries, vectors, indexed writes and index builds.", 5, SearchMode.RunAsync, 1));
         compare.Subcommands.Add(Word("growth", "Measures many keys, many connections and large values.", 3, GrowthMode.RunAsync, 2));
         compare.Subcommands.Add(Word("stalls", "Measures the slowest writes at a steady rate.", 1, StallsMode.RunAsync, 120));
         compare.Subcommands.Add(Word("past", "Measures the cost of --keep-log, and import --as-of.", 11, PastMode.RunAsync, 3));
