@@ -97,8 +97,7 @@ public sealed class RdbReader(Stream file)
                 input.ReadByte();
                 return null;
             case RdbCode.ModuleState:
-                ForeignValues.SkipModule(input);
-                return null;
+                return ModuleState.Read(input);
             case RdbCode.NoEviction when !isValkey:
                 return null;
             case RdbCode.Template when isValkey:

@@ -34,6 +34,10 @@ public sealed record RdbKey(int Database, byte[] Name, long? ExpiresAt, RdbValue
 /// <summary>A library of functions, as <c>FUNCTION LOAD</c> takes it.</summary>
 public sealed record RdbLibrary(byte[] Code) : RdbRecord;
 
+/// <summary>Tells that the file has search indexes. Their layout differs between the module's versions, and is not decoded.</summary>
+/// <param name="Texts">The names in their definitions, such as those of indexes, fields and aliases.</param>
+public sealed record RdbSearchIndexes(IReadOnlyList<byte[]> Texts) : RdbRecord;
+
 /// <summary>A note of the file's writer, such as <c>redis-ver</c> or <c>repl-stream-db</c>.</summary>
 public sealed record RdbNote(string Name, byte[] Value) : RdbRecord;
 

@@ -1,5 +1,6 @@
 using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Follow;
+using Gache.Cli.Transfer.Indexes;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Cli.Transfer.Servers;
@@ -27,6 +28,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     public void Export(RespEndpoint from, Action<ReadOnlySpan<byte>> write)
     {
         using RespSession source = RespSession.Open(from, clock);
+        new ServerIndexes(source).WarnOfAll(selection, "a file has only keys", report);
         using var lines = new KeyLineWriter(write);
         foreach (KeyPart part in KeysOf(source).SelectMany(key => KeyPart.Split(key, Fail)))
         {
@@ -43,6 +45,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         using RespSession source = RespSession.Open(from, clock);
         if (ServerLibraries.Read(source) is [_, ..])
             report.Warn("functions are not exported to the file. Copy them with FUNCTION DUMP and FUNCTION RESTORE");
+        new ServerIndexes(source).WarnOfAll(selection, "a file has only keys", report);
         RdbExport.Write(KeysOf(source), write, report, clock);
     }
 
@@ -59,6 +62,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (report.IsMirror && mode != TransferMode.Verify) WriteDifferences(keys, from, source, target);
         else Deliver(keys, source, target);
         if (selection is { Prefix: [], Database: null }) MoveLibraries(source, target);
+        MoveIndexes(source, target);
         survey?.AddTo(report, hasLogin: from.Credentials.Count > 0);
     }
 
@@ -136,6 +140,16 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         {
             throw new TransferException(wrong.Message);
         }
+    }
+
+    private void MoveIndexes(RespSession source, RespSession target)
+    {
+        var copier = new IndexCopier(source, target, selection, mode, report)
+        {
+            Overwrites = overwrites || report.IsMirror,
+            RemovesOthers = report.IsMirror,
+        };
+        foreach (string problem in copier.Copy()) report.NameLine(0, problem);
     }
 
     private void MoveLibraries(RespSession source, RespSession target)

@@ -6,12 +6,9 @@ internal static class ForeignValues
     private const string NameCharacters = "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_";
 
     /// <summary>Passes over a value or the state of a module. Returns the name of its type: nine characters of six bits.</summary>
-    public static string SkipModule(RdbInput input) => SkipModule(input, input.ReadNumber());
-
-    /// <summary>Does the same after the id of the type was read.</summary>
-    public static string SkipModule(RdbInput input, ulong id)
+    public static string SkipModule(RdbInput input, ulong id, Action<byte[]>? onText = null)
     {
-        SkipTagged(input);
+        SkipTagged(input, onText);
         return string.Concat(Enumerable.Range(1, 9).Select(place => NameCharacters[(int)(id >> (64 - (6 * place))) & 0x3F]));
     }
 
@@ -88,12 +85,13 @@ internal static class ForeignValues
     }
 
     /// <summary>Passes over the rest of a module's data.</summary>
-    public static void SkipTagged(RdbInput input)
+    public static void SkipTagged(RdbInput input, Action<byte[]>? onText = null)
     {
         const int End = 0, Signed = 1, Unsigned = 2, Float = 3, Double = 4, Text = 5;
         for (long tag; (tag = input.ReadCount()) != End;)
         {
             if (tag is Signed or Unsigned) input.ReadNumber();
+            else if (tag == Text && onText is not null) onText(input.ReadPieces().Last());
             else if (tag == Text) input.SkipString();
             else input.Take(tag == Float ? 4 : tag == Double ? 8 : throw input.Damaged("the data of a module"));
         }

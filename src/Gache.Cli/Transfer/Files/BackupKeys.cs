@@ -19,9 +19,13 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
     private const int BytesBetweenRemovals = 1 << 20;
 
     private static readonly int FunctionsSlot = Slot.Of(ReservedKeys.Functions);
+    private static readonly int IndexesSlot = Slot.Of(ReservedKeys.IndexCatalog);
 
     /// <summary>The code of the backup's libraries of functions. It is known after the last key.</summary>
     public List<byte[]> Libraries { get; } = [];
+
+    /// <summary>True if the backup has search indexes. It is known after the last key.</summary>
+    public bool HasIndexes { get; private set; }
 
     /// <summary>Loads one slot after the other, and returns the store while it has that slot.</summary>
     /// <param name="backup">The backup, at its start.</param>
@@ -75,6 +79,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
     private int[] CountCopies(KeySelection selection)
     {
         var wanted = SlotSet.Of(FunctionsSlot, FunctionsSlot);
+        wanted.Add(IndexesSlot);
         Func<ReadOnlySpan<byte>, bool> isChosen = key =>
             (selection.Database ?? Databases.Of(key)) == Databases.Of(key) && Databases.NameOf(key).StartsWith(selection.Prefix);
         int[] copies = new int[Slot.Count];
@@ -99,6 +104,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
             var now = new Moment(0, (ulong)(countsDowntime ? backup.Begun : clock.GetUtcNow()).ToUnixTimeMilliseconds());
             var keys = new SlotKeys(store, slot, now);
             if (slot == FunctionsSlot) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context));
+            if (slot == IndexesSlot) HasIndexes = keys.Context.Stored.Find(ReservedKeys.IndexCatalog.ToArray()).Exists;
             foreach ((RdbKey key, ExpiryKind expiry) in keys.Read(selection))
                 yield return RdbItems.ToKey(key) with { IsExpiryAssumed = !countsDowntime && expiry != ExpiryKind.AtDate };
         }

@@ -1,4 +1,5 @@
 using Gache.Cli.Transfer.Files.AppendOnly;
+using Gache.Cli.Transfer.Indexes;
 using Gache.Cli.Transfer.Model;
 using Gache.Rdb;
 using Gache.Store;
@@ -103,6 +104,7 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
         using FileStream? owned = copy;
         var keys = new BackupKeys(() => Rewind(copy), clock, CountsDowntime);
         foreach (SourceKey key in keys.Read(selection)) yield return Comparable(key);
+        if (keys.HasIndexes) ServerIndexes.WarnOfFile(selection, report);
         TakeLibraries(keys.Libraries, selection);
     }
 
@@ -112,6 +114,7 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
         List<AppendOnlyFile> files = [.. input.All.Select((one, i) => new AppendOnlyFile(one.Name, (i == 0 ? copy : null) ?? one.Content))];
         var keys = new AppendOnlyKeys(files, hasManifest: input.Manifest is not null, report, clock);
         foreach (SourceKey key in keys.ReadAll()) yield return Comparable(key);
+        if (keys.HasIndexes) ServerIndexes.WarnOfFile(selection, report);
         TakeLibraries(keys.Libraries, selection);
     }
 
@@ -131,6 +134,7 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
         var keys = new RdbKeys(whole, Name) { OnKeyCount = takesAll ? count => report.ExpectedKeys += count : null };
         foreach (SourceKey key in keys.ReadAll()) yield return Comparable(key);
         CheckEnd(keys);
+        if (keys.Indexes is not null) ServerIndexes.WarnOfFile(selection, report);
         TakeLibraries(keys.Libraries, selection);
     }
 

@@ -14,6 +14,9 @@ internal sealed class RdbKeys(Stream file, string name)
     /// <summary>The code of the libraries of functions so far. Servers write them before the first key.</summary>
     public List<byte[]> Libraries { get; } = [];
 
+    /// <summary>The search indexes so far, or null.</summary>
+    public RdbSearchIndexes? Indexes { get; private set; }
+
     /// <summary>The writer's notes so far that are numbers, such as <c>repl-stream-db</c>.</summary>
     public Dictionary<string, long> Notes { get; } = [];
 
@@ -31,6 +34,7 @@ internal sealed class RdbKeys(Stream file, string name)
         {
             if (record is RdbKey key) yield return RdbItems.ToKey(key with { Value = key.Value with { Items = Guard(key.Value.Items) } });
             else if (record is RdbLibrary library) Libraries.Add(library.Code);
+            else if (record is RdbSearchIndexes indexes) Indexes = indexes;
             else if (record is RdbKeyCount count) OnKeyCount?.Invoke(count.Keys);
             else if (record is RdbNote note && long.TryParse(note.Value, CultureInfo.InvariantCulture, out long number))
                 Notes[note.Name] = number;

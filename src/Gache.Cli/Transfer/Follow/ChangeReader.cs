@@ -16,6 +16,9 @@ internal abstract record SourceEvent
     /// <summary>A key in a snapshot that gache cannot store. Some of its parts may have come before.</summary>
     public sealed record SnapshotLoss(SourceCommand Loss) : SourceEvent;
 
+    /// <summary>The source's search indexes may have changed. The texts include the name of each new alias.</summary>
+    public sealed record IndexesChanged(IReadOnlyList<byte[]> Texts) : SourceEvent;
+
     /// <summary>Commands that take effect together, and the position after them. The first one of a history ends its snapshot.</summary>
     public sealed record Change(List<SourceCommand> Commands, SourcePosition Position) : SourceEvent;
 }
@@ -62,6 +65,7 @@ internal sealed class ChangeReader(KeySelection selection, TargetLimits limits, 
         foreach (KeyPart part in keys.SelectMany(key => KeyPart.Split(key, Lose)))
             Add(new SourceEvent.SnapshotPart(part, [.. SourceCommand.Writing(part)]), part.Bytes);
 
+        Add(new SourceEvent.IndexesChanged(file.Indexes?.Texts ?? []), 0);
         return [.. file.Libraries.Select(static code => new SourceCommand(0, "FUNCTION"u8.ToArray(), "LOAD"u8.ToArray(), code))];
     }
 
@@ -73,6 +77,9 @@ internal sealed class ChangeReader(KeySelection selection, TargetLimits limits, 
         while (true)
         {
             List<SourceCommand> commands = reader.Read();
+            foreach (SourceCommand one in commands)
+                if (one.ChangesOnlyIndexes || one.IsFlush) Add(new SourceEvent.IndexesChanged([.. one.Arguments.Take(1..2)]), 0);
+
             SourcePosition start = history.Start;
             var position = new SourcePosition(start.Id, start.Offset + input.ReadBytes, reader.Database);
             Add(new SourceEvent.Change(commands, position), reader.Bytes);

@@ -92,6 +92,7 @@ internal sealed class ChangeWriter(
     private bool TryAdd(SourcePrimary primary, SourceCommand command, List<TargetShard> behind)
     {
         if (command.Name == "FUNCTION") return TryChangeFunctions(command);
+        if (command.ChangesOnlyIndexes) return false; // an event of its own has come before
         bool reachesOtherDatabases = command.Name is "FLUSHALL" or "MOVE" or "COPY" or "SWAPDB" or "EVAL" or "EVALSHA";
         if (!reachesOtherDatabases && !HasDatabase(command.Database)) return false;
         if (command.IsFlush)

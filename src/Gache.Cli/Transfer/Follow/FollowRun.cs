@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using System.Globalization;
 using Gache.Cli.Operate.View;
+using Gache.Cli.Transfer.Indexes;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Commands;
@@ -33,6 +34,7 @@ internal sealed class FollowRun : IDisposable
     private readonly List<SourcePrimary> primaries;
     private readonly List<TargetShard> shards;
     private readonly ChangeWriter writer;
+    private readonly IndexCopier indexes;
     private readonly int slotChanges;
     private long losses;
     private long polledAt;
@@ -53,6 +55,7 @@ internal sealed class FollowRun : IDisposable
         foreach (SourcePrimary primary in primaries) primary.InheritSamples(shards[0].Note.Samples);
         foreach (TargetShard shard in shards) shard.Limits = limits;
         writer = new ChangeWriter(target, shards, selection, limits, report, KeepAlive);
+        indexes = new IndexCopier(source, target, selection, TransferMode.Copy, report) { Overwrites = true, RemovesOthers = true };
         foreach (TargetShard shard in shards) shard.OnLoss = NameLoss;
     }
 
@@ -114,13 +117,26 @@ internal sealed class FollowRun : IDisposable
         HashSet<SourcePrimary> advanced = [];
         for (int i = 0; i < MaxWaitingDeliveries && deliveries.TryTake(out var next, i == 0 ? PollPeriod / 2 : TimeSpan.Zero); i++)
         {
-            foreach (SourceEvent one in next.Events) writer.Add(next.Primary, one);
+            foreach (SourceEvent one in next.Events)
+            {
+                if (one is SourceEvent.IndexesChanged changed) CopyIndexes(changed.Texts);
+                else writer.Add(next.Primary, one);
+            }
+
             advanced.Add(next.Primary);
             KeepAlive();
         }
 
         writer.Commit();
         foreach (SourcePrimary primary in advanced) primary.Link.Acknowledge(primary.Position);
+    }
+
+    /// <summary>Runs before the change's offset is committed, so a break repeats it.</summary>
+    private void CopyIndexes(IReadOnlyList<byte[]> texts)
+    {
+        writer.Commit();
+        shards[0].Commit(); // fails if this process no longer owns the import
+        foreach (string problem in indexes.Copy(texts)) report.Warn($"{problem.TrimEnd('.')}. gache import --finish will retry it");
     }
 
     private void NameLoss(LostKey key, string reason)
@@ -190,6 +206,7 @@ internal sealed class FollowRun : IDisposable
         ImportNote note = shards[0].Note;
         note.IsComplete = false;
         note.Obstacle = isQuiet ? new LostKeyCopier(source, limits, clock, KeepAlive).Copy(shards) : "";
+        if (isQuiet && note.Obstacle.Length == 0 && indexes.Copy(seenTexts: []) is [var problem, ..]) note.Obstacle = problem.TrimEnd('.');
         (note.AnsweredRequest, note.IsComplete) = (request, isQuiet && note.Obstacle.Length == 0);
         shards[0].Commit();
     }

@@ -52,8 +52,8 @@ internal static class ImportEnd
             if (note.IsComplete) return mark;
             throw new TransferException(note.Obstacle.Length == 0
                 ? $"clients still write to {note.Source}. Stop those clients, and run the command again"
-                : $"some keys of {note.Source} cannot be migrated: {note.Obstacle}. "
-                    + "Remove or change those keys in the source, and run the command again");
+                : $"some keys or indexes of {note.Source} cannot be migrated: {note.Obstacle}. "
+                    + "Remove or change them in the source, and run the command again");
         }
 
         throw new TransferException("gache import --follow does not answer. Start it again, or abort the import with --abort");

@@ -28,6 +28,16 @@ internal sealed record SourceCommand(int Database, params byte[][] Arguments)
     /// <summary>True if the command empties databases.</summary>
     public bool IsFlush => Name is "FLUSHDB" or "FLUSHALL";
 
+    /// <summary>True if the command changes search indexes, and no key. RediSearch replicates variants of its commands.</summary>
+    public bool ChangesOnlyIndexes => Name.AsSpan().TrimStart('_') switch
+    {
+        "FT.CREATE" or "FT._CREATEIFNX" or "FT.ALTER" or "FT._ALTERIFNX" or "FT.SYNUPDATE" => true,
+        "FT.ALIASADD" or "FT._ALIASADDIFNX" or "FT.ALIASDEL" or "FT._ALIASDELIFX" or "FT.ALIASUPDATE" => true,
+        "FT.DROPINDEX" or "FT._DROPINDEXIFX" => !Has(2, "DD"), // RediSearch 2.10 replicates a DEL for each document instead
+        "FT.DROP" or "FT._DROPIFX" => Has(2, "KEEPDOCS") || Has(2, "_FORCEKEEPDOCS"),
+        _ => false,
+    };
+
     /// <summary>True if the command removes one whole key.</summary>
     public bool IsRemoval => Name is "DEL" or "UNLINK" && Arguments.Length == 2;
 

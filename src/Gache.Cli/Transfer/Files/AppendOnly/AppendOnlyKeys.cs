@@ -22,6 +22,9 @@ internal sealed class AppendOnlyKeys(List<AppendOnlyFile> files, bool hasManifes
     /// <summary>The code of the libraries of functions. It is known after the last key.</summary>
     public List<byte[]> Libraries { get; } = [];
 
+    /// <summary>True if the files define or change search indexes. It is known after the last key.</summary>
+    public bool HasIndexes { get; private set; }
+
     /// <summary>Returns the keys. Keys and fields keep their dates, also those that have passed.</summary>
     /// <exception cref="TransferException">A file is damaged, or a part is missing. That is thrown before the first key.</exception>
     public IEnumerable<SourceKey> ReadAll()
@@ -40,6 +43,7 @@ internal sealed class AppendOnlyKeys(List<AppendOnlyFile> files, bool hasManifes
         }
 
         Libraries.AddRange(first?.Libraries ?? []);
+        HasIndexes |= first?.Indexes is not null;
         report.Progress = "replaying the append-only file";
         names.Rewind();
         foreach (AppendOnlyFile file in files) file.ReadCommands(command => Follow(file, command, store));
@@ -77,7 +81,8 @@ internal sealed class AppendOnlyKeys(List<AppendOnlyFile> files, bool hasManifes
             return;
         }
 
-        if (names.TryChangeDatabases(whole)) return;
+        HasIndexes |= whole.ChangesOnlyIndexes;
+        if (whole.ChangesOnlyIndexes || names.TryChangeDatabases(whole)) return;
         foreach (SourceCommand command in whole.Simplify(date))
         {
             if (command.FindUnknown() is { } reason)
