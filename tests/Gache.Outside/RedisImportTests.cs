@@ -79,7 +79,8 @@ public sealed class RedisImportTests
         Assert.Contains(message, tool.Log.ToString(), StringComparison.Ordinal);
     }
 
-    private static void WriteCertificate(TestFolder folder)
+    /// <summary>Writes <c>cert.pem</c> and <c>key.pem</c>: a self-signed certificate for 127.0.0.1.</summary>
+    internal static void WriteCertificate(TestFolder folder)
     {
         using var key = ECDsa.Create(ECCurve.NamedCurves.nistP256);
         var request = new CertificateRequest("CN=redis", key, HashAlgorithmName.SHA256);

@@ -2,9 +2,10 @@
 // tests/Gache.Outside/Libraries/DESIGN.md describes what the test expects of this program.
 using Gache.RedisLibraries;
 
-// The trial of queues shares this program, which saves a build.
+// The trials of queues and of search share this program, which saves builds.
 if (args is ["hangfire"]) HangfireJobs.Run();
 if (args is ["hangfire-backlog", string step]) return HangfireBacklog.Run(step);
+if (args is ["search", string url]) return SearchSteps.Run(new Uri(url));
 
 (string Name, Func<LibraryScenario, Task> Play)[] plays =
 [
