@@ -37,7 +37,7 @@ public sealed class AppendOnlyTests : IDisposable
     [Theory]
     [InlineData(First, "*2\r\n$3\r\nDEL\r\n$4\r\nke", "it is not the last file")]
     [InlineData(Second, "\0\0\0\0", "cannot be read at byte")]
-    [InlineData(Second, "*2\r\n$8\r\nJSON.DEL\r\n$1\r\nj\r\n", "JSON.DEL")]
+    [InlineData(Second, "*2\r\n$6\r\nCF.DEL\r\n$1\r\nj\r\n", "CF.DEL")]
     [InlineData(First, null, $"{First} cannot be read")]
     [InlineData("my aof.manifest", "file ../other seq 4 type i\n", "line 6 of the manifest")]
     [InlineData("my aof.manifest", null, "only a part of an appendonlydir")]
