@@ -86,6 +86,7 @@ public sealed class DocumentTests
             ($"PATCH shop {new string('[', 200)}{new string(']', 200)}", "", "body-malformed"),
             ($"PATCH shop {{\"a\":\"{new string('x', 980)}\"}}", "", "value-too-large"),
             ("PATCH shop 1", "Idempotency-Key: a\r\n", "header-unsupported"), ("PATCH shop?wait=1s 1", "", "parameter-unknown"),
+            ("""PATCH shop [{"op":"remove","path":"/a"}]""", "", "body-malformed"),
             ("PATCH shop []", "Content-Type: application/json-patch+json\r\n", "header-unsupported"),
             ("PUT shop?type=json&wait=1s 1", "If-Match: *\r\n", "parameter-malformed"), ("PATCH shop?x=1 1", "", "parameter-unknown"),
             ("PATCH shop 1", "If-Match: \"other\"\r\n", "precondition-failed"), ("POST shop?add=1 ", "", "not-a-number"),

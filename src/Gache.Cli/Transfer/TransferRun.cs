@@ -116,10 +116,20 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         };
         IEnumerable<SourceKey> keys = reader.Read(selection);
         if (reader.IsBackup && mode == TransferMode.Copy) report.SkippedDifferent = 0;
-        Deliver(keys, null, target);
+        HashSet<ValueKind> types = [];
+        Deliver(keys.Select(NoteType), null, target);
+        bool mayLackJson = types.Contains(ValueKind.Hash) && !types.Contains(ValueKind.Json) && !reader.IsBackup && TurnJsonOn is null;
+        if (mayLackJson && mode != TransferMode.Verify && target.IsGache && HasJson(target) is true)
+            WarnOfNewJson("the file has no documents, so its server may have had none");
         if (reader.IsBackup && selection is not { Prefix: [], Database: null } && report.IsEmpty)
             report.Warn("no key matches --prefix and --db");
         ServerLibraries.Deliver(reader.Libraries, target, mode, overwrites, report);
+
+        SourceKey NoteType(SourceKey key)
+        {
+            if (key.Line == 0) types.Add(key.Type); // a file with lines is no file of Redis
+            return key;
+        }
     }
 
     /// <summary>Moves the users of a server, or else of an ACL file, to gache; or compares them. The path <c>-</c> is stdin.</summary>
@@ -170,10 +180,12 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
     {
         if (mode == TransferMode.Verify || !target.IsGache || HasJson(target) is not true) return;
         if (source.Run(new RespCommand(null, "COMMAND", "INFO", "json.get")).Items is not [{ IsNull: true }]) return;
-        report.Warn(
-            "gache has JSON commands, and the source has none. An application that probes for them, such as Dapr, "
-            + "may then fail to read its keys. To avoid that, run gache cluster json off");
+        WarnOfNewJson("the source has none");
     }
+
+    private void WarnOfNewJson(string ofSource) => report.Warn(
+        $"gache has JSON commands, and {ofSource}. An application that probes for them, such as Dapr, "
+        + "may then fail to read its keys. To avoid that, run gache cluster json off");
 
     private TargetLimits LimitsOf(RespSession gache)
     {

@@ -65,7 +65,7 @@ internal static class WatchCall
 
             // A new cluster finds the id malformed.
             bool startsOver = options.WithInitialValues
-                && (end!.Code == "watch-compacted" || (id is not null && end.Code == "parameter-malformed"));
+                && (end!.Code is "watch-compacted" or "history-unreachable" || (id is not null && end.Code == "parameter-malformed"));
             if (startsOver) id = null;
             bool mayResume = startsOver || (ApiErrors.IsTemporary(end!) && (wasReady || reply.Error is null));
             if (!mayResume || !await budget.PauseAsync(end!, cancel).ConfigureAwait(false)) throw end!;

@@ -68,6 +68,12 @@ public sealed class JsonSettingTests
         Assert.Matches("warning: .*Dapr", (await ImportAsync(off, on)).Errors);
         Assert.Matches("CONFIG SET json yes", (await ImportAsync(on, off)).Errors);
 
+        string dump = Path.Combine(Directory.CreateTempSubdirectory("gache-json").FullName, "dump.rdb");
+        await off.Client.AskLineAsync("HSET state data 1");
+        await TransferRig.RunAsync([], "export", dump, "--at", $"127.0.0.1:{off.Port}");
+        Assert.Matches("warning: .*Dapr", (await TransferRig.RunAsync([], "import", dump, "--at", $"127.0.0.1:{on.Port}")).Errors);
+        Directory.Delete(Path.GetDirectoryName(dump)!, recursive: true);
+
         static Task<TransferResult> ImportAsync(TransferRig from, TransferRig to) =>
             TransferRig.RunAsync([], "import", "--from", $"redis://127.0.0.1:{from.Port}", "--at", $"127.0.0.1:{to.Port}");
     }

@@ -85,10 +85,10 @@ public sealed record DocumentWrite(ReadOnlyMemory<byte> Key, bool IsMerge)
 
         // A pending change has no revision yet. This refusal lets the command run again when the log is applied.
         if (condition is not null && revision == KeyVersion.Pending) context.Stored.Refuse(CommandEnd.EntryFull);
-        else if (condition?.Holds(found.Exists, revision) is false) Reply(context, DocumentOutcome.ConditionFailed, revision, []);
-        else if (isMerge && found.Document.IsEmpty) Reply(context, DocumentOutcome.NoDocument, revision, []);
+        else if (condition?.Holds(found.Exists, revision) is false) Reply(context, DocumentOutcome.ConditionFailed, revision, default);
+        else if (isMerge && found.Document.IsEmpty) Reply(context, DocumentOutcome.NoDocument, revision, default);
         else if (isMerge ? TryMerge(context, args, found.Document) : TrySet(context, args, expiry))
-            Reply(context, DocumentOutcome.Done, revision, context.Keys.Find(args[1]).Document);
+            Reply(context, DocumentOutcome.Done, revision, context.Keys.Find(args[1]));
     }
 
     private static bool TryMerge(CommandContext context, in RespArgs args, ReadOnlySpan<byte> document) =>
@@ -106,16 +106,16 @@ public sealed record DocumentWrite(ReadOnlyMemory<byte> Key, bool IsMerge)
     private static void Read(CommandContext context, in RespArgs args)
     {
         StoredKey found = context.Keys.Find(args[1]);
-        Reply(context, DocumentOutcome.Done, found.Version.Revision, found.Document);
+        Reply(context, DocumentOutcome.Done, found.Version.Revision, found);
     }
 
-    private static void Reply(CommandContext context, DocumentOutcome outcome, ulong revision, ReadOnlySpan<byte> text)
+    private static void Reply(CommandContext context, DocumentOutcome outcome, ulong revision, StoredKey key)
     {
-        context.Keys.Spend(text.Length);
+        context.Keys.Spend(key.Document.Length);
         var state = new ByteWriter();
         state.WriteByte((byte)outcome);
         state.WriteUInt64(revision);
-        state.WriteUInt128(XxHash128.HashToUInt128(text));
+        state.WriteUInt128(XxHash128.HashToUInt128(key.Document, unchecked((long)key.Version.Due))); // two locks may have one text
         context.Reply.Bulk(state.Written);
     }
 }
@@ -123,7 +123,7 @@ public sealed record DocumentWrite(ReadOnlyMemory<byte> Key, bool IsMerge)
 /// <summary>The reply to a command of a <see cref="DocumentWrite"/>.</summary>
 /// <param name="Outcome">How the command has ended.</param>
 /// <param name="Revision">The key's revision before the command; 0 if it did not exist.</param>
-/// <param name="Hash">The hash of the document after the command.</param>
+/// <param name="Hash">The hash of the document and its expiry after the command.</param>
 public readonly record struct DocumentState(DocumentOutcome Outcome, ulong Revision, UInt128 Hash)
 {
     /// <summary>Reads a reply that is no error.</summary>

@@ -42,7 +42,7 @@ internal sealed class WriteDocument(ApiSettings settings, ByteBudget bodies, Req
         RequestTime.Note(context, RequestTime.Spent.ByClient, began);
         if (body is not { } text) return;
         if (text.Length > MaxInlineBytes) await router.Leaders.Yield();
-        (WriteAnswer answer, Declined? why) = Canonicalize(ref text) is { } malformed
+        (WriteAnswer answer, Declined? why) = Canonicalize(ref text, write.IsMerge) is { } malformed
             ? (default, malformed)
             : await writes.RunAsync(permit, shard, write with { Text = text }).ConfigureAwait(false);
         await SendAsync(context, answer, why).ConfigureAwait(false);
@@ -54,13 +54,17 @@ internal sealed class WriteDocument(ApiSettings settings, ByteBudget bodies, Req
         : write.IsMerge && request.ContentType?.Contains("json-patch", StringComparison.OrdinalIgnoreCase) is true ? NoJsonPatch
         : null;
 
-    private static Declined? Canonicalize(ref ReadOnlyMemory<byte> text)
+    private static Declined? Canonicalize(ref ReadOnlyMemory<byte> text, bool isMerge)
     {
         if (!JsonText.TryCanonicalize(text.Span, out ReadOnlySpan<byte> canonical, out string? error))
             return new Declined(ProblemTable.BodyMalformed, $"the body is not valid JSON: {error}");
         if (canonical != text.Span) text = canonical.ToArray();
-        return null;
+        return isMerge && IsJsonPatch(canonical) ? new Declined(ProblemTable.BodyMalformed, NoJsonPatch.Detail) : null;
     }
+
+    /// <summary>The body must tell, because <c>curl --json</c> names no kind of patch.</summary>
+    private static bool IsJsonPatch(ReadOnlySpan<byte> text) =>
+        text.StartsWith("[{"u8) && text.IndexOf("\"op\":"u8) > 0 && text.IndexOf("\"path\":"u8) > 0;
 
     private static Task SendAsync(HttpContext context, WriteAnswer answer, Declined? why)
     {
