@@ -153,6 +153,8 @@ public sealed class DocumentTests : IDisposable
         Assert.Equal(CommandEnd.TooMuchWork, keys.Run(RandomLines.ArgsOf("JSON.GET", "k", "$[?@=~'a']")).End);
         keys.IsLong = true;
         Assert.Equal(CommandEnd.Failed, keys.Run(RandomLines.ArgsOf("JSON.GET", "k", $"$[?@=~'{new string('a', 1_025)}']")).End);
+        keys.Ask("JSON.SET", "short", "$", $"[\"{string.Concat(Enumerable.Repeat("ab", 31))}\"]");
+        Assert.Equal(CommandEnd.Failed, keys.Run(RandomLines.ArgsOf("JSON.GET", "short", "$[?@=~'((.*a?){40}b?){40}[cd]']")).End);
     }
 
     private static string RunTogether(TestKeys on, string[] lines)

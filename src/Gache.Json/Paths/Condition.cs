@@ -60,8 +60,8 @@ internal sealed class Comparison(Operand left, string symbol, Operand right) : C
     /// <summary>Nothing can stop the compiler of regular expressions, so a longer pattern counts as too much work.</summary>
     private const int MaxPatternBytes = 1024;
 
-    /// <summary>The work on so short a text is small. A timeout would only make it fail when the machine stalls.</summary>
-    private const int MaxUntimedBytes = 64;
+    /// <summary>A pattern can take minutes even on a short text. The machine may have stalled instead, so there are two tries.</summary>
+    private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(0.5);
 
     /// <inheritdoc/>
     public override bool Holds(in Search search, int offset)
@@ -81,18 +81,18 @@ internal sealed class Comparison(Operand left, string symbol, Operand right) : C
         };
     }
 
-    private static bool Matches(ReadOnlySpan<byte> text, ReadOnlySpan<byte> pattern, JsonBudget budget)
+    private static bool Matches(ReadOnlySpan<byte> text, ReadOnlySpan<byte> pattern, JsonBudget budget, bool isRetry = false)
     {
         if (pattern.Length > MaxPatternBytes) budget.Exceed();
         if (pattern.Length > MaxPatternBytes || !budget.TryBeginSlowWork()) return false;
         try
         {
             const RegexOptions Options = RegexOptions.NonBacktracking | RegexOptions.CultureInvariant | RegexOptions.ExplicitCapture;
-            TimeSpan timeout = text.Length <= MaxUntimedBytes ? Regex.InfiniteMatchTimeout : TimeSpan.FromSeconds(1);
-            return Regex.IsMatch(Encoding.UTF8.GetString(text), Encoding.UTF8.GetString(pattern), Options, timeout);
+            return Regex.IsMatch(Encoding.UTF8.GetString(text), Encoding.UTF8.GetString(pattern), Options, Timeout);
         }
         catch (RegexMatchTimeoutException)
         {
+            if (!isRetry) return Matches(text, pattern, budget, isRetry: true);
             budget.Exceed();
             return false;
         }

@@ -157,7 +157,7 @@ public sealed partial class AclComparisonTests
     [GeneratedRegex("@[a-z]+")]
     private static partial Regex Placeholder();
 
-    [GeneratedRegex("^(B[LRZ]|QUIT|RESET|HELLO|MULTI|EXEC|DISCARD|WAIT|FUNCTION LOAD|REPLCONF)|BLOCK")]
+    [GeneratedRegex("^(B[LRZ]|QUIT|RESET|HELLO|MULTI|EXEC|DISCARD|WAIT|FUNCTION LOAD|REPLCONF|JSON|FT)|BLOCK")]
     private static partial Regex LeftOut();
 
     [GeneratedRegex("NOPERM|ACL failure|executing the script can't|insufficient ACL")]

@@ -33,7 +33,8 @@ internal sealed class KeyEndpoint(
     {
         string method = context.Request.Method;
         bool isRead = method == HttpMethods.Get || method == HttpMethods.Head;
-        if (!isRead && method != HttpMethods.Post && method != HttpMethods.Put && method != HttpMethods.Delete && method != HttpMethods.Patch)
+        if (!isRead && method != HttpMethods.Post && method != HttpMethods.Put && method != HttpMethods.Delete
+            && method != HttpMethods.Patch)
         {
             context.Response.Headers.Allow = Allowed;
             return ProblemAnswer.SendAsync(context, ProblemTable.MethodNotAllowed, $"a key takes {Allowed}");
@@ -115,7 +116,8 @@ internal sealed class KeyEndpoint(
                 return ProblemAnswer.SendAsync(context, ProblemTable.ConditionMalformed, ConditionHeaders.Words);
         }
 
-        return Read(context, permit, shard, key, query, new WaitingTerms(query.Level, query.MinRevision, condition, WaitOf(context, query)));
+        var terms = new WaitingTerms(query.Level, query.MinRevision, condition, WaitOf(context, query));
+        return Read(context, permit, shard, key, query, terms);
     }
 
     private Task Read(HttpContext context, Permit permit, IShard shard, byte[] key, in KeyQuery query, WaitingTerms? terms)

@@ -226,7 +226,8 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         if (share is not null)
         {
             answer.Dispose();
-            answer = await packed.ReadAsync(permit, shard, key, settings.MaxValueBytes, share, context.RequestAborted).ConfigureAwait(false);
+            answer = await packed.ReadAsync(permit, shard, key, settings.MaxValueBytes, share, context.RequestAborted)
+                .ConfigureAwait(false);
         }
 
         bool isHidden = DocumentRight.Hides(context, answer.Collection);

@@ -303,7 +303,8 @@ internal static class QueryParameters
         Example = "127.0.0.1:8002",
     };
 
-    private static readonly Parameter[] OfKeyRead = [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor, Database, DocumentPath];
+    private static readonly Parameter[] OfKeyRead =
+        [Level, MinRevision, WaitForChange, Format, ItemLimit, ItemCursor, Database, DocumentPath];
     private static readonly Parameter[] OfKeyPost = [Ttl, Add, Min, Max, Touch, Value, WaitForTurn, Type];
     private static readonly Parameter[] OfKeyPut = [Ttl, WaitForTurn, Type];
     private static readonly Parameter[] OfKeyDelete = [WaitForTurn];
