@@ -50,10 +50,8 @@ internal static class SearchCommands
     private static RedisCommand Query(string name, string syntax, int arity, string summary) =>
         new(name, CommandGroup.Search, syntax, arity, summary) { Access = KeyAccess.Read, Needs = Rights.Read, Later = QueryAsync };
 
-    private static RedisCommand Change(string name, string syntax, int arity, string summary) => Query(name, syntax, arity, summary) with
-    {
-        Access = KeyAccess.ReadWrite, Needs = Rights.Read | Rights.Write, Later = ChangeAsync,
-    };
+    private static RedisCommand Change(string name, string syntax, int arity, string summary) =>
+        Query(name, syntax, arity, summary) with { Access = KeyAccess.ReadWrite, Needs = Rights.Read | Rights.Write, Later = ChangeAsync };
 
     private static async Task QueryAsync(RedisSession session, RespArgs args, RespWriter reply)
     {

@@ -1,5 +1,4 @@
 using Gache.Commands;
-using Gache.Simulation.Clock;
 using Gache.Simulation.Nodes;
 using Gache.Store.Commands;
 
