@@ -256,12 +256,17 @@ internal sealed partial class ClusterLink : ICallHandler
 
     private Gossiper CreateGossip(NodeRecord first, Action wake, DataFolder folder, IReadOnlyList<string> members, FilePeerStore saved)
     {
+        ClusterId own = folder.ReadIdentity()?.Cluster ?? default; // the same while a new shard is made from the folder's data
+
+        // Without a cluster port, no option names the seeds again. They are the only way back until a peer with slots is saved.
+        bool keepsSeeds = members.Count == 0 && options.Address == NodeOptions.RaftAddress && saved.ReadCluster() == own
+            && saved.ReadPeers().All(static peer => peer.Record is null);
         var gossipOptions = new GossipOptions
         {
             Node = first.Node,
             ProcessNonce = options.ProcessNonce,
-            Seeds = members,
-            Cluster = folder.ReadIdentity()?.Cluster ?? default, // the same while a new shard is made from the folder's data
+            Seeds = keepsSeeds ? saved.ReadMembers() : members,
+            Cluster = own,
             Wake = wake,
         };
         return new Gossiper(first, gossipOptions, options.Calls, NodeOptions.Time, NodeOptions.Random, saved);
