@@ -1,3 +1,4 @@
+using Gache.Cluster.Gossip.Peers;
 using Gache.Primitives;
 using Xunit;
 
@@ -67,6 +68,15 @@ public sealed class ClusterSearchTests
         world.RunUntil(() => seeker.IsAliveHere(founder), TimeSpan.FromSeconds(2));
         Enter(founder, world.Cluster);
         world.RunUntil(() => seeker.Gossip.View.Cluster == world.Cluster, TimeSpan.FromSeconds(1));
+    }
+
+    [Fact]
+    public void Two_members_of_one_cluster_are_not_reported_as_several_clusters()
+    {
+        var search = new ClusterSearch("me:1", ["a:1", "b:1", "silent:1"], new MemoryPeerStore());
+        search.Heard("a:1", world.Cluster);
+        search.Heard("b:1", world.Cluster);
+        Assert.Equal("a:1 has answered; b:1 has answered", search.Words(own: default, isInShard: false));
     }
 
     [Fact]

@@ -76,7 +76,7 @@ internal sealed class ClusterSearch
                 + (isInShard ? "Restart this node without that address" : "This node stays in its current cluster until it is restarted");
         }
 
-        if (wrong.Length > 1)
+        if (told.Values.Where(static cluster => !cluster.IsNone).Distinct().Count() > 1)
         {
             return $"--cluster-members names several clusters, so this node joins none of them: {string.Join(", ", wrong)}. "
                 + "Restart this node with the addresses of only one cluster";
