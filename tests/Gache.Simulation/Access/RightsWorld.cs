@@ -75,7 +75,7 @@ internal sealed class RightsWorld(World world, SeededRandom random, WorkloadOpti
         {
             TimeSpan now = world.Scheduler.Now;
             bool reaches = owner is not null && CanReach(node.Run.Machine, owner) && !AsksOwnShard(node, owner) && !IsReplaced(node.Run);
-            if (!reaches) node.ReachableSince = TimeSpan.MaxValue;
+            if (!reaches || AwaitsFirstSnapshot(node)) node.ReachableSince = TimeSpan.MaxValue;
             else if (node.ReachableSince > now) node.ReachableSince = now;
             if (!node.Run.Process.IsRunning) node.RunningSince = TimeSpan.MaxValue;
             else if (node.RunningSince > now) node.RunningSince = now;
@@ -123,6 +123,12 @@ internal sealed class RightsWorld(World world, SeededRandom random, WorkloadOpti
     /// <summary>Returns true for a machine that came back after its shard had replaced it. No leader talks to it until it joins.</summary>
     private static bool IsReplaced(SimulatedNode node) =>
         node.Machine.Shard.Leader?.Run?.Core is { } leader && leader.Configuration.Find(node.Core!.Id) is null;
+
+    /// <summary>
+    /// Returns true for a new member that has no configuration yet, and so no address of its leader. It has no copy, and allows nothing.
+    /// </summary>
+    private static bool AwaitsFirstSnapshot(RightsNode node) =>
+        node.Keeper.Rules is null && node.Run.Replica!.Status is { AppliedIndex: 0, LeaderApi: null };
 
     private bool CanReach(Machine one, Machine other) =>
         world.Network.Lines.IsOpen(one.RaftAddress, other.RaftAddress) && world.Network.Lines.IsOpen(other.RaftAddress, one.RaftAddress);
