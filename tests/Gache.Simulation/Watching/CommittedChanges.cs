@@ -9,7 +9,7 @@ namespace Gache.Simulation.Watching;
 /// <param name="Slot">The key's slot.</param>
 /// <param name="Epoch">The slot's epoch when its shard made the change.</param>
 /// <param name="Revision">The revision in that shard.</param>
-/// <param name="Key">The key.</param>
+/// <param name="Key">The key, with one character for each byte. Some reserved keys are not UTF-8.</param>
 /// <param name="Kind">The kind of change.</param>
 /// <param name="Value">The new value in hexadecimal digits; null for a collection.</param>
 internal sealed record CommittedChange(int Slot, ulong Epoch, ulong Revision, string Key, KeyChangeKind Kind, string? Value)
@@ -41,7 +41,7 @@ internal sealed class CommittedChanges(World world)
         private ulong? first;
 
         public void KeyChanged(in KeyChange change) => owner.See(shard, new CommittedChange(
-            change.Slot, store.SlotAt(change.Slot).Epoch, change.Revision, Encoding.UTF8.GetString(change.Key), change.Kind,
+            change.Slot, store.SlotAt(change.Slot).Epoch, change.Revision, Encoding.Latin1.GetString(change.Key), change.Kind,
             change.Collection is null && change.CopiedList.IsEmpty ? Convert.ToHexString(change.Value) : null)
         {
             Entry = (shard, first ??= change.Revision),

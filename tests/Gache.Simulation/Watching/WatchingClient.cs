@@ -47,7 +47,7 @@ internal sealed class WatchingClient
 
     /// <summary>Returns true if the client's cursor is past all committed changes.</summary>
     public bool HasSeenAll(CommittedChanges changes) => cursor is not null && TryPlaces(cursor, out List<SlotPlace> places)
-        && changes.InOrder.Where(change => filter.Includes(change.Slot) && filter.Matches(Encoding.UTF8.GetBytes(change.Key)))
+        && changes.InOrder.Where(change => filter.Includes(change.Slot) && filter.Matches(Encoding.Latin1.GetBytes(change.Key)))
             .All(change => IsBehind(places, change));
 
     /// <summary>
@@ -55,7 +55,7 @@ internal sealed class WatchingClient
     /// </summary>
     public void Judge(CommittedChanges changes)
     {
-        CommittedChange[] wanted = [.. changes.InOrder.Where(change => filter.Matches(Encoding.UTF8.GetBytes(change.Key)))];
+        CommittedChange[] wanted = [.. changes.InOrder.Where(change => filter.Matches(Encoding.Latin1.GetBytes(change.Key)))];
         foreach (Stretch stretch in stretches)
         {
             if (!TryPlaces(stretch.First, out List<SlotPlace> first) || !TryPlaces(stretch.Last, out List<SlotPlace> last))
@@ -83,7 +83,7 @@ internal sealed class WatchingClient
             }
 
             CheckEntries(stretch, committed, wanted.Where(change => IsShown(change) && !IsBehind(first, change)));
-            if (stretch.Loaded is { } loaded) CheckLoaded(loaded, wanted.Where(change => IsShown(change) && IsBehind(first, change)));
+            if (stretch.Loaded is { } loaded) CheckLoaded(loaded, first, wanted.Where(IsShown));
         }
     }
 
@@ -107,18 +107,22 @@ internal sealed class WatchingClient
     }
 
     /// <summary>Checks that the initial values were the state at the cursor of <c>ready</c>.</summary>
-    private void CheckLoaded(Dictionary<string, CommittedChange> loaded, IEnumerable<CommittedChange> before)
+    private void CheckLoaded(Dictionary<string, CommittedChange> loaded, List<SlotPlace> ready, IEnumerable<CommittedChange> all)
     {
-        foreach (CommittedChange last in before.GroupBy(change => change.Key).Select(group => group.Last()))
+        foreach (IGrouping<string, CommittedChange> ofKey in all.GroupBy(change => change.Key))
         {
+            if (ofKey.LastOrDefault(change => IsBehind(ready, change)) is not { } last) continue;
             CommittedChange? known = loaded.GetValueOrDefault(last.Key);
             if (known is null ? last.Kind != KeyChangeKind.Put : IsTold(last, known)) continue;
+
+            // No read shows an expired key, but its deletion may come some entries later.
+            if (known is null && ofKey.FirstOrDefault(change => !IsBehind(ready, change)) is { Kind: KeyChangeKind.Expire }) continue;
             world.Fail(new("a watch was ready with a wrong value", $"{name}: has {known}, committed {last}"));
             return;
         }
     }
 
-    private bool IsShown(CommittedChange change) => filter.Shows(Encoding.UTF8.GetBytes(change.Key));
+    private bool IsShown(CommittedChange change) => filter.Shows(Encoding.Latin1.GetBytes(change.Key));
 
     private static bool IsTold(CommittedChange committed, CommittedChange told) =>
         committed with { Epoch = 0, Entry = default, Value = committed.Value ?? told.Value } == told;
@@ -241,7 +245,7 @@ internal sealed class WatchingClient
             while (IsHeard && batch.TryTake(out WatchedChange change, out string? cursor))
             {
                 var told = new CommittedChange(
-                    change.Slot, 0, change.Revision, Encoding.UTF8.GetString(change.Key), change.Kind, Convert.ToHexString(change.Value));
+                    change.Slot, 0, change.Revision, Encoding.Latin1.GetString(change.Key), change.Kind, Convert.ToHexString(change.Value));
                 client.Take(cursor);
                 if (loading is not null)
                 {
