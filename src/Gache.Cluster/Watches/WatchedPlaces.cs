@@ -140,12 +140,16 @@ internal sealed class WatchedPlaces(IEnumerable<ShardPlace> places)
         foreach (ShardPlace run in runs)
         {
             int first = run.Place.First;
-            while (IsAsked(run, asked) && next < pieces.Count && pieces[next].First <= run.Place.Last)
+            while (next < pieces.Count && pieces[next].First <= run.Place.Last)
             {
                 // Runs at the same place are sent as one in the question. So one piece of the answer may belong to several runs.
                 HistoryPiece piece = pieces[next];
                 (int from, int to) = (Math.Max(first, piece.First), Math.Min(run.Place.Last, piece.Last));
-                if (from <= to && (piece.Epoch, piece.Revision) == (run.Place.Epoch, run.Place.Revision))
+
+                // A read with all places may also move slots that were taken for another shard's.
+                // That happens after a restart: a replica claims all slots until it has applied its log.
+                bool counts = IsAsked(run, asked) || (piece.EpochAfter, piece.RevisionAfter) != (piece.Epoch, piece.Revision);
+                if (counts && from <= to && (piece.Epoch, piece.Revision) == (run.Place.Epoch, run.Place.Revision))
                 {
                     if (from > first) parts.Add((run with { Place = run.Place with { First = first, Last = from - 1 } }, null));
                     parts.Add((run with { Place = run.Place with { First = from, Last = to } }, piece));

@@ -57,6 +57,17 @@ public sealed class WholeEntriesTests
     }
 
     [Fact]
+    public void A_read_moves_the_places_that_were_taken_for_those_of_another_shard()
+    {
+        var places = new WatchedPlaces([new ShardPlace(new SlotPlace(0, 16_383, 1, 5), high.Status.Shard)]);
+        MatchedAnswer answer = places.Match(low.Status.Shard, low.Status.Shard, [new HistoryPiece(0, 8_191, 1, 5, PieceFate.Served, 1, 9)]);
+        Assert.Equal([true, false], places.Before(answer).Select(part => part.IsRead));
+        places.MoveOn(answer);
+        Assert.Equal((low.Status.Shard, 9ul), (places.ShardOf(0), places.RevisionOf(0)));
+        Assert.Equal((high.Status.Shard, 5ul), (places.ShardOf(8_192), places.RevisionOf(8_192)));
+    }
+
+    [Fact]
     public void A_released_node_gets_no_marks()
     {
         Commit(high, "{a}1", "{a}2");
