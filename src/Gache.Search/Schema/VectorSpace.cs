@@ -1,6 +1,8 @@
 using System.Numerics;
 using System.Numerics.Tensors;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
+using System.Runtime.Intrinsics.X86;
 using Gache.Json;
 
 namespace Gache.Search.Schema;
@@ -78,27 +80,32 @@ internal sealed record VectorSpace(ElementType Element, int Dimensions, Metric M
         return double.IsNaN(distance) ? double.PositiveInfinity : distance;
     }
 
-    private T Measure<T>(ReadOnlySpan<byte> left, ReadOnlySpan<byte> right) where T : struct, INumber<T>
+    /// <summary>Sums four registers at a time, and asks for the stored vectors that follow.</summary>
+    /// <remarks>
+    /// A scan waits for memory, and the native build has only 128-bit registers. <see cref="TensorPrimitives"/> takes twice as long
+    /// there. For L2 it also has only the root, whose square could miss the exact edge of a range.
+    /// </remarks>
+    private unsafe T Measure<T>(ReadOnlySpan<byte> query, ReadOnlySpan<byte> stored) where T : unmanaged, INumber<T>
     {
-        ReadOnlySpan<T> a = MemoryMarshal.Cast<byte, T>(left);
-        ReadOnlySpan<T> b = MemoryMarshal.Cast<byte, T>(right);
-        if (Metric != Metric.L2) return T.One - TensorPrimitives.Dot(a, b);
-
-        // L2 is the squared distance. TensorPrimitives has only its root, whose square could miss the exact edge of a range.
-        ReadOnlySpan<Vector<T>> wideA = MemoryMarshal.Cast<T, Vector<T>>(a);
-        ReadOnlySpan<Vector<T>> wideB = MemoryMarshal.Cast<T, Vector<T>>(b);
+        const int AheadBytes = 3072; // a prefetch may name any address
+        bool isL2 = Metric == Metric.L2;
+        ReadOnlySpan<Vector<T>> a = MemoryMarshal.Cast<byte, Vector<T>>(query), b = MemoryMarshal.Cast<byte, Vector<T>>(stored);
+        int summed = a.Length / 4 * 4 * Vector<T>.Count;
         Vector<T> sums = Vector<T>.Zero;
-        int at = 0;
-        for (; at + 1 < wideA.Length; at += 2)
+        for (; a.Length >= 4 && b.Length >= 4; a = a[4..], b = b[4..])
         {
-            Vector<T> first = wideA[at] - wideB[at];
-            Vector<T> second = wideA[at + 1] - wideB[at + 1];
-            sums += (first * first) + (second * second);
+            if (Sse.IsSupported) Sse.Prefetch0((byte*)Unsafe.AsPointer(in b[0]) + AheadBytes);
+            sums += isL2
+                ? Square(a[0] - b[0]) + Square(a[1] - b[1]) + Square(a[2] - b[2]) + Square(a[3] - b[3])
+                : (a[0] * b[0]) + (a[1] * b[1]) + (a[2] * b[2]) + (a[3] * b[3]);
         }
 
         T sum = Vector.Sum(sums);
-        for (int i = at * Vector<T>.Count; i < a.Length; i++) sum += (a[i] - b[i]) * (a[i] - b[i]);
-        return sum;
+        ReadOnlySpan<T> x = MemoryMarshal.Cast<byte, T>(query), y = MemoryMarshal.Cast<byte, T>(stored);
+        for (int i = summed; i < x.Length; i++) sum += isL2 ? (x[i] - y[i]) * (x[i] - y[i]) : x[i] * y[i];
+        return isL2 ? sum : T.One - sum;
+
+        static Vector<T> Square(Vector<T> value) => value * value;
     }
 
     private float Round(float number)
