@@ -84,6 +84,7 @@ public sealed class HealthTests
     public async Task A_node_that_loads_a_snapshot_or_has_not_caught_up_since_its_start_is_not_ready()
     {
         Assert.Equal((503, "loading a snapshot from the leader\n"), await ReadyAsync(status => status with { IsLoading = true }));
+        Assert.Equal((503, "building the search indexes\n"), await ReadyAsync(status => status with { IsRebuildingIndexes = true }));
         Assert.Equal(
             (503, "catching up after startup: behind by 2 entries\n"),
             await ReadyAsync(status => status with { HasCaughtUp = false, ShardCommitIndex = 12 }));

@@ -74,6 +74,32 @@ public sealed class DatabaseTests
     }
 
     [Fact]
+    public async Task Documents_and_their_index_survive_a_move_of_the_catalog_a_restart_and_a_restore()
+    {
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
+        using RespClient client = await RespClient.OpenAsync(cluster.Nodes[1].Port);
+        Assert.Equal("OK", await client.RepeatAsync("FT.CREATE i ON JSON SCHEMA $.n AS n NUMERIC".Split(' ')));
+        string[] keys = ["a", "b", "c", "{catalog}"]; // one in each shard, and one that moves
+        foreach ((int n, string key) in keys.Index()) Assert.Equal("OK", await client.RepeatAsync("JSON.SET", key, "$", $"{{\"n\":{n}}}"));
+
+        await cluster.MoveAsync(cluster.Nodes[1], "[[9113,9113]]", (await cluster.ShardIdsAsync())[2]);
+        await Wait.UntilAsync("the slot has moved", async () => await cluster.MovesLeftAsync() == 0);
+        await cluster.Nodes[2].Process.KillAsync();
+        await cluster.Nodes[2].StartReadyAsync();
+        await AssertFindsAllAsync(client);
+
+        await RunAsync(cluster.Folder, "backup", cluster.Folder["file"], "--at", cluster.Nodes[0].Api);
+        await RunAsync(cluster.Folder, "restore", cluster.Folder["file"], "--raft-dir", cluster.Folder["restored"]);
+        await using var restored = new Node("restored", cluster.Folder["restored"]) { HasRaft = false, From = cluster.Folder.Path };
+        await restored.StartReadyAsync();
+        using RespClient there = await RespClient.OpenAsync(restored.Port);
+        await AssertFindsAllAsync(there);
+
+        static async Task AssertFindsAllAsync(RespClient asked) =>
+            Assert.Equal("""[:4 "a" "b" "c" "{catalog}"]""", await asked.RepeatAsync("FT.SEARCH i * NOCONTENT SORTBY n".Split(' ')));
+    }
+
+    [Fact]
     public async Task A_client_that_sees_the_cluster_counts_and_flushes_the_shard_that_it_asks()
     {
         await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1, "--redis-flush");
