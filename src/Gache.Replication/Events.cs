@@ -121,6 +121,9 @@ internal static partial class Events
     [LoggerMessage(EventId = 194, Level = LogLevel.Warning, Message = "this node cannot maintain its history files (--keep-log): {Why}")]
     public static partial void PastFailed(this ILogger log, string why);
 
+    [LoggerMessage(EventId = 197, Level = LogLevel.Information, Message = "building the search indexes. The node is ready afterwards")]
+    public static partial void RebuildsIndexes(this ILogger log);
+
     [LoggerMessage(EventId = 198, Level = LogLevel.Error, Message = "a search index hit a bug in gache. Please report this")]
     public static partial void IndexFailed(this ILogger log, Exception bug);
 

@@ -290,14 +290,15 @@ internal sealed class StatusSource(
         if (!shard.IsMemoryFull && usedBytes < shard.LimitBytes / 100 * 85) return null;
         string limit = ByteSize.Describe(shard.LimitBytes);
         string ofCache = state.Evictor?.Keys is { } cache ? $"No key that matches --evict {cache} can be evicted. " : "";
+        string ofIndexes = store.Indexes?.Bytes is > 0 and long bytes ? $"Search indexes use {ByteSize.Describe(bytes)}. " : "";
         return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,
                 $"writes are refused now: the store has reached its memory limit of {limit}. "
-                + $"{ofCache}Reads and deletes still work. Delete keys, or raise --max-memory with CONFIG SET maxmemory")
+                + $"{ofCache}{ofIndexes}Reads and deletes still work. Delete keys, or raise --max-memory with CONFIG SET maxmemory")
             : new Alarm(
                 AlarmCode.MemoryLow,
                 $"the store uses {ByteSize.Describe(usedBytes)}, over 85 % of its memory limit of {limit}. "
-                + "Writes will fail at the limit. Delete keys, or raise --max-memory with CONFIG SET maxmemory");
+                + $"{ofIndexes}Writes will fail at the limit. Delete keys, or raise --max-memory with CONFIG SET maxmemory");
     }
 }

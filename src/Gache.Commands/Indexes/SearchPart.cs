@@ -35,6 +35,10 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
     public static Invocation Asking(SlotSet wanted, StoredCatalog catalog, byte[][] query) => StoredScripts.Of(
         Row, [StoredCatalog.BytesOf(wanted.Slots.First()), StoredCatalog.BytesOf(catalog.Version), wanted.ToBits(), .. query]);
 
+    /// <summary>Returns the name of the client's command, for the log; null if this is no part of a search.</summary>
+    public static string? NameOfQuery(in Invocation command) =>
+        ReferenceEquals(command.Row, Row) ? command.Args.Text(QueryAt).ToUpperInvariant() : null;
+
     /// <summary>Reads a reply that is no error.</summary>
     public static SearchPart Read(ReadOnlyMemory<byte> reply)
     {

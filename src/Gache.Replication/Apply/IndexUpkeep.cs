@@ -15,6 +15,7 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
     private IndexWork left;
     private bool isResting; // until the other thread asks for the next slice
     private bool isStarting = true;
+    private bool hasLogged; // in this start
 
     /// <summary>True until the indexes have followed a start or a loaded snapshot. A later <c>FT.CREATE</c> does not count.</summary>
     public bool IsRebuilding => isStarting && (left & ~IndexWork.Keys) != IndexWork.None;
@@ -37,7 +38,9 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
         bool wasBehind = IsBehind;
         indexes.Work(isResting ? IndexWork.Keys : IndexWork.Keys | IndexWork.Slots, FreeBytes);
         (left, IsBehind) = (indexes.Left, indexes.AreBehind);
-        if (hasCaughtUp && !IsRebuilding) isStarting = false;
+        if (IsRebuilding && !hasLogged) state.Logger.RebuildsIndexes();
+        hasLogged |= IsRebuilding;
+        if (hasCaughtUp && !IsRebuilding) isStarting = hasLogged = false;
         if (left != IndexWork.None && !isResting)
         {
             // This thread may have clients to answer. So it does not loop, and their steps do no further slice of a build.

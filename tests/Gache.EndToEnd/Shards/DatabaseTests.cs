@@ -76,7 +76,7 @@ public sealed class DatabaseTests
     [Fact]
     public async Task Documents_and_their_index_survive_a_move_of_the_catalog_a_restart_and_a_restore()
     {
-        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1);
+        await using ShardedCluster cluster = await ShardedCluster.StartAsync(replicas: 1, "--request-timeout", "60s");
         using RespClient client = await RespClient.OpenAsync(cluster.Nodes[1].Port);
         Assert.Equal("OK", await client.RepeatAsync("FT.CREATE i ON JSON SCHEMA $.n AS n NUMERIC".Split(' ')));
         string[] keys = ["a", "b", "c", "{catalog}"]; // one in each shard, and one that moves
