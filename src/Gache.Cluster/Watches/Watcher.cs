@@ -312,11 +312,14 @@ public sealed class Watcher : IDisposable
         Turns.TakeSkips(feed, places);
         HistoryAnswer? answer = await asked.ConfigureAwait(false);
         bool isHeldBack = sink is not null && answer is { IsHeldBack: true }; // without a sink it is a probe, which never gets anywhere
-        if (isHeldBack) answer = await ReadWithAllPlacesAsync(feed, answer!).ConfigureAwait(false);
-        return answer is null ? Taking.NotNow : await TakeAsync(feed, asked: isHeldBack ? shard : default, answer).ConfigureAwait(false);
+
+        // A found slot must not overtake the shard's other slots. Their older changes could then come inside one of its entries.
+        bool needsAll = isHeldBack || (answer is { Changes.IsEmpty: false } && places.Shards.Contains(shard));
+        if (needsAll) answer = await ReadWithAllPlacesAsync(feed, answer!).ConfigureAwait(false);
+        return answer is null ? Taking.NotNow : await TakeAsync(feed, asked: needsAll ? shard : default, answer).ConfigureAwait(false);
     }
 
-    /// <summary>Repeats a read that has stopped before the change of a slot whose place it did not name.</summary>
+    /// <summary>Repeats a read that did not name all the places that its shard needs.</summary>
     private Task<HistoryAnswer?> ReadWithAllPlacesAsync(ShardFeed feed, HistoryAnswer held) =>
         owner.Reader.ReadAgainAsync(held, feed.Shard, Filter, [.. places.All]);
 
