@@ -18,6 +18,10 @@ public class WholeWorkloadTests
             ShardSeedsTests.Options with { Features = Features.Upgrades | Features.ManyKeys },
             new() { Duration = TimeSpan.FromSeconds(5) }, // about every second world of one shard proposes a recovery
         ];
+
+        // Upgraded clusters have JSON off, so documents need a new one.
+        WorldOptions documents = MixedWorld.Of(Features.Search, seconds: 10) with { Faults = [], Logged = entry => proposed.See(entry) };
+        Assert.Null(new World(seed: 1, documents).Run().Violation);
         foreach (ulong seed in SeedVariables.Range(18).TakeWhile(_ => !proposed.Seen.IsSupersetOf(ProposedOptions.All)))
             Assert.Null(new World(seed, worlds[seed % 3] with { Logged = entry => proposed.See(entry) }).Run().Violation);
 

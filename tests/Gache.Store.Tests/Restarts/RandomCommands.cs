@@ -26,6 +26,10 @@ internal sealed class RandomCommands(Random dice)
     /// <summary>Returns a command that sets a key which expires soon.</summary>
     public byte[] NextShortLived() => StoreDriver.Encode(CommandKind.Set, NextKey(Pick(Tags)), "v"u8, new WriteOptions { TtlMilliseconds = NextTtl() });
 
+    /// <summary>Returns a command that sets a JSON document, at a key that may hold any type.</summary>
+    public byte[] NextDocument() =>
+        StoreDriver.Encode(CommandKind.SetDocument, NextKey(Pick(Tags)), Bytes($"\"{new string('d', Chance(4) ? 3_000 : 3)}\""), null);
+
     /// <summary>Returns a random command, or repeats an earlier one with its idempotency key.</summary>
     /// <param name="store">The store, whose present revisions some conditions name.</param>
     /// <param name="now">The time that the command will get.</param>

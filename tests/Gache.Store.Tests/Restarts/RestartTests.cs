@@ -81,6 +81,7 @@ public sealed class RestartTests
             if (i > EntriesOfASeed / 2 && i % 50 == 0) ApplySettings(shard, i);
             if (i > EntriesOfASeed / 2 && dice.Next(30) == 0) ApplyLinks(shard, commands, dice);
             if (i > EntriesOfASeed / 2 && i % 70 == 0) shard.Apply(StoreCalendar.EncodeCommand(0, 1_800_000_000_000 + (ulong)i));
+            if (i > EntriesOfASeed * 3 / 4 && i % 5 == 0) ApplyDocument(shard, commands);
             if (commands.NextSlot() is var slot && shard.Running.IsServed(slot)) shard.Running.AssertWhole(slot);
         }
 
@@ -92,6 +93,12 @@ public sealed class RestartTests
     {
         shard.Apply(FeatureLevels.Encode(FeatureLevels.Fourth));
         foreach (byte[] entry in commands.NextEffects(shard.Running, shard.TimeMilliseconds, isLarge: true)) shard.Apply(entry);
+    }
+
+    private static void ApplyDocument(TwinReplicas shard, RandomCommands commands)
+    {
+        shard.Apply(FeatureLevels.Encode(FeatureLevels.Eighth));
+        shard.Apply(commands.NextDocument());
     }
 
     /// <summary>Turns notifications on by the option, and off and on by a setting.</summary>
