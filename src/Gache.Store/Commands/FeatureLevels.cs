@@ -36,8 +36,11 @@ public static class FeatureLevels
     /// <summary>Adds follower leases, and the other formats of version 0.6.</summary>
     public const uint Eighth = 8;
 
+    /// <summary>Adds the formats and the order of search results of version 0.7.</summary>
+    public const uint Ninth = 9;
+
     /// <summary>The latest level that this version can apply.</summary>
-    public const uint Latest = Eighth;
+    public const uint Latest = Ninth;
 
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
