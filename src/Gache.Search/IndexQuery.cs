@@ -11,6 +11,9 @@ namespace Gache.Search;
 /// </summary>
 public abstract class IndexQuery
 {
+    /// <summary>The option by which the client's node gives all shards the same seed for RANDOM_SAMPLE.</summary>
+    public const string SeedOption = "_SEED";
+
     // The first byte of a part. Parts travel between nodes, so a new layout needs a new number.
     private const byte ErrorPart = 0;
     private const byte ResultPart = 1;
@@ -19,6 +22,9 @@ public abstract class IndexQuery
 
     /// <summary>Gets the definition of the index.</summary>
     public IndexDefinition Index { get; }
+
+    /// <summary>Gets whether <see cref="WriteReply"/> may take long even for small parts.</summary>
+    public virtual bool IsCostlyToMerge => false;
 
     /// <summary>Parses a command, whose name is the first argument. Returns null and the text of the error if it is refused.</summary>
     public static IndexQuery? Parse(IReadOnlyList<byte[]> args, Catalog catalog, out string? error)

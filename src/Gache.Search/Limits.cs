@@ -12,6 +12,12 @@ internal static class Limits
     public const int QueryDepth = 256;
     public const int VectorClauses = 16;
     public const int Expansions = 100_000;
+    public const int ExpressionTokens = 16_384;
+    public const int ExpressionDepth = 64;
+    public const int ExpressionBytes = 8 * 1024 * 1024;
+    public const int GroupedValues = 100_000;
+    public const int MergeWork = 50_000_000;
+    public const int SampleSize = 1000;
     public const int Rows = 1_000_000;
     public const int PartBytes = 64 * 1024 * 1024;
 

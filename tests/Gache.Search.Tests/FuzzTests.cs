@@ -1,9 +1,11 @@
+using System.Text;
+using System.Text.RegularExpressions;
 using Xunit;
 
 namespace Gache.Search.Tests;
 
 /// <summary>Mutates commands and documents, with a fixed seed. Each must give one well-formed reply, and no exception.</summary>
-public sealed class FuzzTests
+public sealed partial class FuzzTests
 {
     private const int Rounds = 10_000;
 
@@ -17,6 +19,7 @@ public sealed class FuzzTests
             "FT.SEARCH i `@n:[(1 inf] | @p:[13 52 90 km] | ismissing(@n) | @n!=3 w'r*d' \"a b\"` SORTBY g WITHSORTKEYS DIALECT 2",
             "FT.SEARCH i `(@v:[VECTOR_RANGE 5 $x])=>[KNN 2 @v $x AS d]` RETURN 3 d n p PARAMS 2 x #1,2 DIALECT 2",
             "FT.AGGREGATE i * LOAD 1 @t GROUPBY 1 @g REDUCE SUM 1 @n AS x SORTBY 2 @x DESC LIMIT 0 2",
+            "FT.AGGREGATE i * GROUPBY 0 REDUCE FIRST_VALUE 3 @t BY @n REDUCE QUANTILE 2 @n 1 REDUCE RANDOM_SAMPLE 2 @g 0 DIALECT 3",
             "FT.INFO i",
         ],
         (string line) => TestIndex.Args(line));
@@ -34,6 +37,33 @@ public sealed class FuzzTests
         }
 
         Assert.InRange(errors, Rounds / 10, Rounds * 9 / 10);
+    }
+
+    [Fact]
+    public void Any_expression_gets_a_reply()
+    {
+        string[] expressions =
+        [
+            "(@n + -2.5e1) * 3 ^ 2 % 7 >= 1 / @n || !exists(@s) && @t != NULL",
+            "format('%s: %s %%', substr(upper(@t), -5, 1e9), to_str(split(@g, ',', \" \")))",
+            "case(contains(@t, 'e'), split(@g), geodistance('1,2', 13.4, @n))",
+            "parsetime(timefmt(@n * 1e7, '%c %-j %G %V'), '%a %b %e %T %Y') + month(@n) + parsetime('9 pm 69 5', '%I %p %y %s')",
+        ];
+        string[] operands = ["NULL", "''", "'%'", "'%-'", "'0 0'", "-inf", "1e300", "-2147483649", "(0/0)", "@t", "@v", "split(@g)"];
+        TestIndex index = QueryTests.Shop(shards: 2);
+        byte[][] command = TestIndex.Args("FT.AGGREGATE i red APPLY ? AS x GROUPBY 1 @x REDUCE TOLIST 1 @x FILTER ? SORTBY 1 @x");
+        int errors = 0;
+        for (int i = 0; i < Rounds / 4; i++)
+        {
+            // Other operands keep the syntax, and so reach the functions. Other bytes mostly end in the parser.
+            string text = Operand().Replace(
+                expressions[i % expressions.Length], found => random.Next(4) == 0 ? operands[random.Next(operands.Length)] : found.Value);
+            command[4] = i % 3 == 0 ? Encoding.UTF8.GetBytes(text) : Mutate(Encoding.UTF8.GetBytes(text));
+            command[^4] = i % 8 == 0 ? Mutate("@x > '1' || @x"u8.ToArray()) : [(byte)'1'];
+            if (index.Run(command, isResp3: i % 2 == 0)[0] == '-') errors++;
+        }
+
+        Assert.InRange(errors, Rounds / 40, Rounds * 9 / 40);
     }
 
     [Fact]
@@ -74,6 +104,9 @@ public sealed class FuzzTests
         for (int i = 0; i < 20; i++) index.Delete($"k{i}");
         Assert.Equal(emptyBytes, index.Shards[0].Bytes);
     }
+
+    [GeneratedRegex(@"'[^']*'|@\w|\b[\d.e]+\b")]
+    private static partial Regex Operand();
 
     private byte[][] Mutate(byte[][] command)
     {

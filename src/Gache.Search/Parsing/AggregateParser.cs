@@ -1,5 +1,4 @@
-using System.Text;
-using Gache.Search.Text;
+using Gache.Search.Expressions;
 
 namespace Gache.Search.Parsing;
 
@@ -15,11 +14,16 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
     /// <summary>The steps may name distances of the query, which can be parsed only after its PARAMS. They wait here until then.</summary>
     private readonly List<Action<Plan>> steps = [];
 
+    /// <summary>The stage of the last SORTBY or LIMIT since the last GROUPBY.</summary>
+    private Stage? arranged;
+    private int expressionTokens;
+    private long seed;
+
     public Plan Parse()
     {
         while (reader.HasMore) ReadOption(reader.Keyword("FT.AGGREGATE"));
         Limits.Check(steps.Count, MaxSteps, "steps");
-        var plan = new Plan(index, QueryParser.Parse(args[2], options));
+        var plan = new Plan(index, QueryParser.Parse(args[2], options)) { ShowsAllMatches = options.ShowsAllMatches };
         plan.ShowDistances();
         foreach (Action<Plan> step in steps) step(plan);
         if (plan.Query.Knn is not null && plan.First.Order is []) plan.First.Order = [new SortKey(Plan.KnnColumn, IsDescending: false)];
@@ -27,26 +31,28 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
         return plan;
     }
 
-    private static byte[] WithoutAt(byte[] property) => property is [(byte)'@', ..] ? property[1..] : property;
-
     /// <summary>Returns the column of a property. The first stage loads a field of the schema when it is needed.</summary>
     private static int ColumnOf(Plan plan, Stage stage, byte[] property)
     {
-        byte[] name = WithoutAt(property);
+        byte[] name = property is [(byte)'@', ..] ? property[1..] : property;
         if (stage.Find(name) is >= 0 and int found) return found;
-        return stage == plan.First ? stage.Add(plan.Implied(name)) : throw Plan.UnknownProperty(name);
+        return stage.Columns == plan.First.Columns ? stage.Add(plan.Implied(name)) : throw Plan.UnknownProperty(name);
     }
 
     private static void Load(Plan plan, byte[][]? list)
     {
-        if (plan.Stages.Count > 1) throw new RefusedException("LOAD cannot be applied after projectors or reducers");
+        if (plan.Stages[^1].Columns != plan.First.Columns)
+        {
+            throw new RefusedException("LOAD cannot be applied after projectors or reducers");
+        }
+
         if (list is null) plan.First.HasContent = true;
         else plan.Load(list, "LOAD");
     }
 
-    private static void Group(Plan plan, byte[][] properties)
+    private void Group(Plan plan, byte[][] properties)
     {
-        var stage = new Stage();
+        var stage = new Stage { IsGrouping = true };
         foreach (byte[] property in properties)
         {
             if (property is not [(byte)'@', ..])
@@ -61,17 +67,48 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
 
         plan.First.HasContent = false;
         plan.Stages.Add(stage);
+        arranged = null;
     }
 
     private static void AddOutput(Stage stage, byte[] name)
     {
         if (stage.Find(name) >= 0) throw new RefusedException($"Property `{RefusedException.Show(name)}` specified more than once");
-        stage.Add(new Column(name, ColumnSource.Group));
+        stage.Add(new Column(name, ColumnSource.Computed));
     }
 
-    private static void Sort(Plan plan, byte[][] list, long max)
+    /// <summary>Adds an APPLY, or without a name a FILTER.</summary>
+    private void Compute(Plan plan, byte[] text, byte[]? name)
     {
+        // A step after a KNN or a page must see only the rows that remain of all shards, so it begins a stage at the merge.
         Stage stage = plan.Stages[^1];
+        if (stage == arranged || (stage == plan.First && plan.Query.Knn is not null))
+        {
+            stage = new Stage { Columns = stage.Columns };
+            plan.Stages.Add(stage);
+        }
+
+        var parser = new ExpressionParser(text, operand => Use(operand, ColumnFor));
+        Expression expression = parser.Parse();
+        Limits.Check(expressionTokens += parser.Tokens, Limits.ExpressionTokens, "tokens in expressions");
+        int? target = name is null ? null : Use(name, static name => new Column(name, ColumnSource.Computed));
+        if (target is int column) stage.Columns[column] = stage.Columns[column] with { IsApplied = true };
+        stage.Steps.Add(new Step(expression, target, parser.Work));
+
+        Column ColumnFor(byte[] operand) => stage.Columns == plan.First.Columns ? plan.Operand(operand) : throw Plan.NotInPipeline(operand);
+
+        int Use(byte[] property, Func<byte[], Column> create)
+        {
+            int used = stage.Find(property) is >= 0 and int found ? found : stage.Add(create(property));
+            stage.StepColumns.Add(used);
+            return used;
+        }
+    }
+
+    /// <summary>As in RediSearch, a SORTBY and a LIMIT form one step, which runs at the place of the earlier one.</summary>
+    private void Sort(Plan plan, byte[][] list, long max)
+    {
+        Stage stage = arranged = arranged is { Order: [] } ? arranged : plan.Stages[^1];
+        Step[] laterSteps = [.. plan.Stages.Skip(plan.Stages.IndexOf(stage) + 1).SelectMany(static later => later.Steps)];
         if (stage.Order is not []) throw new RefusedException("Multiple SORTBY steps are not allowed");
         for (var keys = new ArgumentReader(list); keys.HasMore;)
         {
@@ -82,7 +119,13 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
             }
 
             bool isDescending = !keys.Take("ASC") && keys.Take("DESC");
-            stage.Order = [.. stage.Order, new SortKey(ColumnOf(plan, stage, property), isDescending)];
+            int column = ColumnOf(plan, stage, property);
+            if (Array.Exists(laterSteps, step => step.Target == column))
+            {
+                throw new RefusedException($"Property `{RefusedException.Show(property)}` is computed after LIMIT: put LIMIT after SORTBY");
+            }
+
+            stage.Order = [.. stage.Order, new SortKey(column, isDescending)];
             stage.ReversesTies = isDescending;
             Limits.Check(stage.Order.Length, MaxSortKeys, "properties to sort by");
         }
@@ -112,7 +155,15 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
                 break;
             case "LIMIT":
                 var page = Page.Read(reader);
-                steps.Add(plan => plan.Stages[^1].Page = page);
+                steps.Add(plan => (arranged ??= plan.Stages[^1]).Page = page);
+                break;
+            case "APPLY" or "FILTER":
+                byte[] text = reader.Next(option);
+                byte[]? name = option == "FILTER" ? null : reader.Take("AS") ? reader.Next("AS") : text;
+                steps.Add(plan => Compute(plan, text, name));
+                break;
+            case IndexQuery.SeedOption:
+                seed = reader.Count(option);
                 break;
             case "ADDSCORES":
                 steps.Insert(0, plan => plan.First.Add(new Column("__score"u8.ToArray(), ColumnSource.Score)));
@@ -125,29 +176,11 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
 
     private void ReadReducer()
     {
-        string function = reader.Keyword("REDUCE");
-        ReducerKind kind = function switch
-        {
-            "COUNT" => ReducerKind.Count,
-            "COUNT_DISTINCT" or "COUNT_DISTINCTISH" => ReducerKind.CountDistinct,
-            "SUM" => ReducerKind.Sum,
-            "MIN" => ReducerKind.Min,
-            "MAX" => ReducerKind.Max,
-            "AVG" => ReducerKind.Average,
-            "TOLIST" or "FIRST_VALUE" or "RANDOM_SAMPLE" or "QUANTILE" or "STDDEV" or "HLL" or "HLL_SUM" =>
-                throw RefusedException.Unsupported($"the reducer {function}"),
-            _ => throw new RefusedException($"No such reducer: {function}"),
-        };
-        byte[][] list = reader.List(function);
-        int expected = kind == ReducerKind.Count ? 0 : 1;
-        if (list.Length != expected) throw new RefusedException($"Bad arguments for {function}: the count must be {expected}");
-        byte[] name = reader.Take("AS")
-            ? reader.Next("AS")
-            : Characters.ToLower([.. Encoding.ASCII.GetBytes("__generated_alias" + function), .. list.SelectMany(WithoutAt)]);
+        var reducer = new ReducerParser(reader);
         steps.Add(plan =>
         {
-            plan.Stages[^1].Reducers.Add(new Reducer(kind, expected == 0 ? -1 : ColumnOf(plan, plan.Stages[^2], list[0])));
-            AddOutput(plan.Stages[^1], name);
+            plan.Stages[^1].Reducers.Add(reducer.Parse(plan, property => ColumnOf(plan, plan.Stages[^2], property), seed));
+            AddOutput(plan.Stages[^1], reducer.Name);
         });
     }
 }

@@ -1,4 +1,5 @@
 using Gache.Json;
+using Gache.Search.Expressions;
 using Gache.Search.Schema;
 
 namespace Gache.Search.Parsing;
@@ -15,14 +16,17 @@ internal enum ColumnSource
     /// <summary>A hash field or a JSONPath in the store.</summary>
     Document,
 
-    /// <summary>A property or a reducer of a GROUPBY.</summary>
-    Group,
+    /// <summary>A property or a reducer of a GROUPBY, or the result of an APPLY.</summary>
+    Computed,
 }
 
 /// <summary>One value of each row. Hidden columns serve the merge and the order.</summary>
 internal sealed record Column(byte[] Name, ColumnSource Source)
 {
     public bool IsShown { get; init; } = true;
+
+    /// <summary>Gets whether an APPLY writes this column. Before that step, it has the value of its source.</summary>
+    public bool IsApplied { get; init; }
 
     public Field? Field { get; init; }
 
@@ -59,14 +63,47 @@ internal enum ReducerKind
     Min,
     Max,
     Average,
+    Deviation,
+    Quantile,
+    List,
+    FirstValue,
+    Sample,
 }
 
-internal readonly record struct Reducer(ReducerKind Kind, int Column);
+/// <summary>A REDUCE. Its columns are those of the previous stage.</summary>
+internal sealed record Reducer(ReducerKind Kind, int Column)
+{
+    /// <summary>Gets the share of the numbers that a quantile is not below.</summary>
+    public double Share { get; init; }
 
-/// <summary>Makes rows, sorts them, and keeps a page. The first stage reads documents; each other one groups the rows before it.</summary>
+    /// <summary>Gets the number of rows of a sample.</summary>
+    public int Size { get; init; } = 1;
+
+    public long Seed { get; init; }
+
+    /// <summary>Gets the column whose order chooses a first value.</summary>
+    public int? By { get; init; }
+
+    public bool IsDescending { get; init; }
+
+    /// <summary>Gets the column with the document's key, if shards choose first values or samples.</summary>
+    public int? KeyColumn { get; init; }
+}
+
+/// <summary>
+/// Makes rows, runs its steps on them, sorts them, and keeps a page. The first stage reads documents at the shards.
+/// Each other one groups the rows before it, or else continues with them and shares their columns.
+/// </summary>
 internal sealed class Stage
 {
-    public List<Column> Columns { get; } = [];
+    public List<Column> Columns { get; init; } = [];
+
+    public bool IsGrouping { get; init; }
+
+    public List<Step> Steps { get; } = [];
+
+    /// <summary>Gets the columns that the steps read or write.</summary>
+    public HashSet<int> StepColumns { get; } = [];
 
     /// <summary>Gets the columns of the previous stage that form a group.</summary>
     public List<int> GroupBy { get; } = [];
@@ -125,15 +162,23 @@ internal sealed class Plan
 
     public bool ShowsFields { get; init; } = true;
 
+    /// <summary>Gets whether a JSONPath yields an array of all its matches, as from dialect 3 on.</summary>
+    public bool ShowsAllMatches { get; init; }
+
+    public bool HasSteps => Stages.Exists(static stage => stage.Steps.Count > 0);
+
     public int? ScoreColumn { get; set; }
 
     public int? SortKeyColumn { get; set; }
 
     /// <summary>Gets whether each shard can group its own rows, because no KNN or LIMIT first chooses among those of all shards.</summary>
-    public bool GroupsAtShards => Stages.Count > 1 && Query.Knn is null && First.Page == Page.All;
+    public bool GroupsAtShards => Stages is [_, { IsGrouping: true }, ..] && Query.Knn is null && First.Page == Page.All;
 
     public static RefusedException UnknownProperty(byte[] name) =>
         new($"Property `{RefusedException.Show(name)}` not loaded nor in schema");
+
+    public static RefusedException NotInPipeline(byte[] name) =>
+        new($"Property `{RefusedException.Show(name)}` not loaded nor in pipeline");
 
     /// <summary>Adds a column for each distance that has a name.</summary>
     public void ShowDistances()
@@ -152,7 +197,15 @@ internal sealed class Plan
             byte[] identifier = reader.Next(option);
             if (!ShowsKeys && identifier is [(byte)'@', ..]) identifier = identifier[1..];
             byte[] name = reader.Take("AS") ? reader.Next(option) : identifier;
-            if (First.Find(name) < 0) First.Add(Loaded(identifier) with { Name = name });
+            int found = First.Find(name);
+            if (found >= 0)
+            {
+                // An earlier expression has read the index's copy, which may be in lower case.
+                if (!HasSteps || First.Columns[found] is not { Source: ColumnSource.Record, IsApplied: false }) continue;
+                First.Columns[found] = First.Columns[found] with { IsShown = false };
+            }
+
+            First.Add(Loaded(identifier) with { Name = name });
         }
     }
 
@@ -161,8 +214,17 @@ internal sealed class Plan
     {
         if (DistanceNamed(name) is { } distance) return distance;
         Field field = index.FieldNamed(name) ?? throw UnknownProperty(name);
+        if (ShowsAllMatches && !ShowsKeys) return Loaded(name);
         bool hasNumber = field.Type == FieldType.Numeric && !field.Has(FieldFlags.NoIndex);
         return hasNumber || field.HasSortText ? new Column(name, ColumnSource.Record) { Field = field } : Loaded(name);
+    }
+
+    /// <summary>Returns the column for a property of an expression that has none yet.</summary>
+    public Column Operand(byte[] name)
+    {
+        if (First.HasContent && !index.IsOnJson) return Loaded(name);
+        bool isKnown = DistanceNamed(name) is not null || index.FieldNamed(name) is not null;
+        return isKnown ? Implied(name) : throw NotInPipeline(name);
     }
 
     private Column? DistanceNamed(byte[] name) =>
@@ -175,7 +237,9 @@ internal sealed class Plan
         if (DistanceNamed(identifier) is { } distance) return distance;
         if (index.FieldNamed(identifier) is { } field)
         {
-            ColumnSource source = field.Has(FieldFlags.Unf) && field.Type != FieldType.Geo ? ColumnSource.Record : ColumnSource.Document;
+            // A record has only the first element of a JSON array.
+            bool isInRecord = field.Has(FieldFlags.Unf) && field.Type != FieldType.Geo && !index.IsOnJson;
+            ColumnSource source = isInRecord ? ColumnSource.Record : ColumnSource.Document;
             return new Column(identifier, source) { Field = field, Identifier = field.Identifier, Path = field.Path };
         }
 

@@ -13,11 +13,15 @@ internal sealed class QueryOptions(IndexDefinition index)
     private Dictionary<byte[], byte[]>? parameters;
     private StopWords stopWords = index.StopWords;
     private string scorer = "BM25";
+    private long dialect = 1;
     private long usedParameterBytes;
 
     public IndexDefinition Index => index;
 
-    public bool IsDialect1 { get; private set; } = true;
+    public bool IsDialect1 => dialect == 1;
+
+    /// <summary>Gets the one difference of dialects 3 and 4 from 2. Dialect 4 also allows inexact counts, but ours stay exact.</summary>
+    public bool ShowsAllMatches => dialect >= 3 && index.IsOnJson;
 
     public bool IsVerbatim { get; private set; }
 
@@ -53,9 +57,8 @@ internal sealed class QueryOptions(IndexDefinition index)
         switch (option)
         {
             case "DIALECT":
-                long dialect = reader.Count(option);
-                if (dialect is not (1 or 2)) throw RefusedException.Unsupported($"DIALECT {dialect}: use 1 or 2");
-                IsDialect1 = dialect == 1;
+                dialect = reader.Count(option);
+                if (dialect is < 1 or > 4) throw RefusedException.Unsupported($"DIALECT {dialect}: use 1 to 4");
                 break;
             case "PARAMS":
                 ReadParameters(reader.List(option));
@@ -89,8 +92,6 @@ internal sealed class QueryOptions(IndexDefinition index)
                 throw RefusedException.Unsupported($"{option}: put a phrase in quotes");
             case "WITHCURSOR":
                 throw RefusedException.Unsupported("cursors (WITHCURSOR): page with LIMIT");
-            case "APPLY" or "FILTER":
-                throw RefusedException.Unsupported($"expressions ({option})");
             case "FORMAT" or "EXPANDER" or "EXPLAINSCORE" or "PAYLOAD" or "WITHPAYLOADS":
                 throw RefusedException.Unsupported($"{option} in searches");
             default:

@@ -21,7 +21,12 @@ internal sealed class SearchParser(IndexDefinition index, IReadOnlyList<byte[]> 
         while (reader.HasMore) ReadOption(reader.Keyword("FT.SEARCH"));
         ParsedQuery query = QueryParser.Parse(args[2], options);
         if (filters.Count > 0) query = query with { Filter = new AndCondition([query.Filter, .. filters]) };
-        var plan = new Plan(index, query) { ShowsKeys = true, ShowsFields = hasContent && returned is not [] };
+        var plan = new Plan(index, query)
+        {
+            ShowsKeys = true,
+            ShowsFields = hasContent && returned is not [],
+            ShowsAllMatches = options.ShowsAllMatches,
+        };
         Stage stage = plan.First;
         stage.Page = page;
         stage.HasContent = plan.ShowsFields && returned is null;

@@ -6,38 +6,24 @@ namespace Gache.Search.Results;
 /// <summary>Collects the groups of one GROUPBY, from rows or from the groups of shards.</summary>
 internal sealed class Groups(Stage stage)
 {
-    /// <summary>About the heap for an entry of a table, or for one total.</summary>
-    private const int EntryBytes = 48;
     private const int MaxHeldBytes = 4 * Limits.PartBytes;
 
     /// <summary>The totals of each group, by the encoding of its properties.</summary>
     private readonly Dictionary<byte[], Total[]> groups = new(BytesComparer.Instance);
+    private readonly Value[] properties = new Value[stage.GroupBy.Count];
     private readonly PartWriter encoded = new();
     private long heldBytes;
+    private long addedRows;
+    private int workOfRow;
 
-    public void Add(Value[] row)
+    /// <summary>Adds a row, and returns the work that this took.</summary>
+    public int Add(Value[] row)
     {
-        encoded.Clear();
-        foreach (int column in stage.GroupBy) (row[column].IsMissing ? Value.Null : row[column]).Write(encoded);
-        Total[] totals = TotalsOf(encoded.Written);
-        for (int i = 0; i < totals.Length; i++)
-        {
-            (ReducerKind kind, int column) = stage.Reducers[i];
-
-            // As in RediSearch 2.10, an average also counts the rows without a number.
-            totals[i].Rows++;
-            if (kind == ReducerKind.Count || row[column].Kind is ValueKind.Missing or ValueKind.Null) continue;
-            if (kind == ReducerKind.CountDistinct)
-            {
-                encoded.Clear();
-                row[column].Write(encoded);
-                AddDistinct(ref totals[i], encoded.Written);
-            }
-            else if (row[column].TryGetNumber(out double number))
-            {
-                totals[i].Add(kind, number);
-            }
-        }
+        addedRows++;
+        workOfRow = 0;
+        for (int i = 0; i < properties.Length; i++) properties[i] = row[stage.GroupBy[i]];
+        AddToGroups(row, 0);
+        return workOfRow;
     }
 
     public void Write(PartWriter part, WorkMeter meter)
@@ -51,8 +37,8 @@ internal sealed class Groups(Stage stage)
             {
                 part.Count(total.Rows);
                 (total.Number is { } number ? Value.Of(number) : default).Write(part);
-                part.Count(total.Distinct?.Count ?? 0);
-                foreach (byte[] value in total.Distinct ?? Enumerable.Empty<byte[]>()) part.Bytes(value);
+                part.Count(total.Items?.Count ?? 0);
+                total.Items?.WriteItems(part);
             }
         }
     }
@@ -67,7 +53,7 @@ internal sealed class Groups(Stage stage)
             {
                 totals[i].Rows += part.Count();
                 if (Value.Read(part).TryGetNumber(out double number)) totals[i].Add(stage.Reducers[i].Kind, number);
-                for (int values = part.Length(); values > 0; values--) AddDistinct(ref totals[i], part.Bytes().Span);
+                for (int items = part.Length(); items > 0; items--) Collect(ref totals[i], stage.Reducers[i], part.Bytes().Span);
             }
         }
     }
@@ -78,56 +64,141 @@ internal sealed class Groups(Stage stage)
         foreach ((byte[] key, Total[] totals) in groups)
         {
             var row = new Row(stage.Columns.Count) { Key = key };
-            var properties = new PartReader(key);
+            var reader = new PartReader(key);
             int column = 0;
-            while (column < stage.GroupBy.Count) row.Values[column++] = Value.Read(properties);
-            for (int i = 0; i < totals.Length; i++) row.Values[column++] = Value.Of(totals[i].Result(stage.Reducers[i].Kind));
+            while (column < stage.GroupBy.Count) row.Values[column++] = Value.Read(reader);
+            for (int i = 0; i < totals.Length; i++) row.Values[column++] = totals[i].Result(stage.Reducers[i].Kind);
             rows.Add(row);
         }
 
         return rows;
     }
 
+    /// <summary>Returns a rank that looks random, and is the same at every node for one row and one seed (FNV-1a and SplitMix64).</summary>
+    private static Value Shuffled(Value tie, long seed)
+    {
+        ulong hash = (ulong)seed + (ulong)tie.Number;
+        foreach (byte next in tie.Text.Span) hash = (hash ^ next) * 0x100000001B3;
+        hash = (hash ^ (hash >> 30)) * 0xBF58476D1CE4E5B9;
+        hash = (hash ^ (hash >> 27)) * 0x94D049BB133111EB;
+        return Value.Of(hash ^ (hash >> 31));
+    }
+
+    /// <summary>A row with a list among its properties is in the group of each item.</summary>
+    private void AddToGroups(Value[] row, int from)
+    {
+        for (int i = from; i < properties.Length; i++)
+        {
+            Value list = properties[i];
+            if (list.Kind != ValueKind.List) continue;
+            foreach (Value item in list.Items().DefaultIfEmpty(Value.Null))
+            {
+                properties[i] = item;
+                AddToGroups(row, i + 1);
+            }
+
+            properties[i] = list;
+            return;
+        }
+
+        encoded.Clear();
+        foreach (Value property in properties) (property.IsMissing ? Value.Null : property).Write(encoded);
+        Spend();
+        Total[] totals = TotalsOf(encoded.Written);
+        for (int i = 0; i < totals.Length; i++) Reduce(ref totals[i], stage.Reducers[i], row);
+    }
+
+    private void Reduce(ref Total total, Reducer reducer, Value[] row)
+    {
+        // As in RediSearch 2.10, an average also counts the rows without a number.
+        total.Rows++;
+        if (reducer.Kind == ReducerKind.Count) return;
+        Value value = row[reducer.Column];
+        bool isFirstOfAll = reducer is { Kind: ReducerKind.FirstValue, By: null };
+        if (value.IsMissing && !isFirstOfAll) return;
+        switch (reducer.Kind)
+        {
+            case ReducerKind.FirstValue or ReducerKind.Sample:
+                // Shards visit documents in any order, so their keys break ties. Rows at the merge come in their order.
+                Value tie = reducer.KeyColumn is int key ? row[key] : Value.Of(addedRows);
+                Value rank = reducer.By is int by && row[by].Kind != ValueKind.Null ? row[by] : default;
+                if (reducer.Kind == ReducerKind.Sample) rank = Shuffled(tie, reducer.Seed);
+                Collect(ref total, reducer, rank, tie, value.IsMissing ? Value.Null : value);
+                break;
+            case ReducerKind.List or ReducerKind.Quantile or ReducerKind.Deviation when value.Kind == ValueKind.List:
+                foreach (Value item in value.Items()) ReduceValue(ref total, reducer, item);
+                break;
+            default:
+                ReduceValue(ref total, reducer, value);
+                break;
+        }
+    }
+
+    private void ReduceValue(ref Total total, Reducer reducer, Value value)
+    {
+        encoded.Clear();
+        if (reducer.Kind == ReducerKind.List || (reducer.Kind == ReducerKind.CountDistinct && value.Kind != ValueKind.Null))
+        {
+            value.Write(encoded);
+        }
+        else if (value.TryGetNumber(out double number))
+        {
+            if (reducer.Kind is ReducerKind.Quantile or ReducerKind.Deviation) encoded.Number(number);
+            else total.Add(reducer.Kind, number);
+        }
+
+        Spend();
+        if (!encoded.Written.IsEmpty) Collect(ref total, reducer, encoded.Written);
+    }
+
+    private void Collect(ref Total total, Reducer reducer, Value rank, Value tie, Value value)
+    {
+        encoded.Clear();
+        rank.Write(encoded);
+        tie.Write(encoded);
+        value.Write(encoded);
+        Spend();
+        Collect(ref total, reducer, encoded.Written);
+    }
+
+    private void Collect(ref Total total, Reducer reducer, ReadOnlySpan<byte> item) =>
+        Hold((total.Items ??= Collected.For(reducer)).Add(item));
+
+    /// <summary>Lists multiply the work of one row, within which a search cannot pause.</summary>
+    private void Spend() =>
+        Limits.Check(workOfRow += 1 + (encoded.Written.Length / 1024), Limits.GroupedValues, "values to group in one row");
+
     private Total[] TotalsOf(ReadOnlySpan<byte> key)
     {
         if (groups.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out Total[]? totals)) return totals;
         Limits.Check(groups.Count + 1, Limits.Rows, "groups");
-        Hold(key.Length + (stage.Columns.Count * EntryBytes));
+        Hold(key.Length + ((1 + stage.Columns.Count) * Collected.EntryBytes));
         return groups[key.ToArray()] = new Total[stage.Reducers.Count];
     }
 
-    private void AddDistinct(ref Total total, ReadOnlySpan<byte> value)
-    {
-        total.Distinct ??= new HashSet<byte[]>(BytesComparer.Instance);
-        if (total.Distinct.GetAlternateLookup<ReadOnlySpan<byte>>().Add(value)) Hold(value.Length);
-    }
-
-    private void Hold(int bytes)
-    {
-        heldBytes += EntryBytes + bytes;
-        Limits.Check(heldBytes, MaxHeldBytes, "bytes in groups");
-    }
+    private void Hold(int bytes) => Limits.Check(heldBytes += bytes, MaxHeldBytes, "bytes in groups");
 
     /// <summary>The state of one reducer in one group.</summary>
     private struct Total
     {
         public long Rows;
         public double? Number;
-        public HashSet<byte[]>? Distinct;
+        public Collected? Items;
 
         public void Add(ReducerKind kind, double number) => Number = kind switch
         {
-            ReducerKind.Min => Math.Min(Number ?? number, number),
-            ReducerKind.Max => Math.Max(Number ?? number, number),
+            ReducerKind.Min => double.MinNumber(Number ?? number, number),
+            ReducerKind.Max => double.MaxNumber(Number ?? number, number),
             _ => (Number ?? 0) + number,
         };
 
-        public readonly double Result(ReducerKind kind) => kind switch
+        public readonly Value Result(ReducerKind kind) => Items is { Count: > 0 } ? Items.Result() : kind switch
         {
-            ReducerKind.Count => Rows,
-            ReducerKind.CountDistinct => Distinct?.Count ?? 0,
-            ReducerKind.Average => (Number ?? 0) / Rows,
-            ReducerKind.Sum or ReducerKind.Min or ReducerKind.Max => Number ?? 0,
+            ReducerKind.Count => Value.Of(Rows),
+            ReducerKind.Average => Value.Of((Number ?? 0) / Rows),
+            ReducerKind.List or ReducerKind.Sample => Value.OfList([]),
+            ReducerKind.FirstValue => Value.Null,
+            _ => Value.Of(Number ?? 0),
         };
     }
 }

@@ -23,8 +23,10 @@ internal sealed class PartWriter
     public void Bytes(ReadOnlySpan<byte> value)
     {
         Count(value.Length);
-        value.CopyTo(Extend(value.Length));
+        Raw(value);
     }
+
+    public void Raw(ReadOnlySpan<byte> value) => value.CopyTo(Extend(value.Length));
 
     public void Clear() => length = 0;
 
@@ -48,6 +50,8 @@ internal sealed class PartWriter
 internal sealed class PartReader(ReadOnlyMemory<byte> bytes)
 {
     private int at;
+
+    public bool HasMore => at < bytes.Length;
 
     public byte Byte() => at < bytes.Length ? bytes.Span[at++] : throw EndsEarly();
 

@@ -1,4 +1,5 @@
 using Gache.Json;
+using Gache.Search.Expressions;
 using Gache.Search.Indexing;
 using Gache.Search.Matching;
 using Gache.Search.Parsing;
@@ -14,23 +15,35 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
     private readonly List<VectorMatcher> distances = plan.Query.Vectors.ConvertAll(context.BindVector);
     private readonly List<KeyValuePair<byte[], byte[]>> fields = [];
     private readonly PathFinder finder = new();
+    private readonly Evaluation evaluation = new(plan.First.Steps, context.Meter);
+
+    /// <summary>The columns of the document that the steps ran on last.</summary>
+    private readonly Value[] computed = new Value[plan.First.Columns.Count];
+    private int computedId = -1;
     private int openedId = -1;
     private bool isOpen;
 
+    /// <summary>Runs each APPLY and FILTER of the first stage on a document. Returns false if a FILTER drops it.</summary>
+    public bool Passes(int id)
+    {
+        foreach (int column in plan.First.StepColumns) computed[column] = Load(id, plan.First.Columns[column]);
+        computedId = id;
+        return evaluation.Run(computed);
+    }
+
+    /// <summary>Forgets the last document, because it may have changed.</summary>
+    public void Forget() => computedId = openedId = -1;
+
+    /// <summary>Returns a column of a document that passes, as the steps leave it.</summary>
     public Value Read(int id, int columnNumber)
     {
-        context.Meter.Spend(1);
-        Column column = plan.First.Columns[columnNumber];
-        Record record = context.Index.RecordOf(id);
-        return column.Source switch
+        if (plan.First.Steps.Count == 0 || !plan.First.StepColumns.Contains(columnNumber))
         {
-            ColumnSource.Key => Value.Of(record.Key),
-            ColumnSource.Score => Value.Of(definition.Score * (plan.Query.HasText ? filter.Score(record) : 1)),
-            ColumnSource.Distance => distances[column.Clause!.Number].DistanceOf(record) is { } distance ? Value.Of(distance) : default,
-            ColumnSource.Record => FromRecord(record, column.Field!),
-            _ when !TryOpen(id) => default,
-            _ => definition.IsOnJson ? FromJson(column.Path) : FromHash(column),
-        };
+            return Load(id, plan.First.Columns[columnNumber]);
+        }
+
+        if (id != computedId) Passes(id);
+        return computed[columnNumber];
     }
 
     /// <summary>Writes the key, the columns and the content of a document.</summary>
@@ -43,13 +56,29 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
         context.Meter.SpendOnBytes(part.Written.Length - start);
     }
 
+    private Value Load(int id, Column column)
+    {
+        context.Meter.Spend(1);
+        Record record = context.Index.RecordOf(id);
+        return column.Source switch
+        {
+            ColumnSource.Key => Value.Of(record.Key),
+            ColumnSource.Score => Value.Of(definition.Score * (plan.Query.HasText ? filter.Score(record) : 1)),
+            ColumnSource.Distance => distances[column.Clause!.Number].DistanceOf(record) is { } distance ? Value.Of(distance) : default,
+            ColumnSource.Record => FromRecord(record, column.Field!),
+            ColumnSource.Computed => default,
+            _ when !TryOpen(id) => default,
+            _ => definition.IsOnJson ? FromJson(column) : FromHash(column),
+        };
+    }
+
     private void WriteContent(int id, PartWriter part)
     {
         if (TryOpen(id) && definition.IsOnJson)
         {
             part.Count(1);
             part.Bytes("$"u8);
-            part.Bytes(documents.Json);
+            part.Bytes(plan.ShowsAllMatches ? (byte[])[(byte)'[', .. documents.Json, (byte)']'] : documents.Json);
             return;
         }
 
@@ -90,9 +119,9 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
         return isNumeric && Numbers.TryParse(text, out double number) ? Value.Of(number) : Value.Of(text.ToArray());
     }
 
-    private Value FromJson(JsonPath? path)
+    private Value FromJson(Column column)
     {
-        if (path is null) return default;
+        if (column.Path is not { } path) return default;
         ReadOnlySpan<byte> json = documents.Json;
         context.Meter.SpendOnBytes(json.Length);
         if (!finder.TryFind(path, json, out ReadOnlySpan<JsonMatch> matches))
@@ -101,14 +130,21 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
         }
 
         if (matches.IsEmpty) return default;
-        ReadOnlySpan<byte> value = matches[0].In(json);
-        return JsonText.KindOf(value) switch
+        ReadOnlySpan<byte> first = matches[0].In(json);
+
+        // RediSearch takes the single value of a sortable field from its index, and so shows it without an array in every dialect.
+        bool isSingle = matches.Length == 1 && JsonText.KindOf(first) != JsonKind.List;
+        if (!plan.ShowsAllMatches || (isSingle && column.Field?.Has(FieldFlags.Sortable) == true)) return Value.OfJson(first);
+        var array = new PartWriter();
+        foreach (JsonMatch match in matches)
         {
-            JsonKind.Null => Value.Null,
-            JsonKind.Boolean => Value.Of(value[0] == 't' ? 1 : 0),
-            JsonKind.Whole or JsonKind.Fraction => Value.Of(JsonText.NumberOf(value)),
-            JsonKind.Text => Value.Of(JsonText.StringOf(value).ToArray()),
-            JsonKind.List or JsonKind.Map => Value.Of(value.ToArray()),
-        };
+            array.Byte(array.Written.IsEmpty ? (byte)'[' : (byte)',');
+            array.Raw(match.In(json));
+        }
+
+        array.Byte((byte)']');
+        context.Meter.SpendOnBytes(array.Written.Length);
+        var all = new Value(ValueKind.Matches, Text: array.ToArray());
+        return all.Plain.IsMissing ? default : all;
     }
 }

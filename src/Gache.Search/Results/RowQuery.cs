@@ -5,6 +5,8 @@ namespace Gache.Search.Results;
 /// <summary>Runs an FT.SEARCH or FT.AGGREGATE at shards, merges their parts, and runs the remaining stages.</summary>
 internal sealed class RowQuery(IndexDefinition definition, Plan plan) : IndexQuery(definition)
 {
+    public override bool IsCostlyToMerge => plan.HasSteps;
+
     public override VectorScan? PrepareScan(SearchIndex index) =>
         Index.IsSameAs(index.Definition) ? VectorScan.Prepare(plan.Query, index) : null;
 
@@ -19,26 +21,8 @@ internal sealed class RowQuery(IndexDefinition definition, Plan plan) : IndexQue
     {
         long total = 0;
         List<Row> rows = plan.GroupsAtShards ? [] : MergeRows(parts, out total);
-        for (int number = 1; number < plan.Stages.Count; number++)
-        {
-            Stage stage = plan.Stages[number];
-            var groups = new Groups(stage);
-            if (number == 1 && plan.GroupsAtShards) Array.ForEach(parts, groups.Merge);
-            foreach (Row row in rows) groups.Add(row.Values);
-            rows = groups.ToRows();
-            total = rows.Count;
-            KeepPage(rows, Row.OrderBy(stage.Order, stage.ReversesTies), stage.Page);
-        }
-
+        rows = LaterStages.Run(plan, parts, rows, ref total);
         new RowReply(plan, writer).Write(total, rows);
-    }
-
-    private static void KeepPage(List<Row> rows, Comparison<Row> order, Page page)
-    {
-        Limits.Check(Math.Min(rows.Count, page.End), Limits.Rows, "results");
-        rows.Sort(order);
-        if (rows.Count > page.End) rows.RemoveRange(page.End, rows.Count - page.End);
-        rows.RemoveRange(0, Math.Min(page.Offset, rows.Count));
     }
 
     private List<Row> MergeRows(PartReader[] parts, out long total)
@@ -57,11 +41,12 @@ internal sealed class RowQuery(IndexDefinition definition, Plan plan) : IndexQue
         if (isPage) return parts.Length == 1 ? rows : throw new InvalidOperationException("A part that was made as the only one is not.");
         if (plan.Query.Knn is { Neighbors: int count })
         {
-            KeepPage(rows, Row.OrderBy([new SortKey(Plan.KnnColumn, IsDescending: false)], reversesTies: false), new Page(0, count));
+            Comparison<Row> nearest = Row.OrderBy([new SortKey(Plan.KnnColumn, IsDescending: false)], reversesTies: false);
+            LaterStages.KeepPage(rows, nearest, new Page(0, count));
             total = rows.Count;
         }
 
-        KeepPage(rows, Row.OrderBy(stage.Order, stage.ReversesTies), stage.Page);
+        LaterStages.KeepPage(rows, Row.OrderBy(stage.Order, stage.ReversesTies), stage.Page);
         return rows;
     }
 }

@@ -44,7 +44,7 @@ internal sealed class RowReply(Plan plan, IReplyWriter writer)
     {
         if (plan.ShowsKeys) Item("id"u8).Bulk(row.Key.Span);
         if (plan.ScoreColumn is int score) Item("score"u8).Fraction(row.Values[score].Number);
-        if (plan.SortKeyColumn is int sortKey) WriteSortKey(sortKey < 0 ? default : row.Values[sortKey]);
+        if (plan.SortKeyColumn is int sortKey) WriteSortKey(sortKey < 0 ? default : row.Values[sortKey].Plain);
         if (plan.ShowsFields) WriteFields(row);
     }
 
@@ -56,7 +56,24 @@ internal sealed class RowReply(Plan plan, IReplyWriter writer)
         else writer.Null();
     }
 
-    /// <summary>Writes the columns, and then the content. A hash field replaces a column of its name, unless that is a distance.</summary>
+    private void WriteValue(Value value)
+    {
+        if (value.Kind == ValueKind.List)
+        {
+            writer.Array(value.Items().Count());
+            foreach (Value item in value.Items()) WriteValue(item);
+        }
+        else if (value.Kind == ValueKind.Null)
+        {
+            writer.Null();
+        }
+        else
+        {
+            writer.Bulk(value.ToText().Span);
+        }
+    }
+
+    /// <summary>Writes the columns, and then the content. A hash field replaces a column of its name, unless the query made that.</summary>
     private void WriteFields(Row row)
     {
         shown.Clear();
@@ -69,17 +86,14 @@ internal sealed class RowReply(Plan plan, IReplyWriter writer)
         foreach ((ReadOnlyMemory<byte> name, ReadOnlyMemory<byte> text) in row.Content)
         {
             if (ShownAs(name) is not int column) count++;
-            else if (columns[column].Source != ColumnSource.Distance) row.Values[column] = Value.Of(text);
+            else if (columns[column] is { Source: not ColumnSource.Distance, IsApplied: false }) row.Values[column] = Value.Of(text);
         }
 
         Item("extra_attributes"u8).Map(count);
         foreach (int column in shown)
         {
-            Value value = row.Values[column];
             writer.Bulk(columns[column].Name);
-            if (value.Kind == ValueKind.Text) writer.Bulk(value.Text.Span);
-            else if (value.Kind == ValueKind.Number) writer.Bulk(Encoding.ASCII.GetBytes(Numbers.Format(value.Number, "g12")));
-            else writer.Null();
+            WriteValue(row.Values[column]);
         }
 
         foreach ((ReadOnlyMemory<byte> name, ReadOnlyMemory<byte> text) in row.Content)

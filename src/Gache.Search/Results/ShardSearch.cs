@@ -32,8 +32,9 @@ internal sealed class ShardSearch
         foreach (int id in filter.Collect())
         {
             context.Meter.Spend(1);
+            if (!loader.Passes(id)) continue;
             for (int column = 0; column < values.Length; column++) values[column] = loader.Read(id, column);
-            groups.Add(values);
+            context.Meter.Spend(groups.Add(values));
         }
 
         groups.Write(part, context.Meter);
@@ -43,9 +44,10 @@ internal sealed class ShardSearch
     public void WriteRows(PartWriter part, bool isOnlyPart)
     {
         VectorClause? knn = plan.Query.Knn;
-        bool matchesAll = knn is null && filter is EveryMatcher;
+        bool matchesAll = knn is null && filter is EveryMatcher && plan.First.Steps.Count == 0;
         List<int>? ids = matchesAll ? LeadersOfAll() : null;
         ids ??= knn is null ? filter.Collect() : context.BindVector(knn).Neighbors(filter);
+        if (plan.First.Steps.Count > 0) ids = ids.FindAll(loader.Passes);
         part.Byte(isOnlyPart ? (byte)1 : (byte)0);
         part.Count(matchesAll ? index.DocumentCount : ids.Count);
 

@@ -37,14 +37,15 @@ internal static class SchemaParser
                 case "LANGUAGE":
                     reader.Language();
                     break;
-                case "NOHL" or "MAXTEXTFIELDS":
+                // These save memory in RediSearch, at the price of features. A record needs its words anyway, so queries lose nothing.
+                case "NOHL" or "MAXTEXTFIELDS" or "NOOFFSETS" or "NOFIELDS" or "NOFREQS":
                     options.Add(option);
                     break;
                 case "SKIPINITIALSCAN":
                     throw NoInitialScan();
                 case "FILTER":
                     throw RefusedException.Unsupported("expressions (FILTER): choose the keys by PREFIX");
-                case "TEMPORARY" or "LANGUAGE_FIELD" or "SCORE_FIELD" or "PAYLOAD_FIELD" or "NOOFFSETS" or "NOFIELDS" or "NOFREQS":
+                case "TEMPORARY" or "LANGUAGE_FIELD" or "SCORE_FIELD" or "PAYLOAD_FIELD":
                     throw RefusedException.Unsupported($"{option} in FT.CREATE");
                 default:
                     throw reader.Unknown();
