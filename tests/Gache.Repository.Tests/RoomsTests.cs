@@ -25,10 +25,11 @@ public sealed class RoomsTests
         ["Gache.Commands"] = ["Gache.Primitives", "Gache.Store", "Gache.Lua", "Gache.Rdb", "Gache.Json", "Gache.Search"],
         ["Gache.Node"] =
             ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Commands", "Gache.Replication", "Gache.Cluster"],
+        ["Gache.Redis"] = ["Gache.Node"],
         ["Gache.Server"] =
         [
             "Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Commands", "Gache.Replication", "Gache.Cluster",
-            "Gache.Node",
+            "Gache.Node", "Gache.Redis",
         ],
         ["Gache.Client"] = [], // a NuGet package
         ["Gache.Extensions"] = ["Gache.Client"],
@@ -94,6 +95,33 @@ public sealed class RoomsTests
         ];
 
         Assert.Empty(wrong);
+    }
+
+    /// <summary>The order is that of the table in the project's design page. Each folder may use those before it.</summary>
+    [Fact]
+    public void Folders_of_the_Redis_front_end_use_each_other_in_one_direction()
+    {
+        string design = Repository.Read("src/Gache.Redis/DESIGN.md");
+        string[] folders = [.. Regex.Matches(design, @"^\| `(\w+)/` \|", RegexOptions.Multiline).Select(row => row.Groups[1].Value)];
+
+        foreach (string file in Repository.Files("*.cs", "src/Gache.Redis"))
+        {
+            if (file.Split('/') is not [_, _, string folder, _, ..]) continue; // host, session and table join the folders
+            Assert.Contains(folder, folders);
+            string code = Repository.Read(file);
+            foreach (string later in folders.SkipWhile(one => one != folder).Skip(1))
+                Assert.False(Regex.IsMatch(code, $@"\bRedis\.{later}\b"), $"{file} must not use the folder {later}");
+        }
+    }
+
+    [Fact]
+    public void The_Redis_front_end_uses_no_socket_and_gets_its_clock_and_its_randomness_handed_in()
+    {
+        const string Direct = @"Net\.Sockets|AspNetCore|TickCount|Stopwatch|TimeProvider\.System|DateTime\w*\.\w*Now|Random\.Shared";
+        string[] files = [.. Repository.Files("*.cs", "src/Gache.Redis")];
+
+        Assert.NotEmpty(files);
+        Assert.DoesNotContain(files, file => Regex.IsMatch(Repository.Read(file), Direct));
     }
 
     [Theory]

@@ -53,7 +53,7 @@ public sealed class QuietClientTests
     {
         await using TestNode node = await TestNode.StartAsync();
         using var meter = new Meter("Gache.Server.Tests");
-        using var redis = new RedisServer(node.Host.Settings, node.Host.Parts, meter);
+        using var redis = new RedisListener(node.Host.Settings, node.Host.Parts);
         var counters = new HttpCounters();
         using var clients = new ClientConnections(meter, counters, NullLogger.Instance, TimeProvider.System);
         WebApplicationBuilder builder = WebApplication.CreateEmptyBuilder(new WebApplicationOptions());

@@ -4,9 +4,9 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Saves;
 using Gache.Primitives;
+using Gache.Redis;
 using Gache.Server.Hosting;
 using Gache.Server.Options;
-using Gache.Server.Resp;
 
 namespace Gache.Cli.StandIn;
 

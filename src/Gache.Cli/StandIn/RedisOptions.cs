@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.Primitives;
+using Gache.Redis.Admin;
 using Gache.Server.Options;
 using Gache.Store;
 using Gache.Store.Eviction;
@@ -24,7 +25,7 @@ internal static class RedisOptions
         ("maxmemory-policy", SetEviction),
         ("proto-max-bulk-len", static (draft, line) =>
             line.Check(Size(line) == DefaultBulkBytes ? null : OptionValues.MaxValue(draft, $"{Size(line)}"))),
-        ("timeout", static (draft, line) => line.Check(SettingTable.Of(SettingId.IdleSeconds).Option!.Set(draft, line.Value))),
+        ("timeout", static (draft, line) => line.Check(SettingOptions.OptionOf(SettingId.IdleSeconds)!.Set(draft, line.Value))),
         .. SettingTable.Rows.Where(static row => row.FileNames.Length > 0).Select(row => (string.Join(' ', row.FileNames), SetterOf(row))),
         ("availability-zone", static (draft, line) => line.Check(line.Value is "" ? null : OptionValues.Zone(draft, line.Value))),
         ("loglevel", SetLogLevel),

@@ -1,6 +1,3 @@
-using Gache.Commands;
-using Gache.Node.Sessions;
-
 namespace Gache.Node.Channels;
 
 /// <summary>The subscriptions that this node has read, and that the leaders do not count yet. Any thread may use it.</summary>
@@ -17,7 +14,10 @@ internal sealed class PendingSubscriptions(TimeProvider time)
     private volatile Task all = Task.CompletedTask;
     private volatile Task ofEvents = Task.CompletedTask;
 
-    /// <summary>The task that a write over HTTP must await first. It may publish keyspace notifications.</summary>
+    /// <summary>The task that a command must await before it publishes, or counts subscribers.</summary>
+    public Task BeforePublish => all;
+
+    /// <summary>The task that a write must await first. It may publish keyspace notifications.</summary>
     public Task BeforeWrite => ofEvents;
 
     /// <summary>Holds later commands up until the caller disposes the result, or for <see cref="LongestWait"/>.</summary>
@@ -33,26 +33,6 @@ internal sealed class PendingSubscriptions(TimeProvider time)
 
         return pending;
     }
-
-    /// <summary>Returns a task that a session must await before it runs the commands that have just arrived.</summary>
-    public Task Before(RedisSession session)
-    {
-        if (all.IsCompleted) return Task.CompletedTask;
-        bool mayChange = false;
-        for (int i = 0; i < session.Arrived.Count; i++)
-        {
-            if (session.RowAt(i) is not { } row) continue;
-            bool runsQueue = row.Has(CommandTraits.RunsTransaction);
-            if (UsesChannels(row) || (runsQueue && session.Queue?.Calls.Any(static call => UsesChannels(call.Row)) is true)) return all;
-            mayChange |= row.MayChange;
-        }
-
-        return mayChange ? ofEvents : Task.CompletedTask;
-    }
-
-    /// <summary>Returns true for a command that may publish, or count subscribers.</summary>
-    private static bool UsesChannels(CommandRow row) =>
-        row.Script != ScriptArgument.None || row is { Group: CommandGroup.Channels, Run: not null };
 
     private sealed class Pending : TaskCompletionSource, IDisposable
     {

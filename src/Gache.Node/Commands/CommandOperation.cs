@@ -3,7 +3,6 @@ using Gache.Commands.Types;
 using Gache.Node.Access;
 using Gache.Node.Batches;
 using Gache.Node.Problems;
-using Gache.Node.Sessions;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;

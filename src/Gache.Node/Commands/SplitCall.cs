@@ -1,7 +1,6 @@
 using Gache.Commands;
 using Gache.Node.Batches;
 using Gache.Node.Requests;
-using Gache.Node.Sessions;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Store.Slots;

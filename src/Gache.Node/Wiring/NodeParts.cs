@@ -201,6 +201,8 @@ internal class NodeParts
 /// <param name="Random">The source of ids, timeouts and random replies.</param>
 /// <param name="AllocatedBytes">Returns the bytes that the calling thread has allocated so far.</param>
 /// <param name="HasFreeMemory">Returns true if the heap has so many further bytes for a large command.</param>
+/// <param name="NowMilliseconds">The clock of deadlines. It must be cheap to read, and may be coarse.</param>
 /// <param name="Processors">The number of processors.</param>
 internal sealed record NodeRuntime(
-    INodeThreads Threads, Random Random, Func<long> AllocatedBytes, Func<long, bool> HasFreeMemory, int Processors = 1);
+    INodeThreads Threads, Random Random, Func<long> AllocatedBytes, Func<long, bool> HasFreeMemory, Func<long> NowMilliseconds,
+    int Processors = 1);

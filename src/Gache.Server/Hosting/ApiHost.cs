@@ -163,7 +163,7 @@ internal sealed class ApiHost : IAsyncDisposable
             throw;
         }
 
-        static Task ServeAsync(RedisServer server, ConnectionContext connection) =>
+        static Task ServeAsync(RedisListener server, ConnectionContext connection) =>
             ClientConnections.IsRefused(connection) ? server.RefuseAsync(connection) : server.ServeAsync(connection);
     }
 

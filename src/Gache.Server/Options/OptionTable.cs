@@ -13,8 +13,6 @@ internal static class OptionTable
     public const int MostJoinAddresses = 32;
     public const int MostNodes = Cluster.Gossip.GossipLimits.MaxNodes;
     public const int LargestMaxValueBytes = StoreLimits.MaxValueBytes;
-    public const long SmallestMaxMemoryBytes = 16L * 1024 * 1024;
-
     public static readonly TimeSpan DefaultRequestTimeout = TimeSpan.FromSeconds(5);
     public static readonly TimeSpan ShortestRequestTimeout = TimeSpan.FromMilliseconds(100);
     public static readonly TimeSpan DefaultElectionTimeout = TimeSpan.FromMilliseconds(200);
@@ -166,7 +164,7 @@ internal static class OptionTable
             "consistency of reads on a follower after READONLY: linearizable, or stale (for a distant replica). "
             + "Even with linearizable, a follower serves stale reads once it has had no leader for a second",
             OptionValues.ReplicaReads),
-        .. SettingTable.Options(ofLimits: false),
+        .. SettingOptions.ForClients.Select(static one => one.Option),
     ];
 
     private static OptionRow[] SecurityRows() =>
@@ -214,7 +212,7 @@ internal static class OptionTable
     private static OptionRow[] LimitRows() =>
     [
         new("max-value", "SIZE", "14MiB if memory allows", "maximum size of a value, up to 14MiB", OptionValues.MaxValue),
-        .. SettingTable.Options(ofLimits: true),
+        .. SettingOptions.Limits.Select(static one => one.Option),
         new("request-timeout", "TIME", "5s",
             "time limit for a request; a slower request gets 503 or 504. Use 100ms to 5m; a plain number means seconds",
             OptionValues.RequestTimeout),

@@ -6,6 +6,7 @@ using Gache.Log;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
+using Gache.Redis.Admin;
 using Gache.Replication.Membership;
 using Gache.Replication.Transport;
 using Gache.Server.Tls;
@@ -347,8 +348,8 @@ internal static class OptionValues
 
     public static string? MaxMemory(OptionsDraft draft, string value)
     {
-        if (!ByteSize.TryParse(value, out long bytes) || bytes < OptionTable.SmallestMaxMemoryBytes)
-            return $"use a size of at least {ByteSize.Format(OptionTable.SmallestMaxMemoryBytes)}, as in 2GiB{ByteSize.WhyNot(value)}";
+        if (!ByteSize.TryParse(value, out long bytes) || bytes < SettingTable.SmallestMaxMemoryBytes)
+            return $"use a size of at least {ByteSize.Format(SettingTable.SmallestMaxMemoryBytes)}, as in 2GiB{ByteSize.WhyNot(value)}";
         draft.MaxMemoryBytes = bytes;
         return null;
     }

@@ -1,3 +1,4 @@
+using Gache.Redis.Admin;
 using Gache.Store.Settings;
 
 namespace Gache.Server.Options;
@@ -16,10 +17,11 @@ internal sealed class OverriddenOptions(ServerOptions options)
         reported =
         [
             .. from row in SettingTable.Rows
-               where row.Option is not null && options.GivenFlags.Contains(row.Option.Flag)
+               let flag = SettingOptions.OptionOf(row.Id)?.Flag
+               where flag is not null && options.GivenFlags.Contains(flag)
                let value = row.Show(values)
                where value is not null && !value.Equals(row.Show(own))
-               select $"{row.Option!.Flag} has no effect, because CONFIG SET has set {row.Names[0]} to '{value}'. "
+               select $"{flag} has no effect, because CONFIG SET has set {row.Names[0]} to '{value}'. "
                    + $"To use the option, send CONFIG SET {row.Names[0]} default",
         ];
         return [.. reported.Except(before)];

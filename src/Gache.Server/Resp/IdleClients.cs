@@ -1,4 +1,4 @@
-using Gache.Node.Sessions;
+using Gache.Redis;
 using Gache.Server.Hosting;
 using Gache.Store.Settings;
 using Microsoft.AspNetCore.Connections;
@@ -11,13 +11,13 @@ internal sealed class IdleClients : IDisposable
 {
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(500);
 
-    private readonly RedisServer server;
+    private readonly RedisHost server;
     private readonly ClientConnections connections;
     private readonly ITimer timer;
     private bool isOn;
 
     /// <summary>Follows the setting from now on.</summary>
-    public IdleClients(RedisServer server, ClientConnections connections)
+    public IdleClients(RedisHost server, ClientConnections connections)
     {
         (this.server, this.connections) = (server, connections);
         timer = server.Router.Time.CreateTimer(_ => Close(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
@@ -38,7 +38,7 @@ internal sealed class IdleClients : IDisposable
     {
         if (server.Live.Values.IdleSeconds is not (> 0 and var seconds)) return;
         long latest = server.NowMilliseconds - (seconds * 1_000);
-        foreach ((_, RedisSession session) in server.Sessions) (session.Connection as RedisConnection)?.CloseIfIdleSince(latest);
+        foreach ((_, RedisSession session) in server.Sessions) session.Connection.CloseIfIdleSince(latest);
         foreach ((ConnectionContext connection, long since) in connections.SilentSince)
             if (since < latest) connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
     }

@@ -8,14 +8,18 @@ using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
-using Gache.Node.Sessions;
 using Gache.Primitives;
 using Gache.Primitives.Pipes;
+using Gache.Redis;
+using Gache.Redis.Acl;
+using Gache.Redis.Admin;
+using Gache.Redis.PubSub;
+using Gache.Redis.Sentinel;
+using Gache.Redis.Sessions;
 using Gache.Replication;
 using Gache.Server.Hosting;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Hosting.Sockets;
-using Gache.Server.Resp.Sentinel;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 using Microsoft.AspNetCore.Http.Features;
@@ -43,7 +47,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     [ThreadStatic]
     private static int begun;
 
-    private readonly RedisServer server;
+    private readonly RedisListener listener;
+    private readonly RedisHost server;
     private readonly RedisSession session;
     private readonly PipeReader input;
     private readonly CommandInput received;
@@ -73,15 +78,15 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private ArrayBufferWriter<byte>? dropped; // takes the replies once the client has gone
 
     /// <summary>Creates the connection.</summary>
-    public RedisConnection(ConnectionContext connection, RedisServer server)
+    public RedisConnection(ConnectionContext connection, RedisListener listener)
     {
-        (this.connection, this.server) = (connection, server);
+        (this.connection, this.listener, server) = (connection, listener, listener.Host);
         (input, output) = (connection.Transport.Input, connection.Transport.Output);
         socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
-        received = new CommandInput(input, server.Unread, server.Settings.BufferBytes, server.Settings.MaxCommandBytes);
+        received = new CommandInput(input, listener.Unread, server.Settings.BufferBytes, server.Settings.MaxCommandBytes);
         reply = new RespWriter(output) { MayLaterCommandsChange = MayLaterCommandsChange };
         reader = new RespReader(server.Settings.MaxCommandBytes, server.Settings.MaxArguments);
-        share = new BudgetShare(server.Arriving);
+        share = new BudgetShare(listener.Arriving);
         running = new BudgetShare(server.Running);
         close = new PendingClose(input, server.Router.Time);
         ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
@@ -89,35 +94,23 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         {
             AdmitsGuests = server.Sentinel is not null && server.Settings.Sentinel!.IsOpen,
         };
-        session = new RedisSession(server, this, reply, login);
-        (calls, Details) = (session.Arrived, new ClientDetails(session, connection.RemoteEndPoint, connection.LocalEndPoint));
+        session = new RedisSession(server, this, reply, login, connection.RemoteEndPoint, connection.LocalEndPoint);
+        calls = session.Arrived;
     }
 
     /// <summary>Executes the commands.</summary>
     public RedisSession Session => session;
 
-    /// <inheritdoc cref="ClientDetails"/>
-    public ClientDetails Details { get; }
-
-    /// <summary>The replies that the client wants.</summary>
-    public ReplyMode ReplyMode { get; set; }
-
-    /// <summary>Set after MONITOR.</summary>
-    public ClientMonitor? Monitor { get; set; }
-
-    /// <inheritdoc/>
-    public string Address => Details.Address;
-
     /// <inheritdoc/>
     public bool DropsReplies => dropped is not null;
 
-    /// <summary>The bytes of the command that is arriving, and the free bytes of its buffer.</summary>
+    /// <inheritdoc/>
     public (int Used, int Free) Arriving => (keptBytes, Math.Max(0, kept.Length - keptBytes));
 
     /// <inheritdoc/>
     public int Waits { get; private set; }
 
-    /// <summary>True while replies wait for the client to read earlier ones. Any thread may read it.</summary>
+    /// <inheritdoc/>
     public bool WaitsForClient => Volatile.Read(ref flushingSince) != 0;
 
     /// <inheritdoc/>
@@ -151,7 +144,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         session.Subscriber?.Wake();
     }
 
-    /// <summary>Disconnects the client. No further command of it begins. Any thread may call it.</summary>
+    /// <inheritdoc/>
     public void Abort()
     {
         session.IsEnding = true;
@@ -159,14 +152,14 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         connection.Abort();
     }
 
-    /// <summary>Closes the connection as soon as the commands that have begun are answered. Any thread may call it.</summary>
+    /// <inheritdoc/>
     public void Close()
     {
         connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
         close.MakeDue();
     }
 
-    /// <summary>Closes the connection if it has waited for its client's next bytes since that time. Any thread may call it.</summary>
+    /// <inheritdoc/>
     public void CloseIfIdleSince(long milliseconds)
     {
         if (Volatile.Read(ref idleSince) < milliseconds) close.MakeDue();
@@ -186,8 +179,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         {
             while (!session.IsEnding && !close.IsDue)
             {
-                if (Monitor is null && session.Subscriber is not { Count: > 0 }) Volatile.Write(ref idleSince, server.NowMilliseconds);
-                ReadResult read = Monitor is { } monitor ? await MonitorUntilAsync(monitor, ReadAsync().AsTask()).ConfigureAwait(false)
+                if (session is { Monitor: null, Subscriber: not { Count: > 0 } }) Volatile.Write(ref idleSince, Environment.TickCount64);
+                ReadResult read = session.Monitor is { } monitor
+                    ? await MonitorUntilAsync(monitor, ReadAsync().AsTask()).ConfigureAwait(false)
                     : GetsMessages ? await SendMessagesUntilAsync(ReadAsync().AsTask()).ConfigureAwait(false)
                     : await ReadAsync().ConfigureAwait(false);
                 Volatile.Write(ref idleSince, long.MaxValue);
@@ -204,7 +198,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // other clients need this thread
                     }
 
-                    await server.Channels.Pending.Before(session).ConfigureAwait(false);
+                    await SubscribeCommands.AwaitPending(session).ConfigureAwait(false);
                     for (session.Next = session.Monitored = 0; session.Next < calls.Count && !session.IsEnding;)
                     {
                         if (server.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
@@ -214,7 +208,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                             if (session.IsEnding) break;
                         }
 
-                        if (ReplyMode == ReplyMode.On) await session.RunNextAsync().ConfigureAwait(false);
+                        if (session.ReplyMode == ReplyMode.On) await session.RunNextAsync().ConfigureAwait(false);
                         else await SilentReplies.RunNextAsync(session).ConfigureAwait(false);
                         if (session.IsStalled && stopping.IsCancellationRequested) session.IsEnding = true; // each would wait as long
                         if (reply.Unflushed >= server.FlushAt) await FlushAsync().ConfigureAwait(false);
@@ -267,7 +261,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     {
         long flushing = Volatile.Read(ref flushingSince);
         if (flushing != 0 && flushing < stalledIfWaitingSince) Abort();
-        return session.Deadline.Poll(session, lateIfStartedBy) | (flushing != 0);
+        return session.Deadline.Poll(lateIfStartedBy) | (flushing != 0);
     }
 
     /// <inheritdoc/>
@@ -276,7 +270,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         try
         {
             if (blocked.IsCompleted) return;
-            Details.LastCommand = session.RowAt(session.Next)!.Name;
+            session.Details.LastCommand = session.RowAt(session.Next)!.Name;
             Task<bool> receiving = received.ReceiveUntilAsync(blocked);
             if (GetsMessages) await SendMessagesUntilAsync(receiving).ConfigureAwait(false);
             if (!await receiving.ConfigureAwait(false)) Abort();
@@ -349,7 +343,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         // The client has sent a whole command and waits for its reply, so it is not slow. The memory stays reserved.
         if (sender?.TryEnd() is false) session.IsEnding = true;
         sender = null;
-        Details.LastAt = Environment.TickCount64;
+        session.Details.LastAt = Environment.TickCount64;
         if (last.Count <= FewWords || running.Bytes >= BytesToRun(last)) return found;
         refusedBytes = last.Length;
         calls.RemoveAt(calls.Count - 1);
@@ -388,8 +382,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <summary>Refuses a command that never becomes a call.</summary>
     private void RefuseUnread(RespError error)
     {
-        if (ReplyMode == ReplyMode.On) reply.Error(error);
-        else if (ReplyMode == ReplyMode.Skip) ReplyMode = ReplyMode.On;
+        if (session.ReplyMode == ReplyMode.On) reply.Error(error);
+        else if (session.ReplyMode == ReplyMode.Skip) session.ReplyMode = ReplyMode.On;
         server.Refusals.Count(CommandOutcome.OfError(error), command: null);
     }
 
@@ -474,7 +468,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     {
         int needed = Math.Max(reader.Needed, keptBytes);
         bool isLarge = !isSkipping && needed > SmallBytes;
-        long missing = isLarge ? Math.Min(needed + reader.PlacesBytes, server.Arriving.LimitBytes) - share.Bytes : 0;
+        long missing = isLarge ? Math.Min(needed + reader.PlacesBytes, listener.Arriving.LimitBytes) - share.Bytes : 0;
         if (isLarge && needed > server.Settings.MaxRequestBytes && ErrorOfLogin() is { } unknown)
         {
             Refuse(unknown); // a client without rights must not fill the budget with one command
@@ -483,7 +477,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         }
         else if (missing > 0 && !share.TryGrow(missing))
         {
-            server.Clients.MakeRoom(server.Arriving);
+            listener.Clients.MakeRoom(listener.Arriving);
             errorAfterSkip = // its first word depends on what follows
                 new(ErrorKind.Overloaded, "TRYAGAIN this node is receiving too many large values at once");
             Refuse(errorAfterSkip);
@@ -492,7 +486,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
 
         if (isLarge)
         {
-            sender ??= server.Clients.Receive(this, server.Arriving);
+            sender ??= listener.Clients.Receive(this, listener.Arriving);
             if (kept.Length < needed) Array.Resize(ref kept, needed);
             return;
         }
@@ -574,9 +568,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     {
         Waits++;
         BeginWaitForClient();
-        object? arriving = share.Bytes > 0 ? server.Arriving : running.Bytes > 0 ? server.Running : null;
+        object? arriving = share.Bytes > 0 ? listener.Arriving : running.Bytes > 0 ? server.Running : null;
         object? held = session.ReplyMemory.Bytes > 0 ? server.Answers : arriving;
-        Task<FlushResult> flushing = held is null ? flush.AsTask() : server.Clients.WaitAsync(this, flush.AsTask(), held, arriving);
+        Task<FlushResult> flushing = held is null ? flush.AsTask() : listener.Clients.WaitAsync(this, flush.AsTask(), held, arriving);
         if (!flushing.IsCompleted && !isReading && !await received.ReceiveUntilAsync(flushing).ConfigureAwait(false)) Abort();
         FlushResult flushed = await flushing.ConfigureAwait(false);
         Volatile.Write(ref flushingSince, 0);

@@ -1,12 +1,13 @@
 using System.Diagnostics.Metrics;
 using Gache.Node.Clients;
-using Gache.Node.Sessions;
+using Gache.Redis;
+using Gache.Redis.Metrics;
+using Gache.Redis.Sentinel;
 using Gache.Server.Hosting.Clients;
-using Gache.Server.Resp.Sentinel;
 
 namespace Gache.Server.Resp;
 
-/// <summary>The servers of the Redis protocol at a node's ports, and the one timer that tells their clients of a lost leader.</summary>
+/// <summary>The listeners of the Redis protocol at a node's ports, and the one timer that tells their clients of a lost leader.</summary>
 internal sealed class RedisPorts : IDisposable
 {
     /// <summary>A client ignores the request to check its servers while it is checking them.</summary>
@@ -22,15 +23,20 @@ internal sealed class RedisPorts : IDisposable
     private readonly PeriodicTimer? timer;
     private readonly IdleClients idle;
 
-    /// <summary>Creates the servers. The timer runs only if an option needs it.</summary>
+    /// <summary>Creates the listeners. The timer runs only if an option needs it.</summary>
     public RedisPorts(ApiSettings settings, ServerParts node, Meter meter)
     {
-        Api = new RedisServer(settings, node, meter);
-        idle = new IdleClients(Api, node.Connections);
+        Api = new RedisListener(settings, node);
+        RedisMetrics.AddTo(meter, Api.Host);
+        idle = new IdleClients(Api.Host, node.Connections);
         if (settings.Sentinel is { } options)
         {
-            var sentinel = new NodeSentinel(options, settings, node, Api.Outage, AskClientsToCheckServers);
-            Sentinel = new RedisServer(settings, node, sentinel);
+            var sentinel = new NodeSentinel(options, settings, node, Api.Host.Outage, AskClientsToCheckServers);
+            var host = new RedisHost(Api.Host, sentinel)
+            {
+                MaxClients = Api.Host.MaxClients, DisconnectSlowClients = Api.Host.DisconnectSlowClients,
+            };
+            Sentinel = new RedisListener(host, node.Clients);
         }
 
         if (Sentinel is null && settings.CloseClientsAfter == TimeSpan.Zero) return;
@@ -39,10 +45,10 @@ internal sealed class RedisPorts : IDisposable
     }
 
     /// <summary>Serves the API port.</summary>
-    public RedisServer Api { get; }
+    public RedisListener Api { get; }
 
     /// <summary>Serves the Sentinel port; null if there is none.</summary>
-    public RedisServer? Sentinel { get; }
+    public RedisListener? Sentinel { get; }
 
     /// <summary>Waits while clients follow the last announcement. Call it before the ports close.</summary>
     public async Task LetClientsMoveAsync()
@@ -50,13 +56,15 @@ internal sealed class RedisPorts : IDisposable
         if (Sentinel is null || !Sessions().Any()) return;
 
         // Other clients, such as those of a balancer, know no second master. They would stop writing too early.
-        bool hasOtherMaster = Api.Shard?.Status is { IsLeaderHeard: true } status && status.Leader != status.Node;
-        if (hasOtherMaster) Api.MovingHosts = Sentinel.Sessions.Values.Select(static session => session.Details.Host).ToHashSet();
+        bool hasOtherMaster = Api.Host.Shard?.Status is { IsLeaderHeard: true } status && status.Leader != status.Node;
+        if (hasOtherMaster)
+            Api.Host.MovingHosts = Sentinel.Host.Sessions.Values.Select(static session => session.Details.Host).ToHashSet();
+
 
         for (int i = 0; i < RequestsToMove; i++)
         {
             AskClientsToCheckServers();
-            await Task.Delay(TimeToMove / RequestsToMove, Api.Router.Time).ConfigureAwait(false);
+            await Task.Delay(TimeToMove / RequestsToMove, Api.Host.Router.Time).ConfigureAwait(false);
         }
     }
 
@@ -70,19 +78,19 @@ internal sealed class RedisPorts : IDisposable
     }
 
     /// <summary>Uses the channel that StackExchange.Redis has for this purpose. See Sentinel/DESIGN.md.</summary>
-    private void AskClientsToCheckServers() => Api.Channels.Announce("__Booksleeve_MasterChanged"u8, [(byte)'*']);
+    private void AskClientsToCheckServers() => Api.Host.Channels.Announce("__Booksleeve_MasterChanged"u8, [(byte)'*']);
 
     private async Task PollAsync(PeriodicTimer ticks)
     {
         while (await ticks.WaitForNextTickAsync().ConfigureAwait(false))
         {
-            Sentinel?.Sentinel!.Poll();
-            Api.Outage.Poll(Sessions());
+            Sentinel?.Host.Sentinel!.Poll();
+            Api.Host.Outage.Poll(Sessions());
         }
     }
 
     private IEnumerable<RedisSession> Sessions()
     {
-        foreach (RedisSession session in Api.Sessions.Values.Concat(Sentinel?.Sessions.Values ?? [])) yield return session;
+        foreach (RedisSession session in Api.Host.Sessions.Values.Concat(Sentinel?.Host.Sessions.Values ?? [])) yield return session;
     }
 }

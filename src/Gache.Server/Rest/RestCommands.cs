@@ -3,7 +3,7 @@ using System.Text;
 using System.Text.Json;
 using Gache.Commands;
 using Gache.Node.Problems;
-using Gache.Node.Sessions;
+using Gache.Redis;
 using Gache.Server.Http;
 using Gache.Server.Http.Many;
 

@@ -68,7 +68,7 @@ internal sealed class RestConnection : ConnectionContext, IDuplexPipe
     /// <param name="server">The host of the session.</param>
     /// <param name="login">The rights that the client has logged in with; null if it has not.</param>
     /// <param name="memory">The memory of the commands. It is released at the end.</param>
-    public async Task ServeAsync(RedisServer server, Grant? login, IDisposable memory)
+    public async Task ServeAsync(RedisListener server, Grant? login, IDisposable memory)
     {
         Task serving = server.ServeAsync(this, session =>
         {

@@ -6,6 +6,7 @@ using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Primitives;
+using Gache.Redis;
 using Gache.Server.Hosting;
 using Gache.Server.Http;
 using Gache.Server.Http.Bodies;
@@ -17,7 +18,7 @@ using Gache.Server.Resp;
 namespace Gache.Server.Rest;
 
 /// <summary>Answers <c>/redis</c> and the paths below it, in the form of Upstash's REST API. See DESIGN.md.</summary>
-internal sealed class RestEndpoint(RedisServer server)
+internal sealed class RestEndpoint(RedisListener listener)
 {
     private const string FormatHeader = "Upstash-Response-Format";
 
@@ -27,7 +28,8 @@ internal sealed class RestEndpoint(RedisServer server)
     private static readonly ReadOnlyMemory<byte> Unanswered =
         Replies.Error(RedisErrors.UnknownBecause("this node closed the request before the command returned a reply").Text);
 
-    private readonly ByteBudget bodies = server.Settings.Memory.Part(server.Settings.BatchBodiesBytes);
+    private readonly RedisHost server = listener.Host;
+    private readonly ByteBudget bodies = listener.Host.Settings.Memory.Part(listener.Host.Settings.BatchBodiesBytes);
 
     /// <summary>Answers a request. Its origin and its login are checked already.</summary>
     public async Task AnswerAsync(HttpContext context, Grant grant)
@@ -116,7 +118,7 @@ internal sealed class RestEndpoint(RedisServer server)
     {
         bool isJson = route != RedisPath.Spelled;
         using var share = new BudgetShare(bodies);
-        if (await WholeBody.TakeAsync(context, share, server.Settings.MaxRequestBytes, ProblemTable.BatchTooLarge, server.Clients, isJson)
+        if (await WholeBody.TakeAsync(context, share, server.Settings.MaxRequestBytes, ProblemTable.BatchTooLarge, listener.Clients, isJson)
             .ConfigureAwait(false) is not { } body) return false;
         if (body.Length > SmallBodyBytes) await server.Router.Yield();
         Declined? declined = isJson ? commands.ReadJson(body.Span) : commands.ReadTarget(Target.Parse(RawTarget.Of(context)), body);
@@ -135,7 +137,7 @@ internal sealed class RestEndpoint(RedisServer server)
         if (commands.MayWait) HalfClose.EndsRequest(context); // a client that has gone must not get an item
         await connection.Commands.FlushAsync().ConfigureAwait(false);
         if (!commands.IsEndless) await connection.Commands.CompleteAsync().ConfigureAwait(false);
-        _ = connection.ServeAsync(server, context.Request.Headers.Authorization.Count > 0 && !grant.IsOpen ? grant : null, memory);
+        _ = connection.ServeAsync(listener, context.Request.Headers.Authorization.Count > 0 && !grant.IsOpen ? grant : null, memory);
         return true;
     }
 
@@ -193,7 +195,7 @@ internal sealed class RestEndpoint(RedisServer server)
         using var share = new BudgetShare(bodies);
         share.Become(text.Length);
         using CancellationTokenRegistration cutOff = connection.ConnectionClosed.Register(context.Abort);
-        if (!await server.Clients.SendAsync(context, text.WrittenMemory, bodies).ConfigureAwait(false))
+        if (!await listener.Clients.SendAsync(context, text.WrittenMemory, bodies).ConfigureAwait(false))
             throw new OperationCanceledException("the client has disconnected");
         text.ClearAndTrim(2 * server.FlushAt);
     }

@@ -5,7 +5,7 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
-using Gache.Server.Resp;
+using Gache.Redis.Keyspace;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Microsoft.Extensions.Logging.Abstractions;

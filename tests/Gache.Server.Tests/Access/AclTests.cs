@@ -3,9 +3,8 @@ using System.Text.RegularExpressions;
 using Gache.Commands.Acl;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
-using Gache.Node.Sessions;
 using Gache.Primitives.Keys;
-using Gache.Server.Resp;
+using Gache.Redis;
 using Gache.Server.Tests.Redis;
 using Xunit;
 

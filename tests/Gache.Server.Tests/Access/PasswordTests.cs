@@ -5,12 +5,11 @@ using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Node.Clients;
-using Gache.Node.Sessions;
 using Gache.Primitives.Keys;
+using Gache.Redis;
 using Gache.Replication.Node.Founding;
 using Gache.Server.Http;
 using Gache.Server.Http.Cluster;
-using Gache.Server.Resp;
 using Gache.Tests;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Net;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
-using Gache.Node.Sessions;
+using Gache.Redis.Acl;
 using Gache.Server.Http.Access;
 using Microsoft.AspNetCore.Http;
 using Xunit;

@@ -1,7 +1,7 @@
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
 using Gache.Node.Requests;
-using Gache.Server.Resp;
+using Gache.Redis.Connections;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;

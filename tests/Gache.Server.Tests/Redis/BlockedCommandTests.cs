@@ -2,7 +2,7 @@ using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Node.Commands.Blocked;
-using Gache.Node.Sessions;
+using Gache.Redis;
 using Gache.Replication.Waiting;
 using Gache.Store.Effects;
 using Gache.Store.Slots;

@@ -1,6 +1,6 @@
 using Gache.Commands;
 using Gache.EndToEnd.Harness;
-using Gache.Server.Resp;
+using Gache.Redis;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;

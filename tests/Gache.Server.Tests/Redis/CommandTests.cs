@@ -2,8 +2,8 @@ using System.Text;
 using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Primitives;
+using Gache.Redis.Keyspace;
 using Gache.Replication;
-using Gache.Server.Resp;
 using Gache.Store.Scans;
 using Xunit;
 

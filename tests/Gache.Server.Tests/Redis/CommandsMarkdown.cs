@@ -1,8 +1,7 @@
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
-using Gache.Node.Sessions;
-using Gache.Server.Resp;
+using Gache.Redis;
 
 namespace Gache.Server.Tests.Redis;
 

@@ -4,9 +4,9 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Compat;
 using Gache.Node.Problems;
-using Gache.Node.Sessions;
+using Gache.Redis;
+using Gache.Redis.Metrics;
 using Gache.Replication;
-using Gache.Server.Resp;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;

@@ -6,7 +6,6 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
-using Gache.Node.Sessions;
 using Gache.Primitives.Keys;
 using Gache.Replication;
 using Gache.Server.Tests.Access;
@@ -94,8 +93,7 @@ public sealed class GoneClientTests
         CommandOperation step = new CommandOperation().Begin(TestNode.Free, pop, new CallOptions(false, 1_000, 1_000), null);
         int checks = 0, away = 1;
         bool IsAway() => Interlocked.Increment(ref checks) > 0 && Volatile.Read(ref away) == 1;
-        using var client = new BlockedClient(piped.Server.Router);
-        Task blocked = new BlockedCommand(piped.Server.Runner.Blocking, node.Shard, step, 0, client) { IsAway = IsAway }.RunAsync();
+        Task blocked = new BlockedCommand(piped.Server.Runner.Blocking, node.Shard, step, 0) { IsAway = IsAway }.RunAsync();
         await UntilAsync(() => Volatile.Read(ref checks) > 0);
         Assert.Equal(":1", await producer.AskLineAsync("RPUSH jobs a"));
         int before = Volatile.Read(ref checks);

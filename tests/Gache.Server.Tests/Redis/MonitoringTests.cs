@@ -2,7 +2,8 @@ using System.Globalization;
 using System.Text.RegularExpressions;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
-using Gache.Server.Resp;
+using Gache.Redis;
+using Gache.Redis.Metrics;
 using Gache.Server.Tests.Access;
 using Xunit;
 

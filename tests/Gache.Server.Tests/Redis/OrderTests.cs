@@ -282,7 +282,7 @@ public sealed class OrderTests
             var transport = new Transport(PipeReader.Create(stream, new(bufferSize: 64 * 1024)), PipeWriter.Create(stream));
 
             // The context is not disposed: its Abort cancels on the thread pool, and would then end the process.
-            await server.Server.ServeAsync(new DefaultConnectionContext("1", transport, transport));
+            await server.Listener.ServeAsync(new DefaultConnectionContext("1", transport, transport));
         }
     }
 

@@ -1,7 +1,7 @@
 using Gache.EndToEnd.Harness;
+using Gache.Redis.Sentinel;
 using Gache.Replication;
 using Gache.Replication.Health;
-using Gache.Server.Resp;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;

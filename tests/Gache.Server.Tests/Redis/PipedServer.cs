@@ -1,8 +1,8 @@
-using System.Diagnostics.Metrics;
 using System.Globalization;
 using System.IO.Pipelines;
 using System.Net;
 using System.Text;
+using Gache.Redis;
 using Gache.Server.Resp;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Http.Features;
@@ -13,21 +13,17 @@ namespace Gache.Server.Tests.Redis;
 /// <summary>A Redis server without sockets, for tests that decide when a client sends and how much it reads.</summary>
 internal sealed class PipedServer : IDisposable
 {
-    private readonly Meter meter = new("Gache.Server.Tests");
+    public PipedServer(TestNode node) => Listener = new RedisListener(node.Host.Settings, node.Host.Parts);
 
-    public PipedServer(TestNode node) => Server = new RedisServer(node.Host.Settings, node.Host.Parts, meter);
+    public RedisListener Listener { get; }
 
-    public RedisServer Server { get; }
+    public RedisHost Server => Listener.Host;
 
     /// <summary>Connects a client.</summary>
     /// <param name="unread">The number of bytes from which on the server waits for the client to read.</param>
-    public PipedClient Connect(int unread = 64 * 1024) => new(Server, unread);
+    public PipedClient Connect(int unread = 64 * 1024) => new(Listener, unread);
 
-    public void Dispose()
-    {
-        Server.Dispose();
-        meter.Dispose();
-    }
+    public void Dispose() => Listener.Dispose();
 }
 
 /// <summary>A client of a <see cref="PipedServer"/>. When <see cref="SendAsync"/> or <see cref="ReadAsync"/> returns, the server has gone on as far as it can without a wait.</summary>
@@ -39,7 +35,7 @@ internal sealed class PipedClient : IAsyncDisposable
     private readonly Link connection;
     private readonly Task serving;
 
-    public PipedClient(RedisServer server, int unread)
+    public PipedClient(RedisListener server, int unread)
     {
         toClient = new Pipe(new PipeOptions(
             writerScheduler: PipeScheduler.Inline, pauseWriterThreshold: unread, resumeWriterThreshold: Math.Max(1, unread / 2),
@@ -47,7 +43,7 @@ internal sealed class PipedClient : IAsyncDisposable
         replies = toClient.Reader.AsStream();
         connection = new Link(new Transport(toNode.Reader, toClient.Writer));
         serving = server.ServeAsync(connection);
-        Connection = server.Sessions.Values.Single(session => session.Id == server.Sessions.Keys.Max()).Client;
+        Connection = (RedisConnection)server.Host.Sessions[server.Host.Sessions.Keys.Max()].Connection;
     }
 
     /// <summary>The server's side of the connection.</summary>

@@ -1,7 +1,7 @@
 using System.IO.Pipelines;
 using System.Text;
 using Gache.EndToEnd.Harness;
-using Gache.Node.Sessions;
+using Gache.Redis.Acl;
 using Gache.Server.Resp;
 using Microsoft.AspNetCore.Connections;
 using Xunit;

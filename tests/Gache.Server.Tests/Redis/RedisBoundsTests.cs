@@ -486,9 +486,7 @@ public sealed class RedisBoundsTests
     public async Task A_client_that_does_not_read_the_errors_for_late_commands_is_disconnected()
     {
         await using TestNode node = await TestNode.StartAsync();
-        using var meter = new Meter("Gache.Server.Tests");
-        using var server = new RedisServer(
-            new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3" }, node.Host.Parts, meter);
+        using var server = new RedisListener(new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3" }, node.Host.Parts);
         (Pipe toNode, Pipe toClient) = (new Pipe(), new Pipe(new PipeOptions(pauseWriterThreshold: 2, resumeWriterThreshold: 1)));
 
         // The context is not disposed: its Abort cancels on the thread pool, and would then end the process.
@@ -497,11 +495,11 @@ public sealed class RedisBoundsTests
         node.Shard.Gate = gate.Task;
         Task serving = server.ServeAsync(connection);
         await toNode.Writer.WriteAsync(RespClient.Encode("SET", "k", "v"), TestContext.Current.CancellationToken);
-        await UntilAsync(() => server.Sessions.Values.Single().Connection.Poll(long.MaxValue, 0)); // all commands are late
+        await UntilAsync(() => server.Host.Sessions.Values.Single().Connection.Poll(long.MaxValue, 0)); // all commands are late
         gate.SetResult();
         await UntilAsync(() =>
         {
-            server.Sessions.Values.Single().Connection.Poll(0, long.MaxValue); // every client has read nothing for too long
+            server.Host.Sessions.Values.Single().Connection.Poll(0, long.MaxValue); // every client has read nothing for too long
             return connection.ConnectionClosed.IsCancellationRequested;
         });
         await toClient.Reader.CompleteAsync();

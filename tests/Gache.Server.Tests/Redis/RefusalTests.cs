@@ -3,9 +3,9 @@ using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Commands;
 using Gache.Node.Problems;
-using Gache.Node.Sessions;
+using Gache.Redis;
+using Gache.Redis.Metrics;
 using Gache.Replication;
-using Gache.Server.Resp;
 using Microsoft.Extensions.Logging;
 using Xunit;
 

@@ -1,7 +1,7 @@
 using System.Text;
 using Gache.Commands;
 using Gache.EndToEnd.Harness;
-using Gache.Server.Resp;
+using Gache.Redis;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;

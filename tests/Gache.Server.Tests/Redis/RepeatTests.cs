@@ -83,7 +83,7 @@ public sealed class RepeatTests
         await using TestNode node = await TestNode.StartAsync();
         using var server = new PipedServer(node);
         await using PipedClient client = server.Connect();
-        server.Server.Arriving.Take(long.MaxValue / 2);
+        server.Listener.Arriving.Take(long.MaxValue / 2);
         byte[] large = RespClient.Encode("SET", "k", new string('x', 100_000));
         await client.SendAsync(large.AsMemory(0, 1_000));
         await client.SendAsync((byte[])[.. large[1_000..], .. isFollowed ? RespClient.Encode("INCR", "n") : []]);

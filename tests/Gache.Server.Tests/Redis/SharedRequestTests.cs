@@ -6,7 +6,6 @@ using Gache.Commands.Scripts;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Requests;
-using Gache.Node.Sessions;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Reads;
@@ -98,9 +97,8 @@ public sealed class SharedRequestTests
         var router = new Router(TimeProvider.System, ready.Enqueue, TimeSpan.FromMinutes(1));
         CommandRunner runner = RunnerOf(node, router);
         node.Leader!.Waits = new WaitHandler(() => node.Shards[0], router, node.Leader.Parts!);
-        using var client = new BlockedClient(router);
         List<CommandOperation> pops = Pipeline([.. Enumerable.Repeat("BLPOP jobs 0", jobs)]);
-        Task workers = Task.WhenAll(pops.Select(pop => new BlockedCommand(runner.Blocking, node.Node.Shard, pop, 0, client).RunAsync()));
+        Task workers = Task.WhenAll(pops.Select(pop => new BlockedCommand(runner.Blocking, node.Node.Shard, pop, 0).RunAsync()));
         await RunUntilAsync(() => node.Leader.Count == 1 + jobs); // their first tries, and a wait for each
 
         CommandOperation push = OperationOf($"RPUSH jobs {string.Join(' ', Enumerable.Range(1, jobs))}");

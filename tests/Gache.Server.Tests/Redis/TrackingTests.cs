@@ -1,7 +1,7 @@
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
-using Gache.Node.Tracking;
 using Gache.Primitives;
+using Gache.Redis.Tracking;
 using Gache.Server.Tests.Access;
 using Gache.Store.Commands;
 using Xunit;

@@ -35,13 +35,13 @@ public sealed class UnreadRepliesTests
         using var server = new PipedServer(node);
         await using PipedClient client = server.Connect();
         for (int i = 0; i < 300; i++) await client.SendAsync(RespClient.Encode("ECHO", Text));
-        for (int looks = 0; looks < 2_000 && server.Server.Unread.Taken == 0; looks++)
+        for (int looks = 0; looks < 2_000 && server.Listener.Unread.Taken == 0; looks++)
             await Task.Delay(5, TestContext.Current.CancellationToken);
 
-        Assert.InRange(server.Server.Unread.Taken, 100 * Text.Length, 300 * Text.Length);
+        Assert.InRange(server.Listener.Unread.Taken, 100 * Text.Length, 300 * Text.Length);
         Assert.Equal(0, server.Server.Queued.Taken); // the transactions of other clients need it
         for (int i = 0; i < 300; i++) await client.ReadAsync();
-        Assert.Equal(0, server.Server.Unread.Taken);
+        Assert.Equal(0, server.Listener.Unread.Taken);
     }
 
     private static async Task SendAsync(RespClient client, int commands)

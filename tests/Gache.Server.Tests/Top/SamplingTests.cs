@@ -2,7 +2,7 @@ using System.Collections.Concurrent;
 using System.Text;
 using Gache.Node.Requests;
 using Gache.Node.Top;
-using Gache.Server.Resp;
+using Gache.Redis.Metrics;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Xunit;

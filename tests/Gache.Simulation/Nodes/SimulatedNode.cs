@@ -80,7 +80,7 @@ internal sealed class SimulatedNode : INodeThreads
     public NodeParts? Parts { get; private set; }
 
     /// <summary>Hosts the sessions of Redis clients; null in the first moment of the process.</summary>
-    public RedisPart? Redis => field ??= Parts is null ? null : new RedisPart(this, Parts);
+    public RedisProcess? Redis => field ??= Parts is null ? null : new RedisProcess(this, Parts);
 
     /// <summary>The memory of the requests that other nodes have forwarded.</summary>
     public ByteBudget? Forwarded { get; private set; }
@@ -195,8 +195,8 @@ internal sealed class SimulatedNode : INodeThreads
             AdvertisedApi = Machine.ApiAddress,
             IsJoinable = true,
             HasStaleReplicaReads = Machine.IsSpare,
-            MaxValueBytes = RedisPart.Options.MaxValueBytes,
-            UpgradedValueBytes = RedisPart.Options.MaxValueBytes,
+            MaxValueBytes = RedisProcess.Options.MaxValueBytes,
+            UpgradedValueBytes = RedisProcess.Options.MaxValueBytes,
             Memory = new(64 << 20),
             Time = Time,
             LeaderTimeout = Router.LeaderTimeoutFor(world.ReplicaOptions.RequestTimeout),
@@ -204,7 +204,9 @@ internal sealed class SimulatedNode : INodeThreads
             Access = world.Has(Features.Users) ? new(static () => RightsWorld.ClusterKey) { Time = Time } : null,
             Passwords = world.Has(Features.Password) && Passwords.TryParse("secret", out Passwords? passwords, out _) ? passwords : null,
         };
-        var runtime = new NodeRuntime(this, random.Fork(), AllocatedBytes: static () => 0, HasFreeMemory: static _ => true);
+        var runtime = new NodeRuntime(
+            this, random.Fork(), AllocatedBytes: static () => 0, HasFreeMemory: static _ => true,
+            NowMilliseconds: () => (long)Time.GetElapsedTime(0).TotalMilliseconds);
         var timer = new RequestTimer(settings, static () => { }, static () => 0);
         return new NodeParts(settings, timer, new FaultLog(world, Process.Name), runtime)
         {

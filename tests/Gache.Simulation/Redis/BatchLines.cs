@@ -12,12 +12,12 @@ namespace Gache.Simulation.Redis;
 internal static class BatchLines
 {
     /// <summary>Executes the commands in the node's process, and returns their results as Redis would tell them.</summary>
-    public static async Task<RedisReply[]> RunAsync(RedisPart node, string[] commands)
+    public static async Task<RedisReply[]> RunAsync(RedisProcess node, string[] commands)
     {
-        if (node.Shard is not IShard own) return [.. commands.Select(static _ => RedisSocket.NotConnected)];
+        if (node.Host.Shard is not IShard own) return [.. commands.Select(static _ => RedisSocket.NotConnected)];
         ShardOperation[] lines = Array.ConvertAll(commands, static command => LineOf(command.Split(' ')));
-        var work = new ManyWork(node.Router, node.Settings.ForwardTimeout);
-        await new BatchRun(work.RunAsync, node.Router, followsLeader: true).RunAsync(own, lines).ConfigureAwait(false);
+        var work = new ManyWork(node.Host.Router, node.Host.Settings.ForwardTimeout);
+        await new BatchRun(work.RunAsync, node.Host.Router, followsLeader: true).RunAsync(own, lines).ConfigureAwait(false);
         return Array.ConvertAll(lines, ReplyOf);
     }
 

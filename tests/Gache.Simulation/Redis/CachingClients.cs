@@ -47,7 +47,7 @@ internal sealed partial class CachingClients(RedisWorld redis, SeededRandom rand
     private static Task<RedisReply[]> SendAsync(Cache cache, params string[] lines) =>
         cache.Session.RunAsync(lines.Select(static line => RedisSocket.ArgsOf(line.Split(' '))));
 
-    private void Open(RedisPart node)
+    private void Open(RedisProcess node)
     {
         var cache = new Cache(node, random.Pick(Modes));
         caches.Add(cache);
@@ -139,7 +139,7 @@ internal sealed partial class CachingClients(RedisWorld redis, SeededRandom rand
         public int StaleTicks { get; set; }
     }
 
-    private sealed record Cache(RedisPart Node, string Mode)
+    private sealed record Cache(RedisProcess Node, string Mode)
     {
         public SimulatedSession Session { get; } = new(Node, isVersion3: true);
 

@@ -28,8 +28,8 @@ internal sealed class LoneStore : IDisposable
 #if DEBUG
         (PlantedFault planted, Planted.Active) = (Planted.Active, PlantedFault.None);
 #endif
-        var call = new CommandCall([command]) { Options = RedisPart.Options };
-        var bytes = ReplyBuffer.Unbudgeted(keys, RedisPart.Options.MaxReplyBytes);
+        var call = new CommandCall([command]) { Options = RedisProcess.Options };
+        var bytes = ReplyBuffer.Unbudgeted(keys, RedisProcess.Options.MaxReplyBytes);
         keys.Begin(Now);
         keys.BeginCommand(call.Slot, outdated: null);
         call.Execute(new CommandContext(keys, bytes) { AllowsLongStrings = true });

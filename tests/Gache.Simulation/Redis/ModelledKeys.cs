@@ -66,7 +66,7 @@ internal sealed class ModelledKeys(RedisWorld redis, SeededRandom random) : IRed
     private bool HasJson(RedisSocket connection)
     {
         if (!redis.HasLevel(FeatureLevels.Eighth)) return false;
-        if (connection.Node.HasJson) return true;
+        if (connection.Node.Host.HasJson) return true;
         foreach (SimulatedNode? leader in redis.World.Shards.Select(static shard => shard.Leader?.Run))
             leader?.Run(() => leader.Settings?.Merge(ClusterSettings.OfNewCluster));
 

@@ -64,7 +64,7 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
 
     private bool IsOwed(Listener listener, int number) => published[number] is { Reply.IsExecuted: true } one && one.Sent > listener.Since;
 
-    private void Subscribe(RedisPart node)
+    private void Subscribe(RedisProcess node)
     {
         var listener = new Listener(node, redis.NextPlace());
         listeners.Add(listener);
@@ -72,9 +72,9 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
         node.Process.After(TimeSpan.Zero, () => redis.Launch(async () =>
         {
             using (SubscriptionStart? start =
-                await node.Channels.FindStartAsync(KeyspaceEvents.MayReach(Pattern), default).ConfigureAwait(false))
+                await node.Host.Channels.FindStartAsync(KeyspaceEvents.MayReach(Pattern), default).ConfigureAwait(false))
             {
-                if (node.Channels.Subscribe(listener.Subscriber, [Pattern], start) is not null)
+                if (node.Host.Channels.Subscribe(listener.Subscriber, [Pattern], start) is not null)
                 {
                     if (mustSucceed) redis.World.Fail(new("a healed node refuses a subscription", node.Process.Name));
                     listener.HasLeft = true;
@@ -82,7 +82,7 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
                 }
             }
 
-            await node.Channels.ReportAsync().ConfigureAwait(false);
+            await node.Host.Channels.ReportAsync().ConfigureAwait(false);
             listener.Since = redis.NextPlace();
             if (random.Chance(0.7)) node.Process.After(random.Between(TimeSpan.Zero, TimeSpan.FromSeconds(10)), () => Leave(listener));
         }));
@@ -94,14 +94,14 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
         listener.HasLeft = true;
         redis.Launch(() =>
         {
-            listener.Node.Channels.Unsubscribe(listener.Subscriber);
-            return listener.Node.Channels.ReportAsync();
+            listener.Node.Host.Channels.Unsubscribe(listener.Subscriber);
+            return listener.Node.Host.Channels.ReportAsync();
         });
     }
 
     private void Receive(Listener listener)
     {
-        while (listener.Node.Channels.TryTake(listener.Subscriber, out Delivery delivery))
+        while (listener.Node.Host.Channels.TryTake(listener.Subscriber, out Delivery delivery))
         {
             // Other workloads cause messages, too.
             if (Encoding.ASCII.GetString(delivery.Message.Payload).Split(AreOfKeys ? '#' : '%') is not [_, string digits]) continue;
@@ -129,7 +129,7 @@ internal sealed class Publications(RedisWorld redis, SeededRandom random) : IRed
     }
 
     /// <summary>A subscriber of all channels. Its times are positions in the order of all events.</summary>
-    private sealed record Listener(RedisPart Node, long Asked)
+    private sealed record Listener(RedisProcess Node, long Asked)
     {
         public Subscriber Subscriber { get; } = new(static () => { });
 

@@ -12,7 +12,7 @@ namespace Gache.Simulation.Redis;
 /// <param name="client">The number of the client.</param>
 /// <param name="node">The process.</param>
 /// <param name="random">Draws the time of each way.</param>
-internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, SeededRandom random)
+internal sealed class RedisSocket(RedisWorld redis, int client, RedisProcess node, SeededRandom random)
 {
     /// <summary>Stands for the reply to a command that a closed connection has surely not executed.</summary>
     public static readonly RedisReply NotConnected = RedisReply.Error("TRYAGAIN the connection is closed");
@@ -34,7 +34,7 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
     public Machine Machine => node.Machine;
 
     /// <summary>The process at the other end.</summary>
-    public RedisPart Node => node;
+    public RedisProcess Node => node;
 
     /// <summary>Splits a line into a command and its arguments.</summary>
     public static Invocation Parse(string line)
@@ -108,7 +108,7 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisPart node, 
             return ArgsOf(parts);
 
         byte[] text = SampleScripts.Named(parts[1]).Text;
-        parts[1] = Encoding.ASCII.GetString(row.Script == ScriptArgument.Text ? text : node.Scripts.Load(text).Hash);
+        parts[1] = Encoding.ASCII.GetString(row.Script == ScriptArgument.Text ? text : node.Host.Scripts.Load(text).Hash);
         return ArgsOf(parts);
     }
 

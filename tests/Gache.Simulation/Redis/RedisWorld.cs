@@ -136,7 +136,8 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     /// <summary>Returns a value that is sometimes long. A few long ones fill a rehearsal, and so cut pipelines.</summary>
     /// <remarks>A full entry has no space for the replies of a receipt, so values are short if clients must see no failover.</remarks>
     public string NewValue() =>
-        new((char)('a' + random.Next(26)), losses is null && random.Chance(0.7) ? random.Next(1_500, RedisPart.Options.MaxValueBytes) : 3);
+        new((char)('a' + random.Next(26)),
+            losses is null && random.Chance(0.7) ? random.Next(1_500, RedisProcess.Options.MaxValueBytes) : 3);
 
     /// <summary>Returns true if a member of each shard has reached a feature level.</summary>
     public bool HasLevel(uint level) => World.Shards.TrueForAll(

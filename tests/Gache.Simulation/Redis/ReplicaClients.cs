@@ -63,7 +63,7 @@ internal sealed class ReplicaClients(RedisWorld redis, SeededRandom random) : IR
         if (replies[^1] is not { IsError: false, Number: var found }) return;
         bool wasLeaderless = leaderlessAt.GetValueOrDefault(reader.Machine, TimeSpan.MinValue) >= began - PollInterval;
         if (found >= least) redis.Count(RedisCounts.ReplicaReads);
-        else if (wasLeaderless || reader.Node.Settings.HasStaleReplicaReads) redis.Count(RedisCounts.StaleReads);
+        else if (wasLeaderless || reader.Node.Host.Settings.HasStaleReplicaReads) redis.Count(RedisCounts.StaleReads);
         else redis.World.Fail(new("a read after READONLY was stale", $"{key} was {least}, and then {found} at {reader.Machine.Name}"));
     }
 }

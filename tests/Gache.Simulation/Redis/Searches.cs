@@ -125,9 +125,9 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
     private async Task<RedisReply?> SearchAsync(RedisSocket connection, string index, Documents own)
     {
         string command = $"FT.SEARCH {index} @owner:{{{own.Owner}}} FILTER n 3 +inf RETURN 1 n";
-        RedisSocket asked = redis.Connect(connection.Client) is { Node.Shard.Status.IsLeaderHeard: true } any ? any : connection;
+        RedisSocket asked = redis.Connect(connection.Client) is { Node.Host.Shard.Status.IsLeaderHeard: true } any ? any : connection;
         RedisReply reply = (await asked.SendAsync(command).ConfigureAwait(false))[0];
-        if (asked.Node.Shard?.Counters.SnapshotsInstalled > 0) redis.Count(RedisCounts.SearchesAfterSnapshots);
+        if (asked.Node.Host.Shard?.Counters.SnapshotsInstalled > 0) redis.Count(RedisCounts.SearchesAfterSnapshots);
         return IsAnswered(reply) ? reply : null;
     }
 

@@ -2,7 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Gache.Commands;
 using Gache.Node.Commands.Blocked;
-using Gache.Node.Sessions;
+using Gache.Redis;
 
 namespace Gache.Simulation.Redis;
 
@@ -32,14 +32,17 @@ internal sealed class SimulatedSession : IClientConnection
 
     private readonly ArrayBufferWriter<byte> written = new();
     private readonly CancellationTokenSource inputEnded = new();
-    private readonly RedisPart node;
+    private readonly RedisProcess node;
     private readonly RedisSession session;
     private bool isWoken;
     private bool isAway;
 
     /// <summary>Opens the session.</summary>
-    public SimulatedSession(RedisPart node, bool isVersion3 = false) =>
-        (this.node, session) = (node, new RedisSession(node, this, new RespWriter(written) { IsVersion3 = isVersion3 }, node.LogIn()));
+    public SimulatedSession(RedisProcess node, bool isVersion3 = false)
+    {
+        var reply = new RespWriter(written) { IsVersion3 = isVersion3 };
+        (this.node, session) = (node, new RedisSession(node.Host, this, reply, node.LogIn(), null, null) { Ended = Outcomes.Add });
+    }
 
     /// <summary>Returns how long the client takes to read the next replies; null if it reads at once.</summary>
     public Func<TimeSpan>? NextReadPause { get; set; }
@@ -56,7 +59,9 @@ internal sealed class SimulatedSession : IClientConnection
     /// <summary>How the commands of the running pipeline have ended.</summary>
     public List<CommandOutcomeKind> Outcomes { get; } = [];
 
-    string IClientConnection.Address => "simulated";
+    (int Used, int Free) IClientConnection.Arriving => default;
+
+    bool IClientConnection.WaitsForClient => false;
 
     /// <inheritdoc/>
     public int Waits { get; private set; }
@@ -79,7 +84,7 @@ internal sealed class SimulatedSession : IClientConnection
         for (session.Next = 0; session.Next < session.Arrived.Count && !(HasLeft && session.IsEnding);)
         {
             await session.RunNextAsync().ConfigureAwait(false);
-            if (session.Reply.Unflushed >= node.FlushAt) await FlushAsync().ConfigureAwait(false);
+            if (session.Reply.Unflushed >= node.Host.FlushAt) await FlushAsync().ConfigureAwait(false);
         }
 
         session.Host.Sessions.TryRemove(session.Id, out _);
@@ -128,6 +133,19 @@ internal sealed class SimulatedSession : IClientConnection
 
     void IClientConnection.Wake() => isWoken = true;
 
+    /// <inheritdoc/>
+    public void Abort()
+    {
+        (session.IsEnding, IsGone) = (true, true);
+        inputEnded.Cancel();
+    }
+
+    void IClientConnection.Close() => Abort();
+
+    void IClientConnection.CloseIfIdleSince(long milliseconds)
+    {
+    }
+
     bool IClientConnection.IsAway() => isAway;
 
     /// <inheritdoc/>
@@ -154,7 +172,7 @@ internal sealed class SimulatedSession : IClientConnection
 
     Task IClientConnection.ReceiveUntilAsync(Task blocked) => blocked;
 
-    bool IClientConnection.Poll(long lateIfStartedBy, long stalledIfWaitingSince) => session.Deadline.Poll(session, lateIfStartedBy);
+    bool IClientConnection.Poll(long lateIfStartedBy, long stalledIfWaitingSince) => session.Deadline.Poll(lateIfStartedBy);
 
     private int Missing(List<RedisReply> replies) => session.Arrived.Count - replies.Count;
 }

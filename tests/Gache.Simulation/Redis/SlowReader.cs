@@ -30,7 +30,7 @@ internal sealed class SlowReader(RedisWorld redis, SeededRandom random)
             redis.World.Fail(new("a slow reader got a wrong value", key));
 
         long held = connection.Session.MostUnflushedBytes;
-        if (held > connection.Node.FlushAt + (2 * ValueBytes))
+        if (held > connection.Node.Host.FlushAt + (2 * ValueBytes))
             redis.World.Fail(new("a session did not wait for its slow reader", $"it wrote {held} bytes at once"));
 
         if (connection.Session.Waits > 0) redis.Count(RedisCounts.SlowReads);

@@ -1,6 +1,5 @@
 using Gache.Commands;
 using Gache.Node.Batches;
-using Gache.Node.Sessions;
 using Gache.Replication.Node;
 using Gache.Replication.Requests;
 using Gache.Replication.Waiting;
@@ -32,9 +31,7 @@ internal enum BlockedState
 /// <param name="own">This node's shard.</param>
 /// <param name="operation">The open operation of a single command whose row has <see cref="CommandRow.Blocking"/>.</param>
 /// <param name="timeoutMilliseconds">How long it may wait; 0 for ever.</param>
-/// <param name="client">Tells whether the client was unblocked. That ends the waiting as the timeout does.</param>
-internal sealed class BlockedCommand(
-    BlockedCalls calls, IShard own, CommandOperation operation, long timeoutMilliseconds, BlockedClient client)
+internal sealed class BlockedCommand(BlockedCalls calls, IShard own, CommandOperation operation, long timeoutMilliseconds)
 {
     /// <summary>A try goes on for this time after its client has stopped sending. The client may still read the item.</summary>
     /// <remarks>A try in a shared request cannot be cancelled. It ends with that request.</remarks>
@@ -51,6 +48,12 @@ internal sealed class BlockedCommand(
     /// <summary>Cancelled when the client has gone. No try begins then.</summary>
     public CancellationToken Gone { get; init; }
 
+    /// <summary>Returns true as soon as the client was unblocked. That ends the waiting as the timeout does.</summary>
+    public Func<bool>? IsUnblocked { get; init; }
+
+    /// <summary>Cancelled a moment after the client was unblocked.</summary>
+    public CancellationToken Unblocking { get; init; }
+
     /// <summary>Returns true while the client's machine does not answer. No try follows a wait meanwhile.</summary>
     public Func<bool>? IsAway { get; init; }
 
@@ -60,7 +63,7 @@ internal sealed class BlockedCommand(
     /// <summary>The present state.</summary>
     public BlockedState State { get; private set; }
 
-    private bool IsCalledOff => Gone.IsCancellationRequested || client.IsUnblocked;
+    private bool IsCalledOff => Gone.IsCancellationRequested || IsUnblocked?.Invoke() is true;
 
     private ShardResult Nothing => new(ShardResultKind.Replied, Value: Replies.NullArray(operation.Options.IsVersion3));
 
@@ -120,7 +123,7 @@ internal sealed class BlockedCommand(
 
     private Task SendAsync(CancellationToken late) => State == BlockedState.FirstTry
         ? calls.TryAsync(own, operation, Stays, calls.LeaderTimeout, [Gone], late)
-        : calls.TryAsync(own, operation, MayGoOn, LeftUpTo(BlockedCalls.LongestWait), [Gone, client.Unblocking], late);
+        : calls.TryAsync(own, operation, MayGoOn, LeftUpTo(BlockedCalls.LongestWait), [Gone, Unblocking], late);
 
     private async ValueTask<BlockedState> WaitAsync()
     {
@@ -130,7 +133,7 @@ internal sealed class BlockedCommand(
             Options = operation.Options with { Arrival = arrival },
         };
         TimeSpan most = LeftUpTo(isInLine ? BlockedCalls.Pause : PollInterval());
-        CancellationToken[] ends = [Gone, client.Unblocking, operation.Permit.Ended];
+        CancellationToken[] ends = [Gone, Unblocking, operation.Permit.Ended];
         lastWait = MayGoOn()
             ? await calls.WaitAsync(own, operation, nextTry, most, caller, ends).ConfigureAwait(false)
             : ItemWaitEnd.NotWoken;

@@ -20,5 +20,5 @@ internal sealed class ServerParts(ApiSettings settings, RequestTimer timer, ILog
 
     private static NodeRuntime RuntimeOf(ApiSettings settings) => new(
         SystemThreads.Instance, Random.Shared, GC.GetAllocatedBytesForCurrentThread,
-        new FreeHeap(settings.LargeCommandMemory.HeapBytes).Has, Environment.ProcessorCount);
+        new FreeHeap(settings.LargeCommandMemory.HeapBytes).Has, static () => Environment.TickCount64, Environment.ProcessorCount);
 }

@@ -2,7 +2,7 @@ using System.Net;
 using System.Text;
 using Gache.Node.Access;
 using Gache.Node.Problems;
-using Gache.Node.Sessions;
+using Gache.Redis.Acl;
 using Gache.Replication.Node;
 using Gache.Server.Http.Docs;
 using Gache.Server.Http.Problems;

@@ -2,6 +2,7 @@ using System.Globalization;
 using System.Text;
 using Gache.Node.Clients;
 using Gache.Node.Problems;
+using Gache.Node.Saves;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Archives;

@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Gache.Log.Files;
+using Gache.Node.Saves;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;

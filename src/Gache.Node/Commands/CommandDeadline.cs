@@ -1,0 +1,127 @@
+using Gache.Node.Batches;
+using Gache.Node.Clients;
+using Gache.Replication;
+
+namespace Gache.Node.Commands;
+
+/// <summary>The time that a client's running commands have. Large commands extend it. See Gache.Redis/Sessions/DESIGN.md.</summary>
+/// <param name="settings">Has the timeout.</param>
+/// <param name="runner">Has the timeout of long requests.</param>
+/// <param name="time">Creates the timer that ends calls.</param>
+/// <param name="nowMilliseconds">The clock of deadlines.</param>
+#pragma warning disable CA1001 // The caller of LimitCalls disposes the token source.
+internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runner, TimeProvider time, Func<long> nowMilliseconds)
+#pragma warning restore CA1001
+{
+    private long startedAt;
+    private long progressAt; // the latest start that was no renewal
+    private long longUntil; // counts in place of the start while long requests run
+    private int longRequests;
+    private CallLimit? calls;
+
+    /// <summary>The time in which something may still start. It is a little more than the wait for a leader.</summary>
+    public TimeSpan LeftToStart => Left(settings.RedisTimeout * 13 / 16);
+
+    /// <summary>True if a call that begins now ends in time by its own timeout, without <see cref="LimitCalls"/>.</summary>
+    public bool IsFresh => Left(settings.RedisTimeout / 32) > TimeSpan.Zero;
+
+    /// <summary>True if <see cref="LimitCalls"/> has ended calls since the time was started.</summary>
+    public bool HasEndedCalls { get; private set; }
+
+    /// <summary>The address of the client, for the log.</summary>
+    public abstract string Client { get; }
+
+    /// <summary>True if the client has got an error for the running commands.</summary>
+    protected abstract bool HasAnswered { get; }
+
+    /// <summary>True if the client has gone, or sends nothing any more.</summary>
+    protected abstract bool HasClientLeft { get; }
+
+    /// <summary>Guards the state, because timers and the session use it at once.</summary>
+    protected Lock Gate { get; } = new();
+
+    /// <summary>The time from which the timeout counts, in milliseconds.</summary>
+    protected long CountsFrom => longRequests > 0 ? longUntil : Volatile.Read(ref startedAt);
+
+    private TimeSpan LeftForCalls => Left(settings.RedisTimeout * 29 / 32);
+
+    /// <summary>True if the client has its error, or its calls were ended. No command may get more time then.</summary>
+    private bool HasPassed => HasAnswered || calls is { IsCancellationRequested: true };
+
+    /// <summary>A client that has left may write newer values meanwhile, so its commands do not wait for a stop.</summary>
+    private bool MayRenew => !HasClientLeft && nowMilliseconds() - progressAt < runner.LongTimeout.TotalMilliseconds;
+
+    /// <summary>Returns how long a leader may take for one call. It outlasts <see cref="LimitCalls"/>, but not the deadline.</summary>
+    public static TimeSpan CallTimeoutOf(TimeSpan timeout) => timeout * 15 / 16;
+
+    /// <summary>Starts the time. A command that may take any time starts it again whenever it has made progress.</summary>
+    public void Start()
+    {
+        HasEndedCalls = false;
+        Volatile.Write(ref startedAt, progressAt = nowMilliseconds());
+    }
+
+    /// <summary>Returns true if a command may still be sent to a leader.</summary>
+    public bool MayStart() => LeftToStart > TimeSpan.Zero;
+
+    /// <summary>Ends calls shortly before the deadline. So a silent leader costs only its own commands their outcome.</summary>
+    public CancellationTokenSource LimitCalls()
+    {
+        lock (Gate) return calls = new CallLimit(this, time);
+    }
+
+    /// <summary>Starts the time again, because a large command has stopped the shard. Returns false if it is too late for that.</summary>
+    public bool TryRenew()
+    {
+        lock (Gate)
+        {
+            if (HasPassed || !MayRenew) return false;
+            startedAt = nowMilliseconds();
+            calls?.CancelAfter(LeftForCalls);
+            return true;
+        }
+    }
+
+    /// <summary>Lets a command that a stopped shard has refused try again, if it may. Returns any other result as it is.</summary>
+    public ShardResult RenewIfBusy(in ShardResult end) =>
+        end.Answer.Refusal is { Code: RefusalCode.Busy } && TryRenew() ? end with { HasNewTimeout = true } : end;
+
+    /// <summary>Runs a long request with its own timeout. Later commands, or its try at the next leader, get their whole time.</summary>
+    public async Task<ShardResult> RunLongAsync(Func<Task<ShardResult>> run)
+    {
+        long began = nowMilliseconds();
+        lock (Gate)
+        {
+            if (HasPassed) return ShardResult.Refused(new Refusal(RefusalCode.DeadlineInQueue, RedisErrors.LateDetail));
+            (longRequests, longUntil) = (longRequests + 1, began + (long)runner.LongTimeout.TotalMilliseconds);
+            calls?.CancelAfter(LeftForCalls);
+        }
+
+        ShardResult end = await run().ConfigureAwait(false);
+        lock (Gate)
+        {
+            longRequests--;
+            if (HasPassed) return end;
+
+            // A quick refusal belongs to the wait for a leader, which must end.
+            bool tookTime = nowMilliseconds() - began >= settings.RedisTimeout.TotalMilliseconds / 8;
+            if (end.Kind == ShardResultKind.Replied) Start();
+            else if (tookTime) startedAt = nowMilliseconds();
+            calls?.CancelAfter(LeftForCalls);
+            return tookTime && end.MayGoElsewhere && MayRenew ? end with { HasNewTimeout = true } : RenewIfBusy(end);
+        }
+    }
+
+    private TimeSpan Left(TimeSpan limit) =>
+        TimeSpan.FromMilliseconds(Math.Max(0, CountsFrom + (long)limit.TotalMilliseconds - nowMilliseconds()));
+
+    /// <summary>A timer that follows the deadline until it is disposed.</summary>
+    private sealed class CallLimit(CommandDeadline owner, TimeProvider time) : CancellationTokenSource(owner.LeftForCalls, time)
+    {
+        protected override void Dispose(bool disposing)
+        {
+            lock (owner.Gate) (owner.calls, owner.HasEndedCalls) = (null, IsCancellationRequested);
+            base.Dispose(disposing);
+        }
+    }
+}

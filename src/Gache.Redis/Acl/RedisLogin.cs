@@ -1,0 +1,234 @@
+using System.Net;
+using Gache.Commands;
+using Gache.Commands.Acl;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Commands;
+using Gache.Primitives.Keys;
+using Gache.Replication.Node;
+using Gache.Store;
+using Gache.Store.Commands;
+
+namespace Gache.Redis.Acl;
+
+/// <summary>The login of a Redis client, and the checks of its rights (P13).</summary>
+/// <param name="logins">Checks tokens and passwords; null if everybody may do everything.</param>
+/// <param name="hasClusterKey">True if the client has shown the cluster's key.</param>
+/// <param name="trust">What the port knows about the connection; null without TLS.</param>
+/// <param name="address">The client's address, by which guessing is slowed down.</param>
+internal sealed class RedisLogin(
+    Authenticator? logins, bool hasClusterKey = false, ConnectionTrust? trust = null, IPAddress? address = null)
+{
+    /// <summary>The most arguments of a command that waits for keys, or has neither keys nor channels. Nothing meters its work.</summary>
+    public const int MaxUnmeteredArguments = 20_384;
+
+    private const string OnlyTls = "NOPERM this node answers only over TLS";
+
+    /// <summary>The error of a node that has no copy of the users yet.</summary>
+    public const string RightsUnknown =
+        "LOADING this node has just started, and is waiting for the shard that stores the permissions. Try again";
+
+    private static readonly string Denied = $"DENIED {Refused.Protected.Detail}";
+
+    private Grant? login;
+    private Grant? accepted; // the result of the last login; for a password of the node it differs from `login`
+    private int failures;
+
+    // The user that the certificate names. The connection keeps this grant when it ends, and never becomes another user by that (P13).
+    private Grant? certified = trust?.CertifiedName is { } name ? logins?.Keeper.Rules?.FindUser(name) : null;
+
+    /// <summary>True if a client without a login is a <see cref="Grant.Guest"/>, whatever rights other such clients have.</summary>
+    public bool AdmitsGuests { get; init; }
+
+    /// <summary>True if so many logins have failed that the session must end.</summary>
+    public bool HasFailedTooOften => failures >= ConnectionTrust.MaxFailedLogins;
+
+    /// <summary>True if the user of an ACL password or of a certificate was removed or turned off. The connection then ends.</summary>
+    public bool HasLostUser =>
+        Identify(out Grant grant) is not null && grant is { HasEnded: true, Token: AccessRules.UserToken or AccessRules.Certificate };
+
+    /// <summary>The user's name, as CLIENT LIST shows it.</summary>
+    public string User
+    {
+        get
+        {
+            Identify(out Grant grant); // a login that has ended still has its name
+            return grant.Name.Length > 0 ? grant.Name : Passwords.DefaultUser;
+        }
+    }
+
+    /// <summary>Which password of the node's file the client has logged in with.</summary>
+    public PasswordLine Password => logins?.Required?.LineOf(accepted) ?? PasswordLine.None;
+
+    /// <summary>Returns a task that completes when a starting node can tell what this client may do; null if it can already.</summary>
+    /// <param name="sent">The login in the client's command, or null.</param>
+    public Task? PendingRights((string? Name, string Secret)? sent)
+    {
+        if (logins?.Keeper is not { Rules: null, IsDormant: false } keeper) return null;
+        bool needsUsers = !keeper.HasKey && sent is var (name, secret) && logins.NeedsUsers(name, secret);
+        return needsUsers || RespError.CodeOf(Identify(out _) ?? "") is "LOADING" ? keeper.FirstRules : null;
+    }
+
+    /// <summary>Returns the error if the client lacks a role that a subcommand needs; else null.</summary>
+    public string? ErrorOfRole(Rights role) =>
+        Identify(out Grant grant) ?? (grant.ForCommand(role) is null ? RedisErrors.Of(Refused.OfRole(grant, role)).Text : null);
+
+    /// <summary>Finds the present rights of the client.</summary>
+    /// <returns>The error if they are not known.</returns>
+    public string? Identify(out Grant grant)
+    {
+        if (trust?.Refusal is { } refusal)
+        {
+            grant = Grant.Nobody;
+            return trust.IsEncrypted ? $"NOPERM {refusal.Detail}" : $"{OnlyTls}: connect with TLS (redis-cli --tls --cacert FILE)";
+        }
+
+        grant = Grant.Open;
+        if (logins is null) return null;
+        if (logins.Keeper.IsDormant)
+        {
+            grant = logins.Keeper.DormantGrant;
+            return null;
+        }
+
+        if (login is { } own)
+        {
+            grant = own.HasEnded ? logins.SuccessorOf(own) ?? own : own;
+            return ErrorOf(grant);
+        }
+
+        if (hasClusterKey) grant = Grant.Administrator;
+        else if (AdmitsGuests) grant = Grant.Guest;
+        else if (certified is { } named) grant = named;
+        else if (logins.FindWithoutLogin(trust?.CertifiedName) is { } anyone) grant = anyone;
+        else return RightsUnknown;
+        if (grant.Token == AccessRules.Certificate) certified = grant;
+        if (!logins.KeepsOut(address)) return grant == certified ? ErrorOf(grant) : null;
+        grant = Grant.Nobody;
+        return Denied;
+
+        static string? ErrorOf(Grant grant) => grant.HasEnded ? $"NOAUTH {Refused.Ended.Detail}" : null;
+    }
+
+    /// <summary>Logs in with a token or a password.</summary>
+    /// <param name="name">The user's name; null if the client gave none.</param>
+    /// <param name="secret">The token or the password.</param>
+    /// <returns>The error, or null.</returns>
+    public async ValueTask<RespError?> LogInAsync(string? name, string secret)
+    {
+        if (trust?.Refusal is not null)
+            return trust.IsEncrypted ? Identify(out _) : $"{OnlyTls}. Your token or password was sent unencrypted, so replace it";
+        if (logins?.KeepsOut(address) is true) return Denied;
+        bool isNeedless = name is null && logins?.Anyone?.Name == Passwords.DefaultUser && logins.Keeper.Rules!.Find(secret) is null;
+        if (logins is null || logins.Keeper.IsDormant || isNeedless)
+        {
+            return name is null
+                ? "ERR AUTH <password> called without any password configured for the default user. "
+                    + "Are you sure your configuration is correct?"
+                : name == Passwords.DefaultUser ? null : "WRONGPASS invalid username-password pair or user is disabled.";
+        }
+
+        LoginResult result = await logins.CheckAsync(name, secret, address).ConfigureAwait(false);
+        if (logins.KeepsOut(address)) return Denied; // the user default may have become open meanwhile
+        if (result.Grant is { } grant)
+        {
+            LogInAs(result.OfConnection ?? grant);
+            if (logins.Required is { } required && Password != PasswordLine.None) login = required.OfConnections;
+            logins.Required?.CountUse(grant);
+        }
+
+        if (result.Outcome == LoginOutcome.Wrong) failures++;
+        return result.Outcome switch
+        {
+            LoginOutcome.Accepted => null,
+            LoginOutcome.UsersUnknown => RightsUnknown,
+            LoginOutcome.Busy => RedisErrors.Of(Refused.Busy),
+            _ => $"WRONGPASS {logins.WrongLogin.Detail}",
+        };
+    }
+
+    /// <summary>Takes a login that was checked already. It ends with its token or password.</summary>
+    public void LogInAs(Grant grant) => login = accepted = grant;
+
+    /// <summary>Forgets the login.</summary>
+    public void LogOut() => login = accepted = null;
+
+    /// <summary>Returns the permit for a command, or the error.</summary>
+    public static Permit? Authorize(Grant grant, in Invocation invocation, KnownLevels levels, out RespError? error)
+    {
+        (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
+        bool isTooLong = args.Count > MaxUnmeteredArguments
+            && (command.Run is null ? !command.IsSubscription : command.Blocking?.TimeoutOf(args) is not null);
+        error = isTooLong
+            ? new(ErrorKind.CommandTooLarge,
+                $"ERR a blocking command, or a command without keys, can have at most {MaxUnmeteredArguments} arguments")
+            : null;
+        if (isTooLong) return null;
+        Permit present = grant.Present; // it ends if the user gets other rules during the checks
+        if (grant.User.Rules is { } rules && !command.IsForAll)
+        {
+            error = grant.HasEnded ? RedisErrors.Of(Refused.Ended)
+                : IsRuled(command, rules) && rules.Check(command, args) is { } denial ? ErrorOf(denial, command, args, grant)
+                : args.Length > Databases.MaxNameBytes(invocation.Database) ? CheckLongKeys(invocation, levels)
+                : null;
+            return error is null ? present : null;
+        }
+
+        Rights needs = command.NeedsWith(args);
+        Permit? permit = null;
+        KeyPositions keys = command.Keys;
+        foreach (int i in keys.In(args))
+        {
+            ReadOnlySpan<byte> key = args.Span(i);
+            bool isLong = key.Length > Databases.MaxNameBytes(invocation.Database);
+            error = isLong ? CheckLongKey(invocation, key.Length, levels) : null;
+            if (error is not null) return null;
+            if (command.AccessByPlace is not null) needs = (Rights)command.AccessToKey(args, i);
+            if (grant.For(needs, key) is not null)
+            {
+                permit = present;
+                continue;
+            }
+
+            error = grant.IsAnonymous ? RedisErrors.NoLogin : RedisErrors.Of(Refused.OfKeys(grant, needs));
+            return null;
+        }
+
+        if (permit is not null || command.IsForAll) return permit;
+        bool isKnown = IsKnown(grant);
+        if (isKnown && grant.For(needs & ~(Rights.Read | Rights.Write)) is not null) return present;
+        error = !isKnown || grant.IsAnonymous ? RedisErrors.NoLogin : RedisErrors.Of(Refused.OfRole(grant, needs));
+        return null;
+    }
+
+    /// <summary>Returns true if the client has logged in, or has rights without a login.</summary>
+    public static bool IsKnown(Grant grant) => grant.IsOpen || !grant.IsAnonymous || grant.HasKeys || grant.User.Roles != Rights.None;
+
+    private static bool IsRuled(RedisCommand command, AclRules rules) =>
+        !command.IgnoresRules || (command.Name == "SENTINEL" && rules.Commands.NamesSentinel);
+
+    /// <summary>A subcommand that no rule can name is unknown, and not forbidden. Libraries try such ones when they connect.</summary>
+    private static RespError ErrorOf(AclDenial denial, RedisCommand command, in RespArgs args, Grant grant) =>
+        args.Count > 1 && command.Acl is { Subcommands: [_, ..] } parent && parent.With(args) == parent
+            ? command.UnknownSubcommand(args)
+            : denial.ToError(grant.Name);
+
+    private static RespError? CheckLongKeys(in Invocation command, KnownLevels levels)
+    {
+        foreach (int i in command.Row.Keys.In(command.Args))
+            if (CheckLongKey(command, command.Args.Span(i).Length, levels) is { } error) return error;
+
+        return null;
+    }
+
+    /// <summary>Some programs pass data among a script's KEYS. So the length counts only when the script uses one as a key.</summary>
+    /// <remarks>A leader of an earlier version would refuse the whole request, with the commands of other clients.</remarks>
+    private static RespError? CheckLongKey(in Invocation command, int length, KnownLevels levels)
+    {
+        RespError? error = CommandErrors.OfKey(command.Database, length, takesLongKeys: !levels.IsAnyBelowFifth);
+        if (error is null || command.Row.Script == ScriptArgument.None) return error;
+        return levels.IsAnyBelow(FeatureLevels.Sixth)
+            ? error.FollowedBy(". To pass longer strings in KEYS, run 'gache cluster upgrade'")
+            : null;
+    }
+}

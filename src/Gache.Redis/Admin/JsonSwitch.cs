@@ -1,0 +1,85 @@
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Clients;
+using Gache.Node.Commands;
+using Gache.Node.Requests;
+using Gache.Node.Scans;
+using Gache.Replication.Node;
+using Gache.Store;
+using Gache.Store.Commands;
+using Gache.Store.Scans;
+using Gache.Store.Settings;
+using Gache.Store.Slots;
+
+namespace Gache.Redis.Admin;
+
+/// <summary>The conditions of <c>CONFIG SET json</c>.</summary>
+internal sealed class JsonSwitch(RedisSession session)
+{
+    /// <summary>Gossip needs a moment to spread the levels after <c>gache cluster upgrade</c>.</summary>
+    private const int MaxLevelPolls = 20;
+
+    private static readonly TimeSpan LevelPoll = TimeSpan.FromMilliseconds(100);
+
+    private readonly RedisHost server = session.Host;
+    private readonly bool wasOn = session.Host.HasJson;
+
+    /// <summary>Returns why the setting cannot be changed, or null.</summary>
+    public async Task<RespError?> CheckAsync(bool turnsOn)
+    {
+        KnownLevels levels = server.Settings.Levels;
+        if (!turnsOn) return wasOn || !levels.IsAnyBelow(FeatureLevels.Eighth) ? await FindUseAsync().ConfigureAwait(false) : null;
+        for (int polls = 0; !levels.AreKnown || levels.IsAnyBelow(FeatureLevels.Eighth); polls++)
+        {
+            if (polls == MaxLevelPolls || !session.Deadline.MayStart())
+                return levels.AreKnown ? ConfigChange.NeedsUpgrade : RedisErrors.Starting;
+            await Task.Delay(LevelPoll, server.Router.Time).ConfigureAwait(false);
+        }
+
+        return null;
+    }
+
+    /// <summary>Turns JSON on again if a client has begun to use it since the check. Returns the error then, else null.</summary>
+    /// <remarks>Call this when each shard's log has the setting. No leader creates a document after that.</remarks>
+    public async Task<RespError?> UndoIfUsedAsync()
+    {
+        if (!wasOn || await FindUseAsync().ConfigureAwait(false) is not { } use) return null;
+        ClusterSettings on = ClusterSettings.None.With(SettingId.Json, 1, date: 0);
+        await server.Node.SettingsExchange.ChangeAsync(on, () => session.Deadline.LeftToStart).ConfigureAwait(false); // or it spreads later
+        return use;
+    }
+
+    private async Task<RespError?> FindUseAsync()
+    {
+        if (server.Shard is not { } own) return RedisErrors.Starting;
+        for (int database = 0; database < Databases.Count; database++)
+            if (await FindDocumentAsync(own, database).ConfigureAwait(false) is { } error) return error;
+
+        var exists = new Invocation(CommandTable.Find("EXISTS"u8)!, RespArgs.Of("EXISTS"u8.ToArray(), ReservedKeys.IndexCatalog.ToArray()));
+        var call = new CommandCall([exists]) { Options = session.Options with { ReportsKeys = false } };
+        CommandOperation catalog = await session.CallAsync(Grant.Forwarded, call).ConfigureAwait(false);
+        if (catalog.Error is not null || catalog.Result.Value.Span.SequenceEqual(":0\r\n"u8)) return catalog.Error;
+        return "ERR JSON stays on, because search indexes exist. FT._LIST names them, and FT.DROPINDEX removes one";
+    }
+
+    /// <summary>Scans a database in all shards. The error names no key, because the client may lack the right to it (P13).</summary>
+    private async Task<RespError?> FindDocumentAsync(IShard own, int database)
+    {
+        byte[] prefix = Databases.PrefixOf(database).ToArray();
+        var pages = new KeyPages(Grant.Forwarded, server.Work, server.Router, own, isInCluster: server.Router.Cluster is not null);
+        PageBounds bounds = new(Slot.Count - 1, ScanQuery.MaxKeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false) { NeedsTypes = true };
+        for (ScanPosition at = ScanPosition.Start; !at.IsEnd; session.Deadline.Start())
+        {
+            var page = new ScanMerge(at, bounds.LastSlot, bounds.MaxKeys, bounds.MaxBytes);
+            RequestFailure? stop = await pages.ReadAsync(page, prefix, bounds, CancellationToken.None).ConfigureAwait(false);
+            await server.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
+            if (page.Keys.Any(static key => key.Collection is { Kind: ValueKind.Json }))
+                return $"ERR JSON stays on, because database {database} has documents. To find them, use SCAN with TYPE ReJSON-RL";
+            if (stop is not null) return RedisErrors.Of(stop.Declined);
+            if (!session.Deadline.MayStart()) return RedisErrors.Late; // the deadline may have answered
+            at = page.Position;
+        }
+
+        return null;
+    }
+}

@@ -1,0 +1,111 @@
+using System.Globalization;
+using System.Text;
+using Gache.Node.Access;
+using Gache.Node.Requests;
+using Gache.Primitives;
+
+namespace Gache.Redis.Connections;
+
+/// <summary>Lists, disconnects and unblocks the Redis clients of all nodes. It has both ends of these questions.</summary>
+internal static class ConnectedClients
+{
+    /// <summary>Lets a server reply for its own clients.</summary>
+    public static void Serve(RedisHost server)
+    {
+        server.AllNodes.ReplyTo(NodeQuestion.ListClients, body => List(ClientFilter.Decode(body.Span)?.Find(server) ?? []));
+        server.AllNodes.ReplyTo(NodeQuestion.KillClients, body => Encode(Kill(server, ClientFilter.Decode(body.Span))));
+        server.AllNodes.ReplyTo(NodeQuestion.UnblockClient, body => Encode(Unblock(server, new ByteReader(body.Span)) ? 1 : 0));
+    }
+
+    /// <summary>Returns all clients of the nodes that reply. The caller must have checked the role to observe.</summary>
+    public static async Task<ListedClient[]> ListAsync(AllNodes nodes)
+    {
+        NodeReply[] replies = await nodes.AskAsync(NodeQuestion.ListClients, new ClientFilter().Encode()).ConfigureAwait(false);
+        return
+        [
+            .. replies.SelectMany(static reply => Encoding.UTF8.GetString(reply.Body.Span)
+                .Split('\n', StringSplitOptions.RemoveEmptyEntries).Select(line => new ListedClient(reply.Node, line))),
+        ];
+    }
+
+    /// <summary>Disconnects the clients that pass a filter, and returns their number.</summary>
+    public static Task<long> KillAsync(RedisSession caller, ClientFilter filter) =>
+        SumAsync(caller.Host.AllNodes.AskAsync(NodeQuestion.KillClients, filter.Encode(), caller.TimeForOtherNodes()));
+
+    /// <summary>Ends the wait of a client. Returns 1 if it was blocked, and else 0.</summary>
+    public static Task<long> UnblockAsync(RedisSession caller, long id, bool withError)
+    {
+        var body = new ByteWriter();
+        body.WriteUInt64((ulong)id);
+        body.WriteBoolean(withError);
+        TimeSpan timeout = caller.Host.Sessions.ContainsKey(id) ? TimeSpan.Zero : caller.TimeForOtherNodes();
+        return SumAsync(caller.Host.AllNodes.AskAsync(NodeQuestion.UnblockClient, body.WrittenMemory, timeout));
+    }
+
+    private static async Task<long> SumAsync(Task<NodeReply[]> asking) =>
+        (await asking.ConfigureAwait(false)).Sum(static reply => (long)new ByteReader(reply.Body.Span).ReadUInt32());
+
+    private static ReadOnlyMemory<byte> Encode(int count)
+    {
+        var writer = new ByteWriter(sizeof(uint));
+        writer.WriteUInt32((uint)count);
+        return writer.WrittenMemory;
+    }
+
+    private static ReadOnlyMemory<byte> List(RedisSession[] sessions)
+    {
+        var lines = new ByteWriter();
+        foreach (RedisSession session in sessions)
+        {
+            byte[] line = Encoding.UTF8.GetBytes(session.Details.Describe() + PasswordField(session) + "\n");
+            if (lines.Length + line.Length > AllNodes.MaxReplyBytes) break;
+            lines.WriteBytes(line);
+        }
+
+        return lines.WrittenMemory;
+    }
+
+    /// <summary>CLIENT INFO lacks this field, because libraries parse its reply, and may refuse a field that Redis does not have.</summary>
+    private static string PasswordField(RedisSession session) => session.Login.Password switch
+    {
+        PasswordLine.Second => " password=second",
+        PasswordLine.Removed => " password=removed",
+        _ => "",
+    };
+
+    private static int Kill(RedisHost server, ClientFilter? filter)
+    {
+        RedisSession[] found = filter?.Find(server) ?? [];
+        foreach (RedisSession one in found)
+        {
+            if (one.Id == filter!.CallerId) one.HasKilledItself = true;
+            else one.Connection.Abort();
+        }
+
+        return found.Length;
+    }
+
+    private static bool Unblock(RedisHost server, ByteReader body) =>
+        server.Sessions.GetValueOrDefault((long)body.ReadUInt64())?.Blocked?.TryUnblock(body.ReadBoolean()) is true;
+}
+
+/// <summary>A Redis client of some node.</summary>
+/// <param name="Node">The API address of its node.</param>
+/// <param name="Line">Its line in CLIENT LIST.</param>
+internal sealed record ListedClient(string Node, string Line)
+{
+    /// <summary>Returns a field such as <c>addr</c>, <c>name</c>, <c>user</c> or <c>cmd</c>; empty if the line lacks it.</summary>
+    public string Text(string name)
+    {
+        foreach (Range range in Line.AsSpan().Split(' '))
+        {
+            ReadOnlySpan<char> pair = Line.AsSpan(range);
+            if (pair.StartsWith(name) && pair[name.Length..] is ['=', .. var value]) return value.ToString();
+        }
+
+        return "";
+    }
+
+    /// <summary>Returns a field such as <c>id</c>, <c>age</c>, <c>idle</c> or <c>db</c>; 0 if the line lacks it.</summary>
+    public long Number(string name) => long.TryParse(Text(name), CultureInfo.InvariantCulture, out long number) ? number : 0;
+}

@@ -1,0 +1,94 @@
+using Gache.Commands;
+using Gache.Log.Files;
+using Gache.Node.Access;
+using Gache.Node.Commands;
+using Gache.Replication.Node;
+
+namespace Gache.Redis.Dumps;
+
+/// <summary>The content that a client expects of <c>SYNC</c>.</summary>
+internal enum SyncRequest
+{
+    /// <summary>A file with all keys and functions.</summary>
+    WholeDump,
+
+    /// <summary>A file with the functions.</summary>
+    Functions,
+
+    /// <summary>All later changes, too. A replica would drop its own keys for the file, and fetch it again and again.</summary>
+    Replication,
+}
+
+/// <summary>The commands with which <c>redis-cli --rdb</c> fetches a dump.</summary>
+internal static class SyncCommands
+{
+    /// <summary>The most dumps that a node makes or sends at once (P10).</summary>
+    public const int MostAtOnce = 2;
+
+    private static readonly RespError NoReplicas = new(ErrorKind.Unsupported, $"ERR {MissingCommands.NoReplicas}");
+
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<RedisCommand> All =>
+    [
+        new("REPLCONF", CommandGroup.Connection, "(option value)…", -3, "selects what `SYNC` sends")
+        {
+            Traits = CommandTraits.Admin, Answer = Configure,
+        },
+        new("SYNC", CommandGroup.Connection, "", 1, "sends [a dump](backups.md#a-dump-with-redis-cli), and closes the connection")
+        {
+            Traits = CommandTraits.Admin, Needs = Rights.Observe, NeedsInManual = "`--observe`, `--read ''`", Later = AnswerAsync,
+        },
+    ];
+
+    private static void Configure(RedisSession session, in RespArgs args, RespWriter reply)
+    {
+        RespError? error = args.Count % 2 == 0 ? CommandErrors.Syntax : null;
+        for (int i = 1; i < args.Count && error is null; i += 2)
+        {
+            if (args.Is(i, "CAPA"u8) || (args.Is(i, "RDB-ONLY"u8) && args.Is(i + 1, "1"u8))) continue;
+            if (args.Is(i, "RDB-FILTER-ONLY"u8) && args.Is(i + 1, "FUNCTIONS"u8)) session.Sync = SyncRequest.Functions;
+            else if (args.Is(i, "LISTENING-PORT"u8) || args.Is(i, "RDB-FILTER-ONLY"u8) || args.Is(i, "RDB-ONLY"u8))
+                (session.Sync, error) = (SyncRequest.Replication, NoReplicas);
+            else error = $"ERR Unrecognized REPLCONF option: {args.Text(i)}";
+        }
+
+        if (error is null) reply.Ok();
+        else reply.Error(error);
+    }
+
+    private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        if (!await session.Deadline.DisarmAsync().ConfigureAwait(false)) return; // a dump may take any time
+        session.Login.Identify(out Grant grant);
+        RespError? error = grant.ForCommand(Rights.Observe) is not { } permit || grant.ForAll(Rights.Read, []) is null
+                ? "NOPERM a dump needs the permissions --observe and --read '', or the rule %R~*"
+            : session.Sync == SyncRequest.Replication ? NoReplicas
+            : session.Host.Shard is not { } own ? RedisErrors.Starting
+            : await SendAsync(session, permit, own).ConfigureAwait(false);
+        if (error is not null) reply.Error(error);
+    }
+
+    private static async Task<RespError?> SendAsync(RedisSession session, Permit permit, IShard own)
+    {
+        if (!await session.Host.Dumps.WaitAsync(TimeSpan.Zero).ConfigureAwait(false))
+            return new(ErrorKind.Overloaded, $"TRYAGAIN this node is already sending {MostAtOnce} dumps: ask another node");
+
+        try
+        {
+            session.LogOperation("SYNC", "");
+            session.HasKilledItself = true; // the reader changes the session's database and its view of the cluster
+            using var file = new DumpFile(session, own);
+            if (await new DumpReader(session, permit, own, file).ReadAsync().ConfigureAwait(false) is { } error) return error;
+            await file.SendAsync(permit).ConfigureAwait(false);
+            return null;
+        }
+        catch (FileFailedException failure)
+        {
+            return $"ERR the node cannot write the dump to its disk: {failure.Message}";
+        }
+        finally
+        {
+            session.Host.Dumps.Release();
+        }
+    }
+}

@@ -1,0 +1,150 @@
+using System.Text;
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Requests;
+using Gache.Primitives;
+using Gache.Redis.Sessions;
+using Gache.Store.Settings;
+
+namespace Gache.Redis.Metrics;
+
+/// <summary>Keeps the last commands that ran longer than <c>slowlog-log-slower-than</c>, and answers SLOWLOG.</summary>
+/// <remarks>
+/// Only a client that may read all keys sees arguments (P13). A token is never kept: commands on the connection keep only their name, and
+/// unknown commands, such as a misspelt AUTH, are left out.
+/// </remarks>
+internal sealed class SlowLog
+{
+    private const int MaxArguments = 32;
+    private const int MaxArgumentBytes = 128;
+    private const int MaxEntryBytes = (MaxArguments * (MaxArgumentBytes + 48)) + 512; // as a reply
+    private const int DefaultCount = 10;
+
+    private readonly Queue<SlowCommand> entries = new();
+    private readonly TimeProvider time;
+    private readonly bool hasPeers;
+    private long nextId;
+    private long leastMicroseconds = long.MaxValue;
+    private int maxEntries;
+
+    /// <summary>Creates the log.</summary>
+    /// <param name="nodes">Brings the questions about it.</param>
+    /// <param name="time">Gives entries their time.</param>
+    /// <param name="hasPeers">True if there may be other nodes. An entry's id is its time then, so that ids rise across nodes.</param>
+    public SlowLog(AllNodes nodes, TimeProvider time, bool hasPeers)
+    {
+        (this.time, this.hasPeers) = (time, hasPeers);
+        nodes.ReplyTo(NodeQuestion.ReadSlowLog, body => EncodeNewest((int)new ByteReader(body.Span).ReadUInt32()));
+        nodes.ReplyTo(NodeQuestion.ResetSlowLog, _ =>
+        {
+            lock (entries) entries.Clear();
+            return default;
+        });
+    }
+
+    /// <summary>Returns the newest entries of the nodes that reply, the newest first. The caller checks the rights.</summary>
+    public static async Task<SlowCommand[]> NewestAsync(AllNodes nodes, int count, TimeSpan? timeout = null)
+    {
+        var body = new ByteWriter();
+        body.WriteUInt32((uint)count);
+        NodeReply[] replies = await nodes.AskAsync(NodeQuestion.ReadSlowLog, body.WrittenMemory, timeout).ConfigureAwait(false);
+        return [.. replies.SelectMany(SlowCommand.ReadAll).OrderByDescending(static entry => entry.Id).Take(count)];
+    }
+
+    /// <summary>Answers GET, LEN and RESET.</summary>
+    public static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        long count = DefaultCount;
+        int all = session.Host.Live.Values.SlowLogLength;
+        if (args.Is(1, "LEN"u8)) reply.Number((await AskAsync(all).ConfigureAwait(false)).Length);
+        else if (args.Is(1, "RESET"u8)) await ResetAsync(session, reply).ConfigureAwait(false);
+        else if (args.Count == 3 && (!Numbers.TryParse(args.Span(2), out count) || count < -1))
+            reply.Error("ERR count should be greater than or equal to -1");
+        else Write(session, await AskAsync(count == -1 || count > all ? all : (int)count).ConfigureAwait(false), reply);
+
+        Task<SlowCommand[]> AskAsync(int most) => NewestAsync(session.Host.AllNodes, most, session.TimeForOtherNodes());
+    }
+
+    /// <summary>Takes new settings. The oldest entries go if there are too many (P10).</summary>
+    public void Use(SettingValues values)
+    {
+        lock (entries)
+        {
+            leastMicroseconds = values.SlowLogMicroseconds < 0 ? long.MaxValue : values.SlowLogMicroseconds;
+            maxEntries = values.SlowLogLength;
+            while (entries.Count > maxEntries) entries.Dequeue();
+        }
+    }
+
+    /// <summary>Returns true if a command that ran so long belongs into the log.</summary>
+    public bool Takes(long microseconds) => microseconds >= leastMicroseconds;
+
+    /// <summary>Adds a slow command.</summary>
+    public void Add(RedisSession session, RedisCommand command, in RespArgs args, long microseconds)
+    {
+        int kept = command.Group == CommandGroup.Connection ? 1 : args.Count > MaxArguments ? MaxArguments - 1 : args.Count;
+        byte[][] words = new byte[kept][];
+        for (int i = 0; i < kept; i++)
+        {
+            ReadOnlySpan<byte> word = args.Span(i);
+            words[i] = word.Length <= MaxArgumentBytes ? word.ToArray()
+                : [.. word[..MaxArgumentBytes], .. Encoding.ASCII.GetBytes($"... ({word.Length - MaxArgumentBytes} more bytes)")];
+        }
+
+        ClientDetails client = session.Details;
+        DateTimeOffset now = time.GetUtcNow();
+        lock (entries)
+        {
+            if (hasPeers) nextId = Math.Max(nextId, (now - DateTimeOffset.UnixEpoch).Ticks / TimeSpan.TicksPerMicrosecond);
+            entries.Enqueue(new(nextId++, now.ToUnixTimeSeconds(), microseconds, words, args.Count, client.Address, client.Name));
+            if (entries.Count > maxEntries) entries.Dequeue();
+        }
+    }
+
+    private static void Write(RedisSession session, SlowCommand[] newest, RespWriter reply)
+    {
+        if (session.ReserveReply(newest.Length * MaxEntryBytes) is { } full)
+        {
+            reply.Error(full);
+            return;
+        }
+
+        bool showsArguments = session.Login.Identify(out Grant grant) is null && grant.ForAll(Rights.Read, []) is not null;
+        reply.Array(newest.Length);
+        foreach (SlowCommand entry in newest)
+        {
+            int shown = showsArguments ? entry.Words.Length : 1;
+            reply.Array(6);
+            reply.Number(entry.Id);
+            reply.Number(entry.UnixSeconds);
+            reply.Number(entry.Microseconds);
+            reply.Array(shown < entry.WordCount ? shown + 1 : shown);
+            for (int i = 0; i < shown; i++) reply.Bulk(entry.Words[i]);
+            if (shown < entry.WordCount) reply.Bulk($"... ({entry.WordCount - shown} more arguments)");
+            reply.Bulk(entry.Address);
+            reply.Bulk(entry.ClientName);
+        }
+    }
+
+    private static async Task ResetAsync(RedisSession session, RespWriter reply)
+    {
+        if (session.Login.ErrorOfRole(Rights.Operate) is { } refused)
+        {
+            reply.Error(refused);
+            return;
+        }
+
+        session.LogOperation("SLOWLOG", "RESET");
+        await session.Host.AllNodes.AskAsync(NodeQuestion.ResetSlowLog, default, session.TimeForOtherNodes()).ConfigureAwait(false);
+        reply.Ok();
+    }
+
+    private ReadOnlyMemory<byte> EncodeNewest(int count)
+    {
+        SlowCommand[] newest;
+        lock (entries) newest = [.. entries.Reverse().Take(Math.Min(count, AllNodes.MaxReplyBytes / MaxEntryBytes))];
+        var writer = new ByteWriter();
+        foreach (SlowCommand entry in newest) entry.WriteTo(writer);
+        return writer.WrittenMemory;
+    }
+}

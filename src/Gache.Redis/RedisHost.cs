@@ -1,0 +1,344 @@
+using System.Collections.Concurrent;
+using System.Net;
+using Gache.Commands;
+using Gache.Commands.Indexes;
+using Gache.Commands.Scripts;
+using Gache.Node.Access;
+using Gache.Node.Batches;
+using Gache.Node.Channels;
+using Gache.Node.Clients;
+using Gache.Node.Commands;
+using Gache.Node.Operate;
+using Gache.Node.Requests;
+using Gache.Node.Settings;
+using Gache.Node.Top;
+using Gache.Node.Wiring;
+using Gache.Primitives;
+using Gache.Redis.Acl;
+using Gache.Redis.Admin;
+using Gache.Redis.Connections;
+using Gache.Redis.Dumps;
+using Gache.Redis.Keyspace;
+using Gache.Redis.Metrics;
+using Gache.Redis.Sentinel;
+using Gache.Redis.Sessions;
+using Gache.Redis.Tracking;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Microsoft.Extensions.Logging;
+
+namespace Gache.Redis;
+
+/// <summary>Holds what all sessions of one port share. The server and the simulation use this one host. See DESIGN.md.</summary>
+internal sealed class RedisHost : IDisposable
+{
+    /// <summary>Ids have at most 14 digits, which Lua and PHP print exactly.</summary>
+    private const long MaxSessionIdBase = 90_000_000_000_000;
+
+    private const int MaxIdleRuns = 256;
+
+    /// <summary>How long a client may read nothing while replies wait for it.</summary>
+    private const long MaxStandstillMilliseconds = 60_000;
+
+    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+
+    private readonly ConcurrentQueue<CommandRun> idleRuns = new();
+    private readonly ITimer timer;
+    private readonly NodeParts node;
+    private readonly Func<long> clock;
+    private readonly CommandLog log;
+    private readonly long began;
+    private readonly long sessionIdBase;
+    private CommandRun? warmRun; // commands that never wait all use this one
+    private int freePlaces; // in idleRuns
+    private long lastId;
+    private int isPolling;
+
+    /// <summary>Creates the host of the API port.</summary>
+    /// <param name="settings">The limits.</param>
+    /// <param name="node">The parts of the node.</param>
+    /// <param name="random">Chooses the ids of sessions, and the replies of RANDOMKEY.</param>
+    public RedisHost(ApiSettings settings, NodeParts node, Random random)
+        : this(
+            settings, node, random, StandInCommands.CommandsOf(settings), node.AllNodes,
+            new Outage(node, settings.CloseClientsAfter, node.Router.Time))
+    {
+        node.Commands.OnCaughtError = error => Refusals.Count(CommandOutcome.OfError(error), "a script's command");
+        node.Commands.DescribeNode = args => InfoText.WriteForScript(this, args);
+        AllNodes.ReplyTo(NodeQuestion.ReadMonitor, position => Monitor.Read(position.Span, Router.Time));
+        RedisSampling.Attach(node.Top, this);
+    }
+
+    /// <summary>Creates the host of the Sentinel port. It speaks only for itself, so other nodes cannot ask it.</summary>
+    public RedisHost(RedisHost api, NodeSentinel sentinel)
+        : this(api.Settings, api.node, api.Random, SentinelCommands.ByName, new(api.Router, api.Settings.AdvertisedApi), api.Outage)
+    {
+        (Sentinel, Channels, Monitor) = (sentinel, sentinel.Channels, new MonitorFeed(Settings.Memory)); // nobody reads this feed
+        Tracking = new TrackingHub(Router, shard: null, Settings.Memory);
+    }
+
+    private RedisHost(ApiSettings settings, NodeParts node, Random random, CommandIndex<RedisCommand> rows, AllNodes nodes, Outage outage)
+    {
+        (this.node, clock, log) = (node, node.Runtime.NowMilliseconds, new CommandLog(node));
+        (Settings, Random, Rows, AllNodes, Outage) = (settings, random, rows, nodes, outage);
+        (Router, Timer, Channels, Monitor) = (node.Router, node.Timer, node.Channels, node.Commands.Monitor);
+        began = NowMilliseconds;
+        if (settings.IsJoinable) sessionIdBase = random.NextInt64(MaxSessionIdBase); // no other process has these ids
+        (Queued, Running, Answers) = (NewBudget(), NewBudget(), NewBudget());
+        Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
+        Runner = new CommandRunner(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, node.Commands);
+        freePlaces = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns) - 1; // an idle run may keep 32 KiB
+        timer = Router.Time.CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        Tracking = new TrackingHub(Router, () => Shard, settings.Memory);
+        Redirects = new Redirects(this, AllNodes);
+        Refusals = new RefusalLog(node.Log, () => Timer.Now);
+        SlowLog = new SlowLog(AllNodes, Router.Time, hasPeers: settings.IsJoinable);
+        Statistics = new InfoStatistics(this);
+        Shards = new ShardProbe(Router, AllNodes, () => node.Shard?.Status, settings);
+        Live.Follow(SlowLog.Use);
+        Live.Follow(values => _ = Tracking.LimitKeysAsync(values.MaxTrackedKeys));
+        Logins.Keeper.Changed += () => RevokedClients.Disconnect(this);
+        FlushCommands.Serve(this);
+        ConnectedClients.Serve(this);
+        AclLog.Serve(this);
+    }
+
+    /// <summary>The parts of the node, which also answer HTTP.</summary>
+    public NodeParts Node => node;
+
+    /// <summary>Returns the most connections of both protocols together.</summary>
+    public Func<int> MaxClients { get; init; } = static () => int.MaxValue;
+
+    /// <summary>Disconnects slow clients that hold a part of a budget; null if no client is ever disconnected for that.</summary>
+    public Action<ByteBudget>? DisconnectSlowClients { get; init; }
+
+    /// <summary>Chooses random replies.</summary>
+    public Random Random { get; }
+
+    /// <summary>The limits.</summary>
+    public ApiSettings Settings { get; }
+
+    /// <summary>The number of bytes that replies may have before they are sent to the client.</summary>
+    public int FlushAt => Settings.BufferBytes;
+
+    /// <summary>The commands that clients may send.</summary>
+    public CommandIndex<RedisCommand> Rows { get; }
+
+    /// <summary>Finds the node that executes a command.</summary>
+    public Router Router { get; }
+
+    /// <summary>Takes commands to the leaders of their shards.</summary>
+    public CommandRunner Runner { get; }
+
+    /// <summary>The scripts that this node has compiled.</summary>
+    public ScriptCache Scripts => node.Commands.Scripts;
+
+    /// <summary>The catalog of indexes that a session has read last. It may be out of date.</summary>
+    public StoredCatalog LastCatalog { get; set; } = StoredCatalog.Empty;
+
+    /// <summary>The last commands, for MONITOR.</summary>
+    public MonitorFeed Monitor { get; }
+
+    /// <summary>Measures how long commands take.</summary>
+    public RequestTimer Timer { get; }
+
+    /// <summary>Limits the memory of commands that wait for their EXEC, and of watched keys.</summary>
+    public ByteBudget Queued { get; }
+
+    /// <summary>Limits the memory that long pipelines, and commands with many arguments, need while they run.</summary>
+    public ByteBudget Running { get; }
+
+    /// <summary>Limits the memory of replies.</summary>
+    public ByteBudget Answers { get; }
+
+    /// <summary>The open sessions by their ids.</summary>
+    public ConcurrentDictionary<long, RedisSession> Sessions { get; } = new();
+
+    /// <summary>The number of connections that were served, including the open ones.</summary>
+    public long ServedConnections => Interlocked.Read(ref lastId);
+
+    /// <summary>True if this node belongs to no shard, and only forwards commands.</summary>
+    public bool OnlyForwards => Router.Cluster is { RoutesOnly: true };
+
+    /// <inheritdoc cref="NodeParts.HasJson"/>
+    public bool HasJson => node.HasJson;
+
+    /// <summary>Asks leaders for pages of keys.</summary>
+    public ManyWork Work { get; }
+
+    /// <summary>Stops the long script that runs at this node.</summary>
+    public ScriptKill LongScript => node.Commands.LongScript;
+
+    /// <summary>Asks all living nodes.</summary>
+    public AllNodes AllNodes { get; }
+
+    /// <summary>Limits the flushes that run at once (P10).</summary>
+    public SemaphoreSlim Flushes { get; } = new(ManyLimits.MaxDeletions);
+
+    /// <summary>This node's part of a shard; null while it starts.</summary>
+    public IShard? Shard => node.Shard;
+
+    /// <summary>The subscriptions of all sessions.</summary>
+    public ChannelHub Channels { get; }
+
+    /// <summary>The keys that the clients have in their caches.</summary>
+    public TrackingHub Tracking { get; }
+
+    /// <summary>Finds the connections that get the invalidations of others.</summary>
+    public Redirects Redirects { get; }
+
+    /// <summary>The clock of deadlines. It must be cheap to read, and may be coarse.</summary>
+    public long NowMilliseconds => clock();
+
+    /// <summary>The Sentinel that this host speaks for; null at the API port.</summary>
+    public NodeSentinel? Sentinel { get; }
+
+    /// <summary>The client that holds <see cref="UserChanges"/>; null if there is none.</summary>
+    public RedisSession? UserChanger { get; set; }
+
+    /// <summary>Tells whether the node sends its clients away.</summary>
+    public Outage Outage { get; }
+
+    /// <summary>The machines to whose clients a node that stops calls itself a replica, so that they go to another one.</summary>
+    public IReadOnlySet<IPAddress?> MovingHosts { get; set; } = new HashSet<IPAddress?>();
+
+    /// <summary>True until the node has caught up with its shard, or knows another one if it only forwards.</summary>
+    /// <remarks>A later election does not count. Clients wait for it in their commands.</remarks>
+    public bool IsLoading =>
+        OnlyForwards ? Router.Cluster!.Map.Shards.Count == 0 : Shard?.Status is not { MayServe: true, HasCaughtUp: true };
+
+    /// <summary>Counts commands.</summary>
+    public RedisCounters Counters { get; } = new();
+
+    /// <summary>Counts and logs the errors that Redis would not give.</summary>
+    public RefusalLog Refusals { get; }
+
+    /// <summary>The counters as INFO shows them.</summary>
+    public InfoStatistics Statistics { get; }
+
+    /// <summary>Counts hits and misses.</summary>
+    public KeyLookups Lookups { get; } = new();
+
+    /// <summary>The last slow commands.</summary>
+    public SlowLog SlowLog { get; }
+
+    /// <inheritdoc cref="NodeParts.Live"/>
+    public LiveSettings Live => node.Live;
+
+    /// <summary>Finds the present leaders and members of all shards.</summary>
+    public ShardProbe Shards { get; }
+
+    /// <summary>The time since the node began to listen.</summary>
+    public long UptimeMilliseconds => NowMilliseconds - began;
+
+    /// <summary>The port of the advertised address.</summary>
+    public string AdvertisedPort => Settings.AdvertisedApi[(Settings.AdvertisedApi.LastIndexOf(':') + 1)..];
+
+    /// <summary>This node's copy of the rights; null if everybody may do everything.</summary>
+    public AccessKeeper? Access => node.Access;
+
+    /// <inheritdoc cref="NodeParts.Logins"/>
+    public Authenticator Logins => node.Logins;
+
+    /// <summary>Counts and logs refusals; null if everybody may do everything.</summary>
+    public AccessLog? AccessLog => node.AccessLog;
+
+    /// <summary>The positions at which scans continue.</summary>
+    public ScanCursors Cursors { get; } = new();
+
+    /// <summary>Lets one ACL command change the users at a time. Several would make each other start again.</summary>
+    public SemaphoreSlim UserChanges { get; } = new(1);
+
+    /// <summary>Limits the dumps that are made or sent at once (P10).</summary>
+    public SemaphoreSlim Dumps { get; } = new(SyncCommands.MostAtOnce);
+
+    /// <summary>The number of connections whose command waits for items.</summary>
+    public int BlockedClients => Sessions.Count(static one => one.Value.Blocked is not null);
+
+    /// <summary>Returns a client's rights to channels. Every client that may ask a Sentinel may also get its events.</summary>
+    public Grant ChannelGrantOf(Grant grant) => Sentinel is not null && RedisLogin.IsKnown(grant) ? Grant.Open : grant;
+
+    /// <summary>Called once for each command, after its reply was written. The row is null for an unknown command.</summary>
+    public void Ended(RedisSession session, RedisCommand? command, in RespArgs args, in CommandOutcome outcome, long microseconds)
+    {
+        if (command is not null) session.Details.LastCommand = command.NameWith(args);
+        Counters.Count(command, outcome.Error, microseconds);
+        if (Sentinel is null) CountOutcome(command, args, outcome);
+        if (node.Top.Sample is { } sample && Sentinel is null)
+            RedisSampling.Count(sample, session, command, args, outcome.Error, microseconds);
+
+        bool isSlow = Timer.IsSlow(microseconds);
+        if (SlowLog.Takes(session.RunMicroseconds) && command is not null) SlowLog.Add(session, command, args, session.RunMicroseconds);
+        if (isSlow || Timer.LogsAll || AccessLog is not null) log.Ended(session, command, args, outcome.Error, microseconds);
+    }
+
+    /// <summary>Called for each command that an EXEC has executed. The command itself has ended when it was queued.</summary>
+    public void EndedInTransaction(in Invocation command, in CommandOutcome outcome)
+    {
+        CountOutcome(command.Row, command.Args, outcome);
+        node.Top.Sample?.CountKeys(command.Database, command.Row, command.Args);
+        if (outcome.Error is { } error) node.Top.Sample?.CountError(ErrorLabel.Of(command.Row.Name, error));
+    }
+
+    /// <summary>Disconnects slow clients that hold a part of <see cref="Answers"/>.</summary>
+    public void FreeReplyMemory() => DisconnectSlowClients?.Invoke(Answers);
+
+    /// <summary>Returns the shard whose keys this node can list and count; null if there is none, with the error.</summary>
+    public IShard? FindShard(out RespError error)
+    {
+        error = OnlyForwards ? RedisErrors.OnlyForwards : RedisErrors.Starting;
+        return OnlyForwards ? null : Shard;
+    }
+
+    /// <summary>Returns the id of a new session.</summary>
+    public long NextSessionId() => sessionIdBase + Interlocked.Increment(ref lastId);
+
+    /// <summary>Returns an empty run. Sessions share them, so that an idle one needs none.</summary>
+    public CommandRun RentRun()
+    {
+        if (warmRun is not null && Interlocked.Exchange(ref warmRun, null) is { } warm) return warm;
+        if (!idleRuns.TryDequeue(out CommandRun? run)) return new CommandRun(this);
+        Interlocked.Increment(ref freePlaces);
+        return run;
+    }
+
+    /// <summary>Takes a run back. Nothing may still be at work for its commands.</summary>
+    public void Return(CommandRun run)
+    {
+        run.Clear();
+        if (warmRun is null && Interlocked.CompareExchange(ref warmRun, run, null) is null) return;
+        if (Interlocked.Decrement(ref freePlaces) >= 0) idleRuns.Enqueue(run);
+        else Interlocked.Increment(ref freePlaces);
+    }
+
+    /// <summary>Starts the one timer that finds late commands and clients that read nothing. It stops when nothing waits.</summary>
+    public void StartPolling()
+    {
+        if (Volatile.Read(ref isPolling) == 0 && Interlocked.Exchange(ref isPolling, 1) == 0)
+            timer.Change(PollInterval, Timeout.InfiniteTimeSpan);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => timer.Dispose();
+
+    /// <summary>Returns a new part of the node's memory.</summary>
+    public ByteBudget NewBudget() => Settings.Memory.Part(Settings.RedisBudgetBytes);
+
+    private void CountOutcome(CommandRow? command, in RespArgs args, in CommandOutcome outcome)
+    {
+        if (outcome.Error is not null) Refusals.Count(outcome, command?.Name);
+        else if (outcome.Kind != CommandOutcomeKind.Done) Lookups.Count(isFound: outcome.Kind == CommandOutcomeKind.Found);
+        else if (!outcome.Reply.IsEmpty) Lookups.Count(command!, args, outcome.Reply.Span);
+    }
+
+    private void Poll()
+    {
+        Volatile.Write(ref isPolling, 0); // a command that begins after this line starts the timer again
+        long now = NowMilliseconds;
+        bool isAnyWaiting = false;
+        foreach (RedisSession session in Sessions.Values)
+            isAnyWaiting |= session.Connection.Poll(now - (long)Settings.RedisTimeout.TotalMilliseconds, now - MaxStandstillMilliseconds);
+
+        if (isAnyWaiting) StartPolling();
+    }
+}

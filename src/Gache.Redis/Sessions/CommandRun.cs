@@ -1,0 +1,392 @@
+using Gache.Commands;
+using Gache.Commands.Scripts;
+using Gache.Node.Access;
+using Gache.Node.Batches;
+using Gache.Node.Commands;
+using Gache.Node.Problems;
+using Gache.Primitives;
+using Gache.Redis.Acl;
+using Gache.Redis.Scripts;
+using Gache.Redis.Transactions;
+using Gache.Replication.Node;
+using Gache.Replication.Reads;
+using Gache.Store;
+
+namespace Gache.Redis.Sessions;
+
+/// <summary>The commands on keys that a session executes together, from their checks to their replies. Sessions reuse the object.</summary>
+internal sealed class CommandRun(RedisHost host) : IDisposable
+{
+    private const int LeastShare = 16 * 1024;
+    private const int KeptOperations = 64; // of an idle run
+
+    /// <summary>The store copies values up to this size for a plain read. Larger ones stay in its own memory.</summary>
+    private const int MaxCopyBytes = 2 * 1024;
+
+    private readonly PlainRun plain = new(host);
+    private readonly List<PlannedCommand> commands = []; // empty while plain commands need no operations
+    private readonly List<CommandOperation> operations = []; // of the commands that are not refused
+    private readonly List<CommandOperation> keptOperations = []; // the first ones are in use
+    private readonly BudgetShare copying = new(host.Running); // while the replica or the leader reads
+    private RedisSession session = null!;
+    private int first, end; // the commands among those that have arrived
+    private bool isPlain, hasWrites;
+    private bool isDeadlineStarted; // by the search for the first command's script
+    private long? blockingTimeout; // if the run is one command that may wait for items
+    private Func<bool>? mayGoOn;
+    private int waits; // how often the connection had waited for the client when the rights were checked
+
+    private PlannedCommand NextCommand => commands[session.Next - first];
+
+    /// <summary>Takes a session's next commands until one is not on keys, or needs a script that is not at hand.</summary>
+    /// <param name="owner">The session.</param>
+    /// <param name="foundScript">The script of the first command, if the session has looked for it.</param>
+    /// <returns>False if it has taken none. It takes refused commands, too.</returns>
+    public bool TryPlan(RedisSession owner, Script? foundScript)
+    {
+        (session, first, waits, isDeadlineStarted) = (owner, owner.Next, owner.Connection.Waits, foundScript is { Error: null });
+        string? unknown = session.Login.Identify(out Grant grant);
+        isPlain = unknown is null && session.RowAt(first) is { IsPlain: true } row
+            && plain.CountCandidates(session, row) is > 0 and var count
+            && plain.TryTake(session, plain.HasWrites ? count : ReserveCopies(count), grant);
+        if (!isPlain) Plan(grant, unknown, foundScript);
+        end = first + (isPlain ? plain.Count : commands.Count);
+        if (host.Monitor.IsOn) ShowToMonitors();
+        return end > first;
+    }
+
+    /// <summary>Executes the commands, writes their replies, and gives the run back. Plain reads may be left for the next run.</summary>
+    public ValueTask RunAsync() => isPlain ? RunPlainAsync() : RunRoundsAsync(firstRoundBegan: null);
+
+    /// <summary>Returns the error of an arrived command of this run that was refused when it was planned; else null.</summary>
+    public RespError? RefusalOf(int index) => isPlain ? null : commands[index - first].Error;
+
+    /// <summary>Returns true if an arrived command belongs to this run, got an error, and has surely changed nothing.</summary>
+    public bool HasFailed(int index) => commands.ElementAtOrDefault(index - first)
+        is { Error: not null } or { Operation: { IsDone: true, IsUnknown: false, Error: not null, Result.HasChanged: false } };
+
+    /// <summary>Forgets the commands, and frees their memory.</summary>
+    public void Clear()
+    {
+        foreach (CommandOperation operation in operations) operation.Forget();
+        operations.Clear();
+        commands.Clear();
+        plain.Clear();
+        ReleaseCopies();
+        (session, hasWrites, blockingTimeout) = (null!, false, null);
+        if (keptOperations.Count > KeptOperations) keptOperations.RemoveRange(KeptOperations, keptOperations.Count - KeptOperations);
+        if (commands.Capacity > KeptOperations) (operations.Capacity, commands.Capacity, keptOperations.Capacity) = (0, 0, KeptOperations);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        foreach (CommandOperation operation in operations) operation.Release();
+        copying.Dispose();
+    }
+
+    private void ShowToMonitors()
+    {
+        for (int at = Math.Max(first, session.Monitored); at < end; session.Monitored = ++at)
+            if (RefusalOf(at) is null || commands[at - first].HasWrongScript)
+                session.ShowToMonitors(session.RowAt(at)!, session.Arrived[at], session.Database);
+    }
+
+    private void Plan(Grant grant, string? unknown, Script? foundScript)
+    {
+        ReleaseCopies(); // of a shortcut that was not taken
+        List<RespArgs> arrived = session.Arrived;
+        CallOptions options = session.ReadOptions;
+        RedisCommand? command = null;
+        for (int at = first; at < arrived.Count && blockingTimeout is null; at++)
+        {
+            RespArgs args = arrived[at];
+            if (at == first || !args.Span(0).SequenceEqual(arrived[at - 1].Span(0))) command = session.RowAt(at);
+            RespError? error = command is null ? MissingCommands.ErrorOf(args)
+                : command.NeedsJson && !host.HasJson ? ErrorWithoutJson(command, args)
+                : !command.Takes(args.Count) ? command.WrongCount
+                : session.OnlyReceives ? command.ErrorWhileReceiving
+                : null;
+            if (error is null && (!command!.IsOnKeys || session.Queue is not null)) return;
+            if (error is not null && command?.Has(CommandTraits.RunsTransaction) is true)
+            {
+                if (at > first) return; // the earlier commands still use the watched keys
+                error = TransactionCommands.Abort(session, error);
+            }
+
+            Invocation invocation = session.InvocationOf(command!, args);
+            Permit? permit = (error ??= unknown) is null ? RedisLogin.Authorize(grant, invocation, host.Settings.Levels, out error) : null;
+            error ??= session.MovedTo(invocation);
+            if (error is null && command!.Script != ScriptArgument.None)
+            {
+                bool isFound = at == first
+                    || (foundScript is not null && ScriptLookup.CallSameFunction(invocation, new(session.RowAt(first)!, arrived[first])));
+                if (((isFound ? foundScript : null) ?? ScriptLookup.FindQuickly(host.Scripts, invocation)) is not { } script) return;
+                (invocation, error) = (invocation with { Script = script }, script.Error);
+            }
+
+            if (error is not null)
+            {
+                session.Queue?.IsBroken = true;
+                commands.Add(new PlannedCommand(command, null, error) { HasWrongScript = invocation.Script?.Error?.IsTemporary is false });
+                continue;
+            }
+
+            long? timeout = command!.Blocking?.TimeoutOf(args);
+            if (timeout is not null && at > first) return;
+            blockingTimeout = timeout;
+            if (timeout is not null) options = session.Options;
+            Add(invocation, permit!, command.ReachOf is null ? options : options with { Rights = grant.KeyRights });
+        }
+    }
+
+    /// <summary>A node that starts may yet find the setting in its log, so its client should retry.</summary>
+    /// <remarks>A probe without arguments must not hear that. Dapr takes any other error than "unknown command" as proof of JSON.</remarks>
+    private RespError ErrorWithoutJson(RedisCommand command, in RespArgs args) =>
+        !host.Settings.Levels.AreKnown && command.Takes(args.Count)
+            ? RedisErrors.Starting
+            : MissingCommands.ErrorOf(args, isTurnedOff: true);
+
+    private void Add(in Invocation command, Permit permit, in CallOptions options)
+    {
+        if (operations.Count == keptOperations.Count) keptOperations.Add(new CommandOperation());
+        CommandOperation operation = keptOperations[operations.Count].Begin(permit, command, options, session.Watch.MissingKeysOf(command));
+        operation.Deadline = session.Deadline;
+        operations.Add(operation);
+        commands.Add(new PlannedCommand((RedisCommand)command.Row, operation, null));
+        hasWrites |= command.Row.IsWrite;
+    }
+
+    /// <summary>The shortcut. Its commands get operations and join the general route only if something is unusual.</summary>
+    private async ValueTask RunPlainAsync()
+    {
+        long began = host.Timer.Now;
+        session.Deadline.Start();
+        if (plain.HasWrites) session.Written.AddOwn();
+        await ArmIfWaiting(plain.RunAsync(copying)).ConfigureAwait(false);
+        bool isUsual = plain.HasGoneWell() && (plain.HasWrites || await plain.Permit.HoldsAsync().ConfigureAwait(false));
+        if (isUsual && (!session.Deadline.IsArmed || session.Deadline.TryDisarm()))
+        {
+            plain.Reply(session, host.Timer.Now - began);
+            session.EndRun();
+            return;
+        }
+
+        for (int i = first; i < end; i++) Add(plain.InvocationOf(session.Arrived[i]), plain.Permit, session.ReadOptions);
+        ReadLevel? again = plain.LevelForItems;
+        plain.End(operations);
+        if (!operations[0].IsDone) await ArmIfWaiting(ExecuteAsync(plain.Own, operations, again)).ConfigureAwait(false);
+        HoldReplies(operations);
+        await RunRoundsAsync(began).ConfigureAwait(false);
+    }
+
+    /// <summary>The general route. A round executes open operations, and writes the replies up to the first that is still open.</summary>
+    /// <param name="firstRoundBegan">When the first round began, if only its replies are left; else null.</param>
+    private async ValueTask RunRoundsAsync(long? firstRoundBegan)
+    {
+        RespWriter reply = session.Reply;
+        if (blockingTimeout is { } timeout) // its wait has no deadline, and does not count as slow
+        {
+            await BlockedClient.RunAsync(session, operations[0], timeout).ConfigureAwait(false);
+            HoldReplies(operations);
+        }
+
+        long began = firstRoundBegan ?? host.Timer.Now;
+        for (bool hasRun = firstRoundBegan is not null; hasRun || NeedsRound(); hasRun = false)
+        {
+            if (!hasRun && ChooseOperations() is ({ } own, { } open))
+            {
+                if (!isDeadlineStarted) session.Deadline.Start();
+                isDeadlineStarted = false;
+                if (Planted.Is(PlantedFault.WriteOvertakesLocalRead) && host.Router.ReadsAsFollower(own)
+                    && open is [{ Command.Row.IsWrite: false }, { Command.Row.IsWrite: true }, ..])
+                {
+                    await ArmIfWaiting(ExecuteAsync(own, open[1..], level: null)).ConfigureAwait(false);
+                    (open, hasWrites) = ([open[0]], false);
+                }
+
+                ReadLevel level = hasWrites ? ReadLevel.Linearizable : session.LevelOfReads(own);
+                await ArmIfWaiting(ExecuteAsync(own, open, level)).ConfigureAwait(false);
+                HoldReplies(open);
+            }
+
+            // A right may also end while this thread stands still, and so sees no wait (P13). A blocking command checks its own.
+            if (blockingTimeout is null) await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false);
+            if (session.Deadline.IsArmed)
+            {
+                if (await session.Deadline.DisarmAsync().ConfigureAwait(false)) await CheckRightsAgainAsync().ConfigureAwait(false);
+                else while (session.Next < end) EndNext(session.LateOutcomeOf(session.Next), began);
+            }
+
+            reply.BeginMany();
+            while (session.Next < end && NextCommand.Operation is null or { IsDone: true })
+            {
+                bool isWritten = TryReply(began);
+                if (isWritten && (reply.Unflushed < host.FlushAt || Planted.Is(PlantedFault.SlowReaderNotAwaited))) continue;
+                if (!isWritten) await ReplyInPiecesAsync(began).ConfigureAwait(false);
+                if (reply.Unflushed >= host.FlushAt) await session.Connection.FlushAsync().ConfigureAwait(false);
+                await CheckRightsAgainAsync().ConfigureAwait(false);
+            }
+
+            reply.EndMany();
+        }
+
+        // The client got an item that was taken for it. Its later commands have waited, and it may have written newer values.
+        if (blockingTimeout is not null && session.Connection.RequestAborted.IsCancellationRequested) session.IsEnding = true;
+        if (session.ReplyMemory.Bytes > 0) session.ReplyMemory.Become(0);
+        session.EndRun();
+    }
+
+    private bool NeedsRound()
+    {
+        if (session.Next == end || session.IsEnding) return false; // a client that was disconnected may have written newer values
+
+        // Plain reads that are all open take the shortcut again in the next run, because it copies no large values.
+        return !isPlain || hasWrites || operations.FindIndex(session.Next - first, static one => one.IsDone) >= 0;
+    }
+
+    /// <summary>Returns the open operations that may run next, and this node's shard; null if there are none.</summary>
+    private (IShard Own, List<CommandOperation> Open)? ChooseOperations()
+    {
+        List<CommandOperation> open =
+            operations.Exists(static one => one.IsDone) ? operations.FindAll(static one => !one.IsDone) : operations;
+        if (open.Count == 0) return null;
+        if (host.Shard is { } own)
+            return (own, !hasWrites && ReserveCopies(open.Count) is var reads && reads < open.Count ? open.GetRange(0, reads) : open);
+
+        foreach (CommandOperation operation in open) operation.Fail(new(ProblemTable.NotServing, "the node is starting"));
+        return null;
+    }
+
+    /// <summary>Executes open operations, or refuses them. At least the first one is done afterwards.</summary>
+    private async ValueTask ExecuteAsync(IShard own, List<CommandOperation> open, ReadLevel? level)
+    {
+        CommandDeadline deadline = session.Deadline;
+        var options = new RunOptions(mayGoOn ??= MayGoOn) { Level = level, IsStaleWithoutLeader = !hasWrites && session.AcceptsStaleReads };
+        await host.Runner.RunAsync(own, open, options).ConfigureAwait(false);
+
+        // The replies of later commands may fill the memory. They cannot be sent before that of the first one.
+        bool hasMemory = open[0].IsDone || session.TryReserve(LeastShare);
+        if (hasMemory && !open[0].IsDone && deadline.MayStart())
+            await host.Runner.RunAsync(own, [open[0]], new(deadline.MayStart) { Level = null }).ConfigureAwait(false);
+
+        // Slots may keep moving, and a leader may stay silent. After the deadline the outcome of the rest would be "unknown".
+        if (open[0].IsDone && !deadline.HasEndedCalls) return;
+        foreach (CommandOperation operation in operations.Where(static one => !one.IsDone))
+        {
+            if (hasMemory || operation.WaitsBecause is not null) operation.FailAsLate();
+            else operation.Fail(new(ProblemTable.Overloaded, "this node is forwarding too many large values at once"));
+        }
+    }
+
+    /// <summary>Returns true if there is time and memory for further operations. Reserves memory for the replies so far (P10).</summary>
+    private bool MayGoOn() => session.Deadline.MayStart()
+        && HeldBytes() is var held && held <= host.Settings.MaxHeldBytes && session.TryReserve(LeastShare + held);
+
+    private ValueTask ArmIfWaiting(ValueTask work)
+    {
+        if (!work.IsCompletedSuccessfully && !session.Deadline.IsArmed) session.Deadline.Arm(end - session.Next);
+        return work;
+    }
+
+    /// <summary>Refuses the remaining operations whose right has ended, if the connection has waited for the client (P13).</summary>
+    private ValueTask CheckRightsAgainAsync()
+    {
+        if (session.Connection.Waits == waits) return default;
+        waits = session.Connection.Waits;
+        return ShardOperation.AuthorizeAsync(operations);
+    }
+
+    /// <summary>Writes the next reply. Returns false if it is so large that <see cref="ReplyInPiecesAsync"/> must write it.</summary>
+    private bool TryReply(long began)
+    {
+        (RedisCommand? command, CommandOperation? operation, RespError? error) = NextCommand;
+        RespWriter reply = session.Reply;
+        int errors = reply.Errors;
+        bool isUnknown = (error ??= operation!.Error) is not null && operation is { IsUnknown: true };
+        if (error is not null) reply.Error(isUnknown ? RedisErrors.OfUnknown(command!, session.Arrived[session.Next], error) : error);
+        else if (!IsLarge(operation!.Result)) operation.WriteReply(reply);
+        else return false;
+        CommandOutcome outcome = reply.Errors == errors ? OutcomeOf(operation!.Result)
+            : operation is { Result.HasChanged: true } && !isUnknown ? new(CommandOutcomeKind.Failed, error) // a script picks its own text
+            : CommandOutcome.OfError(error ?? reply.LastError!, isUnknown);
+        EndNext(outcome, began);
+        return true;
+
+        bool IsLarge(in ShardResult result) =>
+            result.Value.Length > host.FlushAt && (result.Kind == ShardResultKind.Replied || !PackedValue.Is(result.Value.Span));
+    }
+
+    /// <summary>Sends a large reply in pieces, so that a slow client needs no copy of it in memory.</summary>
+    private async ValueTask ReplyInPiecesAsync(long began)
+    {
+        ShardResult result = NextCommand.Operation!.Result;
+        if (result.Kind == ShardResultKind.Read) session.Reply.BeginBulk(result.Value.Length);
+        await session.SendAsync(result.Value).ConfigureAwait(false);
+        if (result.Kind == ShardResultKind.Read) session.Reply.Raw("\r\n"u8);
+        EndNext(OutcomeOf(result), began);
+    }
+
+    private static CommandOutcome OutcomeOf(in ShardResult result) =>
+        result.Kind == ShardResultKind.Read ? CommandOutcome.OfRead(result.Answer.Existed)
+        : new(CommandOutcomeKind.Done, Reply: result.Value);
+
+    private void EndNext(in CommandOutcome outcome, long began)
+    {
+        (RedisCommand? command, CommandOperation? operation, _) = NextCommand;
+        session.RunMicroseconds = operation?.Call?.RunMicroseconds ?? 0;
+        session.End(command, session.Arrived[session.Next], outcome, host.Timer.Now - began);
+        bool mayBreakWatch = operation is { Result.HasWatchedChanged: true } || outcome.Kind == CommandOutcomeKind.Unknown;
+        if (mayBreakWatch && operation is { Call.Watched.Count: > 0 }) session.Watch.Break();
+        session.Tracking?.Ended(operation);
+        session.Written.Add(operation);
+        operation?.Release();
+    }
+
+    /// <summary>Reserves the most that reads can copy. A replica serves all clients before any counts its copies (P10).</summary>
+    /// <returns>The number of reads that may run. A few need no budget.</returns>
+    private int ReserveCopies(int reads)
+    {
+        int few = host.FlushAt / MaxCopyBytes;
+        return reads <= few || copying.TryGrow((long)reads * MaxCopyBytes) ? reads : few;
+    }
+
+    private void ReleaseCopies()
+    {
+        if (copying.Bytes > 0) copying.Become(0);
+    }
+
+    /// <summary>Reserves memory for the replies until the client has read them (P10). If there is none, drops those of reads.</summary>
+    /// <param name="open">The operations that were executed last.</param>
+    private void HoldReplies(List<CommandOperation> open)
+    {
+        ReleaseCopies();
+        long held = HeldBytes();
+        if (session.ReplyMemory.Bytes > held) session.ReplyMemory.Become(held);
+        if (held <= host.FlushAt || session.TryReserve(held)) return;
+
+        // The last reads run again when the client has read the replies before them. A read before a write could not (P14).
+        for (int i = open.Count - 1; i > 0 && held > host.FlushAt && (open[i].IsRead || !open[i].IsDone); i--)
+        {
+            held -= open[i].CopiedBytes;
+            open[i].Reopen();
+        }
+
+        if (open[0].IsRead && open[0].CopiedBytes > host.FlushAt) open[0].End(ShardResult.Error(RedisErrors.TooManyValues));
+        session.ReplyMemory.Become(HeldBytes());
+    }
+
+    private long HeldBytes()
+    {
+        long bytes = 0;
+        foreach (CommandOperation operation in operations) bytes += operation.CopiedBytes;
+        return bytes;
+    }
+
+    /// <summary>A command with its operation, or with the error that refuses it. An unknown command has no row.</summary>
+    private readonly record struct PlannedCommand(RedisCommand? Row, CommandOperation? Operation, RespError? Error)
+    {
+        /// <summary>True if its script is missing or does not compile. For MONITOR it has run and failed.</summary>
+        public bool HasWrongScript { get; init; }
+    }
+}

@@ -1,0 +1,74 @@
+using System.IO.Pipelines;
+using Gache.Commands;
+using Gache.Node.Commands;
+
+namespace Gache.Redis.Sessions;
+
+/// <summary>Answers a session's late commands before their client gives up. See DESIGN.md.</summary>
+internal sealed class SessionDeadline(RedisSession session, RedisHost host, IClientConnection connection, RespWriter reply)
+    : CommandDeadline(host.Settings, host.Runner, host.Router.Time, host.Node.Runtime.NowMilliseconds)
+{
+    private int armedCommands;
+    private bool hasAnswered;
+    private Task<FlushResult>? sending; // null if nothing was sent since the deadline was armed
+
+    /// <summary>True from <see cref="Arm"/> until it is disarmed. Only this object may write replies meanwhile.</summary>
+    public bool IsArmed => armedCommands > 0;
+
+    /// <inheritdoc/>
+    public override string Client => session.Details.Address;
+
+    /// <inheritdoc/>
+    protected override bool HasAnswered => IsArmed && hasAnswered;
+
+    /// <inheritdoc/>
+    protected override bool HasClientLeft => connection.IsGone || connection.RequestAborted.IsCancellationRequested;
+
+    /// <summary>Lets the host's timer answer so many of the next commands if they are late.</summary>
+    public void Arm(int commands)
+    {
+        lock (Gate) (armedCommands, hasAnswered) = (commands, false);
+        host.StartPolling();
+    }
+
+    /// <summary>Disarms the deadline if it has sent nothing. Otherwise it only returns false.</summary>
+    public bool TryDisarm()
+    {
+        lock (Gate)
+        {
+            if (!hasAnswered && sending is null) armedCommands = 0;
+            return !IsArmed;
+        }
+    }
+
+    /// <summary>Disarms the deadline.</summary>
+    public void Disarm()
+    {
+        lock (Gate) armedCommands = 0;
+    }
+
+    /// <summary>Disarms the deadline, and waits until the client has read what it sent. Returns false if it has answered.</summary>
+    public async ValueTask<bool> DisarmAsync()
+    {
+        Disarm();
+        if (sending is not null) await connection.EndFlushAsync(new(sending)).ConfigureAwait(false);
+        sending = null;
+        return !hasAnswered;
+    }
+
+    /// <summary>Sends the replies that are ready, and errors for commands that started by the given time. Any thread may call it.</summary>
+    /// <returns>True if commands are running.</returns>
+    public bool Poll(long lateIfStartedBy)
+    {
+        lock (Gate)
+        {
+            if (!IsArmed) return false;
+            if (host.Shard is { Status.IsStopped: true }) TryRenew(); // the outcome of a write may be behind that command in the log
+            if (hasAnswered || sending is { IsCompleted: false }) return true; // the client has not read the earlier replies yet
+            hasAnswered = CountsFrom <= lateIfStartedBy;
+            for (int i = 0; hasAnswered && i < armedCommands; i++) reply.Error(session.LateOutcomeOf(session.Next + i).Error!);
+            if (reply.Unflushed > 0) sending = connection.BeginFlushAsync().AsTask();
+            return true;
+        }
+    }
+}

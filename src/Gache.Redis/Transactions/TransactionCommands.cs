@@ -1,0 +1,317 @@
+using Gache.Commands;
+using Gache.Commands.Scripts;
+using Gache.Commands.Types;
+using Gache.Node.Access;
+using Gache.Node.Batches;
+using Gache.Node.Commands;
+using Gache.Primitives;
+using Gache.Redis.Acl;
+using Gache.Redis.Scripts;
+using Gache.Replication.Node;
+using Gache.Store;
+using static Gache.Commands.CommandTraits;
+
+namespace Gache.Redis.Transactions;
+
+/// <summary>Commands that combine several commands into one transaction.</summary>
+internal static class TransactionCommands
+{
+    /// <summary>A transaction with more commands and watched keys, or more KiB, does not begin on the socket's thread.</summary>
+    private const int SmallCount = 1_024;
+
+    private static readonly RespError LeftOut =
+        new(ErrorKind.ReplyTooLarge, "ERR the transaction's replies are too long, so this command was skipped");
+
+    /// <summary>The rows of the table.</summary>
+    public static IEnumerable<RedisCommand> All =>
+    [
+        Of("MULTI", "", 1, "begins a transaction: the following commands are queued until EXEC", Fast) with
+        {
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            {
+                if (session.Queue is not null)
+                {
+                    reply.Error("ERR MULTI calls can not be nested");
+                    return;
+                }
+
+                session.Queue = new CommandQueue(session.Host.Queued, session.Host.Settings.MaxCommandBytes, session.Database);
+                reply.Ok();
+            },
+        },
+        Of("EXEC", "", 1, "runs the transaction, unless a watched key has changed", RunsTransaction | EndsTransaction) with
+        {
+            Later = ExecuteAsync, HasCondition = static _ => true,
+        },
+        Of("DISCARD", "", 1, "discards the queued commands of the transaction", Fast | EndsTransaction) with
+        {
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            {
+                if (session.Queue is null)
+                {
+                    reply.Error("ERR DISCARD without MULTI");
+                    return;
+                }
+
+                session.EndTransaction();
+                reply.Ok();
+            },
+        },
+        new RedisCommand(WatchCommand.Row) { IsNeverQueued = true, Later = WatchAsync },
+        Of("UNWATCH", "", 1, "stops watching all keys", Fast) with
+        {
+            IsNeverQueued = false,
+            Answer = static (RedisSession session, in RespArgs _, RespWriter reply) =>
+            {
+                session.Watch.Clear();
+                reply.Ok();
+            },
+        },
+    ];
+
+    /// <summary>Ends the transaction of a refused EXEC, and returns its reply. The client takes the transaction for ended.</summary>
+    public static RespError Abort(RedisSession session, RespError refusal)
+    {
+        session.EndTransaction();
+        return refusal with { Text = $"EXECABORT Transaction discarded because of:{refusal.Text[refusal.Code.Length..]}" };
+    }
+
+    private static RedisCommand Of(string name, string syntax, int arity, string summary, CommandTraits traits = default) =>
+        new(name, CommandGroup.Transactions, syntax, arity, summary) { Traits = traits, IsNeverQueued = true };
+
+    private static async Task WatchAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        if (session.Queue is not null)
+        {
+            reply.Error("ERR WATCH inside MULTI is not allowed");
+            return;
+        }
+
+        if (session.Watch.ErrorOf(args) is { } tooMany)
+        {
+            reply.Error(tooMany);
+            return;
+        }
+
+        session.Login.Identify(out Grant grant);
+        Invocation watch = session.InvocationOf(session.Host.Rows.Find("WATCH"u8)!, args);
+        if (RedisLogin.Authorize(grant, watch, session.Host.Settings.Levels, out RespError? error) is { } permit)
+        {
+            // A key that is watched already goes along. So the shard refuses keys that no transaction could compare together.
+            var call = new CommandCall([watch], [.. session.Watch.All.Take(1)]) { Options = session.ReadOptions };
+            CommandOperation operation = await session.CallAsync(permit, call).ConfigureAwait(false);
+            error = operation.Error ?? session.Watch.Add(watch, WatchCommand.VersionsOf(operation.Result.Value.Span));
+        }
+
+        if (error is null) reply.Ok();
+        else reply.Error(error);
+    }
+
+    private static async Task ExecuteAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        if (session.Queue is not { } queue) reply.Error("ERR EXEC without MULTI");
+        else if (queue.IsBroken) reply.Error("EXECABORT Transaction discarded because of previous errors.");
+        else if (session.Watch.State == WatchState.Intact) await ExecuteAsync(session, queue, reply).ConfigureAwait(false);
+        else if (session.Watch is { State: not WatchState.Hopeless, Count: > 0 }) reply.NullArray(); // the client repeats the transaction
+        else reply.Error("EXECABORT Transaction discarded because an earlier WATCH was refused.");
+        if (session.Queue is not null) session.EndTransaction(); // keeps its memory reserved until here
+    }
+
+    private static async Task ExecuteAsync(RedisSession session, CommandQueue queue, RespWriter reply)
+    {
+        if (queue.Calls.Count + session.Watch.Count + (queue.Bytes / 1_024) > SmallCount) await session.Host.Router.Yield();
+        RespError? error = await queue.FindScriptsAsync(session).ConfigureAwait(false);
+        if (error is not null || Authorize(session, queue, out Grant grant, out error) is not { } permit)
+        {
+            reply.Error(error ?? RedisErrors.NoLogin);
+            return;
+        }
+
+        Invocation[] onKeys = [.. queue.Calls.Where(IsForShard).Select(call => CommandQueue.AtShard(call, session.Host.Settings.Renamed))];
+        var result = new ShardResult(ShardResultKind.Replied, Value: "*0\r\n"u8.ToArray());
+        CommandOperation? operation = null;
+        if (session.Watch.Count == 0) ShowToMonitors(session, queue); // before the commands of their scripts
+        if (onKeys.Length + session.Watch.Count > 0)
+        {
+            CallOptions options = session.ReadOptions;
+            if (Array.Exists(onKeys, static call => call.Row.ReachOf is not null)) options = options with { Rights = grant.KeyRights };
+            var call = new CommandCall(onKeys, [.. session.Watch.All]) { IsTransaction = true, Options = options };
+            operation = await session.CallAsync(permit, call).ConfigureAwait(false);
+            if (onKeys.Length < queue.Calls.Count) await session.Host.Router.Yield(); // the other commands must not hold the step's thread
+            result = operation.Result;
+            if (operation.Error is not null || operation.Result.HasWatchedChanged)
+            {
+                if (operation.Error is { } refused) reply.Error(refused, operation.IsUnknown);
+                else reply.NullArray();
+                session.Tracking?.Ended(operation);
+                return;
+            }
+        }
+
+        if (session.Watch.Count > 0) ShowToMonitors(session, queue); // only now is it sure that they have run
+        await WriteRepliesAsync(session, queue, result, reply).ConfigureAwait(false);
+        session.Tracking?.Ended(operation); // after a CLIENT CACHING among the commands
+    }
+
+    /// <summary>Shows the commands on keys, also those whose script is missing. The others are shown when they are answered.</summary>
+    private static void ShowToMonitors(RedisSession session, CommandQueue queue)
+    {
+        if (!session.Host.Monitor.IsOn) return;
+        foreach (Invocation one in queue.Calls)
+            if (one.Row.Run is not null || IsForShard(one)) session.ShowToMonitors((RedisCommand)one.Row, one.Args, one.Database);
+    }
+
+    /// <summary>Checks the rights again, because they may have ended since the commands were queued.</summary>
+    private static Permit? Authorize(RedisSession session, CommandQueue queue, out Grant grant, out RespError? error)
+    {
+        error = session.Login.Identify(out grant);
+        Permit? permit = null;
+        foreach (Invocation command in queue.Calls)
+            if (error is null && RedisLogin.Authorize(grant, command, session.Host.Settings.Levels, out error) is { } given)
+                permit ??= given;
+
+        foreach (WatchedKey watched in session.Watch.All) // the answer tells whether they have changed
+        {
+            if (error is not null) break;
+            if (grant.For(Rights.Read, Databases.NameOf(watched.Key.Span)) is { } given) permit ??= given;
+            else error = RedisErrors.Of(Refused.OfKeys(grant, Rights.Read));
+        }
+
+        return error is null ? permit ?? grant.For(Rights.None) : null;
+    }
+
+    /// <summary>Answers the commands that use no keys, and puts their replies between those of the shard.</summary>
+    private static async Task WriteRepliesAsync(RedisSession session, CommandQueue queue, ShardResult result, RespWriter reply)
+    {
+        (ReadOnlyMemory<byte> ofShard, int place) = (result.Value, 0);
+        long maxBytes = (long)ofShard.Length + session.Host.Settings.MaxHeldBytes;
+        if (ofShard.Length > session.Host.FlushAt) reply.EnsureCapacity(ofShard.Length);
+        ofShard = ofShard[(ofShard.Span.IndexOf((byte)'\n') + 1)..]; // the head of the array
+        reply.Array(queue.Calls.Count);
+        foreach (Invocation call in queue.Calls)
+        {
+            ReadOnlySpan<byte> rest = ofShard.Span;
+            ReadOnlyMemory<byte> next = ofShard[..(IsForShard(call) ? Replies.Take(ref rest).Length : 0)];
+            ofShard = ofShard[next.Length..];
+            (RedisCommand command, int errors) = ((RedisCommand)call.Row, reply.Errors);
+            if (IsForShard(call)) reply.Raw(next.Span);
+            else if (call.Script?.Error is { } ofScript) reply.Error(ofScript);
+            else if (reply.Unflushed > maxBytes) reply.Error(LeftOut);
+            else if (command.AnswersAtOnce(call.Args)) command.Answer!(session, call.Args, reply);
+            else await command.Later!(session, call.Args, reply).ConfigureAwait(false);
+            RespError? error = reply.Errors > errors ? reply.LastError : result.ErrorAt(place, next.Span);
+            if (IsForShard(call)) place++;
+            CommandOutcome outcome = error is null ? new(CommandOutcomeKind.Done, Reply: next) : CommandOutcome.OfError(error);
+            if (error is null && !IsForShard(call)) session.ShowToMonitors(command, call.Args, call.Database);
+            session.Host.EndedInTransaction(call, outcome);
+        }
+    }
+
+    private static bool IsForShard(Invocation call) => call.Script is { } script ? script.Error is null : call.Row.Run is not null;
+}
+
+/// <summary>The commands of a transaction that was not carried out yet.</summary>
+/// <param name="budget">Limits the memory of all large transactions together (P10).</param>
+/// <param name="maxBytes">The most bytes of the commands.</param>
+/// <param name="database">The database of the connection.</param>
+internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database) : IDisposable
+{
+    /// <summary>A transaction that is larger than this takes its memory from the budget.</summary>
+    public const int SmallBytes = 16 * 1024;
+
+    private const int CommandBytes = 72; // what a command takes beside its own bytes
+    private const int ArgumentBytes = 8;
+
+    private static readonly CommandRow ReadingScript = CommandTable.Find("EVAL_RO"u8)!;
+    private static readonly ReadOnlyMemory<byte>[] ScriptOfOneCommand =
+        ["EVAL_RO"u8.ToArray(), "return redis.pcall(unpack(ARGV))"u8.ToArray(), "0"u8.ToArray()];
+
+    private readonly List<Invocation> calls = [];
+    private readonly BudgetShare share = new(budget);
+    private long heldBytes;
+
+    /// <summary>The bytes of the commands.</summary>
+    public long Bytes { get; private set; }
+
+    /// <summary>The commands.</summary>
+    public IReadOnlyList<Invocation> Calls => calls;
+
+    /// <summary>The database of the next command. A SELECT in the transaction changes it.</summary>
+    public int Database { get; private set; } = database;
+
+    /// <summary>The rights that the commands need together.</summary>
+    public Rights Needs { get; private set; }
+
+    /// <summary>True if a command was refused, so that none is executed.</summary>
+    public bool IsBroken { get; set; }
+
+    /// <summary>Returns a queued command as its shard gets it. At a leader of any version, only a script can list keys.</summary>
+    public static Invocation AtShard(in Invocation call, RenamedCommands? renamed) =>
+        ((RedisCommand)call.Row).IsScriptInTransaction ? AsScript(call, renamed) : call;
+
+    /// <summary>Adds a copy of a command, and confirms that. Returns the error if it cannot; else null.</summary>
+    public RespError? Add(in Invocation invocation, RespWriter reply)
+    {
+        (RedisCommand command, RespArgs args) = ((RedisCommand)invocation.Row, invocation.Args);
+        if (command.Group == CommandGroup.Search)
+        {
+            const string Cure = "Use a plain pipeline, such as redis-py's pipeline(transaction=False)";
+            return new(ErrorKind.Unsupported, $"ERR {command.Name} is not supported inside MULTI. {Cure}");
+        }
+
+        if (command.IsForAll || command is { Run: null, Answer: null, IsScriptInTransaction: false })
+            return new(ErrorKind.Unsupported, $"ERR {command.Name} is not supported inside MULTI");
+
+        Bytes += args.Length;
+        heldBytes += args.Length + CommandBytes + ((long)args.Count * ArgumentBytes);
+        if (Bytes > maxBytes || heldBytes > budget.LimitBytes - (budget.LimitBytes / WatchedKeys.ShareOfBudget))
+        {
+            return new(
+                ErrorKind.TransactionTooLarge,
+                "ERR the transaction is too large. "
+                + $"The limit is {maxBytes} bytes (less if it has many short commands) {RedisErrors.ByMemory}");
+        }
+
+        if (heldBytes > SmallBytes && !share.TryGrow(heldBytes - share.Bytes))
+            return new(ErrorKind.Overloaded, "TRYAGAIN too many large transactions are waiting for EXEC on this node");
+
+        calls.Add(invocation with { Args = args.Keep() });
+        if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
+        Needs |= command.IsScriptInTransaction ? Rights.Read : command.NeedsWith(args);
+        reply.Status("QUEUED"u8);
+        return null;
+    }
+
+    /// <summary>Gives the commands their scripts. A script that is wrong or unknown fails only its own command.</summary>
+    /// <returns>The error if the transaction must be tried again; else null.</returns>
+    public async Task<RespError?> FindScriptsAsync(RedisSession session)
+    {
+        bool hasLeftSocket = false;
+        Dictionary<ReadOnlyMemory<byte>, Script>? libraries = null; // by the names of their functions
+        for (int i = 0; i < calls.Count; i++)
+        {
+            Invocation call = AtShard(calls[i], session.Host.Settings.Renamed);
+            if (call.Row.Script == ScriptArgument.None) continue;
+            if (!hasLeftSocket) await session.Host.Router.Yield(); // many texts take long together
+            hasLeftSocket = true;
+            bool isFunction = call.Row.Script == ScriptArgument.Function;
+            Script script = (isFunction ? libraries?.GetValueOrDefault(calls[i].Args[1]) : null)
+                ?? await ScriptLookup.FindAsync(session, call).ConfigureAwait(false);
+            if (isFunction) (libraries ??= new(ByteKeys.Instance))[calls[i].Args[1]] = script;
+            if (script.Error is { IsTemporary: true } error) return error;
+            calls[i] = calls[i] with { Script = script };
+        }
+
+        return null;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => share.Dispose();
+
+    private static Invocation AsScript(Invocation call, RenamedCommands? renamed)
+    {
+        ReadOnlyMemory<byte> name = renamed?.SentNameOf(call.Args.Span(0)) ?? call.Args[0]; // a script must use the client's name
+        IEnumerable<ReadOnlyMemory<byte>> arguments = Enumerable.Range(1, call.Args.Count - 1).Select(i => call.Args[i]);
+        return call with { Row = ReadingScript, Args = RespArgs.Of([.. ScriptOfOneCommand, name, .. arguments]) };
+    }
+}

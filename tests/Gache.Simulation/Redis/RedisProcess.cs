@@ -1,0 +1,44 @@
+using Gache.Commands;
+using Gache.Node.Channels;
+using Gache.Node.Requests;
+using Gache.Node.Wiring;
+using Gache.Primitives;
+using Gache.Redis;
+using Gache.Redis.Acl;
+using Gache.Replication.Node;
+using Gache.Simulation.Access;
+using Gache.Simulation.Clock;
+using Gache.Simulation.Nodes;
+
+namespace Gache.Simulation.Redis;
+
+/// <summary>A process as its Redis clients and the checks see it.</summary>
+internal sealed class RedisProcess(SimulatedNode node, NodeParts parts)
+{
+    /// <summary>The options of all commands. Two of the largest values fit into an entry of the simulated log.</summary>
+    public static readonly CallOptions Options =
+        new(IsVersion3: false, MaxValueBytes: 3_000, MaxReplyBytes: 1 << 20) { Rights = KeyRights.All };
+
+    /// <summary>The real host. It has a source of randomness of its own, so that it leaves that of the node as it is.</summary>
+    public RedisHost Host { get; } = new(parts.Settings, parts, new SeededRandom(node.Process.Nonce));
+
+    /// <summary>The process.</summary>
+    public SimulatedProcess Process => node.Process;
+
+    /// <summary>The machine on which it runs.</summary>
+    public Machine Machine => node.Machine;
+
+    /// <summary>The bytes that commands have reserved and not given back.</summary>
+    public long ReservedBytes =>
+        Host.Queued.Taken + Host.Running.Taken + Host.Answers.Taken + Host.Tracking.QueueBudget.Taken + node.Forwarded!.Taken;
+
+    /// <summary>Logs a client in: as a user if the node knows that one, else with the password or the cluster's key.</summary>
+    public RedisLogin LogIn()
+    {
+        string? secret = parts.Access?.Rules?.Find(RightsWorld.AppToken) is null ? Host.Settings.Passwords?.All[0] : RightsWorld.AppToken;
+        var login = new RedisLogin(parts.Logins, hasClusterKey: secret is null);
+        bool isIn = secret is null || login.LogInAsync(name: null, secret).AsTask() is { IsCompletedSuccessfully: true, Result: null };
+        Invariant.Holds(isIn, "a right login was refused or delayed");
+        return login;
+    }
+}
