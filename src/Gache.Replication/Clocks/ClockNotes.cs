@@ -14,7 +14,7 @@ internal sealed class ClockNotes(StepState state, Action<ClockNote> save)
 {
     private const long EveryTicks = 1_000;
 
-    private (ulong Term, bool HasLed) saved;
+    private (ulong Term, bool IsSettled) saved;
     private long savedTick;
 
     /// <summary>Saves a note for each new leader, and every ten seconds while a record has a TTL.</summary>
@@ -22,9 +22,10 @@ internal sealed class ClockNotes(StepState state, Action<ClockNote> save)
     {
         bool isTimeDue = state.Since(savedTick) >= EveryTicks && !state.IsLoading && state.Store.NextDueMilliseconds != ulong.MaxValue;
 
-        // A new leader saves twice, because the log that it applies may move its clock on.
+        // A member saves twice in a term. The log that a new leader applies may move its clock on, and a follower sets its clock only
+        // by a message that was on time.
         ulong term = state.Clock.HeardTerm;
-        (ulong, bool) now = (term, saved == (term, true) || (state.IsLeader && state.IsTermApplied));
+        (ulong, bool) now = (term, saved == (term, true) || (state.IsLeader ? state.IsTermApplied : state.Clock.IsConfirmed));
         if (now == saved && !isTimeDue) return;
         (saved, savedTick) = (now, state.NowTick);
         if (state.Clock.Note is { } note) state.WriteInBackground(() => save(note));

@@ -24,15 +24,18 @@ internal sealed class Downtime
     {
         ClockReport[] all = term == electionTerm ? [own, .. electors.Values] : [own];
 
-        // A wall clock may be set wrongly, so it counts only if nobody has anything better. An earlier version may have.
-        bool hasNobodyHeard = Array.TrueForAll(all, static report => report.Source == ClockSource.Wall);
-        ClockSource source = hasNobodyHeard ? ClockSource.Wall : ClockSource.Monotonic;
-
         // The time of a leader replaces that of all earlier ones, which may have been ahead of it.
         ulong lastTerm = Math.Max(lastLogTerm, all.Max(static report => report.Term));
+        ClockReport[] trusted = Array.FindAll(all, report => report.Term == lastTerm && report.Source == ClockSource.Monotonic);
+
+        // A wall clock may be set wrongly, so it counts only if nobody has anything better. An earlier version may have.
+        // A monotonic clock that has missed the last leader cannot tell the time, but it still limits the wall clocks.
+        bool usesWallClocks = trusted.Length == 0
+            && Array.TrueForAll(all, static report => report.Source != ClockSource.Unknown)
+            && Array.Exists(all, report => report.Term == lastTerm);
+        if (usesWallClocks) trusted = Array.FindAll(all, report => report.Term == lastTerm || report.Source == ClockSource.Monotonic);
 
         // The earliest time wins. A key that lives too long does less harm than a lock that ends too early.
-        return all.Where(report => report.Source == source && report.Term == lastTerm)
-            .Select(static report => report.Milliseconds).DefaultIfEmpty().Min();
+        return trusted.Select(static report => report.Milliseconds).DefaultIfEmpty().Min();
     }
 }

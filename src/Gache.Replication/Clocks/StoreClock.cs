@@ -1,4 +1,3 @@
-using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Time;
 
@@ -19,17 +18,12 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
     /// <summary>The date while an import is unfinished. Only its source decides then which keys have expired.</summary>
     private const ulong HeldDate = 1;
 
-    /// <summary>A longer silence of the leader is a gap. For this time after it, messages may come from the backlog of a socket.</summary>
-    private const ulong GapMilliseconds = 250;
-
+    private readonly ExpectedTime expected = new(time);
     private ulong? standsAt;
     private ulong applied;
     private ulong told;
     private ulong toldInTerm;
-    private long? toldTimestamp; // null until this process has heard a leader, or has been one
-    private ulong toldLateBy; // how long that message had been on its way, in milliseconds
-    private long? gapEndTimestamp; // null if this leader has had no gap
-    private ulong restoredDate; // of the time that an earlier process had heard
+    private bool hasHeard; // this process has heard a leader, or has been one
     private ulong leadsInTerm;
     private ulong startMilliseconds;
     private long startTimestamp;
@@ -41,19 +35,21 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
     public ulong HeardTerm => toldInTerm;
 
     /// <summary>The note for the next start. Null if this process has heard no leader, so that the old note is still the best.</summary>
-    public ClockNote? Note =>
-        toldTimestamp is { } since ? new(toldInTerm, told, MachineDate - Math.Min(MachineDate, AgeOfTold(since))) : null;
+    public ClockNote? Note => hasHeard ? new(toldInTerm, told, MachineDate - Math.Min(MachineDate, AgeOfTold)) : null;
 
     /// <summary>The store time that this member expects now, if the time without a leader counts.</summary>
-    public ClockReport Report => toldTimestamp is { } since
-        ? new(ClockSource.Monotonic, toldInTerm, told + AgeOfTold(since))
-        : new(ClockSource.Wall, toldInTerm, restoredDate == 0 ? 0 : told + (Math.Max(MachineDate, restoredDate) - restoredDate));
+    public ClockReport Report => new(expected.Source, toldInTerm, expected.Milliseconds);
+
+    /// <summary>True if a message of the last leader was on time, so that <see cref="Report"/> rests on that leader's time.</summary>
+    public bool IsConfirmed { get; private set; }
 
     /// <summary>The date up to which keys have expired, in milliseconds since 1970.</summary>
     public ulong Date => At(0).Date;
 
     /// <summary>The date of this machine, in milliseconds since 1970. An import does not hold it.</summary>
     public ulong MachineDate => (ulong)Math.Max(1, time.GetUtcNow().ToUnixTimeMilliseconds());
+
+    private ulong AgeOfTold => Math.Max(expected.Milliseconds, told) - told;
 
     /// <summary>Returns a store time together with the date of this machine.</summary>
     public Moment At(ulong storeTime)
@@ -74,15 +70,18 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
     {
         bool isNews = term > toldInTerm || (term == toldInTerm && milliseconds > told);
         if (!isNews) return;
-        if (term == toldInTerm && term != leadsInTerm && toldTimestamp is { } last) MeasureLateness(last, milliseconds - told);
-        else (toldLateBy, gapEndTimestamp) = (0, null);
-        (toldInTerm, told, toldTimestamp) = (term, milliseconds, time.GetTimestamp());
+        if (term > toldInTerm) IsConfirmed = false;
+        if (term == leadsInTerm) expected.Set(milliseconds);
+        else IsConfirmed |= expected.Receive(milliseconds);
+        (toldInTerm, told, hasHeard) = (term, milliseconds, true);
     }
 
     /// <summary>Continues from the note of an earlier process, unless the log has entries of a later leader.</summary>
     public void Restore(ClockNote note, ulong lastLogTerm)
     {
-        if (note.Term >= lastLogTerm) (toldInTerm, told, restoredDate) = (note.Term, note.Milliseconds, note.Date);
+        if (note.Term < lastLogTerm) return;
+        (toldInTerm, told) = (note.Term, note.Milliseconds);
+        expected.Restore(note);
     }
 
     /// <summary>Returns true once <see cref="Lead"/> was called for a term.</summary>
@@ -121,21 +120,6 @@ internal sealed class StoreClock(TimeProvider time, KeyValueStore store)
         ulong now = Now();
         standsAt = isStopped ? now + CountedStopMilliseconds : null;
     }
-
-    /// <summary>Finds how long a message has waited, as in the socket of a paused process. It must not set the report back.</summary>
-    /// <remarks>
-    /// The message is late if this node's clock has advanced more than the leader's. That counts only right after a gap: a leader that is
-    /// still heard afterwards is right, even if its clock has stood still. A quarter of the leader's advance allows for drift.
-    /// </remarks>
-    private void MeasureLateness(long lastTimestamp, ulong advance)
-    {
-        if (MillisecondsSince(lastTimestamp) > GapMilliseconds) gapEndTimestamp = time.GetTimestamp();
-        ulong passed = gapEndTimestamp is { } end && MillisecondsSince(end) <= GapMilliseconds ? AgeOfTold(lastTimestamp) : 0;
-        toldLateBy = passed - Math.Min(passed, advance + (advance / 4));
-        if (Planted.Is(PlantedFault.LateHeartbeatTrusted)) toldLateBy = 0;
-    }
-
-    private ulong AgeOfTold(long timestamp) => toldLateBy + MillisecondsSince(timestamp);
 
     private ulong MillisecondsSince(long timestamp) => (ulong)Math.Max(0, (long)time.GetElapsedTime(timestamp).TotalMilliseconds);
 

@@ -1,12 +1,9 @@
 using Gache.Raft.Messages;
 using Gache.Replication.Clocks;
 using Gache.Replication.Reads;
-using Gache.Replication.Requests;
 using Gache.Replication.Transport;
 using Gache.Store.Commands;
-using Gache.Store.Effects;
 using Gache.Store.Settings;
-using Gache.Store.Slots;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -70,23 +67,42 @@ public sealed class DowntimeTests
     }
 
     [Theory]
-    [InlineData(0, 60_800ul, 61_000ul)] // they have waited in a socket
-    [InlineData(50, 1_400ul, 1_400ul)] // the leader's clock has stood still, and it leads on
-    public void After_a_gap_only_heartbeats_that_keep_coming_set_the_report_back(int pace, ulong least, ulong most)
+    [InlineData(2, 0, 61_000ul)] // they have waited in a socket
+    [InlineData(3, 0, 61_000ul)] // also after a handover
+    [InlineData(2, 50, 1_400ul)] // the leader's clock has stood still, and it leads on
+    [InlineData(3, 50, 1_400ul)]
+    public void After_a_gap_only_heartbeats_that_keep_coming_set_the_report_back(ulong term, int pace, ulong expected)
     {
         using var room = Room.OfVoters(1);
         var clock = new StoreClock(room.Time, room.Leader.Store);
-        clock.Hear(term: 2, milliseconds: 1_000);
+        HearHeartbeats(room, clock, term: 2, first: 0, last: 1_000, pace: 50);
         room.Time.Advance(Minute);
-        for (ulong told = 1_050; told <= 1_400; told += 50)
-        {
-            room.Time.Advance(TimeSpan.FromMilliseconds(pace));
-            clock.Hear(term: 2, told);
-        }
+        HearHeartbeats(room, clock, term, first: 1_050, last: 1_400, pace);
 
         ClockNote note = clock.Note!.Value;
-        Assert.InRange(clock.Report.Milliseconds, least, most);
-        Assert.Equal(clock.Report.Milliseconds, note.Milliseconds + clock.MachineDate - note.Date);
+        Assert.Equal(new ClockReport(ClockSource.Monotonic, term, expected), clock.Report);
+        Assert.Equal(expected, note.Milliseconds + clock.MachineDate - note.Date);
+    }
+
+    [Fact]
+    public void A_member_that_is_frozen_right_after_its_start_goes_by_its_note()
+    {
+        using var room = Room.OfVoters(1);
+        var clock = new StoreClock(room.Time, room.Leader.Store);
+        clock.Restore(new ClockNote(Term: 2, Milliseconds: 1_000, clock.MachineDate), lastLogTerm: 2);
+        room.Time.Advance(Minute);
+        HearHeartbeats(room, clock, term: 3, first: 1_050, last: 1_400, pace: 0);
+        Assert.Equal(new ClockReport(ClockSource.Monotonic, Term: 3, Milliseconds: 61_000), clock.Report);
+    }
+
+    [Theory]
+    [InlineData(8_000ul, 8_000ul)]
+    [InlineData(99_000ul, 9_000ul)]
+    public void A_monotonic_clock_that_has_missed_the_last_leader_limits_a_wall_clock(ulong byWallClock, ulong expected)
+    {
+        var downtime = new Downtime();
+        downtime.Hear(term: 5, elector: default, new ClockReport(ClockSource.Monotonic, Term: 3, Milliseconds: 9_000));
+        Assert.Equal(expected, downtime.Estimate(term: 5, new ClockReport(ClockSource.Wall, Term: 4, byWallClock), lastLogTerm: 4));
     }
 
     [Fact]
@@ -106,6 +122,16 @@ public sealed class DowntimeTests
         Assert.Equal(0ul, new Downtime().Estimate(term: 5, report, lastLogTerm: 4));
     }
 
+    /// <summary>Lets a clock hear heartbeats that were sent 50 ms apart, and arrive <paramref name="pace"/> ms apart.</summary>
+    private static void HearHeartbeats(Room room, StoreClock clock, ulong term, ulong first, ulong last, int pace)
+    {
+        for (ulong told = first; told <= last; told += 50)
+        {
+            room.Time.Advance(TimeSpan.FromMilliseconds(pace));
+            clock.Hear(term, told);
+        }
+    }
+
     /// <summary>Returns a shard with a key that has two minutes to live.</summary>
     private static Room WithKey(int voters, bool countsDowntime, uint level = FeatureLevels.Latest)
     {
@@ -116,7 +142,7 @@ public sealed class DowntimeTests
         RestartAll(room, TimeSpan.Zero);
         room.Until("one leads", () => room.Seats.Exists(static seat => seat.Core.HasCommittedInTerm));
         room.Tick(10);
-        Task writing = room.Leader.Replica.RunAsync(new PutForTwoMinutes()).AsTask();
+        Task writing = room.Leader.Replica.RunAsync(new PutWithTtl("k", milliseconds: 120_000)).AsTask();
         room.Until("the key is written", () => writing.IsCompleted);
         return room;
     }
@@ -136,19 +162,5 @@ public sealed class DowntimeTests
         using ReadAnswer answer = room.Answered(room.Leader.Replica.ReadAsync(Key, ReadLevel.Linearizable).AsTask());
         Assert.Null(answer.Refusal);
         return (int?)(answer.ExpiresInMilliseconds / 1_000);
-    }
-
-    private sealed class PutForTwoMinutes : StoreRequest
-    {
-        public override int Count => 1;
-
-        public override int Bytes => 1;
-
-        public override bool Run(AppliedKeys keys, Refusal? noSpace)
-        {
-            keys.BeginCommand(Slot.Of(Key), null);
-            keys.Put(Key, "v"u8, new Expiry(ExpiryKind.After, 120_000));
-            return keys.EndCommand(out _) != CommandEnd.EntryFull;
-        }
     }
 }

@@ -21,7 +21,8 @@ internal sealed class Outages(RedisWorld redis, SeededRandom random) : IRedisWor
         (string key, TimeSpan began) = (redis.NewKey(), redis.Now);
         if ((await connection.SendAsync($"SET {key} v EX {Ttl.TotalSeconds}").ConfigureAwait(false))[0].IsExecuted)
         {
-            await StopMajorityAsync().ConfigureAwait(false);
+            if (random.Chance(0.4)) await HandOverBesideFrozenFollowerAsync().ConfigureAwait(false);
+            else await StopMajorityAsync().ConfigureAwait(false);
             await CheckAsync(key, endsAt: began + Ttl).ConfigureAwait(false);
         }
 
@@ -38,6 +39,25 @@ internal sealed class Outages(RedisWorld redis, SeededRandom random) : IRedisWor
             else machine.Kill();
         }
 
+        await EndOutageAsync().ConfigureAwait(false);
+    }
+
+    /// <summary>The frozen follower later reads old heartbeats of a leader that is new to it.</summary>
+    private async Task HandOverBesideFrozenFollowerAsync()
+    {
+        List<Machine> all = redis.World.Machines;
+        if (all.Find(static one => one.IsLeader) is not { } leader || all.Count == 1) return;
+        random.Pick(all.FindAll(one => one != leader)).Pause();
+        await redis.DelayAsync(random.Between(TimeSpan.Zero, Second)).ConfigureAwait(false);
+        leader.Stop();
+        await redis.DelayAsync(random.Between(TimeSpan.Zero, Second)).ConfigureAwait(false);
+        if (random.Chance(0.3)) all.Find(static one => one.IsLeader)?.Kill();
+        await EndOutageAsync().ConfigureAwait(false);
+    }
+
+    private async Task EndOutageAsync()
+    {
+        List<Machine> all = redis.World.Machines;
         await redis.DelayAsync(random.Between(2 * Second, 6 * Second)).ConfigureAwait(false);
         all.ForEach(static machine => machine.Resume());
         all.ForEach(static machine => machine.Start());

@@ -1,0 +1,57 @@
+using Gache.Primitives;
+
+namespace Gache.Replication.Clocks;
+
+/// <summary>The store time that this member expects now, if store time never stands still. Owned by the step.</summary>
+/// <remarks>
+/// A message may have waited for any time, as in the socket of a paused process. It then tells a time that is too early. So any message
+/// may move this clock forward, but only a message that was on time may set it back. Terms play no part: with
+/// <c>--count-downtime</c>, each leader continues the time of the last one.
+/// </remarks>
+internal sealed class ExpectedTime(TimeProvider time)
+{
+    private const long SampleMilliseconds = 200;
+    private const long JitterMilliseconds = 50;
+
+    private readonly long origin = time.GetTimestamp();
+    private (ulong Milliseconds, long Reading)? anchor; // a store time, and what the clock of Source showed then
+    private (ulong Milliseconds, long ReceivedAt)? sample; // an earlier message, and what the monotonic clock showed then
+
+    /// <summary>The clock that has measured the time since the last known store time.</summary>
+    public ClockSource Source { get; private set; } = ClockSource.Wall;
+
+    /// <summary>The expected store time in milliseconds; 0 if this member has never known one.</summary>
+    public ulong Milliseconds => anchor is { } known ? known.Milliseconds + (ulong)Math.Max(0, Reading - known.Reading) : 0;
+
+    private long Monotonic => (long)time.GetElapsedTime(origin).TotalMilliseconds;
+
+    private long Reading => Source == ClockSource.Monotonic ? Monotonic : time.GetUtcNow().ToUnixTimeMilliseconds();
+
+    /// <summary>Continues from the note of an earlier process, by the wall clock.</summary>
+    public void Restore(ClockNote note) => anchor = (note.Milliseconds, (long)note.Date);
+
+    /// <summary>Sets the clock to the present store time, in milliseconds.</summary>
+    public void Set(ulong milliseconds) => (Source, anchor) = (ClockSource.Monotonic, (milliseconds, Monotonic));
+
+    /// <summary>Records the store time of a leader's message, in milliseconds. Returns true if the message was on time.</summary>
+    public bool Receive(ulong milliseconds)
+    {
+        bool isOnTime = IsOnTime(milliseconds) || Planted.Is(PlantedFault.LateHeartbeatTrusted);
+        Set(isOnTime ? milliseconds : Math.Max(milliseconds, Milliseconds));
+        return isOnTime;
+    }
+
+    private bool IsOnTime(ulong milliseconds)
+    {
+        long now = Monotonic;
+        (ulong Milliseconds, long ReceivedAt) earlier = sample ??= (milliseconds, now);
+        long passed = now - earlier.ReceivedAt;
+        if (passed < SampleMilliseconds) return false;
+        sample = (milliseconds, now);
+
+        // Two messages were on time if they arrive as far apart as they were sent. The first message after a pause arrives much later
+        // than that, and the rest of the backlog much sooner.
+        long advance = (long)milliseconds - (long)earlier.Milliseconds;
+        return Math.Abs(advance - passed) <= JitterMilliseconds;
+    }
+}
