@@ -16,7 +16,9 @@ internal sealed class PastCut(ShardId shard, PastStart start, PastMoment moment)
     private ulong lastIncluded = start.Index;
     private (ulong Date, ulong StoreTime)? cut;
     private ulong lastEarly; // the last entry behind the cut that the moment must have; 0 if there is none
-    private bool mayBeBeforeStart;
+
+    /// <summary>True if a clock may have shown the moment before the start, too. The moment is then refused.</summary>
+    public bool MayBeBeforeStart { get; set; }
 
     /// <summary>True once an entry after the moment was seen.</summary>
     public bool IsFound => cut is not null;
@@ -44,7 +46,7 @@ internal sealed class PastCut(ShardId shard, PastStart start, PastMoment moment)
 
         // A clock that was days behind leaps over the moment when it is corrected. It may have shown the moment before it went back.
         if (cut is null && start.Calendar.Setbacks > 0)
-            mayBeBeforeStart = date > calendarBefore.DateOf(time) + StoreCalendar.MostRepeatedMilliseconds;
+            MayBeBeforeStart |= date > calendarBefore.DateOf(time) + StoreCalendar.MostRepeatedMilliseconds;
 
         cut ??= moment.IsIndex ? (date, time) : (moment.Value, Math.Min(time, TimeOfMoment(calendarBefore, timeBefore)));
         bool mayChangeKeys = entry.Kind == EntryKind.Command && (CommandKind)entry.Payload.Span[0] != CommandKind.Calendar;
@@ -57,7 +59,7 @@ internal sealed class PastCut(ShardId shard, PastStart start, PastMoment moment)
     public (ulong Date, ulong StoreTime) Finish()
     {
         if (moment.IsIndex) return cut ?? (calendar.DateOf(time), time);
-        bool cameTwice = lastEarly != 0 || mayBeBeforeStart || start.Calendar.RepeatedUntil > moment.Value;
+        bool cameTwice = lastEarly != 0 || MayBeBeforeStart || start.Calendar.RepeatedUntil > moment.Value;
         if (!cameTwice) return cut ?? (moment.Value, TimeOfMoment(calendar, time));
         string places = lastEarly == 0
             ? $"{PastMoment.NamePlace(shard, lastIncluded)} for the last occurrence of that time"

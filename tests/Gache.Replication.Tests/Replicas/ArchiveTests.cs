@@ -197,6 +197,23 @@ public sealed class ArchiveTests : IDisposable
     }
 
     [Fact]
+    public void A_time_of_a_clock_that_went_back_by_days_is_refused_while_the_archive_has_an_earlier_state()
+    {
+        Write(Start(keptBytes: 1));
+        ulong setbackIndex = room.Leader.Core.LastIndex;
+        room.Time.DateError = TimeSpan.FromDays(-9);
+        Write(null, writes: 400); // the node deletes its log meanwhile, so the archive continues from a later snapshot
+        Archiver archiver = Open();
+        Round(archiver);
+        Round(archiver);
+        Moment moment = Write(archiver);
+
+        List<ObjectName> snapshots = Archive.ListSnapshotsAsync(room.Leader.Identity.Shard, Stop).AsTask().Now();
+        Assert.InRange(setbackIndex, snapshots[0].Last, snapshots[^1].Last - 1);
+        Assert.Null(Replay(moment.Date));
+    }
+
+    [Fact]
     public void Nodes_without_a_past_and_unknown_entries_are_refused()
     {
         StartRoom(1, new(TimeSpan.Zero, 0));

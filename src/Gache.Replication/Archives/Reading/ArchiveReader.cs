@@ -42,7 +42,12 @@ public sealed class ArchiveReader(Archive archive, ArchivedShard shard, PastMome
         (PastCut? cut, LogEnd start, ulong index) = (null, chain.End, 0);
         await foreach ((PastPieceKind kind, ReadOnlyMemory<byte> body) in chain.ReadAsync(last, stop).ConfigureAwait(false))
         {
-            if (kind == PastPieceKind.Start) (start, cut) = (chain.End, Begin(chain.End));
+            if (kind == PastPieceKind.Start)
+            {
+                (start, cut) = (chain.End, Begin(chain.End));
+                cut.MayBeBeforeStart = await FollowsSetbackAsync(start, stop).ConfigureAwait(false); // its refusal names a position
+            }
+
             ReadOnlyMemory<byte> wanted = kind == PastPieceKind.Entries ? Cut(cut!, index, body) : body;
             index = chain.End.Index;
             double share = moment.IsIndex ? Share(start.Index, index, last) : Share(start.Date, chain.End.Date, moment.Value);
@@ -73,13 +78,29 @@ public sealed class ArchiveReader(Archive archive, ArchivedShard shard, PastMome
 
     private bool Reaches(ShardPoint point) => moment.Value <= (moment.IsIndex ? point.Index : point.Date + PastMoment.MarginMilliseconds);
 
+    /// <summary>Returns true if a clock went back across the moment.</summary>
+    private bool Crosses(Setback setback) =>
+        !moment.IsIndex && !moment.Includes(0, setback.From) && setback.To + PastCut.PromisedMilliseconds <= moment.Value;
+
+    /// <summary>Returns true if a clock went back across the moment, and the archive has a state from before that.</summary>
+    /// <remarks>The dates do not tell whether the clock was wrong before the setback or after it, however large it is.</remarks>
+    private async Task<bool> FollowsSetbackAsync(LogEnd start, CancellationToken stop)
+    {
+        if (moment.IsIndex || start.Calendar.Setbacks == 0) return false;
+        ulong setbackIndex = shard.End.Setbacks.LastOrDefault(Crosses).Index;
+        List<ObjectName> snapshots = await archive.ListSnapshotsAsync(shard.Id, stop).ConfigureAwait(false);
+
+        // A setback in a gap of the log is not listed. An earlier snapshot with a far later date shows it, too.
+        ulong farLater = moment.Value + StoreCalendar.MostRepeatedMilliseconds;
+        return snapshots.Exists(snapshot => snapshot.Last < setbackIndex || (snapshot.Last < start.Index && snapshot.Stamp > farLater));
+    }
+
     private PastCut Begin(LogEnd start)
     {
         if (moment.IsIndex || start.Calendar.IsSet) RefuseIfBefore(start.Index, start.Date, start.Calendar);
-        foreach ((ulong index, ulong from, ulong to) in moment.IsIndex ? [] : shard.End.Setbacks)
+        foreach ((ulong index, ulong from, ulong to) in shard.End.Setbacks.Where(Crosses))
         {
-            bool cameTwice = !moment.Includes(0, from) && to + PastCut.PromisedMilliseconds <= moment.Value;
-            if (cameTwice && (index > start.Index || from - to <= StoreCalendar.MostRepeatedMilliseconds))
+            if (index > start.Index || from - to <= StoreCalendar.MostRepeatedMilliseconds)
                 throw PastCut.Ambiguous($"{PastMoment.NamePlace(shard.Id, index)} (the position where the clock was set back)");
         }
 
