@@ -61,6 +61,9 @@ public sealed class WriteAheadLog : IDisposable
     /// <summary>True if the next segment exists, in which the log continues when the current one is full.</summary>
     public bool HasNextSegment => chain.HasSpare;
 
+    /// <summary>True if there is no next segment, and less than an eighth of the current one is left.</summary>
+    public bool IsNearlyFull => !chain.HasSpare && chain.Written.Offset > chain.Last.Size / 8 * 7;
+
     /// <summary>The number of entries that wait for the writer. A write without entries counts as one.</summary>
     public int EntriesWaiting => queue.EntriesWaiting;
 

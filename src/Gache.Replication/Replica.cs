@@ -1068,6 +1068,7 @@ public sealed class Replica : ITransportEvents
     private NextProposal Propose()
     {
         if (!state.IsLeader || core.IsWriting || state.IsLoading || taker.IsFull || transfer.HoldsProposals) return NextProposal.AfterInput;
+        if (missing.HoldsProposals) return NextProposal.AfterInput;
         if (rehearser.IsLongPending || indexes.IsBehind) return NextProposal.AfterApply;
         calendar.ProposeIfDue();
         if (snapshots.WantsFixedIndex) snapshots.LeadToFixedIndex();
@@ -1112,7 +1113,7 @@ public sealed class Replica : ITransportEvents
         Evictor.Follow(state, space, rehearser);
         if (space.FollowLimit()) Status = Status with { MaxStoreBytes = space.MemoryBoundBytes };
         History.Signal(parts.HandOver);
-        space.Wrote(taker.Pump(state.IsLeader, isUrgent: space.IsOwnLow));
+        space.Wrote(taker.Pump(state.IsLeader, isUrgent: space.IsOwnLow, isOverLimit: taker.IsBusy && space.IsOverOwnLimit));
         if (space.IsLookDue) LookAtTheDisk();
         members.Joins.Applied(state.AppliedIndex);
         levels.Continue();

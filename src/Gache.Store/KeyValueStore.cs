@@ -66,6 +66,9 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>The part of <see cref="Bytes"/> in the old records that a snapshot and backups keep for a while.</summary>
     public long PreimageBytes => (table.Capture?.PreimageBytes ?? 0) + table.Backups.Sum(static backup => backup.KeptBytes);
 
+    /// <summary>The part of <see cref="PreimageBytes"/> that a snapshot keeps.</summary>
+    public long SnapshotPreimageBytes => table.Capture?.PreimageBytes ?? 0;
+
     /// <summary>The part of <see cref="Bytes"/> that keys, values and stored answers use.</summary>
     public long ContentBytes => table.Blocks.UsedBytes + ledger.ValueBytes;
 
@@ -242,6 +245,12 @@ public sealed partial class KeyValueStore : IDisposable
         };
         table.Capture = new SnapshotCapture(head, table, ledger, preimageBytesMax);
         return table.Capture;
+    }
+
+    /// <summary>Frees the old records of each backup that keeps many removed ones. Such a backup continues at a later index.</summary>
+    public void ReleaseBackupRecords()
+    {
+        foreach (Backups.SlotsCapture backup in table.Backups) backup.GiveUpIfLarge();
     }
 
     /// <summary>Starts to restore a snapshot. The store must be empty (<see cref="Clear"/>), and nobody may read it before the restore is finished.</summary>

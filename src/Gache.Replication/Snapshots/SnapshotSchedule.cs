@@ -18,6 +18,8 @@ namespace Gache.Replication.Snapshots;
 internal sealed class SnapshotSchedule
 {
     private const long LowForTicks = 100; // by then a member with a nearly full disk has reported it, and waits for a fixed index
+    private const long FirstPauseTicks = 10;
+    private const long LongestPauseTicks = 6_000;
     private const int LengthParts = 8;
     private const int MostPlaces = 4; // at most half as long again
     private const long WorthwhileLogBytes = 8 << 20;
@@ -44,6 +46,7 @@ internal sealed class SnapshotSchedule
     private ulong givenUpIndex; // of the last snapshot that was given up
     private (long Free, long Content) begunWith; // free disk space and size of the state when the last snapshot began
     private (long Free, long Content)? givenUpForRoom;
+    private (long Tick, long PauseTicks) lastFailure; // of the disk, since the last snapshot was taken
     private bool isOldToDelete = true; // older snapshots may exist, at first those of an earlier run
     private (ulong Write, ulong Index) pendingMark;
     private ulong durableMark; // the snapshot that a start would load
@@ -107,7 +110,9 @@ internal sealed class SnapshotSchedule
             DeleteOld(SnapshotFolder.Kept);
         }
 
-        isFixedIndexDue = OthersMayWaitForFixedIndex();
+        // The way to a fixed index fills the log. A read-only replica gains nothing by it, and its log may have no next segment.
+        bool isWritable = state.ReadOnlyBecause is null;
+        isFixedIndexDue = isWritable && OthersMayWaitForFixedIndex();
         if (taker.IsBusy || state.IsLoading)
         {
             isDue = false;
@@ -117,7 +122,8 @@ internal sealed class SnapshotSchedule
         // On a nearly full disk a snapshot makes room, if the log is long enough or the state became smaller.
         bool makesRoom = space.IsOwnLow && (log.BytesSinceSnapshot > WorthwhileLogBytes || space.ExpectedSnapshotBytes < taker.LastSizeBytes / 8 * 7);
         makesRoom |= shrinkage.WantsSnapshot(store.ContentBytes);
-        isDue = (files.WantsSnapshot || makesRoom || BytesToReplay > AfterBytes()) && !HadNoRoomForLess();
+        bool mayTry = isWritable && state.Since(lastFailure.Tick) >= lastFailure.PauseTicks && !HadNoRoomForLess();
+        isDue = mayTry && (files.WantsSnapshot || makesRoom || BytesToReplay > AfterBytes());
         if (isNeededNow)
         {
             isDue = true;
@@ -247,7 +253,7 @@ internal sealed class SnapshotSchedule
         derivedBeforeSnapshot = store.DerivedBytes;
         if (state.IsLoading || mark.Index <= core.SnapshotIndex) return; // the leader sent a later one, which is loading or loaded
         state.Counters.SnapshotsTaken++;
-        givenUpForRoom = null;
+        (givenUpForRoom, lastFailure) = (null, default);
         state.Logger.SnapshotTaken(mark.Index, store.KeyCount, bytes);
         files.SnapshotTaken(mark.Index);
         isOldToDelete = true;
@@ -260,10 +266,11 @@ internal sealed class SnapshotSchedule
         NowTaken();
     }
 
-    private void GivenUp(ulong index, string why)
+    private void GivenUp(ulong index, string why, bool hasDiskFailed)
     {
         givenUpIndex = index;
         if (space.IsOwnLow) givenUpForRoom = begunWith;
+        else if (hasDiskFailed) lastFailure = (state.NowTick, Math.Clamp(2 * lastFailure.PauseTicks, FirstPauseTicks, LongestPauseTicks));
         state.Logger.SnapshotGivenUp(index, why);
     }
 

@@ -54,8 +54,8 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
     /// <summary>Called when a snapshot is whole and synced, with its size in bytes.</summary>
     public Action<SnapshotMark, long>? Taken { get; set; }
 
-    /// <summary>Called when a snapshot was given up, with the reason.</summary>
-    public Action<ulong, string>? GivenUp { get; set; }
+    /// <summary>Called when a snapshot was given up, with its index, the reason, and true if the disk has failed.</summary>
+    public Action<ulong, string, bool>? GivenUp { get; set; }
 
     /// <summary>Starts a snapshot of the current state, and deletes older ones that the log does not need.</summary>
     /// <param name="store">The state.</param>
@@ -95,14 +95,18 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
     /// <summary>Passes the next chunks to the background thread, as far as it has room. Called in every step.</summary>
     /// <param name="isLeader">True for a leader, which waits if too much changed. Other replicas give the snapshot up.</param>
     /// <param name="isUrgent">True to write at the disk's full speed, because the snapshot makes room.</param>
+    /// <param name="isOverLimit">True if the store, with the old records, is above this member's limit.</param>
     /// <returns>The number of bytes that were passed on.</returns>
-    public long Pump(bool isLeader, bool isUrgent)
+    public long Pump(bool isLeader, bool isUrgent, bool isOverLimit = false)
     {
         if (mark is null || isFinishing) return 0;
         long before = FilledBytes;
         if (capture is { IsComplete: false } unfinished)
         {
-            if (unfinished.IsFull && !isLeader) unfinished.Abandon(); // apply never waits; a follower starts again later
+            // Apply never waits, so a follower starts again later. Its leader admits writes by its own memory: producers may refill a
+            // queue while this snapshot still holds the old jobs.
+            bool needsTooMuch = unfinished.IsFull || (isOverLimit && unfinished.KeepsMuch);
+            if (needsTooMuch && !isLeader) unfinished.Abandon();
             if (unfinished.IsAbandoned)
             {
                 wasOvertaken = true;
@@ -150,7 +154,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
             {
                 queuedChunks--;
                 if (buffer is not null) buffers.Push(buffer);
-                if (failure is not null && ReferenceEquals(mark, current)) GiveUp(failure.Message);
+                if (failure is not null && ReferenceEquals(mark, current)) GiveUp(failure.Message, hasDiskFailed: true);
             });
         });
     }
@@ -173,7 +177,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
                 isFinishing = false;
                 if (failure is not null)
                 {
-                    GiveUp(failure.Message);
+                    GiveUp(failure.Message, hasDiskFailed: true);
                     return;
                 }
 
@@ -185,7 +189,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
         });
     }
 
-    private void GiveUp(string why)
+    private void GiveUp(string why, bool hasDiskFailed = false)
     {
         ulong index = mark!.Index;
         capture?.Abandon();
@@ -195,7 +199,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
             Try(() => writer?.Abandon());
             writer = null;
         });
-        GivenUp?.Invoke(index, why);
+        GivenUp?.Invoke(index, why, hasDiskFailed);
     }
 
     private static Exception? Try(Action work)

@@ -56,9 +56,11 @@ internal sealed class Evictor
     private long ExcessBytes => (space.MemoryBoundBytes / 5) - space.FreeMemoryBytes - SoonFreeBytes;
 
     /// <summary>The memory that removed keys still hold. The size of collections that clients removed is unknown: a tenth.</summary>
-    /// <remarks>Old records count for less than the fifth, so that writes never wait for a slow backup.</remarks>
-    private long SoonFreeBytes => Math.Max(
-        UnsweptBytes + Math.Min(store.PreimageBytes, space.MemoryBoundBytes / 8), store.HasDroppedItems ? space.MemoryBoundBytes / 10 : 0);
+    private long SoonFreeBytes => Math.Max(UnsweptBytes + OldRecordBytes, store.HasDroppedItems ? space.MemoryBoundBytes / 10 : 0);
+
+    /// <summary>The old records that will soon go. A snapshot keeps evicted keys, so a further eviction would free nothing.</summary>
+    /// <remarks>Those of backups count for less than the fifth, so that writes never wait for a slow client.</remarks>
+    private long OldRecordBytes => Math.Max(store.SnapshotPreimageBytes, Math.Min(store.PreimageBytes, space.MemoryBoundBytes / 8));
 
     private long UnsweptBytes => store.HasDroppedItems ? Math.Max(0, sweptGoal - store.SweptBytes) : 0;
 

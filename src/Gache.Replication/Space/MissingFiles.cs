@@ -15,6 +15,10 @@ internal sealed class MissingFiles(
 {
     private int looks; // how often a file was found missing
 
+    /// <summary>True if the leader must propose nothing, not even the expiry of keys.</summary>
+    /// <remarks>Without its folder the log cannot make its next segment. The write that needs one would end the only copy.</remarks>
+    public bool HoldsProposals => looks > 0 && state.Log.IsNearlyFull;
+
     /// <summary>Checks whether all files are there.</summary>
     public void Look()
     {

@@ -105,8 +105,14 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>True if this node's limit left space beside the data at the last check.</summary>
     public bool HasOwnMemoryForData { get; private set; } = true;
 
+    /// <summary>True if the store is above this node's own limit.</summary>
+    public bool IsOverOwnLimit => store.Bytes > OwnLimitBytes;
+
     /// <summary>True if commands that need memory are refused.</summary>
     public bool IsFull => WritableBytes <= 0;
+
+    /// <summary>True if keys will soon be evicted or writes refused. A slow backup must cause neither.</summary>
+    private bool IsMemoryNeeded => FreeMemoryBytes < MemoryBoundBytes / (state.Evictor is null ? 8 : 5);
 
     private long LeastHistoryBytes => Math.Min(history.Bytes, history.LeastBytes); // the history can shrink by the rest (ChangeHistory.Fit)
 
@@ -214,6 +220,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
         if (isLow && !IsLow) LowSinceTick = state.NowTick;
         (MemoryBoundBytes, IsLow) = (bound, isLow);
+        if (!state.IsLoading && IsMemoryNeeded) store.ReleaseBackupRecords();
         if (!state.IsLoading) HasOwnMemoryForData = HoldsData(OwnLimitBytes);
         if (!state.IsLoading) Answers.Look(store.Bytes + LeastHistoryBytes, bound);
         if (!state.IsLoading && state.NowTick - trimTick >= QuietTicks) TrimMemoryIfQuiet();

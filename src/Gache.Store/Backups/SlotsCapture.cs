@@ -30,7 +30,7 @@ internal sealed class SlotsCapture
     /// <param name="slots">The slots as they are now, in ascending order.</param>
     /// <param name="table">The records.</param>
     /// <param name="ledger">Counts the memory.</param>
-    /// <param name="maxKeptBytes">The limit for old records, in bytes.</param>
+    /// <param name="maxKeptBytes">The limit for old records, in bytes. Removed ones count only in <see cref="GiveUpIfLarge"/>.</param>
     public SlotsCapture(IEnumerable<CopiedSlots> slots, SlotTable table, NativeLedger ledger, long maxKeptBytes)
     {
         (this.table, this.maxKeptBytes, preimages, left) = (table, maxKeptBytes, new Preimages(ledger), new Queue<CopiedSlots>(slots));
@@ -48,8 +48,8 @@ internal sealed class SlotsCapture
     /// <summary>The part of <see cref="KeptBytes"/> that is not in large values.</summary>
     public long KeptBlockBytes => preimages.Records.UsedBytes;
 
-    /// <summary>True if the old records have exceeded their limit. The capture cannot continue.</summary>
-    public bool IsOvertaken => keptBytes > maxKeptBytes;
+    /// <summary>True if the old records have needed too much memory. The capture cannot continue.</summary>
+    public bool IsOvertaken { get; private set; }
 
     /// <summary>True after <see cref="End"/>.</summary>
     public bool HasEnded { get; private set; }
@@ -83,14 +83,24 @@ internal sealed class SlotsCapture
     }
 
     /// <summary>Keeps a record that is about to change, if it is not written yet.</summary>
-    public void BeforeChange(int changedTree, ReadOnlySpan<byte> key, in BlockPath present)
+    public void BeforeChange(int changedTree, ReadOnlySpan<byte> key, in BlockPath present, long newWeight)
     {
         int slot = changedTree % Slot.Count;
         if (IsOvertaken || !unwritten.Contains(slot)) return;
         bool isBegun = tree >= 0 && slot == tree % Slot.Count;
         if (isBegun && (changedTree < tree || (changedTree == tree && key.SequenceCompareTo(LastKey) <= 0))) return;
-        preimages.Keep(changedTree, key, in present);
+        preimages.Keep(changedTree, key, in present, newWeight);
         Volatile.Write(ref keptBytes, preimages.Bytes);
+        IsOvertaken = preimages.CopyBytes > maxKeptBytes;
+    }
+
+    /// <summary>Frees the old records if they exceed their limit together with the removed ones. The capture is then overtaken.</summary>
+    public void GiveUpIfLarge()
+    {
+        if (keptBytes <= maxKeptBytes) return;
+        IsOvertaken = true;
+        preimages.Clear();
+        Volatile.Write(ref keptBytes, 0);
     }
 
     /// <summary>Writes the next records of a slot. Returns true if they were the last.</summary>

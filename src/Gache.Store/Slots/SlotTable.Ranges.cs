@@ -2,6 +2,7 @@ using System.IO.Hashing;
 using System.Runtime.CompilerServices;
 using Gache.Store.Blocks;
 using Gache.Store.Items;
+using Gache.Store.Snapshots;
 
 namespace Gache.Store.Slots;
 
@@ -40,7 +41,7 @@ internal sealed unsafe partial class SlotTable
         for (int i = IsCaptured ? first + count - 1 : -1; i >= first; i--)
         {
             path.Set(0, leaf, i);
-            BeforeChange(path.Slot, leaf[i].Key, in path);
+            BeforeChange(path.Slot, leaf[i].Key, in path, newWeight: 0);
         }
 
         CountRange(leaf, first, count, sign: -1);
@@ -63,7 +64,7 @@ internal sealed unsafe partial class SlotTable
         Blocks.Settle();
         Unsafe.SkipInit(out BlockPath missing);
         missing.IsFound = false;
-        for (int i = 0; IsCaptured && i < items.Count; i++) BeforeChange(tree, records[i].Key, in missing);
+        for (int i = 0; IsCaptured && i < items.Count; i++) BeforeChange(tree, records[i].Key, in missing, Preimages.WeightOf(records[i]));
         CountRange(items, 0, items.Count, sign: 1);
     }
 

@@ -277,7 +277,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     public void Remove(ref BlockPath path, bool mayReturn = false)
     {
         ReadOnlySpan<byte> key = path.Record.Key;
-        BeforeChange(path.Slot, key, in path);
+        BeforeChange(path.Slot, key, in path, newWeight: 0);
         LargeBytes old = TakeOut(path.Slot, path.Record, key);
         Count(path.Slot, key, -1);
         Blocks.Remove(ref path, mayReturn);
@@ -358,7 +358,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     private bool Set(ref BlockPath path, in RecordDraft draft)
     {
         int slot = path.Slot;
-        BeforeChange(slot, draft.Key, in path);
+        BeforeChange(slot, draft.Key, in path, IsCaptured ? Preimages.WeightOf(draft) : 0);
         bool existed = path.IsFound;
         LargeBytes old = default;
         if (existed) old = TakeOut(slot, path.Record, draft.Key);
@@ -370,11 +370,11 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         return existed;
     }
 
-    private void BeforeChange(int tree, ReadOnlySpan<byte> key, in BlockPath present)
+    private void BeforeChange(int tree, ReadOnlySpan<byte> key, in BlockPath present, long newWeight)
     {
         Version++;
-        Capture?.BeforeChange(tree, key, in present);
-        foreach (SlotsCapture backup in Backups) backup.BeforeChange(tree, key, in present);
+        Capture?.BeforeChange(tree, key, in present, newWeight);
+        foreach (SlotsCapture backup in Backups) backup.BeforeChange(tree, key, in present, newWeight);
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]

@@ -1,4 +1,5 @@
 using System.Runtime.CompilerServices;
+using System.Runtime.InteropServices;
 using Gache.Store.Blocks;
 using Gache.Store.Memory;
 
@@ -11,7 +12,11 @@ namespace Gache.Store.Snapshots;
 /// </remarks>
 internal sealed class Preimages(NativeLedger ledger)
 {
+    private const int RecordOverheadBytes = 16;
+
     private long largeBytes;
+    private long keptWeight; // of the old records
+    private long copiedWeight; // of the records that have taken their places in the store
 
     /// <summary>The old records.</summary>
     public BlockForest Records { get; } = new(ledger);
@@ -19,14 +24,36 @@ internal sealed class Preimages(NativeLedger ledger)
     /// <summary>The size of the kept records, in bytes. It includes large values that perhaps only the snapshot still needs.</summary>
     public long Bytes => Records.UsedBytes + largeBytes;
 
+    /// <summary>The part of <see cref="Bytes"/> that is new memory. A removed record only keeps the memory that it had.</summary>
+    public long CopyBytes => copiedWeight >= keptWeight ? Bytes : (long)(Bytes * ((double)copiedWeight / keptWeight));
+
+    /// <summary>Returns the approximate memory of a record, in bytes.</summary>
+    public static long WeightOf(in RecordDraft draft) =>
+        WeightOf(draft.Key, (draft.Flags & BlockRecord.LargeFlag) == 0 ? draft.Tail.Length : LargeBytesOf(draft));
+
+    /// <inheritdoc cref="WeightOf(in RecordDraft)"/>
+    public static long WeightOf(BlockRecord record) => WeightOf(record.Key, record.IsLarge ? record.Large.Length : record.Tail.Length);
+
     /// <summary>Keeps the record at <paramref name="present"/>, unless an old record of the key is already kept.</summary>
+    /// <param name="slot">The tree of the record.</param>
+    /// <param name="key">The key of the record.</param>
+    /// <param name="present">The place of the record, which may be missing.</param>
+    /// <param name="newWeight">The weight of the record after the change; 0 for a removal.</param>
     [SkipLocalsInit]
-    public void Keep(int slot, ReadOnlySpan<byte> key, in BlockPath present)
+    public void Keep(int slot, ReadOnlySpan<byte> key, in BlockPath present, long newWeight)
     {
         Unsafe.SkipInit(out BlockPath path);
         Records.Seek(slot, key, ref path);
-        if (path.IsFound) return;
+        long weight = present.IsFound ? WeightOf(present.Record) : 0;
+        if (path.IsFound)
+        {
+            // Every later change counts, because a pop may first shorten a record of several items, and remove it only later.
+            if (!path.Record.IsAbsent) copiedWeight = Math.Max(0, copiedWeight + newWeight - weight);
+            return;
+        }
 
+        keptWeight += present.IsFound ? weight : WeightOf(key, 0);
+        copiedWeight += present.IsFound ? newWeight : WeightOf(key, 0);
         if (present.IsFound)
         {
             BlockRecord old = present.Record;
@@ -54,6 +81,9 @@ internal sealed class Preimages(NativeLedger ledger)
             BlockRecord first = path.Record;
             if (!lastKey.IsEmpty && first.Key.SequenceCompareTo(lastKey) > 0) return;
 
+            // The end of any old record frees memory, so it makes up for copies.
+            long weight = WeightOf(first);
+            (keptWeight, copiedWeight) = (keptWeight - weight, Math.Max(0, Math.Min(copiedWeight, keptWeight) - weight));
             if (first.IsLarge)
             {
                 largeBytes -= LargeBytes.SizeOf(first.OutsideBytes);
@@ -69,6 +99,10 @@ internal sealed class Preimages(NativeLedger ledger)
     {
         if (largeBytes > 0) Records.ReleaseLargeValues(ledger);
         Records.Clear();
-        largeBytes = 0;
+        (largeBytes, keptWeight, copiedWeight) = (0, 0, 0);
     }
+
+    private static long WeightOf(ReadOnlySpan<byte> key, int valueBytes) => (long)RecordOverheadBytes + key.Length + valueBytes;
+
+    private static int LargeBytesOf(in RecordDraft draft) => new LargeBytes(MemoryMarshal.Read<nint>(draft.Tail)).Length;
 }

@@ -8,7 +8,7 @@ namespace Gache.Store.Snapshots;
 /// <remarks>
 /// Call this on the thread that owns the store. The capture walks the records in order of (tree, key). If a record changes before its turn, the old
 /// record is kept. Apply never waits for a capture. When <see cref="IsFull"/> is true, a leader stops proposing and a follower abandons the capture.
-/// At twice the limit the capture abandons itself.
+/// At twice the limit the capture abandons itself. Removed records do not count for this limit, because they take no new memory.
 /// </remarks>
 public sealed class SnapshotCapture
 {
@@ -49,8 +49,11 @@ public sealed class SnapshotCapture
     /// <summary>The size of the kept old records, in bytes.</summary>
     public long PreimageBytes => preimages.Bytes;
 
-    /// <summary>True if the kept old records have reached their limit. Propose nothing until this is false again, or abandon the capture.</summary>
-    public bool IsFull => PreimageBytes >= preimageBytesMax;
+    /// <summary>True if the copies have reached their limit. Propose nothing until this is false again, or abandon the capture.</summary>
+    public bool IsFull => preimages.CopyBytes >= preimageBytesMax;
+
+    /// <summary>True if all old records, with the removed ones, have reached that limit. They may fill the store.</summary>
+    public bool KeepsMuch => PreimageBytes >= preimageBytesMax;
 
     /// <summary>True if the kept old records have reached a quarter of the limit. Continue without pauses.</summary>
     public bool IsFilling => PreimageBytes >= preimageBytesMax / 4;
@@ -104,14 +107,14 @@ public sealed class SnapshotCapture
     }
 
     /// <summary>Keeps a record that is about to change, if it is not captured yet.</summary>
-    internal void BeforeChange(int changedSlot, ReadOnlySpan<byte> key, in BlockPath present)
+    internal void BeforeChange(int changedSlot, ReadOnlySpan<byte> key, in BlockPath present, long newWeight)
     {
         if (IsAbandoned || changedSlot < slot || (changedSlot == slot && key.SequenceCompareTo(LastKey) <= 0)) return;
 
-        preimages.Keep(changedSlot, key, in present);
+        preimages.Keep(changedSlot, key, in present, newWeight);
 
         // Only mark the capture here: apply has no time to free so much memory, which takes milliseconds.
-        if (PreimageBytes / 2 >= preimageBytesMax) IsAbandoned = true;
+        if (preimages.CopyBytes / 2 >= preimageBytesMax) IsAbandoned = true;
     }
 
     private void ContinueValue(ref ChunkWriter writer)

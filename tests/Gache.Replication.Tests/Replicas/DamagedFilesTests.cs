@@ -166,6 +166,50 @@ public sealed class DamagedFilesTests
         Assert.True(room.Answered(seat.Replica.ReadAsync("a"u8.ToArray(), terms, CancellationToken.None).AsTask()).IsFound);
     }
 
+    /// <summary>The node has a snapshot, and would take a new one. More keys expire than the rest of its segment has room for.</summary>
+    [Fact]
+    public void A_lone_node_whose_directory_is_removed_keeps_running_while_keys_expire()
+    {
+        using Room room = Room.OfVoters(1);
+        Seat seat = room.Leader;
+        WriteUntilSnapshots(room, seat, 1);
+        room.Write("order");
+        for (ulong n = 0; n < 1_000; n++) Assert.Null(room.Answered(new PutWithTtl($"session{n}", 2_000 + (60 * n)).RunAtAsync(seat)));
+
+        foreach (string path in seat.SnapshotsOnDisk()) seat.Disk.Delete(path);
+        string log = seat.Data.LogOf(seat.Node);
+        foreach (string name in seat.Disk.List(log)) seat.Disk.Delete($"{log}/{name}");
+        seat.Disk.Faults.FailRandomly(FileOperation.Create, probability: 1, ErrorNumbers.NotFound);
+        long keys = seat.Store.KeyCount;
+        room.Tick(7_000);
+
+        Assert.Null(seat.End);
+        Assert.True(seat.Log.IsNearlyFull);
+        Assert.InRange(seat.Store.KeyCount, 1, keys - 100);
+        Assert.True(room.Answered(seat.Replica.ReadAsync("order"u8.ToArray(), ReadLevel.Linearizable).AsTask()).IsFound);
+    }
+
+    [Fact]
+    public void A_snapshot_that_the_disk_refuses_is_tried_again_after_growing_pauses()
+    {
+        using Room room = Room.OfVoters(1);
+        Seat seat = room.Leader;
+        WriteUntilSnapshots(room, seat, 1);
+        (ulong snapshotIndex, int tries) = (seat.Core.SnapshotIndex, 0);
+        seat.Disk.Created = path =>
+        {
+            if (!path.Contains("snapshot", StringComparison.Ordinal)) return;
+            seat.Disk.Delete(path); // its rename then fails
+            tries++;
+        };
+        seat.Disk.Delete(seat.SnapshotsOnDisk()[^1]);
+        for (int n = 0; n < 300; n++, room.Tick(10)) room.Write("key");
+        Assert.InRange(tries, 2, 12);
+
+        seat.Disk.Created = null;
+        room.Until("it has a snapshot", () => seat.Core.SnapshotIndex > snapshotIndex, withinTicks: 6_100);
+    }
+
     [Fact]
     public void A_member_of_several_whose_files_are_deleted_ends_and_the_others_continue()
     {

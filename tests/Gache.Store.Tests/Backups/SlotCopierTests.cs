@@ -134,17 +134,19 @@ public sealed class SlotCopierTests : IDisposable
         void Apply(byte[] command) => Assert.Equal(ApplyStatus.Done, store.Apply(store.AppliedIndex + 1, command).Status);
     }
 
-    /// <summary>The old records exceed their limit in the middle of a large slot.</summary>
+    /// <summary>The removed records exceed the limit in the middle of a large slot.</summary>
     [Theory]
-    [InlineData(2, 10_000)]
-    [InlineData(1, 0)]
-    public async Task If_too_much_changes_the_remaining_slots_are_copied_at_a_later_index(int deletesEvery, int left)
+    [InlineData(2, true, 10_000)]
+    [InlineData(1, true, 0)]
+    [InlineData(1, false, 20_000)]
+    public async Task A_copy_keeps_removed_records_until_their_memory_is_needed(int deletesEvery, bool isMemoryNeeded, int left)
     {
         for (int i = 0; i < 20_000; i++) store.Set(MoveDriver.Key(i), StoreDriver.Value(50, i));
 
         using KeyValueStore loaded = await CopiedStore.LoadAsync(CopiedStore.Copy(store, maxKeptBytes: 100_000, between: page =>
         {
             for (int i = 0; page == 3 && i < 20_000; i += deletesEvery) store.Delete(MoveDriver.Key(i));
+            if (isMemoryNeeded) store.ReleaseBackupRecords();
         }));
 
         Assert.Equal(left, loaded.KeyCount);

@@ -142,12 +142,32 @@ public sealed class SnapshotTests : IDisposable
     {
         for (int i = 0; i < 1_000; i++) store.Set(Key(i), new byte[3_000]);
         SnapshotCapture capture = store.BeginSnapshot(preimageBytesMax: 10_000);
-        for (int i = 0; !capture.IsAbandoned; i++) store.Delete(Key(i));
+        for (int i = 0; !capture.IsAbandoned; i++) store.Set(Key(i), new byte[3_000]);
 
         Assert.Equal(store.KeyCount, store.BeginSnapshot().Head.KeyCount);
         Assert.Equal(0, capture.PreimageBytes);
         capture.Abandon();
         Assert.Throws<InvariantBrokenException>(() => store.BeginSnapshot());
+    }
+
+    [Theory]
+    [InlineData(100)]
+    [InlineData(3_000)]
+    public void Removed_records_do_not_fill_a_capture_but_count_for_the_store(int valueBytes)
+    {
+        for (int i = 0; i < 2_000; i++) store.Set(Key(i), new byte[valueBytes]);
+        (UInt128 checksum, long bytes) = (store.Checksum, store.Bytes);
+        SnapshotCapture capture = store.BeginSnapshot(preimageBytesMax: 20_000);
+        for (int i = 0; i < 2_000; i++)
+        {
+            store.Delete(Key(i));
+            Assert.False(capture.IsFull);
+        }
+
+        Assert.True(capture.KeepsMuch);
+        Assert.InRange(store.Bytes, bytes * 9 / 10, bytes * 11 / 10);
+        other.Restore(capture.Head, capture.Drain());
+        Assert.Equal(checksum, other.Checksum);
     }
 
     [Theory]
