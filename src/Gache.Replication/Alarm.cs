@@ -9,6 +9,12 @@ public sealed record Alarm(AlarmCode Code, string Text)
 {
     /// <summary>Tells alarms of one code apart, as by a member or a file. It stays the same while figures in the text change.</summary>
     public string Subject { get; init; } = "";
+
+    /// <summary>A further sentence with parts of key names, or empty. Only the log and nodes without logins show it (P13).</summary>
+    public string KeyDetail { get; init; } = "";
+
+    /// <summary>Returns this alarm with <see cref="KeyDetail"/> in its text.</summary>
+    public Alarm WithKeyDetail() => KeyDetail.Length == 0 ? this : this with { Text = $"{Text}. {KeyDetail}", KeyDetail = "" };
 }
 
 /// <summary>Properties of the kinds of alarms.</summary>
@@ -182,4 +188,7 @@ public enum AlarmCode
 
     /// <summary>This node has given up a search index, usually for lack of memory.</summary>
     IndexFailed,
+
+    /// <summary>Producers of the keys of <c>--overflow</c> are refused, for memory or disk space.</summary>
+    BacklogFull,
 }

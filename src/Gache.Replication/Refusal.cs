@@ -72,6 +72,16 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
     /// <summary>The advice after an unknown outcome, for HTTP clients.</summary>
     public const string AdviceIfUnknown = "Read the key to see whether it was executed. Send it again only with the same Idempotency-Key, or if doing it twice does no harm";
 
+    /// <summary>The refusal of a producer whose backlog has reached its share of the memory.</summary>
+    public static Refusal BacklogMemoryFull { get; } = new(
+        RefusalCode.MemoryFull,
+        "keys in --overflow cannot grow, because other keys need the rest of the memory. Let the workers catch up, or raise --max-memory");
+
+    /// <summary>The refusal of a producer whose backlog has reached its share of a disk.</summary>
+    public static Refusal BacklogDiskFull { get; } = new(
+        RefusalCode.DiskFull,
+        "keys in --overflow cannot grow, because the disk of a voter is nearly full. Let the workers catch up, or free some disk space");
+
     /// <summary>The refusal for a full queue. It has an instance of its own, because there may be more of these than of all other answers together.</summary>
     public static Refusal QueueIsFull { get; } = new(
         RefusalCode.Overloaded, "too many requests are waiting at this node. Send fewer at a time", RetryAfter: TimeSpan.FromSeconds(1));

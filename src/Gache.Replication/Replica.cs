@@ -892,6 +892,7 @@ public sealed class Replica : ITransportEvents
             state.AppliedIndex, comparison.Latest.Index, comparison.Latest.Checksum, space.ReportedLimitBytes, space.IsOwnLow)
         {
             MaxGroupBytes = space.OwnMaxGroupBytes,
+            IsBacklogDiskShort = space.IsOwnBacklogDiskShort && Status.FeatureLevel >= FeatureLevels.Ninth,
         };
         Status = status.Describe();
     }

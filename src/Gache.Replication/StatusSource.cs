@@ -49,11 +49,14 @@ internal sealed class StatusSource(
     private IReadOnlyList<DatabaseSize> databases = [];
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
     private bool isMemoryFull;
+    private (Alarm? Alarm, string Prefixes) backlog = (null, "");
     private long? leaderLostTick; // when this replica noticed the loss, so a pause of its process does not count
     private (ulong Term, ShardSpace Space) heard;
 
     /// <summary>The space of the shard as this node sees it by itself.</summary>
     public ShardSpace OwnSpace => new(space.MemoryBoundBytes, isMemoryFull, space.IsLow);
+
+    private ShardSpace SpaceOfShard => !state.IsLeader && heard.Term == core.Term && heard.Space.LimitBytes > 0 ? heard.Space : OwnSpace;
 
     /// <summary>Records what the leader of a term says of the shard's space. Only the leader knows the limits of all voters.</summary>
     public void Hear(ulong term, ShardSpace ofLeader)
@@ -75,6 +78,7 @@ internal sealed class StatusSource(
             totals = (store.ExpiredKeys, Math.Max(totals.PeakBytes, store.Bytes));
             figures = (store.Revision, store.KeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
             isMemoryFull = space.IsFull && state.Evictor?.Holds(commandBytes: 0) is not true; // writes that wait for it are not refused
+            backlog = (space.Backlog.Alarm, IsMemoryLow(store.Bytes, SpaceOfShard) ? space.Backlog.DescribePrefixes() : "");
             databases = store.DatabaseSizes();
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
         }
@@ -245,12 +249,13 @@ internal sealed class StatusSource(
         }
 
         foreach (Alarm damage in files.Alarms) yield return damage;
-        ShardSpace shard = !state.IsLeader && heard.Term == core.Term && heard.Space.LimitBytes > 0 ? heard.Space : OwnSpace;
+        ShardSpace shard = SpaceOfShard;
         if (shard.IsDiskLow || space.IsLow) yield return DiskFull;
         if (comparison.IsUndecided) yield return ChecksumsDiffer;
         if (store.Indexes?.Failure is { } index) yield return new Alarm(AlarmCode.IndexFailed, index);
         if (store.HasImportMark) yield return ImportUnfinished;
-        if (DescribeMemory(figures.Bytes, shard) is { } memory) yield return memory;
+        if (DescribeMemory(figures.Bytes, shard) is { } memory) yield return memory with { KeyDetail = backlog.Prefixes };
+        if (backlog.Alarm is { } ofBacklog && !shard.IsMemoryFull && !space.IsLow) yield return ofBacklog;
         if (space.Answers.Alarm is { } answers) yield return answers;
     }
 
@@ -285,9 +290,14 @@ internal sealed class StatusSource(
             figures.Level < FeatureLevels.Sixth ? learner.IsSpare : members.Peers.ProcessOf(learner.Id) is { IsSpare: true };
     }
 
+    private static bool IsMemoryLow(long usedBytes, ShardSpace shard) => shard.IsMemoryFull || usedBytes >= shard.LimitBytes / 100 * 85;
+
     private Alarm? DescribeMemory(long usedBytes, ShardSpace shard)
     {
-        if (!shard.IsMemoryFull && usedBytes < shard.LimitBytes / 100 * 85) return null;
+        if (!IsMemoryLow(usedBytes, shard)) return null;
+        string ofQueues = state.Settings.Values.Overflow is null
+            ? ". If a job queue has piled up, list its keys in --overflow, so that other keys keep some memory"
+            : "";
         string limit = ByteSize.Describe(shard.LimitBytes);
         string ofCache = state.Evictor?.Keys is { } cache ? $"No key that matches --evict {cache} can be evicted. " : "";
         string ofIndexes = store.Indexes?.Bytes is > 0 and long bytes ? $"Search indexes use {ByteSize.Describe(bytes)}. " : "";
@@ -295,10 +305,11 @@ internal sealed class StatusSource(
             ? new Alarm(
                 AlarmCode.MemoryFull,
                 $"writes are refused now: the store has reached its memory limit of {limit}. "
-                + $"{ofCache}{ofIndexes}Reads and deletes still work. Delete keys, or raise --max-memory with CONFIG SET maxmemory")
+                + $"{ofCache}{ofIndexes}Reads and deletes still work. Delete keys, or raise --max-memory with CONFIG SET maxmemory"
+                + ofQueues)
             : new Alarm(
                 AlarmCode.MemoryLow,
                 $"the store uses {ByteSize.Describe(usedBytes)}, over 85 % of its memory limit of {limit}. "
-                + $"{ofIndexes}Writes will fail at the limit. Delete keys, or raise --max-memory with CONFIG SET maxmemory");
+                + $"{ofIndexes}Writes will fail at the limit. Delete keys, or raise --max-memory with CONFIG SET maxmemory{ofQueues}");
     }
 }

@@ -217,6 +217,13 @@ public sealed partial class KeyValueStore : IDisposable
         return isFound;
     }
 
+    /// <summary>Returns the memory of a key with its items, in bytes; 0 if it is missing.</summary>
+    internal long MemoryOf(ReadOnlySpan<byte> key)
+    {
+        int slot = Slot.Of(key);
+        return table.Blocks.TryFind(slot, key, out BlockRecord record) ? KeyMemory.Of(table, slot, record) : 0;
+    }
+
     /// <summary>Returns the time that is left until a key expires, in milliseconds, or 0 if it has expired.</summary>
     /// <param name="slot">The key's slot.</param>
     /// <param name="value">The value that <see cref="TryGet(int, ReadOnlySpan{byte}, out ValueRef)"/> found. Its key must expire.</param>

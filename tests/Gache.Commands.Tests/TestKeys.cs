@@ -1,6 +1,7 @@
 using System.Text;
 using Gache.Commands.Scripts;
 using Gache.Store;
+using Gache.Store.Backlogs;
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Time;
@@ -40,6 +41,9 @@ internal sealed class TestKeys : IDisposable
     /// <summary>True if memory is only a little above its limit.</summary>
     public bool HasReserve { get; set; }
 
+    /// <summary>The limits of the keys that may pile up.</summary>
+    public BacklogLimits? Backlog { get; set; }
+
     /// <summary>The measured limits of commands; null if only their work is counted.</summary>
     public CommandLimits? Limits { get; init; }
 
@@ -78,7 +82,7 @@ internal sealed class TestKeys : IDisposable
     public (CommandEnd End, string Reply) Run(params RespArgs[] commands)
     {
         var keys = new Rehearsal(Store, MaxEntryBytes) { IsLong = IsLong, HasSpace = HasSpace, UsedReserve = HasReserve ? 0 : 1 };
-        keys.Limits = Limits;
+        (keys.Limits, keys.Backlog) = (Limits, Backlog);
         var reply = ReplyBuffer.Unbudgeted(keys, MaxReplyBytes);
         var call = new CommandCall([.. commands.Select(InvocationOf)])
         {

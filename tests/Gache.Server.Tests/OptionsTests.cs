@@ -30,7 +30,7 @@ public sealed class OptionsTests
 
         Assert.Null(options.Defaults.Evict);
         Assert.Equal(
-            ["--redis-mode", "--routing", "--redis-flush", "--redis-reads", "--count-downtime"],
+            ["--redis-mode", "--routing", "--redis-flush", "--redis-reads", "--count-downtime", "--overflow"],
             options.Taken.Select(option => option.Name));
     }
 
@@ -181,6 +181,7 @@ public sealed class OptionsTests
             ["api-certificate-key"] = "tls.key", ["api-ca"] = "ca.crt", ["client-certificates"] = "Optional",
             ["client-certificate-user"] = "true", ["bootstrap"] = "Manual",
             ["voters"] = "5", ["priority"] = "0", ["redis-reads"] = "Follower-Lease", ["count-downtime"] = "on", ["profile"] = "none",
+            ["overflow"] = "bull:,db2",
             ["redis-mode"] = "standalone", ["redis-flush"] = "true", ["redis-notify"] = "Ex", ["election-timeout"] = "1s",
         };
         string[] names = [.. good.Keys, "requirepass-file", "shards", "add-to", "temporary"]; // they do not go with the others

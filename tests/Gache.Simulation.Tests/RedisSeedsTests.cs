@@ -39,6 +39,13 @@ public class RedisSeedsTests
         Assert.InRange(reports.Total(RedisCounts.DroppedCaches), 0, reports.Total(RedisCounts.Invalidations) / 20);
     }
 
+    [Fact]
+    public void A_backlog_stops_neither_sessions_nor_workers()
+    {
+        WorldOptions options = MixedWorld.Of(default, seconds: 20) with { Plot = RedisPlot.Backlog, Replica = Backlogs.SmallReplica() };
+        PlayedSeeds.Play(options, 1).HaveEach(5, RedisCounts.RefusedJobs);
+    }
+
     internal static WorldOptions OfLastItems { get; } =
         MixedWorld.Of(Features.Shards, seconds: 5) with { Faults = [], MovesSlots = false, Plot = RedisPlot.LastItems };
 

@@ -131,6 +131,9 @@ public sealed class World
     /// <summary>True if there are several shards, now or later. Nodes then gossip, and slots move.</summary>
     internal bool IsCluster => options.Shards > 1 || Has(Features.Growth);
 
+    /// <summary>True if the nodes have <c>--overflow</c>, and clients fill its queue.</summary>
+    internal bool HasBacklog => options.Plot == RedisPlot.Backlog;
+
     /// <summary>True if nodes start with <c>--cluster-port</c>, <c>--cluster-slot</c> and <c>--cluster-members</c>.</summary>
     internal bool HasClusterPorts => IsCluster && !Has(Features.PlannedShards | Features.Growth);
 

@@ -27,6 +27,7 @@ internal sealed record AlarmReport(SharedAlarm[] Alarms, string[] Missing)
     private static readonly Dictionary<string, AlarmCode> WithFigures = new[]
     {
         AlarmCode.MemoryLow, AlarmCode.MemoryFull, AlarmCode.IdempotencyLow, AlarmCode.IdempotencyFull, AlarmCode.RightsOutdated,
+        AlarmCode.BacklogFull,
     }.ToDictionary(static code => code.Name());
 
     /// <summary>Merges the alarms that say the same. The first of them gives its code and text.</summary>

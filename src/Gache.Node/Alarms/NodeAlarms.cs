@@ -20,6 +20,12 @@ internal sealed class NodeAlarms(Router router, Func<IShard?> shard, Func<IEnume
     private readonly MajorityLog majority = new(logger, router.Time);
     private ITimer? timer;
 
+    /// <summary>True if the log may have parts of key names.</summary>
+    public bool LogsKeys { get; init; }
+
+    /// <summary>True if anybody may read all keys. Otherwise no page has their names, because <c>/readyz</c> needs no login.</summary>
+    public bool ShowsKeys { get; init; }
+
     /// <summary>Logs the present alarms, and from now on all changes, also if nobody asks.</summary>
     public void Start()
     {
@@ -31,8 +37,8 @@ internal sealed class NodeAlarms(Router router, Func<IShard?> shard, Func<IEnume
     public IReadOnlyList<Alarm> Read()
     {
         Alarm[] raised = [.. OfShard(), .. router.Cluster?.Alarms ?? [], .. ofProcess()];
-        log.Update(raised);
-        return raised;
+        log.Update(LogsKeys ? Array.ConvertAll(raised, static alarm => alarm.WithKeyDetail()) : raised);
+        return ShowsKeys ? Array.ConvertAll(raised, static alarm => alarm.WithKeyDetail()) : raised;
     }
 
     /// <inheritdoc/>

@@ -65,7 +65,11 @@ internal class NodeParts
         Commands.Survival = new LeaderSurvival(Router, AllNodes, () => Shard, () => Live.Values.MaxCommandTime);
         SettingsExchange = new SettingsExchange(Live, Router, AllNodes, () => Shard);
         CatalogCopies = new CatalogCopies(Router, () => Shard, settings.Memory, Commands);
-        Alarms = new NodeAlarms(Router, () => Shard, OtherAlarms, log);
+        Alarms = new NodeAlarms(Router, () => Shard, OtherAlarms, log)
+        {
+            LogsKeys = settings.LoggedKeys != LoggedKeys.None,
+            ShowsKeys = !settings.HasLogins,
+        };
         ClusterAlarms = new ClusterAlarms(Alarms, AllNodes, Router);
         var keeper = new AccessKeeper(settings.Access, settings.Access?.Time ?? settings.Time, log)
         {

@@ -7,6 +7,7 @@ using Gache.Node.Settings;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store;
+using Gache.Store.Commands;
 using Gache.Store.Eviction;
 using Gache.Store.Settings;
 
@@ -124,6 +125,7 @@ internal sealed class ConfigChange(RedisSession session)
             ? new(ErrorKind.UnsupportedSetting, "ERR CONFIG SET does not support key-miss events: leave out the letter m")
             : null,
         <= SettingId.MaxTrackedKeys => exchange.HasEarlierLevels ? NeedsUpgrade : null,
+        SettingId.Overflow => session.Host.Settings.Levels.IsAnyBelow(FeatureLevels.Ninth) ? NeedsUpgrade : null,
         < SettingId.FirstOfEncodings => session.Host.Settings.Levels.IsAnyBelowFifth ? NeedsUpgrade : null,
         _ => null, // it has no effect, so no log needs it
     };

@@ -22,6 +22,8 @@ internal static class SettingTable
         { FileNames = [], NeedsObserve = true },
         new(SettingId.Evict, ["evict"], ClusterOption.Evict.Write, ParseCache)
         { FileNames = [], NeedsObserve = true },
+        new(SettingId.Overflow, ["overflow"], ClusterOption.Overflow.Write, ParseOverflow)
+        { FileNames = [], NeedsObserve = true },
         Number(SettingId.IdleSeconds, ["timeout"], values => values.IdleSeconds) with { FileNames = [] },
         new(SettingId.SubscriberBuffer, ["client-output-buffer-limit"],
             values => $"normal 0 0 0 slave 0 0 0 pubsub {values.SubscriberBuffer}", ParseBuffers)
@@ -66,6 +68,9 @@ internal static class SettingTable
 
     private static ParsedSetting ParseCache(string text) =>
         new(Text: CacheKeys.ParseTyped(text is "" ? "none" : text, out string? error)?.ToString() ?? "none", Error: error);
+
+    private static ParsedSetting ParseOverflow(string text) =>
+        new(Text: CacheKeys.ParseOverflow(text is "" ? "none" : text, out string? error)?.ToString() ?? "none", Error: error);
 
     private static ParsedSetting ParseEvents(string text) =>
         KeyspaceEvents.Parse(text) is { } events ? new((long)events) : new(Error: "Invalid event class character. Use 'Ag$lshzxeKEtdn'.");

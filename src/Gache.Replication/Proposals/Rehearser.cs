@@ -287,6 +287,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         Refusal? noSpace = space.RefusalOf(AnyEffects);
         (rehearsal.HasSpace, rehearsal.HasDiskSpace, rehearsal.IsLong) = (noSpace is null, !space.IsLow, isLong);
         (rehearsal.UsedReserve, acrossSlots) = (space.UsedReserve, rehearsal.CommandsAcrossSlots);
+        rehearsal.Backlog = space.Backlog.Limits;
         rehearsal.Begin(state.Now);
         return noSpace;
     }

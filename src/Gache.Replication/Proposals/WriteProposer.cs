@@ -5,6 +5,7 @@ using Gache.Replication.Requests;
 using Gache.Replication.Space;
 using Gache.Replication.Waiting;
 using Gache.Store;
+using Gache.Store.Backlogs;
 using Gache.Store.Commands;
 using Gache.Store.Transactions;
 
@@ -27,6 +28,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     {
         ulong time = state.Clock.Now();
         bool isShort = space.IsShort;
+        BacklogLimits? backlog = space.Backlog.Limits;
         long bytes = 0;
         int count = 0;
         List<WriteOperation>? inDoubt = null;
@@ -39,7 +41,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
                 continue;
             }
 
-            if (RefusalOf(write, time, isShort) is { } refusal)
+            if (RefusalOf(write, time, isShort, backlog) is { } refusal)
             {
                 answers.Refuse(write, refusal);
                 continue;
@@ -143,13 +145,16 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         pacer.Rest(); // a follower's log does not wait for clients, and after the end no tick would free a caller
     }
 
-    private Refusal? RefusalOf(WriteOperation write, ulong time, bool isShort)
+    private Refusal? RefusalOf(WriteOperation write, ulong time, bool isShort, in BacklogLimits? backlog)
     {
         if (write.Abandoned.IsCancellationRequested) return Refusals.DeadlineInQueue;
         bool isOtherTerm = write.Ticket.Term != 0 && write.Ticket.Term != core.Term;
         if (isOtherTerm && !Planted.Is(PlantedFault.WriteProposedInLaterTerm)) return Refusals.OtherTerm;
         if (write.Waiting is { IsLost: true } or WaitingWrite { Permit.Ended.IsCancellationRequested: true }) return Refusals.ClientGone;
-        if (isShort && write.NeedsSpace && space.RefusalOf(write.Command) is { } full) return full;
+        Refusal? noSpace = !write.NeedsSpace ? null
+            : backlog is { } limits ? space.Backlog.RefusalOf(write.Command, limits)
+            : isShort ? space.RefusalOf(write.Command) : null;
+        if (noSpace is not null) return noSpace;
         if (write.IsKeyed && levels.Proposed < FeatureLevels.Fourth) write.DropNumber();
         if (write.IsKeyed && !space.AdmitsAnswer(write.Command, writes.Proposed.Keyed)) return Refusals.IdempotencyFull;
         return levels.RefusalOf(write.Command, time);

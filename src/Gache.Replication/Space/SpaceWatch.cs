@@ -45,6 +45,15 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The space of the answers that are kept for repeated writes.</summary>
     public AnswerSpace Answers { get; } = new(state);
 
+    /// <summary>The space of the keys that may pile up.</summary>
+    public BacklogSpace Backlog => field ??= new BacklogSpace(state, this);
+
+    /// <summary>True if this node's disk would not hold a larger backlog: its snapshot, and the log of its drain.</summary>
+    public bool IsOwnBacklogDiskShort { get; private set; }
+
+    /// <summary>True if that holds for the disk of some voter.</summary>
+    public bool IsBacklogDiskShort { get; private set; }
+
     /// <summary>The free space of this node's disk, in bytes.</summary>
     public long FreeBytes { get; private set; }
 
@@ -202,6 +211,10 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
         SpareBytes = FreeBytes - options.ReservedDiskBytes - NextSnapshotBytes;
         IsOwnLow = SpareBytes + PastBytes < 0;
 
+        // A drain may log each job once more, as when it moves to another list. Other keys get a second reserve of the log meanwhile.
+        long drainBytes = (state.IsLoading ? 0 : store.SnapshotBytes) + options.ReservedDiskBytes;
+        IsBacklogDiskShort = IsOwnBacklogDiskShort = state.Settings.Values.Overflow is not null && SpareBytes + PastBytes < drainBytes;
+
         // A group is in the log, and then in a snapshot. It may take a quarter of the reserve, so that a removal can free a full disk.
         long ofReserve = Math.Min(FreeBytes, options.ReservedDiskBytes) - (options.ReservedDiskBytes / 4 * 3);
         OwnMaxGroupBytes = Math.Clamp(Math.Max(SpareBytes / 2, ofReserve), 1, options.MaxGroupBytes);
@@ -216,6 +229,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
             if (!core.Configuration.IsVoter(follower.Node) || !reports.TryGetValue(follower.Node, out MemberReport report)) continue;
             bound = Math.Min(bound, LimitOf(report));
             isLow |= report.IsSpaceLow && follower.SilentTicks < RecentTicks;
+            IsBacklogDiskShort |= report.IsBacklogDiskShort && follower.SilentTicks < RecentTicks;
         }
 
         if (isLow && !IsLow) LowSinceTick = state.NowTick;

@@ -69,6 +69,9 @@ public readonly record struct MemberReport(
 {
     /// <summary>The size of the largest group of entries for which it has memory and disk space; 0 if it does not say.</summary>
     public long MaxGroupBytes { get; init; }
+
+    /// <summary>True if its disk has no space for a larger backlog. Members say that from feature level 9 on.</summary>
+    public bool IsBacklogDiskShort { get; init; }
 }
 
 /// <summary>A part of a snapshot file, sent by the leader to a follower on the bulk connection.</summary>

@@ -9,7 +9,7 @@ internal sealed class OverriddenOptions(ServerOptions options)
 {
     private string[] reported = [];
 
-    /// <summary>Returns a sentence for each overridden option, unless the last call has found the same.</summary>
+    /// <summary>Returns a sentence for each overridden option and for evictable queues, but none that the last call has found.</summary>
     public string[] FindNew(SettingValues values)
     {
         SettingValues own = options.Defaults with { MaxStoreBytes = options.MaxMemoryBytes };
@@ -24,6 +24,12 @@ internal sealed class OverriddenOptions(ServerOptions options)
                select $"{flag} has no effect, because CONFIG SET has set {row.Names[0]} to '{value}'. "
                    + $"To use the option, send CONFIG SET {row.Names[0]} default",
         ];
+        if (values is { Evict: { } cache, Overflow: { } queues } && cache.Overlaps(queues))
+        {
+            reported = [.. reported, $"--overflow {queues} overlaps with --evict {cache}, so jobs or their locks can be evicted. "
+                + "To keep them, list only the keys of your cache in --evict"];
+        }
+
         return [.. reported.Except(before)];
     }
 }

@@ -2,6 +2,7 @@ using Gache.Node.Channels;
 using Gache.Primitives;
 using Gache.Redis.Admin;
 using Gache.Store;
+using Gache.Store.Eviction;
 using Gache.Store.Settings;
 using static Gache.Redis.Admin.SettingTable;
 
@@ -20,6 +21,11 @@ internal static class SettingOptions
             "keys that can be evicted (LRU) when memory is short. List key prefixes and databases: cache:,db2 means the prefix "
                 + "cache: and database 2. With volatile-lru, only keys that have a TTL are evicted",
             OptionValues.Evict)
+        { MayRepeat = true }),
+        (SettingId.Overflow, new("overflow", "LIST", "none",
+            "keys that may pile up, such as job queues: bull:,queue:,db2. Their producers are refused from 85 % of the memory on, "
+                + "so that workers and other keys keep the rest",
+            GiveOverflow)
         { MayRepeat = true }),
         (SettingId.MaxCommandTime, new("max-command-time", "TIME", "5s",
             "time limit for a Redis command or script, from 100ms to 5m. "
@@ -49,6 +55,12 @@ internal static class SettingOptions
     /// <summary>Makes a value in Redis's form the node's own. Returns why it is wrong, or null.</summary>
     public static string? Give(this SettingRow row, OptionsDraft draft, string text) =>
         row.Read(text, out ClusterSettings change) ?? draft.Use(draft.Defaults.With(change));
+
+    private static string? GiveOverflow(OptionsDraft draft, string text)
+    {
+        CacheKeys? keys = CacheKeys.ParseOverflow(text, out string? error);
+        return error ?? draft.Use(draft.Defaults with { Overflow = keys });
+    }
 
     private static string? GiveEvents(OptionsDraft draft, string text) => text.Equals("none", StringComparison.OrdinalIgnoreCase) ? null
         : KeyspaceEvents.Parse(text) is { } events && events.AreOn() ? draft.Use(draft.Defaults with { Events = events })

@@ -440,6 +440,12 @@ public enum CommandEnd
     /// <summary>The command does not make the state smaller, and memory or disk space is short.</summary>
     NoSpace,
 
+    /// <summary>The command adds to the keys of <c>--overflow</c>, and other keys need the rest of the memory.</summary>
+    NoBacklogMemory,
+
+    /// <summary>The command adds to the keys of <c>--overflow</c>, and their drain needs the rest of the disk space.</summary>
+    NoBacklogDisk,
+
     /// <summary>The caller of the command's function has a reason of its own, or the function has a fault.</summary>
     Failed,
 }

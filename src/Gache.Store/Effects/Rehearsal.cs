@@ -120,10 +120,11 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
         (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
+        (listedBefore, takesJobs, removes) = (default, false, false);
     }
 
     /// <inheritdoc/>
-    public override void AllowReserve() => reserveShare = 1;
+    public override void AllowReserve() => (reserveShare, takesJobs) = (1, true);
 
     /// <inheritdoc/>
     public override void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
@@ -241,7 +242,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     }
 
     /// <summary>A producer may remove a record, too. So that opens only half of the reserve, and the rest stays for workers.</summary>
-    internal override void NoteRemoval() => reserveShare = Math.Max(reserveShare, 0.5);
+    internal override void NoteRemoval() => (reserveShare, removes) = (Math.Max(reserveShare, 0.5), true);
 
     /// <inheritdoc/>
     private protected override bool TryFind(int slot, ReadOnlyMemory<byte> key, out BlockRecord record)
@@ -284,6 +285,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (Events != KeyEvents.None) NoteExistence(slot, key);
         ref ChangedKey change = ref CollectionsMarshal.GetValueRefOrAddDefault(changed, key, out bool isKnown);
         if (!isKnown) change = new ChangedKey(slot, undo.Keep(slot, key.Span) is { } old ? SizeOf(old) : 0, null);
+        if (!isKnown) NoteListed(slot, key.Span);
         if (valueBytes is { } bytes)
         {
             writtenBytes += bytes - (change.ValueBytes ?? 0);
@@ -313,7 +315,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             {
                 (stores, growth) = (true, growth + SizeOf(now));
                 EffectKind kind = change.ValueBytes is null ? EffectKind.SetDue : now.IsHead ? EffectKind.PutHead : EffectKind.Put;
-                if (kind == EffectKind.SetDue) AllowReserve(); // an expiry will free the memory
+                if (kind == EffectKind.SetDue) reserveShare = 1; // an expiry will free the memory
                 if (NamesSource(key, change)) continue;
                 if (change.Edited is { Edits: { IsEmpty: false } edits })
                 {
@@ -340,6 +342,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (mayFillGroup && EntryBytes + reservedBytes > MaxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
         if (growth > Math.Max(MaxGrowthBytes, MaxEntryBytes) && mayFillGroup) Refuse(CommandEnd.NoSpace);
         bool fits = growth == 0 ? HasDiskSpace : growth < 0 || UsedReserve < reserveShare; // the holder of a lock can always renew it
+        fits |= Backlog is { } backlog && !IsRefused && AdmitToBacklog(backlog);
         if (stores && !HasSpace && !fits) Refuse(CommandEnd.NoSpace);
         CheckEntrySize();
     }

@@ -5,6 +5,7 @@ using Gache.Primitives;
 namespace Gache.Store.Eviction;
 
 /// <summary>The keys that may be evicted: prefixes and whole databases, or those of their keys that have an expiry.</summary>
+/// <remarks><c>--overflow</c> has a list of the same form.</remarks>
 public sealed class CacheKeys
 {
     /// <summary>The most prefixes. Each read and write is compared with all of them.</summary>
@@ -18,6 +19,11 @@ public sealed class CacheKeys
 
     /// <summary>The <see cref="Policy"/> under which any key of database 0 may go.</summary>
     public const string AllKeysLru = "allkeys-lru";
+
+    private const string AllKeysError = "to allow eviction of all keys in database 0, including locks and jobs, use db0";
+    private const string VolatileError = $"use {VolatileLru}, which evicts keys that have an expiry, least recently used first";
+    private const string SettingError =
+        "list the prefixes or databases to evict, as in cache:,db2. To turn eviction off, use the value none by itself";
 
     private readonly string text;
 
@@ -76,6 +82,26 @@ public sealed class CacheKeys
         return error is not null || isNone ? null : Parse(items, out error);
     }
 
+    /// <summary>Reads the list of <c>--overflow</c> like <see cref="ParseTyped"/>. It names keys, and no policy.</summary>
+    public static CacheKeys? ParseOverflow(string list, out string? error)
+    {
+        CacheKeys? keys = ParseTyped(list, out error);
+        if (keys is not { NeedExpiry: true } && error is not (AllKeysError or VolatileError or SettingError)) return keys;
+        error = "list the prefixes or databases of your queues, as in bull:,queue:,db2, or use the value none by itself. "
+            + $"Policies such as {VolatileLru} apply only to eviction";
+        return null;
+    }
+
+    /// <summary>Returns true if some key is in both lists, as far as its name tells.</summary>
+    public bool Overlaps(CacheKeys other)
+    {
+        ArgumentNullException.ThrowIfNull(other);
+        return Prefixes.Any(own => other.Prefixes.Any(theirs => Covers(own, theirs) || Covers(theirs, own)));
+
+        static bool Covers(byte[] prefix, byte[] key) =>
+            prefix.Length == 0 ? !ReservedKeys.IsReserved(key) : key.AsSpan().StartsWith(prefix);
+    }
+
     /// <summary>Returns true if a stored key may be evicted, as far as its name tells.</summary>
     public bool Contains(ReadOnlySpan<byte> key)
     {
@@ -106,10 +132,10 @@ public sealed class CacheKeys
         bool isSetting = word is "on" or "off" or "yes" or "no" or "true" or "false" or "none" or "noeviction" or "db"
             || word.Split('-', '_') is ["allkeys", "lru" or "lfu" or "random" or "ttl"];
         return database >= Databases.Count ? $"the databases are db0 to db{Databases.Count - 1}"
-            : item.TrimEnd('*').Length == 0 ? "to allow eviction of all keys in database 0, including locks and jobs, use db0"
+            : item.TrimEnd('*').Length == 0 ? AllKeysError
             : item.All(char.IsAsciiDigit) ? $"a plain number is ambiguous. Use db{item} for a database, or {item}* for a key prefix"
-            : isVolatile ? $"use {VolatileLru}, which evicts keys that have an expiry, least recently used first"
-            : isSetting ? "list the prefixes or databases to evict, as in cache:,db2. To turn eviction off, use the value none by itself"
+            : isVolatile ? VolatileError
+            : isSetting ? SettingError
             : prefix.AsSpan().ContainsAny('*', '?', '\0') ? "patterns are not supported. Give a plain prefix, as in cache:"
             : Encoding.UTF8.GetByteCount(prefix) > Databases.MaxNameBytes(database) ? "a prefix is longer than the maximum key length"
             : null;

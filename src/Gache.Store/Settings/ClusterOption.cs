@@ -29,6 +29,12 @@ public sealed record ClusterOption(
         static values => values.Evict?.ToString() ?? "none",
         static (values, text) => values with { Evict = CacheKeys.Parse(text.Split(','), out _) });
 
+    /// <summary>The option <c>--overflow</c>.</summary>
+    public static ClusterOption Overflow { get; } = new(
+        SettingId.OverflowOption, "--overflow",
+        static values => values.Overflow?.ToString() ?? "none",
+        static (values, text) => values with { Overflow = CacheKeys.Parse(text.Split(','), out _) });
+
     /// <summary>The option <c>--redis-flush</c>.</summary>
     public static ClusterOption Flush { get; } = new(
         SettingId.FlushOption, "--redis-flush",
@@ -63,7 +69,7 @@ public sealed record ClusterOption(
         static (values, text) => values with { CountsDowntime = text == "on" });
 
     /// <summary>All such options.</summary>
-    public static IReadOnlyList<ClusterOption> All { get; } = [Mode, Routing, Evict, Flush, Notify, Reads, Downtime];
+    public static IReadOnlyList<ClusterOption> All { get; } = [Mode, Routing, Evict, Flush, Notify, Reads, Downtime, Overflow];
 
     /// <summary>The text of the option's default.</summary>
     public string Default => Write(new SettingValues());

@@ -62,6 +62,12 @@ public enum SettingId
     /// <summary><see cref="SettingValues.HasJson"/>, as 1 or 0.</summary>
     Json = 18,
 
+    /// <summary><see cref="ClusterOption.Overflow"/>.</summary>
+    OverflowOption = 28,
+
+    /// <summary><see cref="SettingValues.Overflow"/>, in the form of <see cref="OverflowOption"/>, which it overrides.</summary>
+    Overflow = 29,
+
     /// <summary>The members that would create a cluster on empty disks: a line for each, with its id, raft address and lists.</summary>
     Founders = 32,
 
@@ -111,6 +117,9 @@ public sealed record SettingValues
 
     /// <summary>The keys that may go when memory is short; null for none.</summary>
     public CacheKeys? Evict { get; init; }
+
+    /// <summary>The keys that may pile up, and whose growth is refused first; null for none.</summary>
+    public CacheKeys? Overflow { get; init; }
 
     /// <summary>True if Redis clients may empty database 0.</summary>
     public bool AllowsFlush { get; init; }
@@ -164,6 +173,7 @@ public sealed record SettingValues
             IdleSeconds = set.ValueOf(SettingId.IdleSeconds) ?? IdleSeconds,
             SubscriberBuffer = SubscriberBuffer.Parse(set.TextOf(SettingId.SubscriberBuffer)) ?? SubscriberBuffer,
             Evict = set.TextOf(SettingId.Evict) is { } list ? ClusterOption.Evict.Read(this, list).Evict : Evict,
+            Overflow = set.TextOf(SettingId.Overflow) is { } queues ? ClusterOption.Overflow.Read(this, queues).Overflow : Overflow,
         };
     }
 }

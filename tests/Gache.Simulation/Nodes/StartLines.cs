@@ -34,6 +34,7 @@ internal sealed class StartLines(World world)
                 : world.Has(Features.Leases) ? RedisReads.Lease
                 : RedisReads.Quorum,
             CountsDowntime = world.Has(Features.Downtime),
+            Overflow = world.HasBacklog ? Redis.Backlogs.Keys : null,
         });
     }
 

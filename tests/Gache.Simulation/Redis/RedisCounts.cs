@@ -36,6 +36,7 @@ internal static class RedisCounts
     public const string Searches = "searches that were compared with plain reads";
     public const string SearchesAfterSnapshots = "searches at members that have loaded a snapshot";
     public const string DroppedIndexes = "indexes that were dropped with their documents";
+    public const string RefusedJobs = "jobs that a full backlog refused";
     public const string Coups = "leaders deposed with a lease";
     public const string Interruptions = "workers that left or were unblocked";
     public const string SlowReads = "pipelines that were read slowly";

@@ -55,6 +55,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.Search)) Keys = [.. Keys, "{catalog}", "{06S}"]; // the catalog moves, and so does a copy in slot 0
         if (plot == RedisPlot.Patches) workloads.Add(new DocumentPatches(this, random.Fork()));
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
+        if (plot == RedisPlot.Backlog) workloads.Add(new Backlogs(this, random.Fork()));
         if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));
         if (!world.Has(Features.Commands)) return;
         modelled = new ModelledKeys(this, random.Fork());
@@ -254,6 +255,9 @@ internal enum RedisPlot
 
     /// <summary>Nothing fails. Items are removed right after they were added for blocked clients.</summary>
     LastItems,
+
+    /// <summary>Beside the faults of the world, producers fill a queue of <c>--overflow</c> much faster than workers empty it.</summary>
+    Backlog,
 
     /// <summary>Documents are patched as over HTTP.</summary>
     Patches,

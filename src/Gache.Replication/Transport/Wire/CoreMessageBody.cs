@@ -22,7 +22,8 @@ internal static class CoreMessageBody
         Transfer = 2,
         SpaceLow = 4,
         Lease = 8, // from feature level 8 on
-        All = Rejected | Transfer | SpaceLow | Lease,
+        BacklogDiskShort = 16, // from feature level 9 on
+        All = Rejected | Transfer | SpaceLow | Lease | BacklogDiskShort,
     }
 
     public static long SizeOf(CoreMessage core) => FixedLength + EntriesBody.SizeOf(core.Message.Entries.Span);
@@ -40,7 +41,8 @@ internal static class CoreMessageBody
         byte condition = message.Kind == MessageKind.Heartbeat ? (byte)core.Condition : (byte)core.MemberCondition;
         writer.WriteByte((byte)message.Kind);
         writer.WriteByte((byte)((message.IsRejected ? Bits.Rejected : Bits.None) | (isTransfer ? Bits.Transfer : Bits.None)
-            | (report.IsSpaceLow ? Bits.SpaceLow : Bits.None) | (message.IsForLease ? Bits.Lease : Bits.None)));
+            | (report.IsSpaceLow ? Bits.SpaceLow : Bits.None) | (message.IsForLease ? Bits.Lease : Bits.None)
+            | (report.IsBacklogDiskShort ? Bits.BacklogDiskShort : Bits.None)));
         writer.WriteUInt64(message.Term);
         // Heartbeats and their answers use places that earlier versions ignore in them.
         writer.WriteUInt64(message.Kind == MessageKind.Heartbeat ? (ulong)message.RoundTripTicks : message.LogIndex);
@@ -81,6 +83,7 @@ internal static class CoreMessageBody
         var report = new MemberReport(
             reader.ReadUInt64(), reader.ReadUInt64(), reader.ReadUInt128(), (long)reader.ReadUInt64(), (bits & Bits.SpaceLow) != 0);
         if (HasReport((MessageKind)kind)) (report, storeTime) = (report with { MaxGroupBytes = (long)storeTime }, 0);
+        if ((bits & Bits.BacklogDiskShort) != 0) report = report with { IsBacklogDiskShort = true };
         uint entryCount = reader.ReadUInt32();
         if (!reader.IsValid || report.MaxMemoryBytes < 0) return false;
         if (!EntriesBody.TryRead(ref reader, logIndex, entryCount, out Entry[] entries)) return false;

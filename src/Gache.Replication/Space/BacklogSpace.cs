@@ -1,0 +1,70 @@
+using Gache.Primitives;
+using Gache.Store;
+using Gache.Store.Backlogs;
+using Gache.Store.Effects;
+
+namespace Gache.Replication.Space;
+
+/// <summary>Keeps a backlog from the memory and disk space of other keys. See DESIGN.md, "Backlogs". Owned by the step.</summary>
+internal sealed class BacklogSpace(StepState state, SpaceWatch space)
+{
+    private const long LeastDiskReserveBytes = 1 << 20;
+    private const long EstimateEveryTicks = 1_000;
+
+    private readonly KeyValueStore store = state.Store;
+    private (long Tick, string Text)? prefixes;
+
+    /// <summary>The limits of the next batch; null without <c>--overflow</c>.</summary>
+    public BacklogLimits? Limits => state.Settings.Values.Overflow is { } keys
+        ? new BacklogLimits(keys, UsedBytes, space.MemoryBoundBytes, space.IsBacklogDiskShort, HasDiskReserve)
+        : null;
+
+    /// <summary>The alarm while producers are refused; null otherwise.</summary>
+    public Alarm? Alarm
+    {
+        get
+        {
+            if (Limits is not { } limits) return null;
+            bool isMemoryShort = limits.UsedBytes > limits.LimitBytes / 100 * (BacklogChange.ProducerPercent - 1);
+            if (!isMemoryShort && !limits.IsDiskShort) return null;
+            string cause = isMemoryShort
+                ? $"the store uses about {BacklogChange.ProducerPercent} % of its limit of {ByteSize.Describe(limits.LimitBytes)}, or more"
+                : "a voter needs its free disk space for the next snapshot and for the log of a drain";
+            return new Alarm(
+                AlarmCode.BacklogFull,
+                $"producers of the keys in --overflow are refused now, because {cause}. Workers and other keys still have space. "
+                + $"Check that the workers run, or {(isMemoryShort ? "raise --max-memory" : "free some disk space")}");
+        }
+    }
+
+    /// <summary>The memory that counts for producers. A cache makes room for them, so none counts while it is large.</summary>
+    private long UsedBytes => state.Evictor is { HasWork: true } ? 0 : store.Bytes;
+
+    /// <summary>True if all live members still have the part of the log's reserve that a group may take.</summary>
+    private bool HasDiskReserve => space.IsLow && !space.IsFull && space.MaxGroupBytes >= LeastDiskReserveBytes;
+
+    /// <summary>Returns why a plain write is refused, or null. This takes the place of <see cref="SpaceWatch.RefusalOf"/>.</summary>
+    /// <param name="command">A command that needs space.</param>
+    /// <param name="limits">The limits of its batch.</param>
+    public Refusal? RefusalOf(byte[] command, BacklogLimits limits)
+    {
+        if (limits.ChangeOf(command, store) is not { } change) return space.IsShort ? space.RefusalOf(command) : null;
+        bool usesDiskReserve = limits.HasDiskReserve && change.IsOfWorker;
+        return (space.IsShort && !usesDiskReserve ? space.RefusalOf(command) : null) ?? limits.Check(change) switch
+        {
+            CommandEnd.NoBacklogMemory => Refusal.BacklogMemoryFull,
+            CommandEnd.NoBacklogDisk => Refusal.BacklogDiskFull,
+            _ => null,
+        };
+    }
+
+    /// <summary>Returns a sentence with the largest key prefixes, or an empty one. Call this only if the step has the store.</summary>
+    public string DescribePrefixes()
+    {
+        if (prefixes is { } last && state.Since(last.Tick) < EstimateEveryTicks) return last.Text;
+        string list = string.Join(", ", LargestPrefixes.Estimate(store)
+            .Select(static one => FormattableString.Invariant($"{one.Prefix} (about {100 * one.Share:F0} %)")));
+        prefixes = (state.NowTick, list.Length == 0 ? "" : $"The largest key prefixes are {list}");
+        return prefixes.Value.Text;
+    }
+}

@@ -1,0 +1,66 @@
+using System.Text;
+using Gache.Store.Commands;
+using Gache.Store.Eviction;
+using Gache.Store.Settings;
+using Xunit;
+
+namespace Gache.Replication.Tests.Replicas;
+
+/// <summary>The keys of <c>--overflow</c> leave memory and disk space to all others (P10).</summary>
+public sealed class BacklogTests
+{
+    private const int LimitBytes = 3 << 20;
+
+    [Fact]
+    public void Listed_keys_are_refused_at_85_percent_and_the_alarms_name_their_prefix()
+    {
+        using Room room = Start(voters: 1, "queue:");
+        Assert.Equal(Refusal.BacklogMemoryFull, Fill(room));
+        Assert.InRange(100 * room.Leader.Store.Bytes / LimitBytes, 84, 85);
+        for (int i = 0; i < 20; i++) room.Write($"session:{i}", 6_000);
+
+        room.Tick(20);
+        Alarm memory = room.Leader.Replica.Status.Alarms.Single(static alarm => alarm.Code == AlarmCode.MemoryLow);
+        Assert.StartsWith("The largest key prefixes are queue: (about ", memory.KeyDetail, StringComparison.Ordinal);
+        Assert.True(room.Leader.Replica.Status.Has(AlarmCode.BacklogFull));
+    }
+
+    [Fact]
+    public void Without_the_option_a_queue_fills_the_memory_and_the_alarm_names_the_option()
+    {
+        using Room room = Start(voters: 1, "none");
+        Assert.Equal(RefusalCode.MemoryFull, Fill(room).Code);
+        room.Tick(20);
+        Alarm memory = room.Leader.Replica.Status.Alarms.Single(static alarm => alarm.Code == AlarmCode.MemoryFull);
+        Assert.Contains("--overflow", memory.Text, StringComparison.Ordinal);
+        Assert.DoesNotContain("queue:", memory.Text, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Listed_keys_are_refused_while_the_disk_of_a_follower_still_has_room_for_their_drain()
+    {
+        using Room room = Start(voters: 3, "queue:");
+        Seat follower = room.Seats.Find(static seat => !seat.Leads)!;
+        follower.FreeDiskBytes = static () => 600_000;
+
+        Assert.Equal(Refusal.BacklogDiskFull, Fill(room));
+        Assert.InRange(room.Leader.Store.ContentBytes, 200_000, 450_000);
+        room.Write("session", 6_000);
+    }
+
+    private static Room Start(int voters, string overflow)
+    {
+        var settings = new LiveSettings(new SettingValues { Overflow = CacheKeys.ParseOverflow(overflow, out _) });
+        return Room.With(voters, Room.ReplicaSizes with { MaxStoreBytes = LimitBytes, SnapshotAfterBytes = 1 << 30, Settings = settings });
+    }
+
+    /// <summary>Writes jobs, and returns the first refusal.</summary>
+    private static Refusal Fill(Room room)
+    {
+        for (int job = 0; ; job++, room.Tick(5))
+        {
+            byte[] command = Command.EncodeSet(Encoding.UTF8.GetBytes($"queue:{job}"), new byte[6_000]);
+            if (room.Answered(room.Leader.Replica.WriteAsync(command).AsTask()).Refusal is { } refusal) return refusal;
+        }
+    }
+}
