@@ -17,6 +17,9 @@ internal sealed class OtherShardWrites
     /// <summary>An older position is as safe, but a member that has restarted since could not tell the outcome.</summary>
     private static readonly TimeSpan PositionLasts = TimeSpan.FromSeconds(5);
 
+    /// <summary>How long a question for the position may be unanswered before it is sent again.</summary>
+    private static readonly TimeSpan AskAgainAfter = TimeSpan.FromMilliseconds(250);
+
     /// <summary>How long a member waits for the end of a term before it says that it cannot tell yet.</summary>
     private static readonly TimeSpan MemberWait = TimeSpan.FromSeconds(1);
 
@@ -126,12 +129,27 @@ internal sealed class OtherShardWrites
                 if (!IsRecent(asked)) positions.Remove(node);
             }
 
-            Task<NodeReply> reply = nodes.AskAsync(leader, NodeQuestion.LogPosition, default, router.LeaderTimeout, isForLeader: true);
+            Task<NodeReply> reply = AskRepeatedlyAsync(leader);
             positions[leader.Node] = (reply, now);
             return reply;
         }
 
         bool IsRecent(long asked) => router.Time.GetElapsedTime(asked, now) < PositionLasts;
+    }
+
+    /// <summary>Repeats the question until one of the calls ends. The timeout of the first call bounds their number.</summary>
+    private async Task<NodeReply> AskRepeatedlyAsync(ClusterPeer leader)
+    {
+        // All writes to that shard wait here. Without a repeat, one lost question would delay them for its whole timeout, even those that
+        // begin after the network has recovered. The earlier calls stay open, because a slow link answers those first.
+        List<Task<NodeReply>> calls = [];
+        while (true)
+        {
+            calls.Add(nodes.AskAsync(leader, NodeQuestion.LogPosition, default, router.LeaderTimeout, isForLeader: true));
+            Task ended = Task.WhenAny(calls).WaitAsync(AskAgainAfter, router.Time);
+            await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+            if (calls.Find(static call => call.IsCompleted) is { } first) return await first.ConfigureAwait(false);
+        }
     }
 
     private void Forget(ClusterPeer leader, Task<NodeReply> reply)

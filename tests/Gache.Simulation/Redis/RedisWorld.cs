@@ -1,4 +1,3 @@
-using Gache.Node.Requests;
 using Gache.Simulation.Network;
 using Gache.Simulation.Nodes;
 using Gache.Store.Commands;
@@ -115,12 +114,9 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         ? new RedisSocket(this, client, node, random)
         : null;
 
-    /// <summary>Writes to another shard share one question to its leader. If a fault has lost it, they wait until its timeout.</summary>
-    private TimeSpan LostQuestionLasts => World.IsCluster ? Router.LeaderTimeoutFor(World.ReplicaOptions.RequestTimeout) : TimeSpan.Zero;
-
     /// <summary>Returns true if no fault excuses a delay of a request that was sent at <paramref name="began"/>.</summary>
     public bool IsUndisturbed(Machine asked, TimeSpan began) =>
-        began - LostQuestionLasts >= World.CalmSince
+        began >= World.CalmSince
         || (plot is RedisPlot.Calm or RedisPlot.Races
             && World.Machines.Count(one => !one.IsUp || one.RestartedAt > began) < 2) // upgrades may overlap
         || losses?.HasSpared(asked, began) is true;
