@@ -81,7 +81,7 @@ public sealed class World
 
         Starts = new StartLines(this);
 
-        if (Has(Features.Watchers)) Changes = new CommittedChanges(this);
+        if (Has(Features.Watchers)) Changes = new CommittedChanges(() => Scheduler.Now, Fail);
         nemesis = new Nemesis(this, random.Fork(), this.options.Faults);
         if (IsCluster) echoes = new SlotEchoes(this, random.Fork());
         if (IsCluster && this.options.HasForeigners) foreigners = new ForeignCluster(this, random.Fork());

@@ -1,7 +1,9 @@
 using System.Text;
 using Gache.Primitives;
+using Gache.Simulation.Checker;
 using Gache.Store;
 using Gache.Store.Changes;
+using Gache.Store.Eviction;
 
 namespace Gache.Simulation.Watching;
 
@@ -19,9 +21,13 @@ internal sealed record CommittedChange(int Slot, ulong Epoch, ulong Revision, st
 }
 
 /// <summary>All changes of all shards, as reported by every replica that applies them. Watches must report the same.</summary>
-internal sealed class CommittedChanges(World world)
+/// <param name="now">Returns the world's time.</param>
+/// <param name="fail">Ends the world.</param>
+internal sealed class CommittedChanges(Func<TimeSpan> now, Action<Violation> fail)
 {
     private readonly Dictionary<(ShardId Shard, ulong Revision), CommittedChange> all = [];
+    private readonly Dictionary<string, CommittedChange> livePuts = []; // by key
+    private readonly Dictionary<CommittedChange, TimeSpan> expiredAt = new(ReferenceEqualityComparer.Instance); // by put
 
     /// <summary>The changes in the order in which a watcher of any key must get them: by epoch, and by revision within each.</summary>
     public IEnumerable<CommittedChange> InOrder =>
@@ -30,10 +36,45 @@ internal sealed class CommittedChanges(World world)
     /// <summary>Returns an observer for a replica.</summary>
     public IChangeObserver ObserverOf(ShardId shard, KeyValueStore store) => new Observer(this, shard, store);
 
+    /// <summary>Returns true if the initial values of a watch may leave out a key whose deletion follows <c>ready</c>.</summary>
+    /// <param name="last">The key's last change before the cursor of <c>ready</c>.</param>
+    /// <param name="next">Its first change after that cursor; null if there is none.</param>
+    /// <param name="readyAt">The world's time of <c>ready</c>.</param>
+    public bool MayBeLeftOut(CommittedChange last, CommittedChange? next, TimeSpan readyAt) =>
+        next is { Kind: KeyChangeKind.Expire } && expiredAt.TryGetValue(last, out TimeSpan expired) && expired <= readyAt;
+
     private void See(ShardId shard, CommittedChange change)
     {
-        if (all.TryAdd((shard, change.Revision), change) || all[(shard, change.Revision)] == change) return;
-        world.Fail(new("two changes of one revision", $"{change} and {all[(shard, change.Revision)]} of shard {shard}"));
+        if (!all.TryAdd((shard, change.Revision), change))
+        {
+            CommittedChange first = all[(shard, change.Revision)];
+            if (first != change) fail(new("two changes of one revision", $"{change} and {first} of shard {shard}"));
+        }
+        else if (change.Kind == KeyChangeKind.Put) livePuts[change.Key] = change;
+        else if (livePuts.Remove(change.Key, out CommittedChange? put) && change.Kind == KeyChangeKind.Expire) expiredAt[put] = now();
+    }
+
+    /// <summary>Notes the keys whose deadline has passed, but whose deletion waits for a later entry.</summary>
+    private void SeeHiddenKeys(KeyValueStore store)
+    {
+        if (store.NextDueMilliseconds > store.StoreTimeMilliseconds) return;
+        RecentReads? reads = store.Reads;
+        store.Reads = null; // the checker's reads must not change which keys are evicted
+        foreach (CommittedChange put in livePuts.Values.Where(IsHidden).ToArray())
+        {
+            livePuts.Remove(put.Key);
+            expiredAt[put] = now();
+        }
+
+        store.Reads = reads;
+
+        // A replica that lags lacks the key, too. The revisions of two epochs cannot be compared, because they are of different shards.
+        bool IsHidden(CommittedChange put)
+        {
+            ulong epoch = store.SlotAt(put.Slot).Epoch;
+            bool hasApplied = epoch > put.Epoch || (epoch == put.Epoch && store.Revision >= put.Revision);
+            return hasApplied && store.IsServed(put.Slot) && !store.TryGet(put.Slot, Encoding.Latin1.GetBytes(put.Key), out _);
+        }
     }
 
     private sealed class Observer(CommittedChanges owner, ShardId shard, KeyValueStore store) : IChangeObserver
@@ -47,6 +88,10 @@ internal sealed class CommittedChanges(World world)
             Entry = (shard, first ??= change.Revision),
         });
 
-        public void EntryApplied() => first = null;
+        public void EntryApplied()
+        {
+            first = null;
+            owner.SeeHiddenKeys(store);
+        }
     }
 }

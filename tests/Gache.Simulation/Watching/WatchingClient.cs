@@ -83,7 +83,7 @@ internal sealed class WatchingClient
             }
 
             CheckEntries(stretch, committed, wanted.Where(change => IsShown(change) && !IsBehind(first, change)));
-            if (stretch.Loaded is { } loaded) CheckLoaded(loaded, first, wanted.Where(IsShown));
+            if (stretch.Loaded is not null) CheckLoaded(stretch, first, changes, wanted.Where(IsShown));
         }
     }
 
@@ -107,16 +107,17 @@ internal sealed class WatchingClient
     }
 
     /// <summary>Checks that the initial values were the state at the cursor of <c>ready</c>.</summary>
-    private void CheckLoaded(Dictionary<string, CommittedChange> loaded, List<SlotPlace> ready, IEnumerable<CommittedChange> all)
+    private void CheckLoaded(Stretch stretch, List<SlotPlace> ready, CommittedChanges changes, IEnumerable<CommittedChange> all)
     {
         foreach (IGrouping<string, CommittedChange> ofKey in all.GroupBy(change => change.Key))
         {
             if (ofKey.LastOrDefault(change => IsBehind(ready, change)) is not { } last) continue;
-            CommittedChange? known = loaded.GetValueOrDefault(last.Key);
+            CommittedChange? known = stretch.Loaded!.GetValueOrDefault(last.Key);
             if (known is null ? last.Kind != KeyChangeKind.Put : IsTold(last, known)) continue;
 
             // No read shows an expired key, but its deletion may come some entries later.
-            if (known is null && ofKey.FirstOrDefault(change => !IsBehind(ready, change)) is { Kind: KeyChangeKind.Expire }) continue;
+            CommittedChange? next = ofKey.FirstOrDefault(change => !IsBehind(ready, change));
+            if (known is null && changes.MayBeLeftOut(last, next, stretch.Began)) continue;
             world.Fail(new("a watch was ready with a wrong value", $"{name}: has {known}, committed {last}"));
             return;
         }
@@ -198,14 +199,17 @@ internal sealed class WatchingClient
     private void Take(string place)
     {
         if (place.Length == 0) return;
-        if (cursor is null) stretches.Add(new Stretch(place));
+        if (cursor is null) stretches.Add(new Stretch(place, world.Scheduler.Now));
         (cursor, stretches[^1].Last) = (place, place);
     }
 
     /// <summary>The changes that the client was told from one place on, without a gap.</summary>
-    private sealed class Stretch(string first)
+    private sealed class Stretch(string first, TimeSpan began)
     {
         public string First { get; } = first;
+
+        /// <summary>The world's time at which the client got the first place.</summary>
+        public TimeSpan Began { get; } = began;
 
         public string Last { get; set; } = first;
 
