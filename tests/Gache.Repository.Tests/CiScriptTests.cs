@@ -9,13 +9,13 @@ public sealed class CiScriptTests
     private const string Noise = "  failed: 7\n  succeeded: 70\n";
 
     [Theory]
-    [InlineData("  total: 12\n  failed: 0\n  succeeded: 12\n  skipped: 0\n", 0, "115 passed, 0 failed", 0)]
-    [InlineData("  total: 12\n  failed: 2\n  succeeded: 10\n  skipped: 0\n", 2, "113 passed, 2 failed", 2)]
-    [InlineData("  error: 1\n  total: 12\n  failed: 2\n  succeeded: 10\n", 2, "113 passed, 3 failed", 2)] // a test process crashed
-    [InlineData("  total: 12\n  failed: 0\n  succeeded: 12\n", 5, "115 passed, 1 failed", 5)]
-    [InlineData("  total: 0\n  failed: 0\n  succeeded: 0\n", 0, "103 passed, 1 failed", 1)] // nothing ran
-    [InlineData("  total: 2\n  failed: 1\n  succeeded: 1\n", 0, "104 passed, 1 failed", 1)]
-    [InlineData("", 1, "103 passed, 1 failed", 1)] // the build failed
+    [InlineData("  total: 12\n  failed: 0\n  succeeded: 12\n  skipped: 0\n", 0, "135 passed, 0 failed", 0)]
+    [InlineData("  total: 12\n  failed: 2\n  succeeded: 10\n  skipped: 0\n", 2, "133 passed, 2 failed", 2)]
+    [InlineData("  error: 1\n  total: 12\n  failed: 2\n  succeeded: 10\n", 2, "133 passed, 3 failed", 2)] // a test process crashed
+    [InlineData("  total: 12\n  failed: 0\n  succeeded: 12\n", 5, "135 passed, 1 failed", 5)]
+    [InlineData("  total: 0\n  failed: 0\n  succeeded: 0\n", 0, "123 passed, 1 failed", 1)] // nothing ran
+    [InlineData("  total: 2\n  failed: 1\n  succeeded: 1\n", 0, "124 passed, 1 failed", 1)]
+    [InlineData("", 1, "123 passed, 1 failed", 1)] // the build failed
     public async Task The_last_line_and_the_exit_code_tell_the_truth(string figures, int code, string last, int expectedCode)
     {
         string summary = figures.Length == 0 ? figures : $"Test run summary: ended!\n{figures}";
@@ -28,9 +28,9 @@ public sealed class CiScriptTests
     }
 
     [Theory]
-    [InlineData("  failed: 0\n  succeeded: 3\n", 0, "112 passed, 0 failed", 0)]
-    [InlineData("  failed: 1\n  succeeded: 2\n", 2, "111 passed, 1 failed", 2)]
-    [InlineData("", 1, "109 passed, 1 failed", 1)]
+    [InlineData("  failed: 0\n  succeeded: 3\n", 0, "132 passed, 0 failed", 0)]
+    [InlineData("  failed: 1\n  succeeded: 2\n", 2, "131 passed, 1 failed", 2)]
+    [InlineData("", 1, "129 passed, 1 failed", 1)]
     public async Task Tests_with_outside_programs_count_as_well(string figures, int code, string last, int expectedCode)
     {
         string summary = figures.Length == 0 ? figures : $"Test run summary: ended!\n{figures}";
@@ -70,7 +70,7 @@ public sealed class CiScriptTests
         (_, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
         Assert.EndsWith(
-            "What failed:\nfailed Some.Test_with_a_reason (1s 2ms)\n  Expected 1, and it was 2\n108 passed, 1 failed\n",
+            "What failed:\nfailed Some.Test_with_a_reason (1s 2ms)\n  Expected 1, and it was 2\n128 passed, 1 failed\n",
             output, StringComparison.Ordinal);
     }
 
@@ -96,7 +96,7 @@ public sealed class CiScriptTests
 
         (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
-        Assert.EndsWith($"What failed:\n{Warnings}\n106 passed, 1 failed\n", output, StringComparison.Ordinal);
+        Assert.EndsWith($"What failed:\n{Warnings}\n126 passed, 1 failed\n", output, StringComparison.Ordinal);
         Assert.Equal(1, exit);
         Assert.False(File.Exists(Path.Combine(script.Folder, UpToDate)), "a second run would show no warning");
     }
@@ -122,7 +122,7 @@ public sealed class CiScriptTests
 
         (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
-        Assert.Equal((0, "106 passed, 0 failed"), (exit, output.TrimEnd().Split('\n')[^1]));
+        Assert.Equal((0, "126 passed, 0 failed"), (exit, output.TrimEnd().Split('\n')[^1]));
     }
 
     [Fact]
@@ -138,10 +138,10 @@ public sealed class CiScriptTests
 
         (_, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
-        foreach (string phase in (string[])["build", "programs", "unit", "simulation", "faults", "end-to-end", "outside", "in all"])
+        foreach (string phase in (string[])["build", "programs", "core", "unit", "simulation", "faults", "end-to-end", "outside", "in all"])
             Assert.Matches($@"\n  \d+ min \d\d s {phase}( \(processor time .* s\))?\n", output);
         Assert.Matches(@"slowest tests:\n  16 s Long6\n(.+\n){8}  3 s Short3\n\n", output);
-        Assert.Matches(@"in a stall: 2\n +2 Stalled\n106 passed, 0 failed\n$", output);
+        Assert.Matches(@"in a stall: 2\n +2 Stalled\n126 passed, 0 failed\n$", output);
     }
 
     [Fact]
@@ -152,17 +152,20 @@ public sealed class CiScriptTests
 
         (int exit, string output, _) = await script.RunAsync(TestContext.Current.CancellationToken);
 
-        Assert.EndsWith("What failed:\nfailed Planted_fault_is_found\n105 passed, 1 failed\n", output, StringComparison.Ordinal);
+        Assert.EndsWith("What failed:\nfailed Planted_fault_is_found\n125 passed, 1 failed\n", output, StringComparison.Ordinal);
         Assert.Equal(1, exit);
     }
 
-    /// <summary>Returns the script with nothing to install, three outside tests, and a hundred tests that start no process.</summary>
+    /// <summary>Returns the script with nothing to install, three outside tests, and 120 tests of the earlier phases.</summary>
     private static ShellScript Copy(string dotnet, string build = "exit")
     {
         const string Planted = "if [[ $* == *'Simulation.Tests --explicit only' ]]; then exec cat planted; fi";
-        const string Others = "case $* in *--test-modules* | *Simulation.Tests | *--filter-method*) exec cat others ;; esac";
+        const string Others =
+            "case $* in *--no-build | *--test-modules* | *Simulation.Tests | *--filter-method*) exec cat others ;; esac";
         string building = $"if [[ $1 == build ]]; then {build}; fi";
         ShellScript script = ShellScript.Copy(".ci/run", $"#!/bin/bash\n{building}\n{Planted}\n{Others}\n{dotnet}");
+        script.Write("tests/all", Repository.Read("tests/all"), isExecutable: true);
+        script.Write("Gache.slnx", "");
         script.Write("planted", "Test run summary: Passed!\n  failed: 0\n  succeeded: 60\n");
         script.Write("others", "Test run summary: Passed!\n  failed: 0\n  succeeded: 20\n");
         script.Write("tests/Gache.Outside/packages.txt", "");

@@ -6,9 +6,6 @@ namespace Gache.Repository.Tests;
 /// <summary>Checks that references go one way only: ARCHITECTURE.md, "Projects, and who may use whom".</summary>
 public sealed class RoomsTests
 {
-    /// <summary><c>dotnet test</c> leaves this project out, so it needs only git and the SDK.</summary>
-    private const string WithOutsidePrograms = "tests/Gache.Outside/Gache.Outside.csproj";
-
     /// <summary>For each project, the projects that it may reference.</summary>
     private static readonly Dictionary<string, string[]> MayUse = new()
     {
@@ -57,7 +54,7 @@ public sealed class RoomsTests
         string architecture = Repository.Read("ARCHITECTURE.md");
 
         Assert.Equal(MayUse.Keys.Order(StringComparer.Ordinal), Project.Rooms.Select(p => p.Name).Order(StringComparer.Ordinal));
-        foreach (Project project in Project.All) Assert.Equal(project.Path != WithOutsidePrograms, solution.Contains($"\"{project.Path}\"", StringComparison.Ordinal));
+        foreach (Project room in Project.Rooms) Assert.Contains($"\"{room.Path}\"", solution, StringComparison.Ordinal);
         foreach (string room in MayUse.Keys) Assert.Contains($"| `{room}` |", architecture, StringComparison.Ordinal);
     }
 
@@ -70,15 +67,6 @@ public sealed class RoomsTests
             Assert.True(tests is not null, $"{room.Name} has no tests/{room.Name}.Tests");
             Assert.Contains(room.Name, tests.References);
         }
-    }
-
-    [Fact]
-    public void The_quick_tests_are_all_test_projects_but_the_end_to_end_ones()
-    {
-        string quick = Repository.Read("tests/Quick.slnf");
-
-        Assert.All(Project.All, project => Assert.Equal(
-            project.Name.EndsWith(".Tests", StringComparison.Ordinal), quick.Contains($"\"{project.Path}\"", StringComparison.Ordinal)));
     }
 
     /// <summary>This lets a reader follow a request from folder to folder. Each folder may use those before it in the list.</summary>

@@ -46,18 +46,6 @@ public sealed class TextTests
         Assert.DoesNotContain(commands, line => setUp.Any(word => line.StartsWith(word, StringComparison.Ordinal)));
     }
 
-    [Fact]
-    public void Ci_runs_each_project_that_the_readmes_test_command_runs()
-    {
-        string script = Repository.Read(".ci/run");
-        Assert.All(Project.All.Where(static project => project.PackageNames.Contains("xunit.v3")), project =>
-        {
-            string folder = project.Path[..project.Path.LastIndexOf('/')];
-            bool isUnit = folder.EndsWith(".Tests", StringComparison.Ordinal) && folder.Split('/') is ["tests", _];
-            Assert.Contains(isUnit ? " in tests/*.Tests;" : $"--project {folder};", script, StringComparison.Ordinal);
-        });
-    }
-
     /// <summary>Keeps the table "Where each promise is tested" correct when a test is renamed.</summary>
     [Fact]
     public void Every_promise_has_a_line_and_every_test_named_in_it_exists()

@@ -42,7 +42,8 @@ public sealed class InitialValuesTests : IDisposable
     {
         CommittedChange[][] histories = [.. changes.InOrder.GroupBy(static change => change.Key).Select(static ofKey => ofKey.ToArray())];
 
-        Assert.All(histories, static ofKey => Assert.Equal([KeyChangeKind.Put, KeyChangeKind.Expire], ofKey.Select(static one => one.Kind)));
+        Assert.All(
+            histories, static ofKey => Assert.Equal([KeyChangeKind.Put, KeyChangeKind.Expire], ofKey.Select(static one => one.Kind)));
         Assert.Equal(excused, histories.Count(ofKey => changes.MayBeLeftOut(ofKey[0], ofKey[1], TimeSpan.FromSeconds(readySecond))));
     }
 
