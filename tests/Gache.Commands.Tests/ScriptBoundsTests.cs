@@ -127,9 +127,51 @@ public sealed class ScriptBoundsTests
         Assert.Equal(0, keys.Store.KeyCount);
 
         void Keep(int number) => keys.Ask("SCRIPT.KEEP", HashOf(number), $"return {number}");
-
-        static string HashOf(int number) => Encoding.ASCII.GetString(Script.HashOf(Text(number)));
     }
+
+    [Theory]
+    [InlineData(Store.Commands.FeatureLevels.Seventh)]
+    [InlineData(Store.Commands.FeatureLevels.Eighth)]
+    [InlineData(Store.Commands.FeatureLevels.Ninth)]
+    public void From_level_9_on_the_script_that_was_loaded_longest_ago_is_evicted(uint firstLevel)
+    {
+        const int Earlier = 100, Most = StoredScripts.MaxCount;
+        using var keys = new TestKeys(firstLevel);
+        List<int> expected = []; // the oldest first
+        for (int i = 0; i < Earlier; i++) Keep(i);
+        if (firstLevel < Store.Commands.FeatureLevels.Ninth)
+            keys.Apply(Store.Commands.FeatureLevels.Encode(Store.Commands.FeatureLevels.Ninth));
+        Keep(0);
+        for (int i = Earlier; i < Most; i++) Keep(i);
+
+        var random = new Random(1);
+        for (int next = Most; next < Most + 200; next++)
+        {
+            Keep(expected[random.Next(4) switch { 0 => 0, 1 => Most - 1, 2 => Most - 2, _ => random.Next(Most) }]);
+            int oldest = expected[0];
+            Assert.Equal("*1 :1", keys.Ask("SCRIPT.HAS", HashOf(oldest)));
+            Keep(next);
+            Assert.InRange(keys.LoggedBytes, 1, 1_200);
+            Assert.Equal("*1 :0", keys.Ask("SCRIPT.HAS", HashOf(oldest)));
+        }
+
+        ulong revision = keys.Store.Revision;
+        Keep(expected[^1]);
+        Assert.Equal((revision, (2L * Most) + 1), (keys.Store.Revision, keys.Store.KeyCount));
+        keys.IsLong = true;
+        keys.Ask("SCRIPT.CLEAR");
+        Assert.Equal(0, keys.Store.KeyCount);
+
+        void Keep(int number)
+        {
+            Assert.Equal("+OK", keys.Ask("SCRIPT.KEEP", HashOf(number), $"return {number}"));
+            expected.Remove(number);
+            expected.Add(number);
+            if (expected.Count > Most) expected.RemoveAt(0);
+        }
+    }
+
+    private static string HashOf(int number) => Encoding.ASCII.GetString(Script.HashOf(Text(number)));
 
     private static void Run(AppliedKeys keys, string text, int times)
     {

@@ -10,7 +10,8 @@ namespace Gache.Commands.Scripts;
 /// <remarks>
 /// Only nodes send these commands. Each text has a key that ends with its hash. Each also has an entry: the hash (40 bytes) and
 /// the length (4). Below feature level 8 the index holds all entries, oldest first, so each new script rewrites them all. From that
-/// level on they are in the <see cref="Ring"/>. The first new script moves them there.
+/// level on they are in the <see cref="Ring"/>. Only the <see cref="ScriptList"/> of level 9 can give a stored script a new place.
+/// The first load at a higher level moves the entries.
 /// </remarks>
 public static class StoredScripts
 {
@@ -54,19 +55,32 @@ public static class StoredScripts
             Access = access, ReachOf = static _ => Reach.FirstSlot, SlotWithoutKeys = static _ => Slot.Of(Index), Run = run,
         };
 
-    private static byte[] KeyOf(ReadOnlySpan<byte> hash) => [.. ReservedKeys.Scripts, .. hash[..Math.Min(hash.Length, Script.HashBytes)]];
+    /// <summary>Returns the key of a script's text.</summary>
+    internal static byte[] KeyOf(ReadOnlySpan<byte> hash) => [.. ReservedKeys.Scripts, .. hash[..Math.Min(hash.Length, Script.HashBytes)]];
 
     private static void KeepText(CommandContext context, in RespArgs args)
     {
         context.Reply.Ok();
         byte[] key = KeyOf(args.Span(1));
-        if (args.Span(1).Length != Script.HashBytes || context.Stored.Find(key).Value.SequenceEqual(args.Span(2))) return;
+        if (args.Span(1).Length != Script.HashBytes) return;
+        bool isStored = context.Stored.Find(key).Value.SequenceEqual(args.Span(2));
+        if (isStored && !context.Stored.HasScriptList) return;
         byte[] length = new byte[sizeof(int)];
         BinaryPrimitives.WriteInt32LittleEndian(length, args.Span(2).Length);
         byte[] entries = [.. EntriesOf(context), .. args.Span(1), .. length];
-        if (context.Stored.HasScriptRing) MoveToRing(context, entries);
+        if (context.Stored.HasScriptList) MoveToList(context, entries);
+        else if (context.Stored.HasScriptRing) MoveToRing(context, entries);
         else WriteIndex(context, entries);
-        context.Stored.Put(key, args.Span(2), Expiry.Never);
+        if (!isStored) context.Stored.Put(key, args.Span(2), Expiry.Never);
+    }
+
+    private static void MoveToList(CommandContext context, ReadOnlySpan<byte> newest)
+    {
+        ReadOnlySpan<byte> entries = [.. new Ring(context.Stored).TakeAll(), .. newest];
+        var list = new ScriptList(context.Stored);
+        for (int at = 0; at < entries.Length; at += EntryBytes) list.Renew(entries.Slice(at, Script.HashBytes), LengthOf(entries[at..]));
+        list.Save();
+        context.Stored.Remove(Index);
     }
 
     private static void MoveToRing(CommandContext context, ReadOnlySpan<byte> entries)
@@ -105,10 +119,10 @@ public static class StoredScripts
 
     private static void ClearTexts(CommandContext context, in RespArgs args)
     {
-        byte[] entries = EntriesOf(context).ToArray();
+        byte[] entries = [.. new Ring(context.Stored).TakeAll(), .. EntriesOf(context)];
         for (int at = 0; at < entries.Length; at += EntryBytes) context.Stored.Remove(KeyOf(entries.AsSpan(at)));
         context.Stored.Remove(Index);
-        if (context.Stored.HasScriptRing) new Ring(context.Stored).Clear();
+        new ScriptList(context.Stored).Clear();
         context.Reply.Ok();
     }
 
@@ -159,11 +173,19 @@ public static class StoredScripts
             keys.Put(Head, head.WrittenMemory.Span, Expiry.Never);
         }
 
-        /// <summary>Removes the ring and its scripts.</summary>
-        public void Clear()
+        /// <summary>Removes the ring, and returns its entries, oldest first. The texts stay.</summary>
+        public ReadOnlySpan<byte> TakeAll()
         {
-            while (count > 0) RemoveOldest();
+            var entries = new ByteWriter();
+            for (int i = 0; i < count; i++)
+            {
+                byte[] key = KeyAt((oldest + i) % MaxCount);
+                if (keys.Find(key).Value is { Length: EntryBytes } entry) entries.WriteBytes(entry);
+                keys.Remove(key);
+            }
+
             keys.Remove(Head);
+            return entries.Written;
         }
 
         private static byte[] KeyAt(int position) => [.. Head, (byte)(position >> 8), (byte)position];

@@ -70,6 +70,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <inheritdoc/>
     public override bool HasScriptRing => store.FeatureLevel >= FeatureLevels.Eighth;
 
+    /// <inheritdoc/>
+    public override bool HasScriptList => store.FeatureLevel >= FeatureLevels.Ninth;
+
     /// <summary>True if no further command may begin now, because the store's owner has other work.</summary>
     public virtual bool IsFull => work >= MaxWork || meter.IsFull;
 

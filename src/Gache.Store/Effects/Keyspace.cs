@@ -48,6 +48,9 @@ public abstract class Keyspace
     /// <summary>True from feature level 8 on. Then a key may hold a JSON document.</summary>
     public bool HoldsDocuments => HasScriptRing;
 
+    /// <summary>True from feature level 9 on. Then the stored scripts form a linked list, in the order of their last loads.</summary>
+    public virtual bool HasScriptList => false;
+
     /// <summary>The keyspace notifications that are on. Only a <see cref="Rehearsal"/> has any.</summary>
     public KeyEvents Events { get; protected set; }
 
