@@ -64,7 +64,10 @@ internal sealed class PastKeeper(StepState state, SnapshotFolder snapshots, Spac
         if (entry.Index <= lastAtStart || !state.Store.Calendar.IsSet) return; // a restart must not look like another flush
         string date = PastMoment.NameDate(state.Store.Calendar.DateOf(state.Store.StoreTimeMilliseconds));
         string place = PastMoment.NamePlace(state.Identity.Shard, entry.Index - 1);
-        state.Logger.DeletionBegan(deletion, date, place);
+
+        // An import of all databases would bring back keys that clients have deleted since, such as finished jobs.
+        string selection = deletion.Database is { } database ? FormattableString.Invariant($" --db {database}") : "";
+        state.Logger.DeletionBegan(deletion.Name, date, place, selection);
     }
 
     /// <summary>Deletes files, on the background thread. Returns the oldest start and the size of the files that stay.</summary>

@@ -116,9 +116,9 @@ public sealed class PastReplay(ShardId shard) : IDisposable
         }
 
         Store.Apply(before + 1, command);
-        if (deletions.BegunBy(command) is { } name)
+        if (deletions.BegunBy(command) is { } deletion)
         {
-            LastDeletions.Enqueue((name, Store.Calendar.DateOf(Store.StoreTimeMilliseconds), before));
+            LastDeletions.Enqueue((deletion.Name, Store.Calendar.DateOf(Store.StoreTimeMilliseconds), before));
             if (LastDeletions.Count > MaxDeletions) LastDeletions.Dequeue();
         }
 

@@ -14,10 +14,10 @@ public sealed class MassDeletions
 
     private readonly Dictionary<ulong, (int Slot, ulong Time)> lastSlices = []; // by the hash of the prefix
 
-    /// <summary>Returns what a command begins, such as "a flush", or null. Call this for the commands in the order of the log.</summary>
-    public string? BegunBy(ReadOnlySpan<byte> command)
+    /// <summary>Returns the deletion that a command begins, or null. Call this for the commands in the order of the log.</summary>
+    public MassDeletion? BegunBy(ReadOnlySpan<byte> command)
     {
-        if (EffectsEntry.TryOpen(command, out EffectsEntry effects)) return effects.IsFlush ? "a flush" : null;
+        if (EffectsEntry.TryOpen(command, out EffectsEntry effects)) return effects.IsFlush ? FlushOf(effects) : null;
         if ((CommandKind)command[0] != CommandKind.DeleteRange) return null;
         DeleteRangeCommand slice = DeleteRangeCommand.Parse(Command.WithoutTag(command)[Command.HeadBytes..])!;
         ulong prefix = XxHash3.HashToUInt64(slice.Prefix.Span);
@@ -27,6 +27,19 @@ public sealed class MassDeletions
             && (slice.From.Slot > last.Slot || !slice.From.After.IsEmpty);
         if (lastSlices.Count >= MaxPrefixes) lastSlices.Clear();
         lastSlices[prefix] = (slice.From.Slot, time);
-        return continues ? null : "a deletion by prefix";
+        if (continues) return null;
+        int database = Databases.Of(slice.Prefix.Span);
+        return new MassDeletion("a deletion by prefix", database == Databases.None ? null : database);
+    }
+
+    private static MassDeletion FlushOf(EffectsEntry effects)
+    {
+        DatabaseFlush? flush = effects.TryReadEffect(out KeyEffect effect) ? DatabaseFlush.Parse(effect.Value) : null;
+        return new MassDeletion("a flush", flush?.First == flush?.Last ? flush?.First : null);
     }
 }
+
+/// <summary>A flush or a deletion by prefix.</summary>
+/// <param name="Name">Says which of the two it is, such as "a flush".</param>
+/// <param name="Database">The database of its keys; null if they may be in several.</param>
+public readonly record struct MassDeletion(string Name, int? Database);
