@@ -5,7 +5,9 @@ using Gache.Cli.Operate.Api;
 using Gache.Cli.Operate.View;
 using Gache.Cli.Terminals;
 using Gache.Cli.Values;
+using Gache.Commands.Types;
 using Gache.Node.Json;
+using Gache.Store;
 using Spectre.Console;
 
 namespace Gache.Cli.Top;
@@ -42,7 +44,7 @@ internal sealed class TopText
             Table("commands", ["MEAN MS", "MAX MS", "CALLS/S", "COMMAND"], static row =>
                 [Cell(row, "meanMs"), Cell(row, "maxMs"), Cell(row, "perSecond"), Cell(row, "command")]),
             Table("largeKeys", ["SIZE", "ITEMS", "DB", "LARGE KEY"], static row =>
-                [Cell(row, "bytes"), Cell(row, "count"), Cell(row, "db"), Cell(row, "key") + Note(Cell(row, "type"))]),
+                [Cell(row, "bytes"), ItemsOf(row), Cell(row, "db"), Cell(row, "key") + Note(Cell(row, "type"))]),
             Table("prefixes", ["SIZE", "KEYS", "DB", "LARGE PREFIX"], static row =>
                 [Cell(row, "bytes"), Cell(row, "keys"), Cell(row, "db"), Cell(row, "prefix")]),
             Table("clients", ["CALLS/S", "CONNS", "BLOCKED", "CLIENT"], static row =>
@@ -129,6 +131,9 @@ internal sealed class TopText
         string.Join(' ', fields.Select(field => Cell(row, field)).Where(static text => text.Length > 0));
 
     private static string LineOf(AlarmJson alarm) => $"{AlarmText.Heading(alarm)}: {Printable.Line(alarm.Text)}";
+
+    /// <summary>The count of a document is its length in bytes.</summary>
+    private static string ItemsOf(JsonElement row) => Cell(row, "type") == DataType.Of(ValueKind.Json).Name ? "" : Cell(row, "count");
 
     private static string ClientOf(JsonElement row) => Join(row, "host", "user", "name") + Note(Join(row, "protocol", "library"));
 

@@ -147,6 +147,19 @@ public sealed class TopTests
     }
 
     [Fact]
+    public async Task The_command_shows_items_only_for_collections()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        await node.AskAsync("POST", "/redis/pipeline", body: """[["JSON.SET","doc","$","[1,2,3]"],["SADD","tags","a","b"]]""");
+        using StringWriter text = new();
+
+        Assert.Equal(0, await TypedCommand.RunAsync(["top", "--at", $"{node.EndPoint}"], text, text));
+
+        Assert.Matches(@"B +0  doc \(ReJSON-RL\)", text.ToString());
+        Assert.Matches(@"B +2 +0  tags \(set\)", text.ToString());
+    }
+
+    [Fact]
     public async Task The_key_q_ends_the_live_view_and_restores_the_screen()
     {
         await using TestNode node = await TestNode.StartRealAsync();
