@@ -113,13 +113,16 @@ public enum CallKind : byte
 
     /// <summary>Like <see cref="StepsInTerm"/>, with an id that names the writes in the log. It needs feature level 7.</summary>
     TaggedSteps = 37,
+
+    /// <summary>Tells a leader which of the blocking commands that it has woken have read their items at the caller.</summary>
+    EndTurns = 38,
 }
 
 /// <summary>Properties of call kinds.</summary>
 public static class CallKinds
 {
     /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.TaggedSteps;
+    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.EndTurns;
 
     /// <summary>Returns the most bytes in the body of a request of this kind, and of its answer.</summary>
     public static int MaxBodyBytes(this CallKind kind) =>

@@ -70,6 +70,10 @@ public sealed class ItemWaits
         return wait.Ended.Task;
     }
 
+    /// <summary>Ends the turns of woken commands that have read at another member. Any thread may call it.</summary>
+    /// <param name="arrivals">The <see cref="ItemWait.Arrival"/> of each. Those without a turn are skipped.</param>
+    public void EndTurns(long[] arrivals) => postAfterPoll(() => Array.ForEach(arrivals, EndTurn));
+
     /// <summary>Returns true if all items of one of a command's keys are due to commands that wait already. Call it in the step.</summary>
     /// <param name="wait">A command that has not tried yet.</param>
     /// <param name="keys">The state, within that command.</param>

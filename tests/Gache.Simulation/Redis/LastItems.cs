@@ -5,6 +5,9 @@ namespace Gache.Simulation.Redis;
 /// <param name="random">The random source.</param>
 internal sealed class LastItems(RedisWorld redis, SeededRandom random) : IRedisWorkload
 {
+    /// <summary>So many readers of one stream read at their own nodes, where the leader does not see them.</summary>
+    private const int ManyReaders = 30;
+
     private static readonly TimeSpan UntilBlocked = TimeSpan.FromMilliseconds(50);
 
     /// <summary>A reader that answers must not cost the remover its whole wait of 100 ms.</summary>
@@ -23,18 +26,22 @@ internal sealed class LastItems(RedisWorld redis, SeededRandom random) : IRedisW
             _ => ($"XREADGROUP GROUP g c BLOCK 1000 STREAMS {key} >", $"XADD {key} 1 f item", $"XDEL {key} 1"),
         };
         string remove = random.Pick([take, $"DEL {key}", $"SET {key} v", $"PEXPIRE {key} 0"]);
-        if (redis.Connect(connection.Client) is not { } reader) return;
+        int count = wait.EndsWith('$') && random.Chance(0.3) ? ManyReaders : 1;
+        RedisSocket[] readers = [.. Enumerable.Range(0, count).Select(_ => redis.Connect(connection.Client)).OfType<RedisSocket>()];
         if (wait.EndsWith('>')) await connection.SendAsync($"XGROUP CREATE {key} g $ MKSTREAM").ConfigureAwait(false);
-        Task<RedisReply> reading = reader.BlockAsync(wait);
+        Task<RedisReply>[] readings = Array.ConvertAll(readers, reader => reader.BlockAsync(wait));
         await redis.DelayAsync(UntilBlocked).ConfigureAwait(false);
 
         TimeSpan began = redis.Now;
         string[][] pipelines = random.Chance(0.5) ? [[add, remove]] : [[add], [remove]];
         foreach (string[] pipeline in pipelines) await connection.SendAsync(pipeline).ConfigureAwait(false);
         if (redis.Now - began > LongestRemoval) redis.World.Fail(new("a removal waits for nobody", $"{remove} after {wait}"));
-        RedisReply reply = await reading.ConfigureAwait(false);
-        if (reply.Wire.Contains("item", StringComparison.Ordinal)) redis.Count(RedisCounts.LastItems);
-        else redis.World.Fail(new("a blocked client missed its item", $"{wait} -> {reply}, before {remove}"));
+        foreach (Task<RedisReply> reading in readings)
+        {
+            RedisReply reply = await reading.ConfigureAwait(false);
+            if (reply.Wire.Contains("item", StringComparison.Ordinal)) redis.Count(RedisCounts.LastItems);
+            else redis.World.Fail(new("a blocked client missed its item", $"{wait} -> {reply}, before {remove}"));
+        }
     }
 
     /// <summary>In a busy queue some job is always due to a worker. A plain pop must wait only for those that were due before it.</summary>

@@ -51,6 +51,9 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
     /// <summary>The clock of the commands.</summary>
     public TimeProvider Time => router.Time;
 
+    /// <summary>Tells the leader of the tries that it has not seen.</summary>
+    public TurnReports Reports { get; } = new(router);
+
     /// <summary>How long a first try may wait for its place.</summary>
     public TimeSpan LeaderTimeout => router.LeaderTimeout;
 

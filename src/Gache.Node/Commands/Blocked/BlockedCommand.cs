@@ -39,6 +39,8 @@ internal sealed class BlockedCommand(BlockedCalls calls, IShard own, CommandOper
 
     private readonly long began = calls.Time.GetTimestamp();
     private readonly long arrival = calls.NextArrival();
+    private readonly int slot = operation.Slot;
+    private readonly bool isRead = operation.IsRead;
     private readonly CallerThread? caller = CallerThread.Current;
     private Invocation command = operation.Command;
     private RespArgs? pinning = operation.Command.Row.Blocking!.PinnedBy?.Invoke(operation.Command.Args);
@@ -80,6 +82,9 @@ internal sealed class BlockedCommand(BlockedCalls calls, IShard own, CommandOper
                 : await WaitAsync().ConfigureAwait(false);
             Entered?.Invoke(State);
         }
+
+        // An earlier report could arrive late, and end a later turn of this command.
+        if (lastWait == ItemWaitEnd.WokenInAnyOrder && isRead) calls.Reports.Add(own, slot, arrival);
     }
 
     private bool Stays() => !Gone.IsCancellationRequested;
