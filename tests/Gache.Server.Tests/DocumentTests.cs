@@ -10,6 +10,8 @@ namespace Gache.Server.Tests;
 public sealed class DocumentTests
 {
     private const string Shop = """{"theme":"dark","limits":{"cart":20}}""";
+    private const string Json = "Content-Type: application/json\r\n";
+    private const string Part = "Content-Range: bytes 90-90/91\r\n";
     private const string Get = """{"op":"get","key":"shop"}""";
 
     private static readonly (string Method, string Target, string Body)[] ReadsInJson =
@@ -41,6 +43,54 @@ public sealed class DocumentTests
             Assert.Equal(200, (await node.AskAsync("PUT", $"/key/{key}?type=json", body: "7")).Status);
             Assert.Equal(["\"7\"", ":-1"], await client.AskLinesAsync($"JSON.GET {key}", $"TTL {key}"));
         }
+    }
+
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    [InlineData(Way.TwoShards)]
+    public async Task A_document_that_is_read_and_written_back_stays_one(Way way)
+    {
+        await using RedisNode redis = await RedisNode.StartRealAsync(way);
+        using RespClient client = await redis.ConnectAsync();
+        TestNode node = redis.Node;
+        RawAnswer first = await node.AskAsync("PUT", "/key/shop?type=json", body: Shop), last = first;
+        (string Method, string Type, string Body)[] writes =
+        [
+            ("PUT", Json, """{"a":1}"""), ("POST", "content-type: Application/JSON ; charset=utf-8\r\n", "\uFEFF[ 1,\r\n2 ]\r\n"),
+            ("PUT", "Content-Type: application/ld+json\r\n", "7"),
+        ];
+        foreach ((string method, string type, string body) in writes)
+        {
+            last = await node.AskAsync(method, "/key/shop?ttl=1h", type + IfMatch(last), body);
+            Assert.Equal((200, "ReJSON-RL"), (last.Status, await client.AskLineAsync("TYPE shop")));
+        }
+
+        Assert.Equal(412, (await node.AskAsync("PUT", "/key/shop", Json + IfMatch(first), "8")).Status);
+        string both = $"If-Match: {first["ETag"]}, {last["ETag"]}\r\n";
+        Assert.Equal(200, (await node.AskAsync("PUT", "/key/shop?ttl=keep", Json + both, "9")).Status);
+        Assert.Equal(["\"9\"", ":3600"], await client.AskLinesAsync("JSON.GET shop", "TTL shop"));
+    }
+
+    [Theory]
+    [InlineData("?type=json", "", "Content-Type: text/plain\r\nIf-Match: TAG\r\n", "[ 1 ]")]
+    [InlineData("?type=json", "", Json, "[ 1 ]")]
+    [InlineData("?type=json", "", Json + "If-Match: *\r\n", "[ 1 ]")]
+    [InlineData("?type=json", "", Json + "If-Match: TAG\r\n", "[ 1")]
+    [InlineData("?type=json", "", Json + "If-Match: TAG\r\nIdempotency-Key: a\r\n", "[ 1 ]")]
+    [InlineData("?type=json", "?wait=1s", Json + "If-Match: TAG\r\n", "[ 1 ]")]
+    [InlineData("", "", Json + "If-Match: TAG\r\n", "[ 1 ]")]
+    [InlineData("", "", Json + "If-Match: TAG, \"999\"\r\n", "[ 1 ]")]
+    public async Task Any_other_write_stores_its_bytes_as_a_string(string firstQuery, string query, string headers, string body)
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        RawAnswer made = await node.AskAsync("PUT", $"/key/shop{firstQuery}", body: Shop);
+        headers = headers.Replace("TAG", made["ETag"], StringComparison.Ordinal);
+
+        RawAnswer put = await node.AskAsync("PUT", $"/key/shop{query}", headers, body);
+
+        RawAnswer read = await node.AskAsync("GET", "/key/shop");
+        Assert.Equal((200, body, "application/octet-stream"), (put.Status, read.Text, read["Content-Type"]));
     }
 
     [Fact]
@@ -86,8 +136,10 @@ public sealed class DocumentTests
             ($"PATCH shop {new string('[', 200)}{new string(']', 200)}", "", "body-malformed"),
             ($"PATCH shop {{\"a\":\"{new string('x', 980)}\"}}", "", "value-too-large"),
             ("PATCH shop 1", "Idempotency-Key: a\r\n", "header-unsupported"), ("PATCH shop?wait=1s 1", "", "parameter-unknown"),
-            ("""PATCH shop [{"op":"remove","path":"/a"}]""", "", "body-malformed"),
-            ("PATCH shop []", "Content-Type: application/json-patch+json\r\n", "header-unsupported"),
+            ("""PATCH shop [{"op":"remove","path":"/a"}]""", "", "patch-unsupported"),
+            ("PATCH shop []", "Content-Type: application/json-patch+json\r\n", "patch-unsupported"),
+            ("PUT shop 1", Part, "header-unsupported"), ("POST shop 1", Part, "header-unsupported"),
+            ("PUT shop?type=json 1", Part, "header-unsupported"), ("PATCH shop 1", Part, "header-unsupported"),
             ("PUT shop?type=json&wait=1s 1", "If-Match: *\r\n", "parameter-malformed"), ("PATCH shop?x=1 1", "", "parameter-unknown"),
             ("PATCH shop 1", "If-Match: \"other\"\r\n", "precondition-failed"), ("POST shop?add=1 ", "", "not-a-number"),
             ("PATCH none {}", "", "key-not-found"), ("PATCH plain {}", "", "not-a-document"), ("GET plain?path=a ", "", "not-a-document"),
@@ -98,8 +150,10 @@ public sealed class DocumentTests
             string[] parts = request.Split(' ');
             RawAnswer answer = await node.AskAsync(parts[0], $"/key/{parts[1]}", headers, parts[2]);
             Assert.Equal((request, code), (request, JsonElement.Parse(answer.Text).GetProperty("code").GetString()));
+            if (code == "patch-unsupported") Assert.Equal((415, "application/merge-patch+json"), (answer.Status, answer["Accept-Patch"]));
         }
 
+        Assert.Equal(400, (await node.AskAsync("POST", "/redis/set/shop", Part, "1")).Status);
         Assert.Equal(Shop, (await node.AskAsync("GET", "/key/shop")).Text);
     }
 
@@ -123,6 +177,8 @@ public sealed class DocumentTests
         Assert.Contains("light", (await node.AskAsync("GET", "/keys?values=true", login)).Text, StringComparison.Ordinal);
         Assert.Equal(403, (await node.AskAsync("PATCH", "/key/shop", login, "{}")).Status);
         Assert.Equal(403, (await node.AskAsync("PUT", "/key/shop?type=json", login, "{}")).Status);
+        string again = login + Json + IfMatch(await node.AskAsync("GET", "/key/shop"));
+        Assert.Equal(403, (await node.AskAsync("PUT", "/key/shop", again, "{}")).Status);
     }
 
     private static string IfMatch(RawAnswer earlier) => $"If-Match: {earlier["ETag"]}\r\n";

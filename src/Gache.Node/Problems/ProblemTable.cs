@@ -68,6 +68,7 @@ internal static class ProblemTable
     public static readonly Problem TxnTooLarge = new("txn-too-large", 413, "The transaction is too large", NotApplied, false);
     public static readonly Problem BatchTooLarge = new("batch-too-large", 413, "The batch is too large", NotApplied, false);
     public static readonly Problem KeyTooLong = new("key-too-long", 414, "The key is too long", NotApplied, false);
+    public static readonly Problem PatchUnsupported = new("patch-unsupported", 415, "The patch format is not supported", NotApplied, false);
     public static readonly Problem IdempotencyKeyReused =
         new("idempotency-key-reused", 422, "The Idempotency-Key was used for a different request", NotApplied, false);
 
@@ -129,6 +130,7 @@ internal static class ProblemTable
         AddressInUse, NotReachable, WrongShard, OptionsDiffer, SlotsThere, SlotsBusy, NodeAlive, LastVoter, NoVoter, NotANumber, OutOfRange,
         KeyIsCollection, NotADocument, JsonOff, RestoreConflict,
         AnswerTooLarge, WatchCompacted, LengthRequired, PreconditionFailed, ValueTooLarge, TxnTooLarge, BatchTooLarge, KeyTooLong,
+        PatchUnsupported,
         IdempotencyKeyReused, Overloaded, IdempotencyFull, DiskFull, MemoryFull, NoLeader, NoQuorum, QueueTimeout, Superseded,
         RevisionNotReached, HistoryUnreachable, NodeSilent, NotServing, SlotMoving, SlotsUnassigned, MemberTooOld, ChangeUnderWay,
         ShuttingDown, AccessUnknown, AccessChanged, RoutingLoop, Timeout, LeadershipLost, PartlyDone, Fault,

@@ -1,4 +1,5 @@
 using Gache.Commands;
+using Gache.Commands.Types;
 using Gache.Commands.Types.Documents;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
@@ -30,6 +31,8 @@ internal sealed class DocumentWrites(ApiSettings settings, Router router, ByteBu
 
     private static readonly Declined NoAnswer = new(ProblemTable.NoLeader, "the leader of the key's shard did not respond");
 
+    private static readonly byte[] DocumentType = [(byte)'+', .. DataType.Of(ValueKind.Json).Utf8Name, .. "\r\n"u8];
+
     private readonly CommandRunner runner = new(router, settings.ForwardTimeout, replies, parts);
 
     /// <summary>Executes a write. After a success the revision is 0 if the key has changed again, or if its leader was lost.</summary>
@@ -37,7 +40,7 @@ internal sealed class DocumentWrites(ApiSettings settings, Router router, ByteBu
     public async Task<(WriteAnswer Answer, Declined? Why)> RunAsync(Permit permit, IShard own, DocumentWrite write)
     {
         if (!parts.HasJson()) return (default, settings.Levels.AreKnown ? Off : new(ProblemTable.NotServing, "the node is starting"));
-        (DocumentState before, Declined? why) = await CallAsync(permit, own, write.Encode()).ConfigureAwait(false);
+        (DocumentState before, Declined? why) = await AskStateAsync(permit, own, write.Encode()).ConfigureAwait(false);
         if (why is not null) return (default, why);
         if (before.Outcome == DocumentOutcome.NoDocument) return (default, before.Revision == 0 ? NotFound : NoDocument);
         var answer = new WriteAnswer(null, before.Revision, Existed: before.Revision != 0);
@@ -45,8 +48,30 @@ internal sealed class DocumentWrites(ApiSettings settings, Router router, ByteBu
 
         // Only apply knows the new revision, so a read must fetch it. With the revision of another text, the client's next If-Match
         // would overwrite a change that it has never seen.
-        (DocumentState after, _) = await CallAsync(permit, own, write.EncodeRead()).ConfigureAwait(false);
+        (DocumentState after, _) = await AskStateAsync(permit, own, write.EncodeRead()).ConfigureAwait(false);
         return (answer with { Revision = after.Hash == before.Hash ? after.Revision : 0 }, null);
+    }
+
+    /// <summary>Finds out whether a write with an <c>If-Match</c> would replace a document.</summary>
+    /// <remarks>
+    /// The client has got its revisions before this call. So if the write's condition holds later, the key has not changed since this call.
+    /// </remarks>
+    /// <returns>The answer, or the reason why there is none.</returns>
+    public async Task<(bool IsDocument, Declined? Why)> IsDocumentAsync(
+        Permit permit, IShard own, ReadOnlyMemory<byte> key, ReadOnlyMemory<ulong> revisions)
+    {
+        if (settings.Levels.AreKnown && !parts.HasJson()) return (false, null);
+
+        // A key has one type at each revision. So a replica that has the client's revision needs no quorum to tell it.
+        using (ReadAnswer local = await own.ReadAsync(permit, key, ReadLevel.Stale).ConfigureAwait(false))
+        {
+            bool hasRevision = local.IsFound && revisions.Span is [var only] && only == local.Revision;
+            if (hasRevision) return (local.Collection is { Kind: ValueKind.Json }, null);
+        }
+
+        var type = new Invocation(CommandTable.Find("TYPE"u8)!, RespArgs.Of("TYPE"u8.ToArray(), key));
+        (ReadOnlyMemory<byte> reply, Declined? why) = await CallAsync(permit, own, type).ConfigureAwait(false);
+        return (reply.Span.SequenceEqual(DocumentType), why);
     }
 
     private static Declined DeclinedOf(RespError error) => error.Kind == ErrorKind.UnknownCommand ? Off : new(
@@ -60,12 +85,18 @@ internal sealed class DocumentWrites(ApiSettings settings, Router router, ByteBu
         },
         error.Text.Split(' ', 2)[^1]);
 
-    private async Task<(DocumentState, Declined?)> CallAsync(Permit permit, IShard own, Invocation command)
+    private async Task<(DocumentState, Declined?)> AskStateAsync(Permit permit, IShard own, Invocation command)
+    {
+        (ReadOnlyMemory<byte> reply, Declined? why) = await CallAsync(permit, own, command).ConfigureAwait(false);
+        return (why is null ? DocumentState.Read(reply.Span) : default, why);
+    }
+
+    private async Task<(ReadOnlyMemory<byte> Reply, Declined? Why)> CallAsync(Permit permit, IShard own, Invocation command)
     {
         var options = new CallOptions(IsVersion3: false, settings.MaxValueBytes, settings.MaxReplyBytes);
         CommandOperation call = new CommandOperation().Begin(permit, new CommandCall([command]) { Options = options });
         await runner.RunAloneAsync(own, call, ReadLevel.Linearizable, settings.RedisTimeout, CancellationToken.None).ConfigureAwait(false);
         Declined? why = !call.IsDone ? call.WaitsBecause ?? NoAnswer : call.Failure ?? (call.Error is { } error ? DeclinedOf(error) : null);
-        return (why is null ? DocumentState.Read(call.Result.Value.Span) : default, why);
+        return (why is null ? call.Result.Value : default, why);
     }
 }

@@ -16,6 +16,9 @@ internal static class RouteCommands
     /// <summary>See <see cref="DocumentRight"/>.</summary>
     public static readonly AclCommand[] GetDocument = AclCommand.Named("json.get");
 
+    /// <summary>A write of a whole document. Only SET replaces any type, and the TTL.</summary>
+    public static readonly AclCommand[] SetDocument = AclCommand.Named("json.set", "set");
+
     /// <summary>A transaction, beside its operations.</summary>
     public static readonly AclCommand[] Transaction = AclCommand.Named("multi", "exec");
 
@@ -27,7 +30,6 @@ internal static class RouteCommands
 
     private static readonly AclCommand[] Items = [.. GetAny, .. AclCommand.Named("smembers", "zrange", "xrange")];
     private static readonly AclCommand[] Set = AclCommand.Named("set");
-    private static readonly AclCommand[] SetDocument = AclCommand.Named("json.set", "set"); // only SET replaces any type, and the TTL
     private static readonly AclCommand[] Merge = AclCommand.Named("json.merge");
     private static readonly AclCommand[] Delete = AclCommand.Named("del");
     private static readonly AclCommand[] Add = AclCommand.Named("incrby");

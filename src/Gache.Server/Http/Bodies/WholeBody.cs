@@ -9,6 +9,13 @@ namespace Gache.Server.Http.Bodies;
 /// <remarks>So a body that is cut off has no effect, and a client may send all of it before it reads anything.</remarks>
 internal static class WholeBody
 {
+    private static readonly Declined NoPart = new(
+        ProblemTable.HeaderUnsupported,
+        "the header Content-Range is not supported, because an upload cannot be resumed. Send the whole value");
+
+    /// <summary>Returns the refusal of a body that is a part of a value, or null. It would replace the whole (RFC 9110, 14.5).</summary>
+    public static Declined? RefusalOfPart(IHeaderDictionary headers) => headers.ContentRange.Count > 0 ? NoPart : null;
+
     /// <summary>Reads the body.</summary>
     /// <param name="context">The request.</param>
     /// <param name="share">The body's share of its budget.</param>
@@ -39,11 +46,16 @@ internal static class WholeBody
         return null;
     }
 
-    /// <summary>Skips the byte order mark of UTF-8, as RFC 8259 allows; Windows files begin with it. Refuses UTF-16.</summary>
+    /// <summary>Skips the byte order mark of UTF-8, as RFC 8259 allows; Windows files begin with it.</summary>
+    public static ReadOnlyMemory<byte> WithoutByteOrderMark(ReadOnlyMemory<byte> body) =>
+        body.Span.StartsWith("\uFEFF"u8) ? body[3..] : body;
+
+    /// <summary>Refuses UTF-16.</summary>
     private static async Task<ReadOnlyMemory<byte>?> TextOfAsync(HttpContext context, ReadOnlyMemory<byte> body)
     {
-        if (body.Span.StartsWith("\uFEFF"u8)) return body[3..];
-        if (body.Span is not ([0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] or [not 0, 0, not 0, 0, ..] or [0, not 0, 0, not 0, ..])) return body;
+        if (body.Span is not ([0xFF, 0xFE, ..] or [0xFE, 0xFF, ..] or [not 0, 0, not 0, 0, ..] or [0, not 0, 0, not 0, ..]))
+            return WithoutByteOrderMark(body);
+
         await ProblemAnswer.SendAsync(context, ProblemTable.BodyMalformed,
             "the body is UTF-16 (the default in Windows PowerShell), so nothing was done. Send the body as UTF-8").ConfigureAwait(false);
         return null;

@@ -131,6 +131,9 @@ internal static class Operations
     ];
 
     // Keys and values in JSON: a string, or {"base64":"…"} for bytes that are not UTF-8.
+    private const string ValueWords =
+        "the value. A JSON document stays one if the body is JSON, Content-Type says so, and If-Match has the document's revision";
+
     private const string JsonValue = "string|object";
     private const string Base64 = "a string, or {\"base64\":\"…\"} for bytes that are not UTF-8";
 
@@ -288,7 +291,7 @@ internal static class Operations
                 + "The response then contains the sum. To change only the TTL, use ?touch= without a body. "
                 + "With ?touch=, value=true also returns the key's value.",
             Parameters = [Key, .. QueryParameters.OfKey("POST"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
-            Body = new Content("*/*", "the value. Content-Type is ignored. With ?add= or ?touch=, send no body")
+            Body = new Content("*/*", $"{ValueWords}. With ?add= or ?touch=, send no body")
             {
                 IsRequired = false, Examples = ["some value"],
             },
@@ -305,7 +308,7 @@ internal static class Operations
         new("PUT", "/key/{key}", Rights.Write, Keys, "Create or replace a key")
         {
             Parameters = [Key, .. QueryParameters.OfKey("PUT"), QueryParameters.IfMatch, QueryParameters.IfNoneMatch, IdempotencyKey],
-            Body = new Content("*/*", "the value. Content-Type is ignored") { IsRequired = false, Examples = ["some value"] },
+            Body = new Content("*/*", ValueWords) { IsRequired = false, Examples = ["some value"] },
             Answers =
             [
                 new(200, "an existing value was replaced", null, Tag, Revision), new(201, "the key was created", null, Tag, Revision),
@@ -327,7 +330,7 @@ internal static class Operations
             Problems =
             [
                 .. OfPuts.Except([IdempotencyKeyMalformed, IdempotencyKeyReused, IdempotencyFull, TtlMalformed]),
-                KeyNotFound, NotADocument,
+                KeyNotFound, NotADocument, PatchUnsupported,
             ],
             Curl = """-X PATCH -d '{"limits":{"cart":50}}' ADDRESS/key/shop""",
         },

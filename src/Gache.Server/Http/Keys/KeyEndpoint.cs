@@ -8,6 +8,7 @@ using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication.Node;
 using Gache.Server.Http.Access;
+using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Requests;
 using Gache.Server.Http.Routing;
@@ -55,13 +56,10 @@ internal sealed class KeyEndpoint(
         if (isRead) return Read(context, permit, shard, key.ToArray(), query);
         if (!ConditionHeaders.TryParse(context.Request.Headers, out Condition? condition))
             return ProblemAnswer.SendAsync(context, ProblemTable.ConditionMalformed, ConditionHeaders.Words);
+        if (method != HttpMethods.Delete && WholeBody.RefusalOfPart(context.Request.Headers) is { } partial)
+            return partial.SendAsync(context);
         if (query.IsDocument || method == HttpMethods.Patch)
-        {
-            Expiry expiry = query.Ttl.Milliseconds > 0 ? new(ExpiryKind.After, query.Ttl.Milliseconds)
-                : query.Ttl.Keeps ? Expiry.Keep : Expiry.Never;
-            var write = new DocumentWrite(key.ToArray(), IsMerge: !query.IsDocument) { Condition = condition, Expiry = expiry };
-            return documentWrites.AnswerAsync(context, permit, shard, write);
-        }
+            return documentWrites.AnswerAsync(context, permit, shard, DocumentWriteOf(key, query, condition, isMerge: !query.IsDocument));
 
         if (query.Wait > TimeSpan.Zero && condition is null) return ProblemAnswer.SendAsync(context, ProblemTable.ParameterMalformed, WaitWords);
         if (!IdempotencyKeyHeader.TryParse(context.Request.Headers, out ReadOnlyMemory<byte> idempotencyKey))
@@ -82,7 +80,32 @@ internal sealed class KeyEndpoint(
         if (condition is not null && PermitOf(grant, Rights.Read, key) is null) context.Request.Headers[Headers.WriteOnly] = "1";
         if (query.ReadsValue) context.Features.Set(new ReadsValue());
         int slot = router.Cluster is null ? Router.NoSlot : SlotOf(key);
-        return Write(context, shard, new KeyWrite(permit, kind, slot, options, WaitOf(context, query), query.ReadsValue), key);
+        var write = new KeyWrite(permit, kind, slot, options, WaitOf(context, query), query.ReadsValue);
+        return WriteDocument.MayKeepType(context, write)
+            ? WriteKeepingType(context, grant, shard, write, DocumentWriteOf(key, query, condition, isMerge: false))
+            : Write(context, shard, write, key);
+    }
+
+    private static DocumentWrite DocumentWriteOf(KeyPath key, in KeyQuery query, Condition? condition, bool isMerge)
+    {
+        Expiry expiry = query.Ttl.Milliseconds > 0 ? new(ExpiryKind.After, query.Ttl.Milliseconds)
+            : query.Ttl.Keeps ? Expiry.Keep : Expiry.Never;
+        return new DocumentWrite(key.ToArray(), isMerge) { Condition = condition, Expiry = expiry };
+    }
+
+    private Task WriteKeepingType(HttpContext context, Grant grant, IShard shard, KeyWrite write, DocumentWrite document) =>
+        documentWrites.KeepTypeAsync(context, write.Permit, shard, document, Refused.OfCommands(grant, RouteCommands.SetDocument), body =>
+            body is { } read ? WriteReadBody(context, shard, write, read) : Write(context, shard, write, KeyOf(context)));
+
+    /// <summary>Writes a body that was read already. If this node does not lead, its replica names the leader.</summary>
+    private Task WriteReadBody(HttpContext context, IShard shard, KeyWrite write, ReadOnlyMemory<byte> body)
+    {
+        byte[] key = KeyOf(context).ToArray();
+        if (router.Leaders.RouteOf(write.Slot).Kind == RouteKind.Here) return Propose();
+        Repeatable repeat = writes.RepeatOf(context, shard, write, key);
+        return router.SendToOwnerAsync(context, write.Permit, write.Slot, body, Propose, repeat: repeat);
+
+        Task Propose() => writes.Propose(context, shard, write, key, body.Span);
     }
 
     private const string WaitWords =
@@ -137,11 +160,15 @@ internal sealed class KeyEndpoint(
         : writes.AnswerAsync(context, shard, write, key);
 
     private Task WriteElsewhere(HttpContext context, IShard shard, KeyWrite write, Repeatable repeat) =>
-        router.SendToOwnerAsync(context, write.Permit, write.Slot, null, () =>
-        {
-            _ = Check(context, Target.Parse(RawTarget.Of(context)).Path[Dispatcher.KeyPrefix.Length..], out KeyPath key); // as before
-            return WriteHere(context, shard, write, key);
-        }, repeat: repeat);
+        router.SendToOwnerAsync(
+            context, write.Permit, write.Slot, null, () => WriteHere(context, shard, write, KeyOf(context)), repeat: repeat);
+
+    /// <summary>Returns the key of a request that was checked before.</summary>
+    private static KeyPath KeyOf(HttpContext context)
+    {
+        _ = Check(context, Target.Parse(RawTarget.Of(context)).Path[Dispatcher.KeyPrefix.Length..], out KeyPath key);
+        return key;
+    }
 
     /// <summary>Checks the key in the path. Only another node can name the key with the rights, which begins with byte 0.</summary>
     private static Problem? Check(HttpContext context, ReadOnlySpan<char> rawKey, out KeyPath key)

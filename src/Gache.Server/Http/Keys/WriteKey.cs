@@ -125,8 +125,8 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         await Propose(context, shard, write, command).ConfigureAwait(false);
     }
 
-    /// <summary>Proposes a write whose body was read to be forwarded.</summary>
-    private Task Propose(HttpContext context, IShard shard, KeyWrite write, byte[] key, ReadOnlySpan<byte> body)
+    /// <summary>Proposes a write whose body was read already.</summary>
+    public Task Propose(HttpContext context, IShard shard, KeyWrite write, byte[] key, ReadOnlySpan<byte> body)
     {
         if (write.Kind == CommandKind.Delete) body = default;
         if (!write.HasValue && !body.IsEmpty) return RefuseBody(context);
