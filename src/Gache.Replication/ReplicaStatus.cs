@@ -214,7 +214,7 @@ public sealed record ReplicaStatus
     /// <summary>The number of files in the data folder that were found damaged since the process began.</summary>
     public int DamagedFiles { get; init; }
 
-    /// <summary>The number of keys in the store.</summary>
+    /// <summary>The number of keys in all databases, without gache's own.</summary>
     public required long KeyCount { get; init; }
 
     /// <summary>The number of keys in the store that have a time to live.</summary>

@@ -76,7 +76,7 @@ internal sealed class StatusSource(
         if (!state.IsLoading && !loan.IsOut) // otherwise another thread owns the store
         {
             totals = (store.ExpiredKeys, Math.Max(totals.PeakBytes, store.Bytes));
-            figures = (store.Revision, store.KeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
+            figures = (store.Revision, store.UserKeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
             isMemoryFull = space.IsFull && state.Evictor?.Holds(commandBytes: 0) is not true; // writes that wait for it are not refused
             backlog = (space.Backlog.Alarm, IsMemoryLow(store.Bytes, SpaceOfShard) ? space.Backlog.DescribePrefixes() : "");
             databases = store.DatabaseSizes();

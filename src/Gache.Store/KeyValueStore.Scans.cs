@@ -139,6 +139,13 @@ public sealed partial class KeyValueStore
     public long KeyCountOf(int slot, int database) =>
         database == 0 ? table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.All, slot) : table.Reserved.KeysOf(database, slot);
 
+    /// <summary>The number of keys in all databases. People see this one: <see cref="KeyCount"/> includes gache's own keys.</summary>
+    public long UserKeyCount => KeyCount - table.Reserved.KeysOf(ReservedCounts.Internal);
+
+    /// <summary>Returns the <see cref="UserKeyCount"/> of a slot.</summary>
+    /// <param name="slot">0 to 16,383.</param>
+    public long UserKeyCountOf(int slot) => table.KeyCountOf(slot) - table.Reserved.KeysOf(ReservedCounts.Internal, slot);
+
     /// <summary>Returns the sizes of the databases that have keys, in the order of their numbers.</summary>
     public IReadOnlyList<DatabaseSize> DatabaseSizes()
     {

@@ -1,3 +1,4 @@
+using Gache.EndToEnd.Harness;
 using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Primitives.Tests.Files;
@@ -68,6 +69,25 @@ public sealed class BackupTests : IDisposable
         Assert.Equal((0, $"{file} is intact: 3 keys of cluster {new ClusterId(3)}"), await RunAsync(", begun", "backup", "--verify", file));
         Assert.Equal((0, $"done: {made} has the 3 keys of the backup"), await RunAsync(", as", "restore", file, "--raft-dir", made));
         Assert.Equal((73, $"gache: {made} is not empty"), await RunAsync(": name", "restore", file, "--raft-dir", made));
+    }
+
+    [Fact]
+    public async Task People_see_the_keys_of_all_databases_but_not_those_of_gache_itself()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient redis = await RespClient.OpenAsync(node.EndPoint);
+        await redis.AskAsync("SCRIPT", "LOAD", "return 1");
+        await redis.AskLinesAsync("FT.CREATE i SCHEMA f TAG", "SET {scripts}a 1", "HSET b f v", "SELECT 2", "SET c 1");
+        string file = Path.Combine(folder, "f"), made = Path.Combine(folder, "new");
+
+        foreach (string[] line in (string[][])
+            [["backup", file, "--at", $"{node.EndPoint}"], ["backup", "--verify", file], ["restore", file, "--raft-dir", made]])
+        {
+            Assert.Contains(" 3 keys of ", (await RunAsync("", line)).Words, StringComparison.Ordinal);
+        }
+
+        await Polling.UntilAsync(async () =>
+            (await node.AskAsync("GET", "/cluster")).Text.Contains("\"keys\":3,", StringComparison.Ordinal));
     }
 
     [Fact]

@@ -249,7 +249,7 @@ internal sealed class BackupRun
             if (!shard.Slots.Contains(first)) continue;
             int last = first;
             while (last < part.Slots.Last && shard.Slots.Contains(last + 1)) last++;
-            copied.Add(shard.Shard, part.Slots with { First = first, Last = last }, backup!);
+            copied.Add(shard.Shard, part.Slots with { First = first, Last = last }, part.UserKeysOfSlots, backup!);
             (first, brokenCopies) = (last, 0);
         }
     }

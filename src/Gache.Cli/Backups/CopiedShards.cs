@@ -13,13 +13,14 @@ internal sealed class CopiedShards
 {
     private readonly string?[] sources = new string?[Slot.Count];
     private readonly long[] keys = new long[Slot.Count];
+    private readonly long[] userKeys = new long[Slot.Count];
     private readonly Dictionary<string, WholeCopy?> wholes = []; // null while the copy is not complete
     private readonly HashSet<string> confirmed = [];
 
     /// <summary>The slots that are not in the backup.</summary>
     public SlotSet Left { get; } = SlotSet.Of(0, Slot.Count - 1);
 
-    /// <summary>The number of keys in the backup.</summary>
+    /// <summary>The number of keys in the backup, without gache's own.</summary>
     public long Keys { get; private set; }
 
     /// <summary>The shards of level 3 that are in the backup, and whose copies may not fit to the others.</summary>
@@ -76,9 +77,8 @@ internal sealed class CopiedShards
 
         foreach ((int first, int last) in withdrawn.Ranges)
         {
-            long count = keys[first..(last + 1)].Sum();
-            backup.WriteWithdrawal(first, last, count);
-            Keys -= count;
+            backup.WriteWithdrawal(first, last, keys[first..(last + 1)].Sum());
+            Keys -= userKeys[first..(last + 1)].Sum();
             Array.Clear(sources, first, last - first + 1);
         }
 
@@ -95,18 +95,18 @@ internal sealed class CopiedShards
         if (Array.TrueForAll(sources, source => source == shard.Shard)) confirmed.Add(shard.Shard); // there is no other copy to fit to
     }
 
-    /// <summary>Writes that slots are complete.</summary>
-    public void Add(string shard, in CopiedSlots copied, BackupWriter backup)
+    /// <summary>Writes that slots are complete. <paramref name="userKeyCount"/> of their keys are not gache's own.</summary>
+    public void Add(string shard, in CopiedSlots copied, long userKeyCount, BackupWriter backup)
     {
         backup.WriteSlots(copied);
         for (int slot = copied.First; slot <= copied.Last; slot++)
         {
             Invariant.Holds(Left.Contains(slot), $"slot {slot} was copied twice");
             Left.Remove(slot);
-            (sources[slot], keys[slot]) = (shard, copied.Keys); // several slots are empty
+            (sources[slot], keys[slot], userKeys[slot]) = (shard, copied.Keys, userKeyCount); // several slots are empty
         }
 
-        Keys += copied.Keys;
+        Keys += userKeyCount;
     }
 
     private sealed record WholeCopy(ulong Ownership, SlotSet Skipped, bool IsTorn);

@@ -10,7 +10,7 @@ namespace Gache.Replication.Archives;
 /// <param name="Index">The index.</param>
 /// <param name="Date">The date by the leader's clock, in milliseconds since 1970.</param>
 /// <param name="Checksum">The checksum of the state at the index.</param>
-/// <param name="Keys">The number of its keys.</param>
+/// <param name="Keys">The number of its keys. It is only shown to people.</param>
 /// <param name="SettingsChecksum">Changes with each of its settings, except the report about the archive.</param>
 /// <param name="Slots">Its slots: under no shard those that it serves, and under their targets those that it has just handed over.</param>
 public sealed record ShardPoint(
@@ -36,7 +36,7 @@ public sealed record ShardPoint(
 
         var writer = new ByteWriter();
         store.Settings.Cluster.Only(static id => id != SettingId.Archive).WriteTo(writer);
-        var point = new ShardPoint(store.AppliedIndex, date, store.Checksum, store.KeyCount, Crc32C.Compute(writer.Written), slots);
+        var point = new ShardPoint(store.AppliedIndex, date, store.Checksum, store.UserKeyCount, Crc32C.Compute(writer.Written), slots);
         writer.Clear();
         writer.WriteUInt32(store.FeatureLevel);
         writer.WriteBoolean(keepsPast);

@@ -13,15 +13,15 @@ public sealed class PastBackup(BackupWriter backup, Func<ReadOnlyMemory<byte>, V
 {
     private const int EnoughBytes = 1 << 20;
 
-    private readonly Dictionary<int, (ulong Epoch, long Keys, UInt128 Checksum)> written = [];
+    private readonly Dictionary<int, (ulong Epoch, long Keys, long UserKeys, UInt128 Checksum)> written = [];
     private readonly Dictionary<ShardId, ulong[]> epochs = []; // of all slots, as each shard knew them at the moment
     private readonly List<HandedCopy> handed = [];
 
     /// <summary>All settings of the shards so far, also those that no backup holds.</summary>
     public ClusterSettings Settings { get; private set; } = ClusterSettings.None;
 
-    /// <summary>The number of keys so far.</summary>
-    public long Keys => written.Values.Sum(static slot => slot.Keys);
+    /// <summary>The number of keys so far, without gache's own.</summary>
+    public long Keys => written.Values.Sum(static slot => slot.UserKeys);
 
     /// <summary>The slots that two shards served with different content, each at the moment by its own clock.</summary>
     public SlotSet Overlapping { get; } = new();
@@ -41,7 +41,7 @@ public sealed class PastBackup(BackupWriter backup, Func<ReadOnlyMemory<byte>, V
                 backup.WriteWithdrawal(slot, slot, other.Keys);
             }
 
-            written[slot] = (store.SlotAt(slot).Epoch, store.KeyCountOf(slot), store.SlotChecksum(slot));
+            written[slot] = (store.SlotAt(slot).Epoch, store.KeyCountOf(slot), store.UserKeyCountOf(slot), store.SlotChecksum(slot));
             taken.Add(slot);
         }
 
@@ -87,7 +87,7 @@ public sealed class PastBackup(BackupWriter backup, Func<ReadOnlyMemory<byte>, V
             {
                 if (!slots.Contains(slot)) continue;
                 backup.WriteSlots(part.Slots with { First = slot, Last = slot });
-                written[slot] = (part.Slots.Epoch, part.Slots.Keys, part.Slots.Checksum);
+                written[slot] = (part.Slots.Epoch, part.Slots.Keys, part.UserKeysOfSlots, part.Slots.Checksum);
             }
 
             await FlushAsync(EnoughBytes).ConfigureAwait(false);

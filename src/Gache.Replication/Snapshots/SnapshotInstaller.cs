@@ -126,7 +126,7 @@ internal sealed class SnapshotInstaller
                 schedule.Loaded(mark.Index, length);
                 state.Clock.Applied(state.Store.StoreTimeMilliseconds);
                 state.Counters.SnapshotsInstalled++;
-                state.Logger.SnapshotInstalled(mark.Index, state.Store.KeyCount);
+                state.Logger.SnapshotInstalled(mark.Index, state.Store.UserKeyCount);
             });
         }
         catch (Exception e)

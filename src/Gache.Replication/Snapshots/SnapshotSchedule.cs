@@ -254,7 +254,7 @@ internal sealed class SnapshotSchedule
         if (state.IsLoading || mark.Index <= core.SnapshotIndex) return; // the leader sent a later one, which is loading or loaded
         state.Counters.SnapshotsTaken++;
         (givenUpForRoom, lastFailure) = (null, default);
-        state.Logger.SnapshotTaken(mark.Index, store.KeyCount, bytes);
+        state.Logger.SnapshotTaken(mark.Index, store.UserKeyCount, bytes);
         files.SnapshotTaken(mark.Index);
         isOldToDelete = true;
         isShrunk = shrinkage.EndsWith(begunWith.Content);

@@ -12,6 +12,7 @@ public sealed class BackupReader
 {
     private readonly Stream stream;
     private readonly Dictionary<ShardId, SlotSet> owners = [];
+    private readonly InternalKeys internalKeys = new();
     private byte[] buffer = new byte[1 << 18]; // many slots: a read for each would cost more than all other work
     private int next; // the bytes from here to `filled` were read ahead
     private int filled;
@@ -40,6 +41,12 @@ public sealed class BackupReader
 
     /// <summary>The number of keys in them.</summary>
     public long Keys => keys;
+
+    /// <summary>The number of those keys that are not gache's own.</summary>
+    public long UserKeys => keys - internalKeys.CountIn(Complete);
+
+    /// <summary>The number of keys in the present <see cref="Slots"/> that are not gache's own.</summary>
+    public long UserKeysOfSlots => Slots.Keys - internalKeys.CountIn(Slots.First);
 
     /// <summary>The slot of the present <see cref="BackupFrameKind.Records"/>.</summary>
     public int Slot { get; private set; }
@@ -138,7 +145,10 @@ public sealed class BackupReader
         {
             case BackupFrameKind.Records:
                 (Slot, IsFirst) = (fields.ReadUInt16(), fields.ReadBoolean());
-                return fields.IsValid && Slot < Store.Slots.Slot.Count && !Complete.Contains(Slot);
+                if (!fields.IsValid || Slot >= Store.Slots.Slot.Count || Complete.Contains(Slot)) return false;
+                if (IsFirst) internalKeys.Forget(Slot);
+                internalKeys.Find(Slot, Records.Span);
+                return true;
             case BackupFrameKind.Slots:
                 Slots = CopiedSlots.ReadFrom(ref fields);
                 if (!fields.IsValid || fields.Remaining > 0 || Slots.Last < Slots.First || Slots.Last >= Store.Slots.Slot.Count) return false;
@@ -146,6 +156,7 @@ public sealed class BackupReader
                 {
                     if (Complete.Contains(slot)) return false; // each slot is there once
                     Complete.Add(slot);
+                    if (Slots.Keys == 0) internalKeys.Forget(slot); // the records of a copy that broke off do not count
                 }
 
                 if (!owners.TryGetValue(Slots.Shard, out SlotSet? owned)) owners[Slots.Shard] = owned = new SlotSet();

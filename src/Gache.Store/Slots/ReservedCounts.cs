@@ -13,9 +13,12 @@ internal sealed class ReservedCounts
     /// <summary>The row of the catalog of search indexes, and of its copies.</summary>
     public const int Catalogs = ImportMarks + 1;
 
-    private readonly long[] keys = new long[Catalogs + 1];
+    /// <summary>The row of the reserved keys that belong to no database.</summary>
+    public const int Internal = Catalogs + 1;
+
+    private readonly long[] keys = new long[Internal + 1];
     private readonly long[] expiring = new long[Databases.Count];
-    private readonly int[]?[] keysBySlot = new int[Catalogs + 1][]; // 64 KiB for each row that has had a key
+    private readonly int[]?[] keysBySlot = new int[Internal + 1][]; // 64 KiB for each row that has had a key
 
     /// <summary>Returns the number of keys in a row.</summary>
     public long KeysOf(int row) => keys[row];
@@ -30,8 +33,8 @@ internal sealed class ReservedCounts
     public void Count(int slot, ReadOnlySpan<byte> key, int change)
     {
         Count(All, slot, change);
-        if (Databases.Of(key) is var database and > 0) Count(database, slot, change);
-        else if (key.StartsWith(ReservedKeys.Import)) Count(ImportMarks, slot, change);
+        Count(Databases.Of(key) is var database and > 0 ? database : Internal, slot, change);
+        if (key.StartsWith(ReservedKeys.Import)) Count(ImportMarks, slot, change);
         else if (key.StartsWith(ReservedKeys.Indexes)) Count(Catalogs, slot, change);
     }
 

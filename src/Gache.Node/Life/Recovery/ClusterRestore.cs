@@ -98,7 +98,7 @@ public sealed class ClusterRestore
                 .ConfigureAwait(false);
             byte[]? copy = users is not null && AccessDocument.Closes(users) ? users : null;
             for (int i = 0; i < stores.Length; i++) Write(files, targets[i].Folder, targets[i].Shard.Who, stores[i], copy);
-            return [.. stores.Select(store => store.KeyCount)];
+            return [.. stores.Select(store => store.UserKeyCount)];
         }
         finally
         {
@@ -121,7 +121,7 @@ public sealed class ClusterRestore
         using var store = new KeyValueStore();
         await LoadAsync(backup, [shard], [store], read, cancel).ConfigureAwait(false);
         MemberSeed.WriteSnapshot(file, shard.Who.Shard, MarkOf(shard.Who.Node, store.AppliedIndex), store);
-        return new RestoredSnapshot(store.AppliedIndex, store.KeyCount, store.Bytes);
+        return new RestoredSnapshot(store.AppliedIndex, store.UserKeyCount, store.Bytes);
     }
 
     /// <summary>Returns the mark of a restored shard's snapshot. Its only member announces its addresses when it runs.</summary>

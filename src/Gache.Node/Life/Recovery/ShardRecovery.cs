@@ -55,7 +55,7 @@ public sealed class ShardRecovery : IDisposable
         View = new RecoveryView(
             who, start.Core.Term, start.Core.LastTerm, start.Core.LastIndex, start.Core.Configuration, store.ServedSlots(),
             [.. store.MovingSlots.Order().Select(slot => (slot, store.SlotAt(slot)))],
-            store.KeyCount, store.Revision, folder.ReadMute(who.Node) != 0, store.IsFounding);
+            store.UserKeyCount, store.Revision, folder.ReadMute(who.Node) != 0, store.IsFounding);
     }
 
     /// <summary>The content of the old member's folder.</summary>
