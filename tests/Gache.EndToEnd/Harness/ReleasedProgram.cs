@@ -26,8 +26,11 @@ internal sealed class ReleasedProgram
     /// <summary>The name of the sixth released version, 0.4.0. It has archives and ACL rules.</summary>
     public const string Sixth = "f12d370";
 
-    /// <summary>The name of the latest released version, 0.5.0. Only the long form <see cref="OlderVersions"/> builds the others.</summary>
-    public const string Latest = "61648fe";
+    /// <summary>The name of the seventh released version, 0.5.0. It has the leader lease.</summary>
+    public const string Seventh = "61648fe";
+
+    /// <summary>The name of the latest released version, 0.6.0. Only the long form <see cref="OlderVersions"/> builds the others.</summary>
+    public const string Latest = "7be513b";
 
     private static readonly ReleasedProgram[] All =
     [
@@ -38,6 +41,7 @@ internal sealed class ReleasedProgram
         new("b4e37f7b2eb9caf4a83e15156df9a987e7715c8e", FeatureLevels.Fifth, "src/Gache.Cli"),
         new("f12d37043347352a5f7a67f66fe5ee608d6d250b", FeatureLevels.Sixth, "src/Gache.Cli"),
         new("61648fe937847629e7b0d5f14c03d6246058b79e", FeatureLevels.Seventh, "src/Gache.Cli"),
+        new("7be513bafff06e8db5a8233fa6c5fe21378aee99", FeatureLevels.Eighth, "src/Gache.Cli"),
     ];
 
     private static readonly string[] Sources =

@@ -47,6 +47,7 @@ public sealed partial class UpgradeTests
 
     [Theory]
     [InlineData(ReleasedProgram.Latest)]
+    [OlderVersionsData(ReleasedProgram.Seventh)]
     [OlderVersionsData(ReleasedProgram.Sixth)]
     [OlderVersionsData(ReleasedProgram.Fifth)]
     [OlderVersionsData(ReleasedProgram.Fourth)]
@@ -138,6 +139,7 @@ public sealed partial class UpgradeTests
     [OlderVersionsData(ReleasedProgram.Fourth, true)]
     [OlderVersionsData(ReleasedProgram.Fifth, true)]
     [OlderVersionsData(ReleasedProgram.Sixth, true)]
+    [OlderVersionsData(ReleasedProgram.Seventh, true)]
     [ThoroughData(ReleasedProgram.Latest, true)]
     public async Task Slots_move_between_nodes_of_a_released_and_the_present_version_under_load(string version, bool hasUsers)
     {
@@ -175,6 +177,43 @@ public sealed partial class UpgradeTests
         await load.StopAsync();
         await cluster.ReadyAsync();
         load.IsAllThere(await StoredAsync(cluster.Nodes[2]));
+    }
+
+    /// <summary>Each node asks the shards of the other version. The first one then reads what the present version has written.</summary>
+    [ThoroughFact]
+    public async Task Documents_are_written_and_found_across_shards_of_the_released_and_the_present_version()
+    {
+        var released = ReleasedProgram.Named(ReleasedProgram.Latest);
+        await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1, []);
+        foreach (Node node in cluster.Nodes) await released.StartAsync(node);
+        await cluster.ReadyAsync();
+        Node first = cluster.Nodes[0];
+        await AnswersAsync(first, "FT.CREATE carts ON JSON SCHEMA $.total AS total NUMERIC SORTABLE $.state AS state TAG", "OK");
+        int count = 0;
+
+        foreach (Func<Node, Task> start in (Func<Node, Task>[])[static node => node.StartReadyAsync(), released.StartReadyAsync])
+        {
+            Assert.Equal(0, await first.StopAsync());
+            await start(first);
+            await cluster.ReadyAsync();
+            foreach (Node node in cluster.Nodes)
+            {
+                for (int end = count + 8; count < end; count++)
+                    await AnswersAsync(node, $$"""JSON.SET cart:{{count}} $ {"total":{{count}},"state":"paid"}""", "OK");
+                await AnswersAsync(
+                    node, "FT.SEARCH carts @state:{paid} SORTBY total DESC LIMIT 0 2 NOCONTENT",
+                    $"[:{count} \"cart:{count - 1}\" \"cart:{count - 2}\"]");
+                await AnswersAsync(
+                    node, "FT.AGGREGATE carts * GROUPBY 1 @state REDUCE SUM 1 @total AS sum",
+                    $"[:1 [\"state\" \"paid\" \"sum\" \"{count * (count - 1) / 2}\"]]");
+            }
+        }
+
+        static async Task AnswersAsync(Node node, string line, string expected)
+        {
+            using RespClient client = await RespClient.OpenAsync(node.Port);
+            Assert.Equal(expected, await client.RepeatAsync(line.Split(' ')));
+        }
     }
 
     private static async Task ChangeThereAndBackAsync(Shard shard, ReleasedProgram released, UpgradeUsers? users)
@@ -229,7 +268,7 @@ public sealed partial class UpgradeTests
     private static Task StoresLeaseAsync(Node node) => Wait.UntilAsync("the lease is the cluster's option", () =>
         File.ReadAllText(Path.Combine(node.Folder, "options")).Contains("--redis-reads", StringComparison.Ordinal));
 
-    /// <summary>Checks that released nodes without the option take <c>follower-lease</c> for <c>lease</c>.</summary>
+    /// <summary>Checks that released nodes without the option take it from the cluster. For 0.5.0 it means <c>lease</c>.</summary>
     private static Task InheritsLeaseAsync(Shard shard, UpgradeLoad load) => load.Fresh!.UsesLeaseAsync([.. shard.Nodes]);
 
     /// <summary>Changes all nodes to the present version again, and raises the feature level while the clients go on.</summary>
