@@ -116,6 +116,31 @@ public sealed class InitFromTests : IAsyncDisposable
     }
 
     [Fact]
+    public async Task The_command_ends_only_when_a_node_that_went_down_during_the_upload_votes()
+    {
+        WriteBackup(["0-16383"]);
+        string[] list = ["--raft-join", $"{group.Api(0)},{group.Api(1)}"];
+        ProcessTests.Run[] runs = [Start(0, list), Start(1, list)];
+        await RunAsync(73, "cluster", "init", "--from", $"{Backup}.missing", "--at", group.Api(0), "--timeout", "3m"); // both answer now
+        await using var proxy = new BreakingProxy(IPEndPoint.Parse(group.Api(0)), "PUT /cluster/restore?", runs[1].StopAsync);
+        using var text = new StringWriter();
+        using TextWriter said = TextWriter.Synchronized(text);
+
+        Task<int> init = TypedCommand.RunAsync([.. Init(proxy.Address), "--timeout", "3m"], said, said);
+
+        await Polling.UntilAsync(() => init.IsCompleted || Read().Contains($"{group.Api(1)}: nobody answers", StringComparison.Ordinal));
+        Assert.False(init.IsCompleted, Read());
+        ProcessTests.Run second = Start(1, list);
+        Assert.Equal(0, await init);
+        Assert.DoesNotContain("waiting", await GetAsync(second, "/join/folder"), StringComparison.Ordinal);
+
+        string Read()
+        {
+            lock (said) return text.ToString();
+        }
+    }
+
+    [Fact]
     public async Task What_cannot_be_restored_changes_no_node()
     {
         ProcessTests.Run run = Start(0, "--max-memory", "16MiB");
@@ -233,15 +258,17 @@ public sealed class InitFromTests : IAsyncDisposable
         File.WriteAllBytes(Backup, backup.Pending.Span);
     }
 
-    /// <summary>Passes connections on to a node, and breaks those whose request begins with a text.</summary>
+    /// <summary>Passes connections on to a node, and breaks those whose request begins with a text, or delays them.</summary>
     private sealed class BreakingProxy : IAsyncDisposable
     {
         private readonly TcpListener listener = new(IPAddress.Loopback, 0);
         private readonly CancellationTokenSource stop = new();
+        private readonly Func<Task>? delay;
         private readonly Task accepting;
 
-        public BreakingProxy(IPEndPoint node, string request)
+        public BreakingProxy(IPEndPoint node, string request, Func<Task>? delay = null)
         {
+            this.delay = delay;
             listener.Start();
             accepting = AcceptAsync(node, Encoding.ASCII.GetBytes(request));
         }
@@ -261,12 +288,17 @@ public sealed class InitFromTests : IAsyncDisposable
             while (true) _ = PassAsync(await listener.AcceptTcpClientAsync(stop.Token), node, request);
         }
 
-        private static async Task PassAsync(TcpClient accepted, IPEndPoint node, byte[] request)
+        private async Task PassAsync(TcpClient accepted, IPEndPoint node, byte[] request)
         {
             using TcpClient client = accepted, server = new();
             byte[] head = new byte[request.Length];
             await client.GetStream().ReadExactlyAsync(head, Cancel);
-            if (head.AsSpan().SequenceEqual(request)) return;
+            if (head.AsSpan().SequenceEqual(request))
+            {
+                if (delay is null) return;
+                await delay();
+            }
+
             await server.ConnectAsync(node, Cancel);
             await server.GetStream().WriteAsync(head, Cancel);
             await Task.WhenAny(

@@ -75,7 +75,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
 
         string cluster = prepared.Restore.Shards[0].Who.Cluster.ToString();
         await ChangeAsync(UploadAndCommitAsync, stop).ConfigureAwait(false);
-        Report([$"done: the new cluster {cluster} serves the {keys} keys of {Source}.", DescribeCopying(shards), .. RestoreRun.LastSteps]);
+        Report([$"done: the new cluster {cluster} serves the {keys} keys of {Source}.", .. RestoreRun.LastSteps]);
 
         async Task UploadAndCommitAsync()
         {
@@ -101,10 +101,6 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
             throw new BackupFailedException(BackupCommand.NotDone, $"stopped. {Again}");
         }
     }
-
-    private static string? DescribeCopying(IReadOnlyList<WaitingShard> shards) => shards.Any(static shard => shard.Nodes.Count > 1)
-        ? "The other nodes are now copying the data. Until gache cluster show lists them as voters, each shard has only one copy."
-        : null;
 
     /// <summary>Returns the text by which the nodes and the operator tell one backup from another.</summary>
     private static string NameBackup(ClusterId cluster, DateTimeOffset begun) =>
@@ -173,7 +169,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
         Report([$"finishing an earlier restore, which uses the backup of {first.Backup}."]);
         await ChangeAsync(() => CommitAsync(shards, first.Cluster!, bytes: 0, stop), stop).ConfigureAwait(false);
         string done = $"done: the new cluster {first.Cluster} serves the keys of {Source}. An earlier run of this command uploaded them.";
-        Report([done, DescribeCopying(shards), .. RestoreRun.LastSteps]);
+        Report([done, .. RestoreRun.LastSteps]);
     }
 
     /// <summary>Makes the snapshots of all shards, and checks that they fit. No node is changed.</summary>
@@ -293,8 +289,9 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
             await client.SendAsync(first, HttpMethod.Post, $"{RestoreEndpoint.CommitPath}?cluster={cluster}", stop).ConfigureAwait(false);
         progress.Say("the first node of each shard is loading its data");
         await client.AwaitReadyAsync(firsts, bytes, stop).ConfigureAwait(false);
-        IEnumerable<RestoreJson> joiners = shards.SelectMany(static shard => shard.Nodes).Where(static node => !node.CreatesShard);
-        await client.AwaitJoinsAsync([.. joiners.Select(static node => node.Api)], stop).ConfigureAwait(false);
+        if (shards.Any(static shard => shard.Nodes.Count > 1)) progress.Say("the other nodes are copying the data");
+        _ = ClusterId.TryParse(cluster, out ClusterId id);
+        await client.AwaitVotersAsync(shards, id, bytes, stop).ConfigureAwait(false);
         foreach (string first in Enumerable.Reverse(firsts))
             await client.SendAsync(first, HttpMethod.Delete, $"{RestoreEndpoint.Path}?cluster={cluster}", stop).ConfigureAwait(false);
     }

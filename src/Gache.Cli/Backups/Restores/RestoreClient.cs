@@ -4,7 +4,9 @@ using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Terminals;
 using Gache.Log.Files;
+using Gache.Node.Life.Bootstrap;
 using Gache.Primitives;
+using Gache.Replication.Node.Founding;
 using Gache.Server.Http.Cluster;
 
 namespace Gache.Cli.Backups.Restores;
@@ -83,21 +85,35 @@ internal sealed class RestoreClient(ClusterTarget target, TimeSpan timeout, Back
             static reply => !reply.IsSuccess),
         stop);
 
-    /// <summary>Waits until some nodes have joined their shards. Their copy of the data may take much longer.</summary>
-    /// <remarks>Silence does not count: the tool may not reach the address that a node advertises.</remarks>
-    public Task AwaitJoinsAsync(IReadOnlyList<string> addresses, CancellationToken stop)
+    /// <summary>Waits until the nodes of all shards vote, by the rule of a plain init.</summary>
+    /// <param name="shards">The shards.</param>
+    /// <param name="cluster">The new cluster.</param>
+    /// <param name="bytes">The length of the largest snapshot that the nodes copy.</param>
+    /// <param name="stop">Stops it.</param>
+    public Task AwaitVotersAsync(IReadOnlyList<WaitingShard> shards, ClusterId cluster, long bytes, CancellationToken stop)
     {
-        return WaitAsync(
-            timeout,
-            async () => Array.Find(await Task.WhenAll(addresses.Select(AskAsync)).ConfigureAwait(false), static one => one is not null),
-            stop);
+        // The nodes of a shard share the link of its first node, and each then loads its copy.
+        return WaitAsync(timeout + TimeFor(bytes * shards.Max(static shard => shard.Nodes.Count)), AskAllAsync, stop);
 
-        async Task<Reply?> AskAsync(string address)
+        async Task<Reply?> AskAllAsync() =>
+            Array.Find(await Task.WhenAll(shards.Select(AskShardAsync)).ConfigureAwait(false), static one => one is not null);
+
+        async Task<Reply?> AskShardAsync(WaitingShard shard)
+        {
+            ListedEntry[] heard = await Task.WhenAll(shard.Addresses.Select(AskNodeAsync)).ConfigureAwait(false);
+            bool hasEnoughVoters = PlannedCluster.ReportsOf(heard).Any(report => report.Cluster == cluster && !report.LacksVoters);
+            if (ListedVoters.Describe(cluster, heard, hasEnoughVoters) is not { } why) return null;
+            string text = $"the data is restored, but it may have only one copy: {why}";
+            return new Reply(shard.Address, (int)HttpStatusCode.ServiceUnavailable, Encoding.UTF8.GetBytes(text));
+        }
+
+        async Task<ListedEntry> AskNodeAsync(string address)
         {
             Reply reply = await GetAsync(address, "/join/folder", stop).ConfigureAwait(false);
-            return reply.IsSuccess && FolderText.Read(reply.Body) is { Waiting: { } why, LastIndex: 0, IsLeaderHeard: false }
-                ? new Reply(address, (int)HttpStatusCode.ServiceUnavailable, Encoding.UTF8.GetBytes(why))
-                : null;
+            FolderReport? report = reply.IsSuccess ? FolderText.Read(reply.Body)
+                : reply.Status == 0 ? null
+                : FolderReport.OfRefusal(reply.Words);
+            return new ListedEntry(address, [new ListedAnswer(address, report)]);
         }
     }
 

@@ -11,6 +11,9 @@ namespace Gache.Cli.Backups.Restores;
 /// <param name="Nodes">Its known nodes.</param>
 internal sealed record WaitingShard(string Address, SlotSet Slots, IReadOnlyList<RestoreJson> Nodes)
 {
+    /// <summary>The addresses at which the tool has reached <see cref="Nodes"/>.</summary>
+    public required IReadOnlyList<string> Addresses { get; init; }
+
     /// <summary>Returns why a node cannot hold the shard's data; null if all can.</summary>
     /// <param name="storeBytes">The memory that the data takes.</param>
     /// <param name="snapshotBytes">The length of its snapshot.</param>
@@ -105,7 +108,10 @@ internal sealed class WaitingNodes
                 .Select(first => new WaitingShard(
                     first.Address,
                     SlotSet.TryParse(first.Report.Slots, out SlotSet slots) ? slots : new SlotSet(),
-                    [.. All.Where(node => FirstOf(node) == first.Report.Id)])),
+                    [.. All.Where(node => FirstOf(node) == first.Report.Id)])
+                {
+                    Addresses = [.. nodes.Where(node => FirstOf(node.Report) == first.Report.Id).Select(static node => node.Address)],
+                }),
         ];
         SlotSet missing = shards.Aggregate(SlotSet.All, static (rest, shard) => rest.Except(shard.Slots));
         return missing.Count == 0

@@ -1,3 +1,4 @@
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node.Founding;
 
@@ -39,8 +40,17 @@ internal static class ListedVoters
         // The list of an old cluster may name replaced machines. And with --voters, further nodes get no vote.
         bool hasEnoughVoters = completeShards >= (options.Plan?.Shards ?? 1);
         if (hasEnoughVoters && options.Voters > 0) return null;
+        return Describe(own.Cluster, listed, hasEnoughVoters);
+    }
+
+    /// <summary>Returns which listed nodes do not vote yet, and why; null if there are none.</summary>
+    /// <param name="cluster">The new cluster.</param>
+    /// <param name="listed">The answers of the nodes.</param>
+    /// <param name="hasEnoughVoters">True if their shards lack no voters. Silent nodes then do not count.</param>
+    public static string? Describe(ClusterId cluster, IEnumerable<ListedEntry> listed, bool hasEnoughVoters)
+    {
         string[] reasons = [.. listed.SelectMany(ReasonsOf)];
-        return reasons is [] ? null : $"cluster {own.Cluster} exists, but some listed nodes do not vote yet. {string.Join(". ", reasons)}";
+        return reasons is [] ? null : $"cluster {cluster} exists, but some listed nodes do not vote yet. {string.Join(". ", reasons)}";
 
         IEnumerable<string> ReasonsOf(ListedEntry entry) => entry.Answers.Count == 0 && !hasEnoughVoters
             ? [$"{entry.Address}: the host name cannot be resolved"]
@@ -51,7 +61,7 @@ internal static class ListedVoters
             { Waiting: { } waiting } => waiting,
             _ when hasEnoughVoters => null,
             null or { Shard.IsNone: true } => answer.Silence ?? answer.Report!.Objection ?? "that node has not joined yet",
-            { Cluster: { IsNone: false } other } when other != own.Cluster => $"that node belongs to cluster {other}",
+            { Cluster: { IsNone: false } other } when other != cluster => $"that node belongs to cluster {other}",
             _ => null,
         };
     }
