@@ -130,6 +130,9 @@ public sealed record ReplicaStatus
     /// <summary>The number of voters that repairs keep; 0 below feature level 5.</summary>
     public int Size { get; init; }
 
+    /// <summary>True if an operator has ever removed a member of the shard.</summary>
+    public bool HasRemovals { get; init; }
+
     /// <summary>The reason why this new member has no place in its shard yet; null once it has a vote or is a spare (P17).</summary>
     public string? Unplaced { get; init; }
 

@@ -104,6 +104,7 @@ internal sealed class StatusSource(
             IsStalled = stall.IsStalled,
             Members = [.. configuration.Members.Select(Describe)],
             Size = figures.Level >= FeatureLevels.Fifth ? configuration.Size : 0,
+            HasRemovals = !configuration.Removed.IsEmpty,
             IsLeaving = state.IsLeaving,
             Unplaced = members.Vote.Unplaced,
             FailuresTolerated = core.IsLeaderHeard ? Placement.FailuresTolerated(configuration, IsAlive) : 0,

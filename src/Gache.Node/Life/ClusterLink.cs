@@ -160,7 +160,8 @@ internal sealed partial class ClusterLink : ICallHandler
     private string ClaimOf(Caller who) =>
         $"this address ({options.Address}) belongs to cluster {who.Cluster}: node {who.Node} of that cluster is trying to connect to it. "
         + "To rejoin a shard of that cluster, start this node with --raft-join and the address of a member. "
-        + "To add a new shard to that cluster, use --add-to";
+        + "To add a new shard to that cluster, use --add-to. "
+        + "To use this address for a new cluster, run gache cluster forget for the former node in that cluster, and restart this node";
 
     /// <summary>Gossip begins with a write to the disk, and the caller's thread serves sockets.</summary>
     private void BeginAndAnswer(Caller from, byte[] body, Action<ReadOnlyMemory<byte>> answer) => NodeOptions.Threads.Run(() =>

@@ -207,10 +207,11 @@ internal sealed class NodeLife : IAsyncDisposable
     /// or is still its only voter, must not serve then. The operator meant the existing shard.
     /// </summary>
     /// <param name="dialler">The member that calls.</param>
-    /// <param name="replaced">The node that was here, if its shard has already replaced it.</param>
-    public void NoteClaim(PeerIdentity dialler, NodeId replaced = default)
+    /// <param name="former">The node that was here.</param>
+    /// <param name="isReplaced">True if its shard has already replaced it.</param>
+    public void NoteClaim(PeerIdentity dialler, NodeId former, bool isReplaced = false)
     {
-        var claim = new Claim(dialler.Shard, replaced.IsNone ? ClaimOf(dialler) : ClaimOf(dialler, replaced));
+        var claim = new Claim(dialler.Shard, isReplaced ? ClaimOf(dialler, former) : ClaimOf(dialler), options.Time.GetTimestamp());
         Interlocked.Exchange(ref claimant, claim); // first, so that a member that begins meanwhile sees it
         if (Phase.Member is { } member)
         {
@@ -219,7 +220,7 @@ internal sealed class NodeLife : IAsyncDisposable
             return;
         }
 
-        Seeker.Meet(dialler);
+        Seeker.Meet(dialler, former);
         if (IsMeantToJoin) return; // the seeker creates no shard now, and asks the caller's address as well
         states.TryNoteClaim(claim.Advice);
     }
@@ -439,6 +440,7 @@ internal sealed class NodeLife : IAsyncDisposable
         {
             // Requests reach the replica as soon as the state changes, so it must know before what it has to refuse.
             if (predecessors?.Stopped is { } why) member.Replica.StopWrites(why);
+            Seeker.FirstVoters.NoteStart();
             TakeClaim();
             states.EnterMember(member);
             Transport.SetIdentity(Identity);
@@ -453,8 +455,8 @@ internal sealed class NodeLife : IAsyncDisposable
 
         void TakeClaim()
         {
-            if (Interlocked.Exchange(ref claimant, null) is { } claim && Succeeded.All(old => old.Shard != claim.Shard))
-                member.Replica.StandBackIfAlone(claim.Advice);
+            if (Interlocked.Exchange(ref claimant, null) is not { } claim || Succeeded.Any(old => old.Shard == claim.Shard)) return;
+            if (options.Time.GetElapsedTime(claim.Timestamp) < ForeignDiallers.Memory) member.Replica.StandBackIfAlone(claim.Advice);
         }
     }
 
@@ -616,7 +618,7 @@ internal sealed class NodeLife : IAsyncDisposable
         }
     }
 
-    private sealed record Claim(ShardId Shard, string Advice);
+    private sealed record Claim(ShardId Shard, string Advice, long Timestamp);
 
     /// <summary>One value, because others must hear of a shard together with the lost ones that it has replaced.</summary>
     private sealed record Standing(PeerIdentity Identity, ShardLineage? Lineage);

@@ -154,6 +154,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
             Cluster = now.Cluster,
             ShortPastDate = status is null ? 0 : phase.Member!.Past.ShortDateOf(status),
             Plan = options.Plan?.Text,
+            List = FounderGuard.ChecksumOf(options.BootstrapList),
+            IsFounder = now.Shard.IsNone && (options.ListsItself || life.WouldCreateCluster),
             CallAddress = options.CallAddress,
             IsGossiping = options.IsGossiping(),
             OtherShards = options.Plan is { AddTo.Count: 0 } ? options.OtherShards(now.Shard) : [],
@@ -384,7 +386,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         PeerIdentity own = life.Identity;
         bool isOfRecovered = life.Phase.Recovery is { } recovery && recovery.TryMeet(dialler);
         if (life.Succeeded.Any(old => old.Shard == dialler.Shard)) life.Lineage?.Predecessors?.Meet(dialler.ApiAddress);
-        else if (!isOfRecovered && !dialler.Shard.IsNone && dialler.Shard != own.Shard) life.NoteClaim(dialler);
+        else if (!isOfRecovered && !dialler.Shard.IsNone && dialler.Shard != own.Shard) life.NoteClaim(dialler, expectedReceiver);
         if (!own.Cluster.IsNone && !dialler.Cluster.IsNone && dialler.Cluster != own.Cluster) foreign.Note(dialler);
         if (Replica is { } replica) return replica.Judge(dialler, expectedReceiver);
         if (life.Phase.Alarm is { } alarm) return alarm.Text;
@@ -398,7 +400,7 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     {
         if (life.Phase.Recovery is not null || dialler.Cluster.IsNone || dialler.Cluster == life.Identity.Cluster) return;
         if (FounderGuard.NamesList(dialler)) life.Seeker.Gate.NoteProbe(dialler, former);
-        else if (life.WouldCreateCluster) life.NoteClaim(dialler, former);
+        else if (life.WouldCreateCluster) life.NoteClaim(dialler, former, isReplaced: true);
     }
 
     /// <summary>Closes a stopped node at once. <see cref="DisposeAsync"/> also waits for cancelled work, on the thread pool.</summary>

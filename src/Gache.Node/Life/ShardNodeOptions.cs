@@ -87,6 +87,9 @@ public sealed record ShardNodeOptions
     /// <summary>All addresses of <c>--raft-join</c>, also those of other shards.</summary>
     internal IReadOnlyList<string> BootstrapList => Plan?.List ?? JoinAddresses;
 
+    /// <summary>True if <see cref="BootstrapList"/> has this node and others. They create a shard if all of them are empty.</summary>
+    internal bool ListsItself => BootstrapList.Count > 1 && BootstrapList.Any(entry => BootstrapRule.Same(entry, ApiAddress));
+
     /// <summary>True if the node joins as a spare. It then founds no shard.</summary>
     public bool IsSpare { get; init; }
 

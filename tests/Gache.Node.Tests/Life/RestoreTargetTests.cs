@@ -1,6 +1,7 @@
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Life;
+using Gache.Node.Life.Bootstrap;
 using Gache.Node.Life.Recovery;
 using Gache.Node.Tests.Life.Bootstrap;
 using Gache.Primitives;
@@ -140,6 +141,24 @@ public sealed class RestoreTargetTests
         foreach (string name in (string[])["identity", "identity.copy"]) world.Disk(1).Delete($"/data/{name}");
 
         Assert.Throws<LogDamagedException>(() => world.Start(1));
+    }
+
+    [Fact]
+    public async Task A_restored_member_that_nobody_joins_has_an_alarm_also_after_a_restart()
+    {
+        await using ListedWorld world = Start(nodes: 3);
+        foreach (int node in (int[])[2, 3]) await world.CrashAsync(node);
+        Assert.True(TryRestore(world, Upload.Of(1)));
+
+        for (int start = 1; start <= 2; start++)
+        {
+            world.Until("it leads", () => world.Node(1).Status.Role == ReplicaRole.Leader);
+            Assert.Empty(world.Node(1).FindMoreAlarms());
+            world.Pass(FirstVoters.Patience);
+            Assert.Equal(AlarmCode.VotersLacking, Assert.Single(world.Node(1).FindMoreAlarms()).Code);
+            await world.CrashAsync(1);
+            world.Start(1, world.List);
+        }
     }
 
     private static ListedWorld Start(int nodes, int seed = 1)

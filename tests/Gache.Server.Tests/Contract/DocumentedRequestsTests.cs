@@ -273,7 +273,7 @@ public sealed class DocumentedRequestsTests
             Settings = ClusterSettings.None.With(SettingId.SlowLogLength, 9, date: 1),
             Size = 3, IsSpare = true, IsStopping = true, IsManual = true, HasInit = true,
             Cluster = new ClusterId(3), ShortPastDate = 1_000,
-            Waiting = "it catches up", LacksVoters = true,
+            Waiting = "it catches up", LacksVoters = true, List = "0badcafe", IsFounder = true,
             Objection = "why", Consent = new FoundingConsent(shard, MemoryShard.Node, "127.0.0.1:8001"), Process = 1, IsLeaderHeard = true, IsSilent = true, Conflict = "why", LastTerm = 1, LastIndex = 1,
             Succeeds = [new SucceededShard(shard, then, ["127.0.0.1:8001"])], Stopped = "why", StoppedFor = shard, Outlived = [shard], Members = [(new NodeId(4), "127.0.0.1:8001")], Up = TimeSpan.FromSeconds(5), SucceededBy = new Successor(shard, then, "127.0.0.1:8001"),
             Leader = new LeaderTimes([new LedTime(then, then)]), Clock = then, Recovers = new RecoveryClaim(shard, 1, 1, true),

@@ -18,19 +18,24 @@ internal sealed class FirstVoters(int listed, int votersOption, TimeProvider tim
     private readonly int wanted = Math.Min(listed, votersOption == 1 ? 1 : 3);
     private long beganAt;
     private volatile bool isWaiting;
-    private volatile bool isAlone; // true until a second member has a vote, or needs none
 
     /// <summary>Begins the wait, when this node has created a shard.</summary>
-    public void Begin() => (beganAt, isWaiting, isAlone) = (time.GetTimestamp(), true, wanted > 1);
+    public void Begin() => (beganAt, isWaiting) = (time.GetTimestamp(), true);
 
-    /// <summary>Returns an alarm if the wait is over, and no listed node has come. Call this regularly.</summary>
+    /// <summary>Notes that the member begins to run, also after a restore or a restart. The listed nodes get their time anew.</summary>
+    public void NoteStart() => beganAt = time.GetTimestamp();
+
+    /// <summary>Returns an alarm if this member is the only voter, although its list has had time to join.</summary>
     public Alarm? FindAlarm(ReplicaStatus status)
     {
-        if (status.Members.Count(static one => one is { IsVoter: true } or { IsSpare: true, IsReachable: true }) > 1) isAlone = false;
-        return !isAlone || AreLacking(status) ? null : new Alarm(
+        // The size of a shard grows only with its voters, so only the list tells that more are meant. A removal overrules the list.
+        if (wanted <= 1 || status is { HasRemovals: true, Size: <= 1 } || time.GetElapsedTime(beganAt) < Patience) return null;
+        int copies = status.Members.Count(static one => one is { IsVoter: true } or { IsSpare: true, IsReachable: true });
+        return copies > 1 || status.Own is not { IsVoter: true } ? null : new Alarm(
             AlarmCode.VotersLacking,
             $"the new shard {status.Shard} has only one voter, so its writes have only one copy. "
-            + "Check /readyz of the other nodes in --raft-join, and that all nodes reach each other's raft ports");
+            + "Check /readyz of the other nodes in --raft-join, and that all nodes reach each other's raft ports. "
+            + "If one voter is intended, remove the other nodes from --raft-join");
     }
 
     /// <summary>Returns true while the wait lasts.</summary>

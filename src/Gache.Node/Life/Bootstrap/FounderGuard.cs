@@ -24,7 +24,7 @@ internal sealed class FounderGuard(
 
     private const string ListOption = "--raft-join";
 
-    private readonly string? ownChecksum = ownList is [_, ..] ? ChecksumOf(ownList) : null;
+    private readonly string? ownChecksum = ChecksumOf(ownList ?? []);
 
     // Two nodes that enter their addresses at once overwrite each other, so each repeats it. With a full list that would never end.
     private int writesLeft = 2 * MaxAddresses;
@@ -34,7 +34,11 @@ internal sealed class FounderGuard(
 
     /// <summary>Returns true if such a probe concerns a node with this list. Another list may be that of another cluster.</summary>
     public static bool IsMeantFor(PeerIdentity dialler, IReadOnlyList<string> list) =>
-        list.Count == 0 || (dialler.Options.ValueOf(ListOption) ?? "").Split(',').Contains(ChecksumOf(list));
+        ChecksumOf(list) is not { } checksum || (dialler.Options.ValueOf(ListOption) ?? "").Split(',').Contains(checksum);
+
+    /// <summary>Returns true if a present or former member has entered a list with this checksum.</summary>
+    public static bool HasList(ClusterSettings settings, string checksum) =>
+        Parse(settings).Any(one => one.Lists.Split(',').Contains(checksum));
 
     /// <summary>Returns the present and the dropped members of a shard whose addresses are guarded.</summary>
     public static IEnumerable<NodeId> GuardedMembers(ClusterSettings settings, Configuration shard) =>
@@ -73,9 +77,11 @@ internal sealed class FounderGuard(
         live.Merge(known.WithText(SettingId.Founders, string.Join('\n', lines), date));
     }
 
-    /// <summary>The order does not count: whichever node is first, the list would make a second database at these addresses.</summary>
-    private static string ChecksumOf(IReadOnlyList<string> list)
+    /// <summary>Returns the checksum of a list; null for an empty one.</summary>
+    /// <remarks>The order does not count: whichever node is first, the list would make a second database at these addresses.</remarks>
+    public static string? ChecksumOf(IReadOnlyList<string> list)
     {
+        if (list.Count == 0) return null;
         string text = string.Join(',', list.Select(static entry => entry.ToUpperInvariant()).Order(StringComparer.Ordinal));
         return Crc32C.Compute(Encoding.UTF8.GetBytes(text)).ToString("x8", CultureInfo.InvariantCulture);
     }

@@ -1,4 +1,5 @@
 using Gache.Replication.Node.Founding;
+using Gache.Store.Commands;
 
 namespace Gache.Node.Life.Bootstrap;
 
@@ -55,7 +56,7 @@ internal sealed class ListedCluster
     /// <param name="waited">How long the node has asked its list.</param>
     public string? WhyNotFollow(FolderReport member, IReadOnlyList<ListedEntry> listed, string ownAddress, TimeSpan waited)
     {
-        if (listed.Count == 0 || member.Shard.IsNone) return null;
+        if (listed.Count == 0) return null;
         string unlisted = $"{member.ApiAddress} of shard {member.Shard} is not in --raft-join";
         if (MembersAmong(latest.Values) is [var first, ..] met)
         {
@@ -68,6 +69,34 @@ internal sealed class ListedCluster
         if (areNamesKnown && others.Any(api => listed.Any(entry => BootstrapRule.Same(entry.Address, api)))) return null;
         TimeSpan timeout = areNamesKnown ? ListTimeout : NamesTimeout;
         return waited >= timeout ? null : $"{unlisted}, so this node waits for the nodes in --raft-join before it joins";
+    }
+
+    /// <summary>
+    /// Returns true if a list without members is that of a new cluster or shard, and not the old list of a given member's shard.
+    /// </summary>
+    /// <param name="member">The report of a member that the list does not name.</param>
+    /// <param name="listed">The answers from the list of this node's shard.</param>
+    /// <param name="ofOtherShards">The answers from <see cref="ClusterPlan.OtherShards"/>.</param>
+    /// <param name="options">This node's start options.</param>
+    public static bool IsNewTo(
+        FolderReport member, IReadOnlyList<ListedEntry> listed, IReadOnlyList<ListedEntry> ofOtherShards, ShardNodeOptions options)
+    {
+        bool keepsLists = member.FeatureLevel >= FeatureLevels.Seventh;
+        if (!keepsLists && member.List is null) return false; // nothing tells the two apart
+        if (listed.All(entry => member.Members.Any(one => BootstrapRule.Same(one.ApiAddress, entry.Address)))) return false;
+        if (Knows(FounderGuard.ChecksumOf(options.BootstrapList))) return false;
+
+        // A member that would create a cluster has told its list to its shard (FounderGuard). So this node never was one there, and it
+        // need not ask the others of its list. They may start much later.
+        bool createsCluster = options.Plan is { } plan
+            ? plan.AddTo.Count == 0 && MembersAmong(PlannedCluster.ReportsOf(ofOtherShards)) is []
+            : options.ClusterCreator is not null;
+        if (keepsLists && createsCluster && options.ListsItself) return true;
+
+        // Any other member may have a list of its own. Replaced machines on it are silent, or came back with a list that the shard knows.
+        return PlannedCluster.ReportsOf(listed).Any(one => one.IsEmpty && (one.IsFounder || options.ListsItself) && !Knows(one.List));
+
+        bool Knows(string? list) => list is not null && (list == member.List || FounderGuard.HasList(member.Settings, list));
     }
 
     /// <summary>Returns true if some listed nodes are members, and all of these belong to another cluster than a given one.</summary>

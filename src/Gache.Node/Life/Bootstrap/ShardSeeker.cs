@@ -25,6 +25,7 @@ internal sealed class ShardSeeker
     private readonly ILogger logger;
     private readonly ListedNodes listed;
     private readonly ListedCluster cluster = new();
+    private readonly AddressClaim claim;
     private readonly Lock founding = new(); // held while this node agrees to a founding or founds itself, so that it never does both
     private volatile bool hasHeardOfShard;
     private volatile string? leftData; // says that the folder has data without an identity; null if it has none
@@ -33,13 +34,11 @@ internal sealed class ShardSeeker
     private volatile FoundingConsent? consent;
     private volatile string? objection = "the node has just started";
 
-    // A member of some shard that dialled this address to find another member, while this node was in no shard.
-    private volatile PeerIdentity? met;
-
     public ShardSeeker(ShardNodeOptions options, DataFolder folder, WaitingReason waiting, ILogger logger)
     {
         (this.options, this.folder, this.waiting, this.logger) = (options, folder, waiting, logger);
         listed = new ListedNodes(options.JoinClient, options.ApiAddress);
+        claim = new AddressClaim(options.Time);
         Gate = new BootstrapGate(options);
         FirstVoters = new FirstVoters(options.JoinAddresses.Count, options.Voters, options.Time);
         hasHeardOfShard = !folder.IsEmpty;
@@ -70,11 +69,7 @@ internal sealed class ShardSeeker
                 : null);
 
     private string? SignOfOtherShard =>
-        hasHeardOfShard ? "the node has already created or joined a shard"
-        : met is { } member
-            ? $"member {member.Node} of shard {member.Shard} expects another member at this address ({options.RaftAddress}). "
-                + $"If that shard no longer exists, restart the node at {options.ApiAddress}"
-        : leftData;
+        hasHeardOfShard ? "the node has already created or joined a shard" : claim.Current?.Describe(options) ?? leftData;
 
     private bool IsFirstOfList => options.JoinAddresses is [string first, ..] && BootstrapRule.Same(first, options.ApiAddress);
 
@@ -82,7 +77,7 @@ internal sealed class ShardSeeker
     public void NoteShard() => hasHeardOfShard = true;
 
     /// <summary>Notes a member of some shard that looks for another member at this address.</summary>
-    public void Meet(PeerIdentity dialler) => met ??= dialler;
+    public void Meet(PeerIdentity dialler, NodeId former) => claim.Note(dialler, former);
 
     /// <summary>Why this node agrees to no founding at the moment; null if nothing prevents it.</summary>
     public string? Objection => SignOfShard ?? Gate.ConsentVeto ?? objection;
@@ -136,7 +131,7 @@ internal sealed class ShardSeeker
     public async Task<FolderIdentity?> BootstrapAsync(PeerIdentity self, CancellationToken stop)
     {
         ShardId shard = folder.ReadFounding() ?? ShardId.New(options.Random);
-        while (met is null)
+        while (claim.Current is null)
         {
             if ((options.FoundingVeto() ?? Gate.Veto) is { } why)
             {
@@ -149,9 +144,9 @@ internal sealed class ShardSeeker
             waiting.Text = "waiting in case an existing shard contacts this node, before creating a new shard";
             Task<FoundingPermit> asked = PermitAsync(shard, stop);
             if (options.RaftAddress is not null) await AwakeDelay.WaitAsync(Listen, options.Time, stop).ConfigureAwait(false);
-            if (met is not null) break;
+            if (claim.Current is not null) break;
             FoundingPermit permit = await asked.ConfigureAwait(false);
-            if (met is null && (options.FoundingVeto() ?? Gate.Veto) is null) return Found(self, shard, permit, stop);
+            if (claim.Current is null && (options.FoundingVeto() ?? Gate.Veto) is null) return Found(self, shard, permit, stop);
         }
 
         lock (founding) stop.ThrowIfCancellationRequested(); // a restore may have begun just before the call
@@ -248,6 +243,10 @@ internal sealed class ShardSeeker
                 request = request with { SeenMembers = 0 };
             }
 
+            // A dialler that refuses this node's login is of another cluster.
+            foreach (ListedEntry entry in others.Where(static one => PlannedCluster.ReportsOf([one]).Any(static said => said.IsRefusal)))
+                claim.TryMark(entry.Address, isForeign: true);
+
             string words = decision.Text;
             string? failure = null;
             foreach (string address in decision.At)
@@ -335,15 +334,19 @@ internal sealed class ShardSeeker
     private async Task<string?> WhyNotFollowAsync(
         FolderReport member, IReadOnlyList<ListedEntry> ofList, TimeSpan waited, CancellationToken stop)
     {
-        if (cluster.WhyNotFollow(member, ofList, options.ApiAddress, waited) is { } why) return why;
-        if (options.Plan is not { IsUnlisted: false, OtherShards: [_, ..] otherShards }) return null;
+        if (member.Shard.IsNone) return null;
+        string? why = cluster.WhyNotFollow(member, ofList, options.ApiAddress, waited);
 
         // The list of a new shard has no member yet. Its other shards tell which cluster the operator means.
-        return ListedCluster.IsStranger(member, await listed.AskFreshAsync(otherShards, stop).ConfigureAwait(false))
-            ? $"a former member of shard {member.Shard} used this node's address, and {member.ApiAddress} still tries to reach it. "
-                + $"This node does not join that shard, because the shard is not in the same cluster as {otherShards[0]}. "
-                + "Remove the former member with gache cluster remove, and restart this node"
+        IReadOnlyList<string> otherShards = options.Plan is { IsUnlisted: false } plan ? plan.OtherShards : [];
+        IReadOnlyList<ListedEntry> ofOthers = await listed.AskFreshAsync(otherShards, stop).ConfigureAwait(false);
+        string? foreign = ListedCluster.IsStranger(member, ofOthers) ? $"is not in the same cluster as {otherShards[0]}"
+            : !cluster.HasMetMember && ListedCluster.IsNewTo(member, ofList, ofOthers, options) ? "does not know this node's --raft-join"
             : null;
+        bool isDialler = claim.TryMark(member.ApiAddress, isForeign: foreign is not null);
+        if (foreign is null) return why;
+        return $"this node does not join at {member.ApiAddress}, because shard {member.Shard} {foreign}" + (isDialler ? ""
+            : ". To join it, add that address to --raft-join. To forget it, empty this node's data directory and restart");
     }
 
     /// <summary>Adds the answers of all nodes that the answers name. A whole shard may have addresses that the list lacks.</summary>
@@ -456,5 +459,5 @@ internal sealed class ShardSeeker
     /// Returns other addresses where a shard may be: those that an earlier start learned, and that of a member that dialled.
     /// </summary>
     private IEnumerable<string> OtherAddresses(IReadOnlyList<string> known) =>
-        known.Concat(met is { ApiAddress.Length: > 0 } member ? [member.ApiAddress] : []).Except(options.JoinAddresses);
+        known.Concat(claim.Current is { Dialler.ApiAddress: { Length: > 0 } api } ? [api] : []).Except(options.JoinAddresses);
 }

@@ -54,6 +54,12 @@ public sealed record FolderReport(NodeId Node, string ApiAddress, bool IsEmpty, 
     /// <summary>Describes the node's <c>--shards</c> or <c>--add-to</c> with its list; null if it has neither.</summary>
     public string? Plan { get; init; }
 
+    /// <summary>The checksum of the node's <c>--raft-join</c>; null if it has none, or from an earlier version.</summary>
+    public string? List { get; init; }
+
+    /// <summary>True if the node has no shard, and would create one: alone, or as one of the nodes that its own list names.</summary>
+    public bool IsFounder { get; init; }
+
     /// <summary>Where the node takes the calls of other shards: its cluster port, or else its raft port. Null if it has neither.</summary>
     public string? CallAddress { get; init; }
 

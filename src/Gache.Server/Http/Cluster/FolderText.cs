@@ -48,6 +48,8 @@ internal static class FolderText
             if (report.Waiting is { } waiting) json.WriteString("waiting", waiting);
             if (report.LacksVoters) json.WriteBoolean("lacksVoters", true);
             if (report.Plan is { } plan) json.WriteString("plan", plan);
+            if (report.List is { } list) json.WriteString("list", list);
+            if (report.IsFounder) json.WriteBoolean("founder", true);
             if (report.CallAddress is { } calls) json.WriteString("calls", calls);
             if (report.IsGossiping) json.WriteBoolean("gossips", true);
             if (report.OtherShards.Count > 0) json.WriteStrings("otherShards", report.OtherShards);
@@ -97,6 +99,7 @@ internal static class FolderText
             Cluster = ClusterId.TryParse(Text(root, "cluster"), out ClusterId cluster) ? cluster : default,
             IsManual = IsTrue(root, "manual"), HasInit = IsTrue(root, "init"),
             Waiting = Text(root, "waiting"), LacksVoters = IsTrue(root, "lacksVoters"),
+            List = Text(root, "list"), IsFounder = IsTrue(root, "founder"),
             ShortPastDate = Number(root, "shortPast"),
             Plan = Text(root, "plan"), IsGossiping = IsTrue(root, "gossips"), Settings = ClusterSettings.FromBase64(Text(root, "settings")),
             CallAddress = Text(root, "calls") is { } calls && Addresses.TryParse(calls, out _) ? calls : null,

@@ -921,6 +921,8 @@ internal static class Operations
         new("outlived", "array",
             "the shards that were recovered from the node's shard although it was still serving. These shards must stop accepting writes"),
         new("plan", "string", "the node's --shards or --add-to option, with a checksum of its address list"),
+        new("list", "string", "the checksum of the node's --raft-join"),
+        new("founder", "boolean", "whether the node has no shard, and would create one alone or with the other nodes of its --raft-join"),
         new("manual", "boolean", "whether the node runs with --bootstrap manual and has no shard yet"),
         new("init", "boolean", "whether the node has received gache cluster init in the last few seconds"),
         new("calls", "string", "the address for requests from other shards: the node's cluster port, or its raft port"),

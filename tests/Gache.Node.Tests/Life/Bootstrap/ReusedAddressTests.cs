@@ -4,6 +4,8 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Transport;
+using Gache.Store.Commands;
+using Gache.Store.Settings;
 using Xunit;
 using static Gache.Node.Tests.Life.Bootstrap.ListedWorld;
 
@@ -121,9 +123,9 @@ public sealed class ReusedAddressTests
     {
         await using ListedWorld world = WithTwoClusters();
         world.Change = (_, options) => options with { Plan = ClusterPlan.OfNewShard([Api(4)], addTo: [Api(2)], Api(4)) };
-        StartAndCall(world, [Api(4)]);
+        world.Start(4, Api(4));
 
-        world.Pass(2 * ListedCluster.ListTimeout);
+        Call(world, from: 1, 4);
 
         Assert.True(world.ShardOf(4).IsNone);
         Assert.Contains($"is not in the same cluster as {Api(2)}", world.Words(4), StringComparison.Ordinal);
@@ -158,6 +160,116 @@ public sealed class ReusedAddressTests
         Assert.True(world.ShardOf(4).IsNone);
         world.Names = static (_, name) => [name];
         world.Until("it joins", () => world.ShardOf(4) == world.ShardOf(2));
+    }
+
+    /// <summary>The shard of n4 has replaced members at some of the addresses of the new nodes n1 to n3.</summary>
+    [Theory]
+    [InlineData("one address", 3)]
+    [InlineData("one address", 1)]
+    [InlineData("two addresses", 3)]
+    [InlineData("the others start late", 3)]
+    [InlineData("another password", 3)]
+    [InlineData("an earlier version", 3)]
+    public async Task A_new_cluster_joins_no_shard_that_calls_its_address_and_begins_when_the_calls_end(string form, int called)
+    {
+        await using ListedWorld world = WithLivingShard();
+        string[] list = world.List[..3];
+        int[] former = form == "two addresses" ? [2, called] : [called];
+        world.ChangeReport = report => report.ApiAddress != Api(4) ? report : form switch
+        {
+            "another password" => FolderReport.NeedsPassword,
+            "an earlier version" => report with { FeatureLevel = FeatureLevels.Eighth },
+            _ => report with { List = "0badcafe", Members = [.. report.Members, .. former.Select(n => (new NodeId(8), Api(n)))] },
+        };
+        foreach (int node in form == "the others start late" ? former : [1, 2, 3]) world.Start(node, list);
+        Call(world, from: 4, former);
+        foreach (int node in world.All.Where(one => !world.IsRunning(one))) world.Start(node, list);
+        Call(world, from: 4, former);
+
+        foreach (int node in (int[])[1, 2, 3])
+        {
+            Assert.True(world.ShardOf(node).IsNone);
+            Assert.Contains($"add {Api(4)} to --raft-join", world.Words(node), StringComparison.Ordinal);
+            Assert.Contains($"gache cluster remove {new NodeId(8)} --at {Api(4)}", world.Words(node), StringComparison.Ordinal);
+        }
+
+        world.Pass(ForeignDiallers.Memory + (2 * ShardSeeker.Listen));
+        Assert.Equal(2, world.Shards.Length);
+        Assert.All([2, 3], node => Assert.Equal(world.ShardOf(1), world.ShardOf(node)));
+        Assert.Equal(NodeState.Member, world.Node(1).State);
+    }
+
+    [Theory]
+    [InlineData("--shards")]
+    [InlineData("--add-to")]
+    [InlineData("not in its own list")]
+    [InlineData("a first node without a list")]
+    public async Task No_node_of_a_new_cluster_or_shard_joins_a_shard_that_calls_it_before_the_init(string form)
+    {
+        await using ListedWorld world = WithLivingShard();
+        string[] pair = [Api(2), Api(3)];
+        world.Change = (node, options) => options with
+        {
+            BootstrapsManually = true,
+            JoinsCluster = form.StartsWith('-'),
+            Plan = form == "--shards" ? ClusterPlan.OfNewCluster([Api(5), Api(6), .. pair], shards: 2, Api(node))
+                : form == "--add-to" ? ClusterPlan.OfNewShard(pair, addTo: [Api(4)], Api(node))
+                : null,
+        };
+        world.Start(2, form switch { "not in its own list" => [Api(1), Api(2)], "a first node without a list" => [], _ => pair });
+        world.Start(3, form.StartsWith('-') ? pair : [Api(2)]);
+
+        Call(world, from: 4, 3);
+
+        Assert.Equal([false, false, true], Enumerable.Range(2, 3).Select(node => !world.ShardOf(node).IsNone));
+    }
+
+    /// <summary>n3 has lost its disk. n1 and n2 were replaced, and came back empty.</summary>
+    [Theory]
+    [InlineData("the caller has the same list")]
+    [InlineData("a member has entered the list")]
+    [InlineData("a member has entered the list of the others")]
+    [InlineData("the shard has all addresses")]
+    [InlineData("the shard keeps no lists")]
+    public async Task A_member_that_lost_its_disk_rejoins_although_its_whole_list_is_empty(string proof)
+    {
+        await using ListedWorld world = WithLivingShard();
+        string[] list = proof == "a member has entered the list of the others" ? world.List[..2] : world.List[..3];
+        string checksum = FounderGuard.ChecksumOf(list)!;
+        world.ChangeReport = report => report.ApiAddress != Api(4) ? report : proof switch
+        {
+            "the caller has the same list" => report with { List = checksum },
+            "the shard has all addresses" => report with { Members = [.. list.Select(static api => (new NodeId(8), api))] },
+            "the shard keeps no lists" => report with { FeatureLevel = FeatureLevels.Sixth },
+            _ => report with { Settings = report.Settings.WithText(SettingId.Founders, $"{new NodeId(7)} n1:7000 {checksum}", date: 1) },
+        };
+        world.Change = static (_, options) => options with { BootstrapsManually = true };
+        foreach (int node in (int[])[1, 2]) world.Start(node, list);
+        world.Start(3, list.Length == 3 ? list : [Api(2)]);
+
+        Call(world, from: 4, 3);
+
+        Assert.Equal(world.ShardOf(4), world.ShardOf(3));
+    }
+
+    private static ListedWorld WithLivingShard()
+    {
+        var world = new ListedWorld(4, seed: 1);
+        world.Start(4);
+        world.Until("the shard lives", () => world.Node(4).Report().FeatureLevel > 0);
+        return world;
+    }
+
+    /// <summary>Dials some nodes for a while, as a member does while its shard has others at their addresses.</summary>
+    private static void Call(ListedWorld world, int from, params int[] nodes)
+    {
+        FolderReport caller = world.Node(from).Report();
+        var identity = new PeerIdentity(caller.Node, caller.Shard, caller.Cluster, 1, $"n{from}:7000", Api(from));
+        for (int second = 0; second < ListedCluster.ListTimeout.TotalSeconds + 3; second++)
+        {
+            foreach (int node in nodes.Where(one => world.ShardOf(one).IsNone)) world.Node(node).Judge(identity, new NodeId(8));
+            world.Pass(TimeSpan.FromSeconds(1));
+        }
     }
 
     /// <summary>Starts n4, by default with a list of n2. The shard of n1 looks for a former member at its address.</summary>

@@ -102,6 +102,24 @@ public sealed class SecondDatabaseTests
     }
 
     [Theory]
+    [InlineData(false, 1, true)]
+    [InlineData(true, 3, true)]
+    [InlineData(true, 1, false)]
+    public void An_only_voter_with_a_list_has_an_alarm_unless_the_others_were_removed(bool hasRemovals, int size, bool hasAlarm)
+    {
+        var time = new SteppedTime();
+        var first = new FirstVoters(listed: 3, votersOption: 0, time);
+        ReplicaStatus status = RenewalTests.StatusOf(RenewalTests.Voter(1)) with { HasRemovals = hasRemovals, Size = size };
+        first.NoteStart();
+        Assert.Null(first.FindAlarm(status));
+
+        time.Advance(FirstVoters.Patience);
+
+        Assert.Equal(hasAlarm, first.FindAlarm(status) is not null);
+        Assert.Null(first.FindAlarm(status with { Members = [RenewalTests.Voter(1), RenewalTests.Voter(2)] }));
+    }
+
+    [Theory]
     [InlineData(true)]
     [InlineData(false)]
     public async Task An_init_waits_for_a_silent_node_only_while_the_shard_lacks_voters(bool lacksVoters)

@@ -53,7 +53,7 @@ public sealed class ShardSeekerTests
     public async Task No_shard_is_founded_at_an_address_that_a_member_of_another_shard_calls()
     {
         Task<FolderIdentity?> founding = seeker.BootstrapAsync(Self, TestContext.Current.CancellationToken);
-        seeker.Meet(Stranger);
+        seeker.Meet(Stranger, new NodeId(8));
         Assert.Null(await EndAsync(founding));
         Assert.Null(folder.ReadIdentity());
     }
@@ -65,7 +65,7 @@ public sealed class ShardSeekerTests
         Task<FolderIdentity?> founding = seeker.BootstrapAsync(Self, TestContext.Current.CancellationToken);
         time.Advance(10 * ShardSeeker.Listen);
         while (!founding.IsCompleted && !time.IsAwaited) await Task.Yield();
-        seeker.Meet(Stranger);
+        seeker.Meet(Stranger, new NodeId(8));
         Assert.Null(await EndAsync(founding));
         Assert.Null(folder.ReadIdentity());
     }
