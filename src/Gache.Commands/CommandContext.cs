@@ -59,8 +59,8 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     /// <summary>Gets each command that a script calls, with its database; null while nobody monitors them.</summary>
     public Action<int, RespArgs>? OnScriptCall { get; init; }
 
-    /// <summary>Takes the vectors that a search leaves to another thread; null if it must compare them itself.</summary>
-    public Indexes.DeferredVectors? Vectors { get; init; }
+    /// <summary>Takes the work that a search leaves after its first slice; null if nobody would do it.</summary>
+    public Indexes.PendingSearch? Search { get; init; }
 
     /// <summary>Returns the text of INFO for a script.</summary>
     public Func<RespArgs, string>? DescribeNode { get; init; }

@@ -235,6 +235,9 @@ public enum PlantedFault
     /// <summary>A shard's part of a search has documents of slots that it was not asked for.</summary>
     SlotSearchedTwice,
 
+    /// <summary>A search in slices does not read a stored document before it changes.</summary>
+    SearchSeesLaterWrite,
+
     /// <summary>A replica keeps its search indexes when a snapshot replaces its store.</summary>
     IndexOutlivesSnapshot,
 

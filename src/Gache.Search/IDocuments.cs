@@ -6,6 +6,9 @@ public interface IDocuments
     /// <summary>Gets the canonical text of the current document. It is valid until the next <see cref="TryOpen"/>.</summary>
     ReadOnlySpan<byte> Json { get; }
 
+    /// <summary>Gets the revision of the current key's last change.</summary>
+    ulong Revision { get; }
+
     /// <summary>Gets whether <see cref="IsHidden"/> can be true, as while slots move.</summary>
     bool HidesKeys { get; }
 
@@ -20,7 +23,4 @@ public interface IDocuments
 
     /// <summary>Appends all fields of the current hash.</summary>
     void ReadFields(List<KeyValuePair<byte[], byte[]>> fields);
-
-    /// <summary>Counts the work of a search, in postings or rows. It may throw to end the search.</summary>
-    void Spend(int units);
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Search.Matching;
 using Gache.Search.Parsing;
 using Gache.Search.Results;
 using Gache.Search.Schema;
@@ -14,6 +15,9 @@ public abstract class IndexQuery
     /// <summary>The option by which the client's node gives all shards the same seed for RANDOM_SAMPLE.</summary>
     public const string SeedOption = "_SEED";
 
+    /// <summary>The error of a search that the node's memory cannot hold.</summary>
+    public const string NoMemory = "ERR the search needs more memory than this node has free: ask for fewer rows or groups";
+
     // The first byte of a part. Parts travel between nodes, so a new layout needs a new number.
     private const byte ErrorPart = 0;
     private const byte ResultPart = 1;
@@ -27,7 +31,11 @@ public abstract class IndexQuery
     public virtual bool IsCostlyToMerge => false;
 
     /// <summary>Parses a command, whose name is the first argument. Returns null and the text of the error if it is refused.</summary>
-    public static IndexQuery? Parse(IReadOnlyList<byte[]> args, Catalog catalog, out string? error)
+    /// <param name="args">The command.</param>
+    /// <param name="catalog">The definitions.</param>
+    /// <param name="error">The error.</param>
+    /// <param name="tiesByRevision">Whether revisions break the ties of SORTBY before keys do. It changes the layout of parts.</param>
+    public static IndexQuery? Parse(IReadOnlyList<byte[]> args, Catalog catalog, out string? error, bool tiesByRevision = false)
     {
         try
         {
@@ -35,8 +43,8 @@ public abstract class IndexQuery
             string command = ArgumentReader.KeywordOf(args[0]);
             return (command, args.Count) switch
             {
-                ("FT.SEARCH", >= 3) => new RowQuery(Searched(), new SearchParser(Searched(), args).Parse()),
-                ("FT.AGGREGATE", >= 3) => new RowQuery(Searched(), new AggregateParser(Searched(), args).Parse()),
+                ("FT.SEARCH", >= 3) => OfRows(new SearchParser(Searched(), args).Parse()),
+                ("FT.AGGREGATE", >= 3) => OfRows(new AggregateParser(Searched(), args).Parse()),
                 ("FT.TAGVALS", 3) => new TagValuesQuery(Described(), TagField(Described(), args[2])),
                 ("FT.INFO", 2) => new InfoQuery(Described()),
                 ("FT.SEARCH" or "FT.AGGREGATE" or "FT.TAGVALS" or "FT.INFO", _) =>
@@ -50,6 +58,8 @@ public abstract class IndexQuery
             return null;
         }
 
+        RowQuery OfRows(Plan plan) => new(Searched(), tiesByRevision ? plan.WithTiesByRevision() : plan);
+
         // Libraries compare these two texts.
         IndexDefinition Searched() =>
             catalog.Find(args[1]) ?? throw new RefusedException($"No such index {RefusedException.Show(args[1])}");
@@ -57,32 +67,11 @@ public abstract class IndexQuery
         IndexDefinition Described() => catalog.Find(args[1]) ?? throw new RefusedException("Unknown index name");
     }
 
-    /// <summary>Prepares the computation of distances. It is quick. Returns null if they take less than about 0.3 ms.</summary>
-    public virtual VectorScan? PrepareScan(SearchIndex index) => null;
-
-    /// <summary>Returns the encoded result or error of one shard, of at most 64 MiB. It only reads the index.</summary>
-    /// <param name="index">The index, which must be up to date with the documents.</param>
-    /// <param name="documents">The documents of the shard.</param>
-    /// <param name="scan">The result of <see cref="PrepareScan"/> of this object, if any.</param>
-    /// <param name="isOnlyPart">Whether no other part will be merged with this one. The part then has only the requested page.</param>
-    public byte[] RunPart(SearchIndex index, IDocuments documents, VectorScan? scan, bool isOnlyPart)
-    {
-        var part = new PartWriter();
-        try
-        {
-            if (!Index.IsSameAs(index.Definition)) throw new RefusedException("TRYAGAIN the index was changed during the search");
-            part.Byte(ResultPart);
-            Run(index, documents, scan, isOnlyPart, part);
-            return part.ToArray();
-        }
-        catch (RefusedException refused)
-        {
-            return [ErrorPart, .. Encoding.UTF8.GetBytes(refused.Message)];
-        }
-    }
-
     /// <summary>Merges the parts of shards that have no key in common, and writes one reply. The error of any part is the reply.</summary>
-    public void WriteReply(IReadOnlyList<ReadOnlyMemory<byte>> parts, IReplyWriter writer)
+    /// <param name="parts">The results of <see cref="PartSearch.Finish"/>.</param>
+    /// <param name="writer">Takes the reply.</param>
+    /// <param name="check">Gets the bytes that the merge holds, again and again. It returns an error to end the merge, or null.</param>
+    public void WriteReply(IReadOnlyList<ReadOnlyMemory<byte>> parts, IReplyWriter writer, Func<long, string?>? check = null)
     {
         try
         {
@@ -95,7 +84,11 @@ public abstract class IndexQuery
                 if (kind != ResultPart) throw new RefusedException("ERR another shard answered in a newer format: upgrade this node");
             }
 
-            Merge(readers, writer);
+            Merge(readers, writer, new WorkMeter(meter =>
+            {
+                Limits.Check(meter.Spent, Limits.MergeWork, "operations after the search");
+                if (check?.Invoke(meter.HeldBytes) is { } error) throw new RefusedException(error);
+            }));
         }
         catch (RefusedException refused)
         {
@@ -103,10 +96,24 @@ public abstract class IndexQuery
         }
     }
 
-    private protected abstract void Run(SearchIndex index, IDocuments documents, VectorScan? scan, bool isOnlyPart, PartWriter part);
+    internal static byte[] PartOf(string error) => [ErrorPart, .. Encoding.UTF8.GetBytes(error)];
+
+    internal static byte[] PartOf(ShardScan scan)
+    {
+        var part = new PartWriter();
+        part.Byte(ResultPart);
+        scan.Write(part);
+        return part.ToArray();
+    }
+
+    /// <summary>Prepares the computation of distances. It is quick. Returns null if they take less than about 0.3 ms.</summary>
+    internal virtual VectorScan? PrepareScan(SearchIndex index) => null;
+
+    /// <summary>Binds the query to the present state of one shard.</summary>
+    internal abstract ShardScan Bind(MatchContext context, IDocuments documents, bool isOnlyPart);
 
     /// <summary>Writes the reply. It may refuse only before it has written anything.</summary>
-    private protected abstract void Merge(PartReader[] parts, IReplyWriter writer);
+    private protected abstract void Merge(PartReader[] parts, IReplyWriter writer, WorkMeter meter);
 
     private static Field TagField(IndexDefinition index, byte[] name) => index.FieldNamed(name) switch
     {

@@ -11,24 +11,24 @@ public sealed class SearchIndex
     /// <summary>The first pages, leaves and buffers of a field.</summary>
     private const int BaseBytesPerField = 4096;
 
-    private const int WorkOfOldEntry = 384;
-
     private readonly NameTable records = new();
     private readonly FieldIndex[] fields;
     private readonly DocumentReader reader;
     private readonly Scratch<int> draft = new();
     private readonly Scratch<byte> sortText = new();
+    private readonly List<PartSearch> searches = [];
     private long wordCount;
 
     /// <summary>Creates an empty index.</summary>
     public SearchIndex(IndexDefinition definition)
     {
         Definition = definition;
+        ByKey = new KeyOrder(records, definition.Prefixes);
         reader = new DocumentReader(definition);
         Failures = new Failures[definition.Fields.Length];
         fields = Array.ConvertAll<Field, FieldIndex>(definition.Fields, field => field.Type switch
         {
-            FieldType.Text or FieldType.Tag => new TermIndex(field, definition.StopWords),
+            FieldType.Text or FieldType.Tag => new TermIndex(field, definition.StopWords, records),
             FieldType.Numeric or FieldType.Geo => new RangeIndex(),
             FieldType.Vector => new VectorIndex(field, records),
         });
@@ -46,6 +46,10 @@ public sealed class SearchIndex
 
     /// <summary>Gets a bound above all ids. A key keeps its id for as long as it is indexed.</summary>
     public int IdLimit => records.IdLimit;
+
+    internal IdSet Ids { get; } = new();
+
+    internal KeyOrder ByKey { get; }
 
     internal Failures[] Failures { get; }
 
@@ -67,13 +71,14 @@ public sealed class SearchIndex
     public long Update(ReadOnlySpan<byte> key, IDocuments documents, long maxWork = long.MaxValue)
     {
         int id = records.Find(key);
-        reader.WorkLeft = maxWork - (id < 0 ? 0 : WorkOfRemoving(RecordOf(id)));
+        reader.WorkLeft = maxWork;
         bool exists = TryOpen(key, documents);
         Field? invalid = exists ? reader.Read(documents) : null;
+        reader.WorkLeft -= WorkOfChange(id, isKept: exists && invalid is null);
         if (reader.WorkLeft >= 0)
         {
             if (invalid is not null) CountFailure(key, invalid);
-            if (exists && invalid is null) Put(key, id);
+            if (exists && invalid is null) Put(key, id, documents.Revision);
             else Remove(key);
         }
 
@@ -96,11 +101,21 @@ public sealed class SearchIndex
     {
         int id = records.Find(key);
         if (id < 0) return;
+        ShowToSearches(id, isNew: false);
+        ByKey.Remove(id, key);
+        Ids.Remove(id);
         Record old = RecordOf(id);
         for (int number = 0; number < fields.Length; number++) fields[number].Replace(id, old.Section(number), default, draft);
         wordCount -= old.WordCount;
         records.Remove(id);
         Measure();
+    }
+
+    /// <summary>Lets a search visit each record before it changes, for as long as that search reads.</summary>
+    internal void Follow(PartSearch search)
+    {
+        searches.RemoveAll(other => other == search || !other.IsReading);
+        searches.Add(search);
     }
 
     internal int IdOf(ReadOnlySpan<byte> key) => records.Find(key);
@@ -112,11 +127,23 @@ public sealed class SearchIndex
     private bool TryOpen(ReadOnlySpan<byte> key, IDocuments documents) =>
         Definition.Covers(key) && documents.TryOpen(key, Definition.IsOnJson);
 
-    private long WorkOfRemoving(Record old)
+    private long WorkOfChange(int id, bool isKept)
     {
-        long entries = 0;
-        for (int number = 0; number < fields.Length; number++) entries += old.Section(number).Length;
-        return entries * WorkOfOldEntry;
+        long work = 0;
+        Record old = id < 0 ? default : RecordOf(id);
+        for (int number = 0; number < fields.Length; number++)
+        {
+            work += fields[number].WorkOf(id < 0 ? [] : old.Section(number), isKept ? reader.ValuesOf(number) : default);
+        }
+
+        return work;
+    }
+
+    private void ShowToSearches(int id, bool isNew)
+    {
+        if (searches.Count == 0) return;
+        searches.RemoveAll(static search => !search.IsReading);
+        foreach (PartSearch search in searches) search.BeforeChange(id, isNew);
     }
 
     private void CountFailure(ReadOnlySpan<byte> key, Field invalid)
@@ -125,10 +152,17 @@ public sealed class SearchIndex
         Failures[invalid.Number] = AllFailures with { Count = Failures[invalid.Number].Count + 1 };
     }
 
-    private void Put(ReadOnlySpan<byte> key, int id)
+    private void Put(ReadOnlySpan<byte> key, int id, ulong revision)
     {
         bool isNew = id < 0;
-        if (isNew) id = records.Add(key);
+        if (isNew)
+        {
+            id = records.Add(key);
+            ByKey.Add(id, key);
+            Ids.Add(id);
+        }
+
+        ShowToSearches(id, isNew);
         Record old = RecordOf(id);
         draft.Extend(fields.Length + Definition.SortTextFields.Length + 1);
         int section = 0;
@@ -146,7 +180,7 @@ public sealed class SearchIndex
         }
 
         draft.Span[section] = draft.Length;
-        Record.Store(records, id, draft.Span);
+        Record.Store(records, id, revision, draft.Span);
         draft.Clear();
         sortText.Clear();
 
@@ -159,7 +193,7 @@ public sealed class SearchIndex
 
     private void Measure()
     {
-        long bytes = records.Bytes;
+        long bytes = records.Bytes + ByKey.Bytes;
         foreach (FieldIndex field in fields) bytes += BaseBytesPerField + field.Bytes;
         Bytes = bytes;
     }

@@ -6,34 +6,25 @@ namespace Gache.Search;
 
 /// <summary>
 /// Computes the distances of a query in advance, while the index goes on changing. One thread at a time may run it.
-/// It is only a cache: the search gives the same result if the scan is unfinished, out of date, or for another index.
+/// It is only a cache: the search gives the same result if the scan is out of date.
 /// </summary>
 public sealed class VectorScan
 {
     /// <summary>If a filter has more documents, listing them is not quick, and the scan takes all vectors.</summary>
     private const int MaxCandidates = 4096;
 
-    private readonly SearchIndex index;
     private readonly List<DistanceCache> caches;
 
-    private VectorScan(SearchIndex index, List<DistanceCache> caches)
-    {
-        this.index = index;
-        this.caches = caches;
-    }
+    private VectorScan(List<DistanceCache> caches) => this.caches = caches;
 
-    /// <summary>Computes all remaining distances.</summary>
-    public void Run()
-    {
-        bool hasMore = true;
-        while (hasMore) hasMore = RunSlice();
-    }
+    /// <summary>Gets whether all distances are computed.</summary>
+    public bool IsDone => caches.TrueForAll(cache => cache.IsDone);
 
     /// <summary>Computes distances for about 0.2 ms. Returns whether more remain.</summary>
     public bool RunSlice()
     {
         caches.Find(cache => !cache.IsDone)?.RunSlice();
-        return caches.Exists(cache => !cache.IsDone);
+        return !IsDone;
     }
 
     internal static VectorScan? Prepare(ParsedQuery query, SearchIndex index)
@@ -53,15 +44,14 @@ public sealed class VectorScan
             caches.Add(new DistanceCache(clause, VectorsOf(clause), slots));
         }
 
-        return IsQuick(bytes) ? null : new VectorScan(index, caches);
+        return IsQuick(bytes) ? null : new VectorScan(caches);
 
         VectorIndex VectorsOf(VectorClause clause) => index.IndexOf<VectorIndex>(clause.Field);
 
         static bool IsQuick(long bytes) => bytes <= DistanceCache.SliceBytes * 3 / 2;
     }
 
-    internal DistanceCache? DistancesOf(VectorClause clause, SearchIndex searched) =>
-        searched == index ? caches.Find(cache => cache.Clause == clause) : null;
+    internal DistanceCache? DistancesOf(VectorClause clause) => caches.Find(cache => cache.Clause == clause);
 
     private static List<int> SlotsOf(List<int> documents, VectorClause clause, SearchIndex index)
     {
@@ -74,12 +64,21 @@ public sealed class VectorScan
     /// <summary>Lists the documents that pass a filter apart from its vector ranges. Returns null if that is not quick.</summary>
     private static List<int>? FewCandidates(Condition filter, SearchIndex index)
     {
-        long spent = 0;
-        var meter = new WorkMeter(units => Limits.Check(spent += units, 3 * MaxCandidates, "candidates"));
+        var meter = new WorkMeter(static work => Limits.Check(work.Spent, 3 * MaxCandidates, "candidates"));
         try
         {
-            Matcher matcher = new MatchContext(index, meter, null).Bind(WithoutRanges(filter));
-            return matcher.Cost <= Math.Min(MaxCandidates, index.DocumentCount / 2) ? matcher.Collect() : null;
+            Matcher matcher = new MatchContext(index, meter, null, []).Bind(WithoutRanges(filter));
+            if (matcher.Cost > Math.Min(MaxCandidates, index.DocumentCount / 2)) return null;
+            var found = new Candidates();
+            _ = matcher.Collect(found).Count(); // this meter is never due
+            List<int> ids = [];
+            for (int id = found.Ids.NextFrom(0); id >= 0; id = found.Ids.NextFrom(id + 1))
+            {
+                meter.Spend(1);
+                if (!found.NeedTest || matcher.Matches(index.RecordOf(id))) ids.Add(id);
+            }
+
+            return ids;
         }
         catch (RefusedException)
         {

@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Store.Changes;
+using Gache.Store.Effects;
 using Gache.Store.Items;
 using Gache.Store.Slots;
 
@@ -10,6 +11,18 @@ public sealed partial class KeyValueStore
 {
     private readonly ByteWriter toldList = new();
     private IChangeObserver[]? observers; // null if there are none
+
+    /// <summary>
+    /// Gets a key before apply changes its record or its items, perhaps several times. The action may read that key, and must not throw.
+    /// </summary>
+    public Action<ReadOnlySpan<byte>>? KeyChanging
+    {
+        get => table.KeyChanging;
+        set => table.KeyChanging = value;
+    }
+
+    /// <summary>Counts the changes that <see cref="KeyChanging"/> may miss: items in a group of entries, and losses of the whole state.</summary>
+    public long UntoldChanges { get; private set; }
 
     /// <summary>Adds an observer. It is called for every change that later entries make to keys and slots. Call this only on the thread that owns the store.</summary>
     /// <param name="observer">The new observer. Earlier observers are called before it.</param>
@@ -47,6 +60,17 @@ public sealed partial class KeyValueStore
             foreach (IChangeObserver observer in observers) observer.KeyChanged(change);
         }
         else Tell(KeyChangeKind.Put, slot, key, DocumentRecord.TextOf(value), SizeOf(slot, head));
+    }
+
+    /// <summary>Items do not name their key, and change before their head. In a group, that head may be in a later entry.</summary>
+    private void TellChanging(EffectsEntry entry)
+    {
+        while (KeyChanging is { } tell && entry.HasEffects)
+        {
+            KeyEffect effect = entry.ReadCheckedEffect();
+            if (effect.IsOfKey) tell(effect.Key);
+            else if (isInsideGroup) UntoldChanges++;
+        }
     }
 
     private void TellTouched(int slot, ReadOnlySpan<byte> key)

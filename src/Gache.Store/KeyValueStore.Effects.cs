@@ -33,6 +33,7 @@ public sealed partial class KeyValueStore
         }
 
         isInsideGroup = EffectsEntry.FollowingOf(command) > 0;
+        if (KeyChanging is not null) TellChanging(entry);
         Span<int> slots = stackalloc int[MaxExpected];
         while (entry.HasEffects)
             foreach (int slot in ExpectEffects(entry, slots)) ApplyEffect(slot, entry.ReadCheckedEffect());

@@ -78,6 +78,7 @@ public sealed partial class KeyValueStore
             return 1 + (int)Math.Min(head.Items, DroppedAtOnce);
         }
 
+        KeyChanging?.Invoke(key);
         (int tree, ulong keyDue, byte[] state) = (Trees.ItemsOf(slot), record.Due, head.StateIn(record.Value).ToArray());
         ExpiredFields expired = table.DueFields.FindExpired(tree, head.Id, now);
         Invariant.Holds(expired.Count > 0 && expired.Count < head.Items, $"a hash of slot {slot} has other expiry times than its head");

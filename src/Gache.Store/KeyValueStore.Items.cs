@@ -63,6 +63,7 @@ public sealed partial class KeyValueStore
     private void DropItemsOf(int slot, ReadOnlySpan<byte> key)
     {
         if (table.Blocks.IsEmpty(Trees.ItemsOf(slot)) || !table.Blocks.TryFind(slot, key, out BlockRecord record) || !record.IsHead) return;
+        KeyChanging?.Invoke(key);
         if (CollectionHead.Parse(record.Value) is { IsCompact: false } head)
             Drop(slot, ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]));
     }

@@ -313,6 +313,7 @@ public sealed partial class KeyValueStore : IDisposable
         restore?.Dispose();
         restore = null;
         EndFill();
+        UntoldChanges++;
         table.Clear();
         ResetSlots();
         RestoreSettings(default);

@@ -69,7 +69,7 @@ public sealed partial class FuzzTests
     [Fact]
     public void Any_accepted_definition_can_be_stored_and_searched()
     {
-        MemoryDocuments documents = QueryTests.Shop().Documents;
+        TestIndex shop = QueryTests.Shop();
         byte[][] create = TestIndex.Args("FT.CREATE i STOPWORDS 1 x " + QueryTests.Schema);
         int accepted = 0;
         for (int i = 0; i < Rounds / 2; i++)
@@ -77,11 +77,11 @@ public sealed partial class FuzzTests
             if (Catalog.Empty.Change(Mutate(create)).Catalog is not { } catalog) continue;
             accepted++;
             var index = new SearchIndex(Catalog.Decode(catalog.Encode()).Indexes[0]);
-            index.Update("a"u8, documents);
+            index.Update("a"u8, shop.Documents);
             foreach (IndexQuery query in Commands.Select(args => IndexQuery.Parse(args, catalog, out _)).OfType<IndexQuery>())
             {
                 var reply = new TextReply(isResp3: i % 2 == 0);
-                query.WriteReply([query.RunPart(index, documents, null, isOnlyPart: true)], reply);
+                query.WriteReply([shop.Search(query, index)], reply);
                 Assert.NotEqual('-', reply.Finish()[0]);
             }
         }

@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Gache.Search.Tests;
 
-/// <summary>Checks work, memory and ids in an index whose tables have split many times.</summary>
+/// <summary>Checks work, memory and ids in an index whose tables have split many times (P18).</summary>
 public sealed class LargeIndexTests
 {
     private const int Count = 10_000;
@@ -15,15 +15,74 @@ public sealed class LargeIndexTests
         for (int i = 0; i < Count; i++) index.Hash($"k{i}", $"g g{i / 10} all x n {i} t `word a{i}ing`");
     }
 
-    [Fact]
-    public void A_selective_search_does_little_work_and_a_broad_one_can_be_ended()
+    [Theory]
+    [InlineData("`@all:{x} @n:[77 inf] word -@n:[77] @g:{g7}` DIALECT 2", "[2 k78 k79]")]
+    [InlineData("* LIMIT 0 3", "[10000 k0 k1 k10]")]
+    [InlineData("* LIMIT 0 1 SORTBY n DESC", "[10000 k9999]")]
+    [InlineData("`@all:{x} -@g:{g0|g1}` LIMIT 1 2", "[9980 k1000 k1001]")]
+    [InlineData("`@all:{x} @n:[0 (5000]` LIMIT 0 2 SORTBY n", "[5000 k0 k1]")]
+    [InlineData("word LIMIT 0 0", "[10000]")]
+    public void Selective_searches_counts_and_first_pages_do_not_visit_every_document(string query, string reply)
     {
-        index.Documents.OnSpend = _ => throw new TimeoutException();
-        Assert.Throws<TimeoutException>(() => index.Find("@all:{x}"));
-        Assert.Throws<TimeoutException>(() => index.Find("-word"));
-        Assert.Throws<TimeoutException>(() => index.Find("*zz"));
-        Assert.Equal("k78 k79", index.Find("@all:{x} @n:[77 inf] word -@n:[77] @g:{g7}"));
-        Assert.Equal("[10000 k9999]", index.Run("FT.SEARCH i * SORTBY n DESC LIMIT 0 1 NOCONTENT"));
+        Assert.Equal(reply, index.Run($"FT.SEARCH i {query} NOCONTENT"));
+        Assert.InRange(index.Work, 1, Count / 10);
+    }
+
+    [Theory]
+    [InlineData("FT.SEARCH i word")]
+    [InlineData("FT.SEARCH i *zz")]
+    [InlineData("FT.SEARCH i * LIMIT 0 10000")]
+    [InlineData("FT.SEARCH i * SORTBY t")]
+    [InlineData("FT.AGGREGATE i * GROUPBY 1 @g REDUCE SUM 1 @n")]
+    public void A_broad_search_takes_short_slices(string command)
+    {
+        List<long> ends = [0];
+        (index.SliceUnits, index.BetweenSlices) = (500, search => ends.Add(search.Work));
+        Assert.Equal('[', index.Run(command)[0]);
+        Assert.InRange(ends.Count, Count / 500, int.MaxValue);
+        Assert.All(ends.Zip(ends.Skip(1)), slice => Assert.InRange(slice.Second - slice.First, 0, 550));
+    }
+
+    [Fact]
+    public void A_merge_reports_its_memory_and_keeps_only_the_rows_of_its_page()
+    {
+        const string Groups = "FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 SORTBY 2 @n DESC LIMIT 0";
+        Assert.InRange(MostHeld($"{Groups} 1"), Count * 100, Count * 200);
+        Assert.InRange(MostHeld($"{Groups} {Count}"), Count * 300, Count * 600);
+
+        IndexQuery query = IndexQuery.Parse(TestIndex.Args($"{Groups} 1"), index.Catalog, out _)!;
+        var refused = new TextReply(isResp3: false);
+        query.WriteReply(index.PartsOf(query), refused, bytes => bytes > Count * 50 ? "ERR full" : null);
+        Assert.Equal("-ERR full", refused.Finish());
+
+        long MostHeld(string command)
+        {
+            long most = 0;
+            IndexQuery merged = IndexQuery.Parse(TestIndex.Args(command), index.Catalog, out _)!;
+            merged.WriteReply(index.PartsOf(merged), new TextReply(isResp3: false), bytes =>
+            {
+                most = Math.Max(most, bytes);
+                return null;
+            });
+            return most;
+        }
+    }
+
+    [Fact]
+    public void A_text_that_stays_the_same_is_not_tokenized_again()
+    {
+        string text = string.Join(' ', Enumerable.Range(0, 2_000).Select(static i => $"w{i}"));
+        index.Hash("k1", $"n 1 t `{text}`");
+        Assert.InRange(WorkOf($"n 2 other x t `{text}`"), 0, 3 * text.Length);
+        Assert.Equal("k1", index.Find("w1999 @n:[2 2]"));
+        Assert.InRange(WorkOf($"n 2 t `{text}x`"), 100 * text.Length, long.MaxValue);
+        Assert.Equal(("", "k1"), (index.Find("w1999"), index.Find("w1999x")));
+
+        long WorkOf(string fields)
+        {
+            index.Documents.Keys["k1"] = TestIndex.Args(fields).Chunk(2).Select(pair => KeyValuePair.Create(pair[0], pair[1])).ToArray();
+            return index.Shards[0].Update("k1"u8, index.Documents);
+        }
     }
 
     [Fact]

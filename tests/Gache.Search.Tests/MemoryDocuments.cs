@@ -9,7 +9,9 @@ internal sealed class MemoryDocuments : IDocuments
 
     public Dictionary<string, object> Keys { get; } = [];
 
-    public Action<int>? OnSpend { get; set; }
+    public Dictionary<string, ulong> Revisions { get; } = [];
+
+    public ulong Revision { get; private set; }
 
     public HashSet<string> Hidden { get; } = [];
 
@@ -21,8 +23,12 @@ internal sealed class MemoryDocuments : IDocuments
 
     public bool IsHidden(ReadOnlySpan<byte> key) => Hidden.Contains(Encoding.UTF8.GetString(key));
 
-    public bool TryOpen(ReadOnlySpan<byte> key, bool asJson) =>
-        Keys.TryGetValue(Encoding.UTF8.GetString(key), out current) && (current is byte[]) == asJson;
+    public bool TryOpen(ReadOnlySpan<byte> key, bool asJson)
+    {
+        string name = Encoding.UTF8.GetString(key);
+        Revision = Revisions.GetValueOrDefault(name);
+        return Keys.TryGetValue(name, out current) && (current is byte[]) == asJson;
+    }
 
     public bool TryGetField(ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
     {
@@ -37,6 +43,4 @@ internal sealed class MemoryDocuments : IDocuments
     }
 
     public void ReadFields(List<KeyValuePair<byte[], byte[]>> fields) => fields.AddRange(Hash);
-
-    public void Spend(int units) => OnSpend?.Invoke(units);
 }

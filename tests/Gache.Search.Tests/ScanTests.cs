@@ -1,9 +1,10 @@
+using System.Text;
 using System.Text.Json;
 using Xunit;
 
 namespace Gache.Search.Tests;
 
-/// <summary>Compares an index that has seen many changes with a plain scan, and with three new shards. The seed is fixed.</summary>
+/// <summary>Compares an index that has seen many changes with a plain scan, and with three new shards (P18).</summary>
 public sealed class ScanTests
 {
     private const string Schema = "ON JSON SCHEMA $.Text AS t TEXT $.Tags[*] AS g TAG SORTABLE $.Numbers AS n NUMERIC $.Place AS p GEO "
@@ -73,9 +74,56 @@ public sealed class ScanTests
         }
     }
 
-    private void Change(int keys, double deletions)
+    [Fact]
+    public void A_search_beside_writes_has_the_state_of_its_start()
     {
-        for (int i = 0; i < 3 * keys; i++)
+        Change(keys: 120, deletions: 0.2);
+        string[] commands =
+        [
+            "FT.SEARCH i `?` LIMIT 2 5", "FT.SEARCH i `?` SORTBY n LIMIT 0 4", "FT.SEARCH i `?` SORTBY n DESC WITHSCORES",
+            "FT.SEARCH i `?` SORTBY t LIMIT 0 0", "FT.SEARCH i `(?)=>[KNN 9 @v $x]` SORTBY g LIMIT 1 3", "FT.TAGVALS i g",
+            "FT.AGGREGATE i `?` GROUPBY 1 @t REDUCE SUM 1 n REDUCE COUNT_DISTINCT 1 g", "FT.AGGREGATE i `?` LOAD * FILTER exists(@n)",
+        ];
+        for (int i = 0; i < 160; i++)
+        {
+            string command = commands[i % commands.Length].Replace("?", AnyQuery(depth: 2).Text, StringComparison.Ordinal);
+            if (!command.Contains("TAGVALS", StringComparison.Ordinal)) command += $" {Options}";
+            if (i % 5 == 0) index.Documents.Hidden.Add($"k{random.Next(120)}");
+            else index.Documents.Hidden.Clear();
+
+            // Writes while a pattern is expanded come before the state of the search. So a twin takes only those.
+            var twin = new TestIndex(Schema) { SliceUnits = int.MaxValue };
+            twin.Documents.Hidden.UnionWith(index.Documents.Hidden);
+            KeyValuePair<string, object>[]? start = null;
+            (index.SliceUnits, int writes) = (random.Next(1, 60), 0);
+            index.BetweenSlices = search =>
+            {
+                if (search.IsReading || search.Next == SearchStep.Finish) start ??= [.. index.Documents.Keys];
+                if (writes++ < 20) Change(keys: 120, deletions: 0.3, count: 3);
+            };
+            string reply = index.Run(command);
+            foreach ((string key, object json) in start!) twin.Json(key, Encoding.UTF8.GetString((byte[])json));
+            Assert.Equal('[', reply[0]);
+            Assert.Equal((command, twin.Run(command)), (command, reply));
+        }
+    }
+
+    [Theory]
+    [InlineData(1)]
+    [InlineData(3)]
+    public void The_order_of_writing_breaks_the_ties_of_sortby_alone(int shards)
+    {
+        var chat = new TestIndex("SCHEMA at NUMERIC", shards) { TiesByRevision = true };
+        chat.Hash("c", "at 1").Hash("d", "at 1").Hash("a", "at 1").Hash("b", "at 0").Hash("d", "at 1 other 1");
+        Assert.Equal("[4 b c a]", chat.Run("FT.SEARCH i * NOCONTENT SORTBY at LIMIT 0 3"));
+        Assert.Equal("[4 d a]", chat.Run("FT.SEARCH i * NOCONTENT SORTBY at DESC LIMIT 0 2"));
+        Assert.Equal("[4 [__key d at 1]]", chat.Run("FT.AGGREGATE i * LOAD 1 @__key SORTBY 2 @at DESC MAX 1"));
+        Assert.Equal("[4 a b c d]", chat.Run("FT.SEARCH i * NOCONTENT"));
+    }
+
+    private void Change(int keys, double deletions, int? count = null)
+    {
+        for (int i = 0; i < (count ?? 3 * keys); i++)
         {
             string key = $"k{random.Next(keys)}";
             if (random.NextDouble() < deletions)

@@ -8,6 +8,9 @@ namespace Gache.Search.Tests;
 /// <summary>The index "i" with its documents, on one shard or several.</summary>
 internal sealed partial class TestIndex
 {
+    private PartSearch? running;
+    private ulong revision;
+
     public TestIndex(string definition, int shards = 1)
     {
         CatalogChange change = Catalog.Empty.Change(Args("FT.CREATE i " + definition));
@@ -23,6 +26,17 @@ internal sealed partial class TestIndex
     public SearchIndex[] Shards { get; }
 
     public MemoryDocuments Documents { get; } = new();
+
+    public bool TiesByRevision { get; init; }
+
+    /// <summary>The work of a slice. By default, a search pauses wherever it can.</summary>
+    public int SliceUnits { get; set; } = 1;
+
+    /// <summary>Runs between the slices of a search.</summary>
+    public Action<PartSearch>? BetweenSlices { get; set; }
+
+    /// <summary>The work of the last command at all shards.</summary>
+    public long Work { get; private set; }
 
     /// <summary>Splits a command at blanks. Backticks quote an argument, and "#1,2" is a blob of floats.</summary>
     public static byte[][] Args(string line) =>
@@ -45,17 +59,37 @@ internal sealed partial class TestIndex
 
     public string Run(byte[][] args, bool isResp3 = false)
     {
-        if (IndexQuery.Parse(args, Catalog, out string? error) is { } query) return Run(query, null, isResp3);
         var reply = new TextReply(isResp3);
-        reply.Error(error!);
+        if (IndexQuery.Parse(args, Catalog, out string? error, TiesByRevision) is { } query) query.WriteReply(PartsOf(query), reply);
+        else reply.Error(error!);
         return reply.Finish();
     }
 
-    public string Run(IndexQuery query, VectorScan? scan, bool isResp3 = false)
+    public ReadOnlyMemory<byte>[] PartsOf(IndexQuery query)
     {
-        var reply = new TextReply(isResp3);
-        query.WriteReply([.. Shards.Select(shard => query.RunPart(shard, Documents, scan, Shards.Length == 1))], reply);
-        return reply.Finish();
+        Work = 0;
+        return [.. Shards.Select(shard => Search(query, shard))];
+    }
+
+    public byte[] Search(IndexQuery query, SearchIndex shard)
+    {
+        using PartSearch search = running = new PartSearch(query, shard);
+        while (search.Next != SearchStep.Finish)
+        {
+            if (search.Next == SearchStep.Begin || search is { Next: SearchStep.CompareVectors, Vectors.IsDone: true })
+            {
+                search.Begin(Documents, Shards.Length == 1, SliceUnits);
+            }
+            else if (search.Next == SearchStep.CompareVectors) search.Vectors!.RunSlice();
+            else search.RunSlice(SliceUnits);
+            BetweenSlices?.Invoke(search);
+            search.Digest();
+        }
+
+        byte[] part = search.Finish();
+        Assert.Null(search.Fault);
+        Work += search.Work;
+        return part;
     }
 
     /// <summary>Returns the sorted keys of all matches, or the error.</summary>
@@ -73,6 +107,8 @@ internal sealed partial class TestIndex
 
     private TestIndex Put(string key, object? value)
     {
+        running?.BeforeChange(Encoding.UTF8.GetBytes(key));
+        Documents.Revisions[key] = ++revision;
         if (value is null) Documents.Keys.Remove(key);
         else Documents.Keys[key] = value;
         Shards[key.Sum(c => c) % Shards.Length].Update(Encoding.UTF8.GetBytes(key), Documents);

@@ -30,19 +30,21 @@ public sealed class VectorTests
     {
         var index = new TestIndex("SCHEMA n NUMERIC v VECTOR FLAT 6 TYPE FLOAT32 DIM 4099 DISTANCE_METRIC L2");
         byte[][] args = [.. TestIndex.Args($"FT.SEARCH i `{text}` RETURN 1 d LIMIT 0 100 DIALECT 2 PARAMS 2 x"), AnyVector()];
-        IndexQuery query = IndexQuery.Parse(args, index.Catalog, out _)!;
-        Put(0);
-        Assert.Null(query.PrepareScan(index.Shards[0]));
         for (int i = 0; i < 600; i++) Put(i);
+        Change();
 
-        VectorScan scan = query.PrepareScan(index.Shards[0])!;
-        Assert.True(scan.RunSlice());
-        Change();
-        Assert.Equal(Run(null).Reply, Run(scan).Reply);
-        scan.Run();
-        Change();
-        Assert.Equal(Run(null).Reply, Run(scan).Reply);
-        Assert.InRange(Run(scan).Work, 0, Run(null).Work / 2);
+        // The first reply has no writes beside it. The second has them during the scan, and so must equal the third.
+        string first = index.Run(args);
+        int scanSlices = 0;
+        index.BetweenSlices = search =>
+        {
+            if (search.Next == SearchStep.CompareVectors && ++scanSlices <= 2) Change();
+        };
+        string second = index.Run(args);
+        Assert.InRange(scanSlices, 2, 10);
+        Assert.InRange(index.Work, 0, 600 * 4099 * sizeof(float) / 256);
+        Assert.NotEqual(first, second);
+        Assert.Equal(index.Run(args), second);
 
         void Put(int key) => index.Hash($"k{key}", [.. TestIndex.Args($"n {key % 10} v"), AnyVector()]);
 
@@ -50,13 +52,6 @@ public sealed class VectorTests
         {
             for (int i = 0; i < 25; i++) index.Delete($"k{random.Next(600)}");
             for (int i = 0; i < 25; i++) Put(random.Next(900));
-        }
-
-        (string Reply, long Work) Run(VectorScan? used)
-        {
-            long work = 0;
-            index.Documents.OnSpend = units => work += units;
-            return (index.Run(query, used), work);
         }
     }
 

@@ -104,7 +104,7 @@ public class PlantedFaultsTests
         >= RenewalExtendsGrant and <= LeasedReadIgnoresTime => LeaseSeedsTests.OfFollowers(seed: 0) with { Faults = [] },
         LateHeartbeatTrusted => RedisSeedsTests.OfOutages,
         DueItemsRemoved => RedisSeedsTests.OfLastItems,
-        MovedSlotNotIndexed or SlotSearchedTwice => RedisSeedsTests.OfSearches with { Faults = [] },
+        MovedSlotNotIndexed or SlotSearchedTwice or SearchSeesLaterWrite => RedisSeedsTests.OfSearches with { Faults = [] },
         IndexOutlivesSnapshot => RedisSeedsTests.OfSearchesAndSnapshots,
         ChangeDuringReadMissed => MixedWorld.Of(Features.Tracking),
         RehearsalTakesWholeBatch => FairnessSeedsTests.Options,

@@ -74,7 +74,7 @@ public class RedisSeedsTests
     public void Searches_find_what_plain_reads_find_through_faults_and_moves()
     {
         IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(OfSearches, 2);
-        reports.HaveEach(30, RedisCounts.Searches);
+        reports.HaveEach(30, RedisCounts.Searches, RedisCounts.WritesBesideSearches);
         reports.HaveEach(1, RedisCounts.DroppedIndexes);
     }
 

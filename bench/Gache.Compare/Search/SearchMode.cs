@@ -5,18 +5,19 @@ using static System.FormattableString;
 
 namespace Gache.Compare.Search;
 
-/// <summary>Measures search on single nodes: the build of an index, tag queries, indexed writes, and vectors.</summary>
+/// <summary>Measures search: the build of an index, tag queries, indexed writes and vectors at one node, broad queries at three.</summary>
 internal static class SearchMode
 {
     private const int Hits = 10;
     private const int DocumentsPerVector = 20;
+    private const int States = 5;
     private const int Words = 5_003;
     private const string Index = "orders";
     private const string Indexed = "doc:";
     private const string Outside = "out:";
 
     private static readonly string[] Create = ($"FT.CREATE {Index} ON JSON PREFIX 1 {Indexed} SCHEMA $.customer AS customer TAG "
-        + "$.state AS state TAG $.total AS total NUMERIC $.placed AS placed NUMERIC $.note AS note TEXT").Split(' ');
+        + "$.state AS state TAG $.total AS total NUMERIC SORTABLE $.placed AS placed NUMERIC $.note AS note TEXT").Split(' ');
 
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
@@ -40,6 +41,9 @@ internal static class SearchMode
             await MeasureWritesAsync(small, plain, few, depth: 1, options, table).ConfigureAwait(false);
             await MeasureWritesAsync(small, plain, few, depth: 16, options, table).ConfigureAwait(false);
         }
+
+        using (SearchNode shard = await SearchNode.StartAsync(bench, "three", stop, count: 3).ConfigureAwait(false))
+            await MeasureBroadQueriesAsync(shard, many, options, table).ConfigureAwait(false);
 
         using SearchNode vectors = await SearchNode.StartAsync(bench, "vectors", stop).ConfigureAwait(false);
         await new VectorTrial(vectors, many / DocumentsPerVector).MeasureAsync(options, table).ConfigureAwait(false);
@@ -77,7 +81,8 @@ internal static class SearchMode
 
     /// <summary>Returns a document with five fields. Among <paramref name="count"/> documents, each customer has ten.</summary>
     private static string DocumentOf(long number, int count) => Invariant(
-        $$"""{"customer":"c{{number % (count / Hits)}}","state":"s{{number % 7}}","total":{{number * 31 % 9_973}},"placed":{{number}},""")
+        $$"""{"customer":"c{{number % (count / Hits)}}","state":"s{{number % States}}","total":{{number * 31 % 9_973}},""")
+        + Invariant($"\"placed\":{number},")
         + Invariant($"\"note\":\"parcel w{number % Words} w{number * 7 % Words} w{number * 13 % Words} w{number / 3 % Words}\"}}");
 
     private static Task FillAsync(SearchNode node, string prefix, int count) =>
@@ -118,6 +123,35 @@ internal static class SearchMode
 
         static Task FindAsync(SearchNode node, int count) =>
             node.AskAsync(["FT.SEARCH", Index, $"@customer:{{c{Random.Shared.Next(count / Hits)}}}"], $"*{1 + (2 * Hits)}\r\n:{Hits}\r\n");
+    }
+
+    private static async Task MeasureBroadQueriesAsync(SearchNode shard, int count, CompareOptions options, MarkdownTable table)
+    {
+        Console.Error.WriteLine("bench/compare: broad queries at three nodes");
+        await FillAsync(shard, Indexed, count).ConfigureAwait(false);
+        await BuildAsync(shard, count).ConfigureAwait(false);
+        (string Command, string Query, int Rows, int Total)[] queries =
+        [
+            ("FT.SEARCH", "* LIMIT 0 10", 2 * Hits, count),
+            ("FT.SEARCH", "@state:{s1}", 2 * Hits, count / States),
+            ("FT.SEARCH", "@state:{s1} SORTBY total", 2 * Hits, count / States),
+            ("FT.SEARCH", "parcel", 2 * Hits, count),
+            ("FT.AGGREGATE", "* GROUPBY 1 @state REDUCE COUNT 0", States, States),
+        ];
+        foreach ((string command, string query, int rows, int total) in queries)
+        {
+            string[] args = [command, Index, .. query.Split(' ')];
+            List<double>[] times = await InterleaveAsync(
+                options,
+                duration => RepeatAsync(duration, client: 0),
+                duration => shard.P99Async(Task.WhenAll(RepeatAsync(duration, client: 0), RepeatAsync(duration, client: 2))),
+                duration => shard.P99Async(Task.Delay(duration))).ConfigureAwait(false);
+            table.Add($"three nodes: `{command} {query}`, ms", Spread.Of(times[0]).Show("0.00"), "", "");
+            table.Add(Row("p99 of a lock beside two such clients, ms", times[1], "alone", times[2], "0.00"));
+
+            Task<double> RepeatAsync(TimeSpan duration, int client) =>
+                TimeAsync(duration, () => shard.AskAsync(args, $"*{1 + rows}\r\n:{total}\r\n", client));
+        }
     }
 
     private static async Task MeasureWritesAsync(

@@ -5,8 +5,8 @@ using Gache.Compare.Wires;
 
 namespace Gache.Compare.Search;
 
-/// <summary>One node with its clients. Each character of an argument stands for one byte.</summary>
-internal sealed class SearchNode(Workbench bench, MeasuredServer process, RespConnection[] clients, CancellationToken stop) : IDisposable
+/// <summary>One shard, with clients at its leader. Each character of an argument stands for one byte.</summary>
+internal sealed class SearchNode(Workbench bench, GacheNodes nodes, RespConnection[] clients, CancellationToken stop) : IDisposable
 {
     /// <summary>The number of clients that write at the same time.</summary>
     public const int Writers = 50;
@@ -14,25 +14,26 @@ internal sealed class SearchNode(Workbench bench, MeasuredServer process, RespCo
     private const int Fillers = 4;
     private const int FillPipeline = 200;
 
-    public static async Task<SearchNode> StartAsync(Workbench bench, string name, CancellationToken stop)
+    public static async Task<SearchNode> StartAsync(Workbench bench, string name, CancellationToken stop, int count = 1)
     {
         string[] options = ["--redis-mode", "standalone", "--request-timeout", "5m"]; // a search waits for the build of its index
         string program = Workbench.Built("GACHE_COMPARE_NODE");
-        GacheNodes node = await GacheNodes.StartAsync(bench, name, program, 1, stop, options: options).ConfigureAwait(false);
+        GacheNodes nodes = await GacheNodes.StartAsync(bench, name, program, count, stop, options: options).ConfigureAwait(false);
+        string leader = nodes.Addresses[await nodes.LeaderAsync(stop).ConfigureAwait(false)];
         var clients = new RespConnection[Writers];
-        for (int i = 0; i < Writers; i++) clients[i] = await RespConnection.OpenAsync(node.Addresses[0], stop).ConfigureAwait(false);
-        return new SearchNode(bench, node.Processes[0], clients, stop);
+        for (int i = 0; i < Writers; i++) clients[i] = await RespConnection.OpenAsync(leader, stop).ConfigureAwait(false);
+        return new SearchNode(bench, nodes, clients, stop);
     }
 
     /// <summary>Encodes commands as one pipeline.</summary>
     public static byte[] Encode(params IEnumerable<string[]> commands) =>
         Encoding.Latin1.GetBytes(string.Concat(commands.Select(static one => RespConnection.Encode(one))));
 
-    /// <summary>Sends a command, and checks the beginning of its reply.</summary>
-    public async Task AskAsync(string[] command, string beginning)
+    /// <summary>Sends a command, and checks the beginning of its reply. Client 1 belongs to <see cref="ProbeAsync"/>.</summary>
+    public async Task AskAsync(string[] command, string beginning, int client = 0)
     {
-        await clients[0].SendAsync(Encode(command), stop).ConfigureAwait(false);
-        string reply = Encoding.Latin1.GetString((await clients[0].ReceiveAsync(stop).ConfigureAwait(false)).Span);
+        await clients[client].SendAsync(Encode(command), stop).ConfigureAwait(false);
+        string reply = Encoding.Latin1.GetString((await clients[client].ReceiveAsync(stop).ConfigureAwait(false)).Span);
         if (!reply.StartsWith(beginning, StringComparison.Ordinal)) throw new CompareException($"{command[0]} answers: {reply}");
     }
 
@@ -64,7 +65,7 @@ internal sealed class SearchNode(Workbench bench, MeasuredServer process, RespCo
     /// <summary>Lets another client send one SET after the other until some work ends. Returns their sorted milliseconds.</summary>
     public async Task<List<double>> ProbeAsync(Task work)
     {
-        string[] write = ["SET", "probe", "1"];
+        string[] write = ["SET", "lock", "1", "PX", "30000"];
         (byte[] command, byte[] reply) = (Encode(write), Oks(1));
         List<double> times = [];
         do
@@ -79,10 +80,17 @@ internal sealed class SearchNode(Workbench bench, MeasuredServer process, RespCo
         return times;
     }
 
+    /// <summary>Returns the 99th percentile of <see cref="ProbeAsync"/>.</summary>
+    public async Task<double> P99Async(Task work)
+    {
+        List<double> times = await ProbeAsync(work).ConfigureAwait(false);
+        return times[(int)(times.Count * 0.99)];
+    }
+
     public void Dispose()
     {
         foreach (RespConnection client in clients) client.Dispose();
-        bench.Remove(process);
+        foreach (MeasuredServer process in nodes.Processes) bench.Remove(process);
     }
 
     private static byte[] Oks(int count) => Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("+OK\r\n", count)));

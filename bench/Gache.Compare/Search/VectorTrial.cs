@@ -27,8 +27,8 @@ internal sealed class VectorTrial(SearchNode node, int count)
             options,
             duration => SearchMode.TimeAsync(duration, QueryAsync),
             duration => SearchMode.TimeAsync(duration, ScanAsync),
-            duration => P99Async(SearchMode.TimeAsync(duration, QueryAsync)),
-            duration => P99Async(Task.Delay(duration))).ConfigureAwait(false);
+            duration => node.P99Async(SearchMode.TimeAsync(duration, QueryAsync)),
+            duration => node.P99Async(Task.Delay(duration))).ConfigureAwait(false);
         string title = Invariant($"`KNN 10` in {count:N0} vectors of {Dimensions} dimensions, ms");
         table.Add(SearchMode.Row(title, times[0], "a bare SIMD loop", times[1], "0.00"));
         table.Add(SearchMode.Row("p99 of `SET` beside it, ms", times[2], "no queries", times[3], "0.00"));
@@ -63,11 +63,5 @@ internal sealed class VectorTrial(SearchNode node, int count)
         }
 
         return nearest == wanted ? Task.CompletedTask : throw new CompareException("the bare loop has missed the nearest vector");
-    }
-
-    private async Task<double> P99Async(Task work)
-    {
-        List<double> times = await node.ProbeAsync(work).ConfigureAwait(false);
-        return times[(int)(times.Count * 0.99)];
     }
 }

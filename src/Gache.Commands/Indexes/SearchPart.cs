@@ -16,7 +16,7 @@ public enum PartOutcome
     /// <summary>The shard has another catalog than the client's node.</summary>
     OtherCatalog = 1,
 
-    /// <summary>The index is being built, or expired keys are being deleted.</summary>
+    /// <summary>The index is being built, expired keys are being deleted, or too many searches run.</summary>
     NotReady = 2,
 }
 
@@ -31,13 +31,15 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
     /// <summary>The row. Its arguments are a slot, the catalog's version, the wanted slots, and the client's command.</summary>
     public static CommandRow Row { get; } = StoredCatalog.Row("INDEX.SEARCH", -(QueryAt + 2), KeyAccess.Read, Execute);
 
-    /// <summary>Returns the command for the shard of the first wanted slot.</summary>
-    public static Invocation Asking(SlotSet wanted, StoredCatalog catalog, byte[][] query) => StoredScripts.Of(
-        Row, [StoredCatalog.BytesOf(wanted.Slots.First()), StoredCatalog.BytesOf(catalog.Version), wanted.ToBits(), .. query]);
+    /// <summary>Stands before the client's command if revisions break the ties of SORTBY. All shards must have feature level 9.</summary>
+    private static byte[] ByRevision { get; } = [.. "BYREVISION"u8];
 
-    /// <summary>Returns the name of the client's command, for the log; null if this is no part of a search.</summary>
-    public static string? NameOfQuery(in Invocation command) =>
-        ReferenceEquals(command.Row, Row) ? command.Args.Text(QueryAt).ToUpperInvariant() : null;
+    /// <summary>Returns the command for the shard of the first wanted slot.</summary>
+    public static Invocation Asking(SlotSet wanted, StoredCatalog catalog, byte[][] query, bool tiesByRevision = false)
+    {
+        byte[][] head = [StoredCatalog.BytesOf(wanted.Slots.First()), StoredCatalog.BytesOf(catalog.Version), wanted.ToBits()];
+        return StoredScripts.Of(Row, tiesByRevision ? [.. head, ByRevision, .. query] : [.. head, .. query]);
+    }
 
     /// <summary>Reads a reply that is no error.</summary>
     public static SearchPart Read(ReadOnlyMemory<byte> reply)
@@ -50,6 +52,8 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
 
     private static void Execute(CommandContext context, in RespArgs args)
     {
+        IndexQuery? query = context.Search?.Restart();
+
         // The indexes have the applied state. Only a long request is a rehearsal that follows no other change.
         var keys = (AppliedKeys)context.Stored;
         if (keys is Rehearsal { IsLong: false }) keys.Refuse(CommandEnd.TooMuchWork);
@@ -67,41 +71,25 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
         if (indexes.Served.Count < Slot.Count) slots = slots.Except(indexes.Served.Complement());
         if (outdated is { Count: > 0 }) slots = slots.Except(outdated);
         string? error = null;
-        IndexQuery? query = context.Vectors?.Query ?? IndexQuery.Parse(args.From(QueryAt).ToArrays(), indexes.Catalog, out error);
+        bool byRevision = args.Is(QueryAt, ByRevision);
+        query ??= IndexQuery.Parse(args.From(byRevision ? QueryAt + 1 : QueryAt).ToArrays(), indexes.Catalog, out error, byRevision);
         if (query is null) context.Fail(error!);
         else if (indexes.Find(query.Index) is not { } index) context.Fail(indexes.ErrorOf(query.Index));
-        else if (!IsCurrent(index, slots, store) || context.Vectors?.TryDefer(query, index.Index) is true)
-            context.Reply.Number((int)PartOutcome.NotReady);
-        else Search(context, indexes, query, index, slots);
+        else if (IsCurrent(index, slots, store) && Search(context, store, query, index, slots) is { } reply) context.Reply.Raw(reply);
+        else context.Reply.Number((int)PartOutcome.NotReady);
     }
 
     private static bool IsCurrent(LiveIndex index, SlotSet slots, KeyValueStore store) =>
         index.IsCompleteIn(slots) && (!index.MayExpire || store.TryReadUntilNextExpiry());
 
-    private static void Search(CommandContext context, ShardIndexes indexes, IndexQuery query, LiveIndex index, SlotSet slots)
+    /// <summary>Runs the first slice. Returns the reply, or null if work is left.</summary>
+    private static byte[]? Search(CommandContext context, KeyValueStore store, IndexQuery query, LiveIndex index, SlotSet slots)
     {
-        StoredDocuments documents = indexes.Searched;
-        bool hasOthers = index.IsSweeping || slots.Count < indexes.Served.Count;
-        (documents.Command, documents.Visible) = (context.Stored, hasOthers && !Planted.Is(PlantedFault.SlotSearchedTwice) ? slots : null);
-        byte[] results = query.RunPart(index.Index, documents, context.Vectors?.Scan, isOnlyPart: slots.Count == Slot.Count);
-        context.Reply.Array(2);
-        context.Reply.Bulk(slots.ToBits());
-        context.Reply.Bulk(results);
+        using PendingSearch? alone = context.Search is null ? new(PendingSearch.DefaultFirstUnits) : null;
+        PendingSearch search = context.Search ?? alone!;
+        bool hasOthers = index.IsSweeping || slots.Count < ((ShardIndexes)store.Indexes!).Served.Count;
+        byte[]? reply = search.Begin(store, query, index, slots, hasOthers && !Planted.Is(PlantedFault.SlotSearchedTwice));
+        context.Stored.Spend(search.FirstWork);
+        return reply;
     }
-}
-
-/// <summary>Lets a search compute its distances outside the replica's step. Its command runs once before that, and once after.</summary>
-public sealed class DeferredVectors
-{
-    /// <summary>The work that the first run has left; null if that run has answered.</summary>
-    public VectorScan? Scan { get; private set; }
-
-    /// <summary>True once the caller has finished <see cref="Scan"/>.</summary>
-    public bool IsDone { get; set; }
-
-    /// <summary>The query of the first run. The distances belong to this object.</summary>
-    internal IndexQuery? Query { get; private set; }
-
-    /// <summary>Returns true if the search has so many vectors that it must run again after <see cref="Scan"/>.</summary>
-    internal bool TryDefer(IndexQuery query, SearchIndex index) => !IsDone && (Scan = (Query = query).PrepareScan(index)) is not null;
 }

@@ -45,16 +45,13 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
     private SlotSet? served;
 
     private ShardIndexes(KeyValueStore store, IndexOptions options) =>
-        (this.store, this.options, documents, Searched) = (store, options, new(store), new(store));
+        (this.store, this.options, documents) = (store, options, new(store));
 
     /// <summary>The <see cref="StoredCatalog.Version"/> that the shard has stored.</summary>
     internal long Version { get; private set; }
 
     /// <summary>The definitions of the indexes.</summary>
     internal Catalog Catalog => stored.Catalog;
-
-    /// <summary>The documents, for searches.</summary>
-    internal StoredDocuments Searched { get; }
 
     /// <summary>The slots that the shard serves. Do not change the set.</summary>
     internal SlotSet Served => served ??= store.ServedSlots();

@@ -10,27 +10,28 @@ namespace Gache.Commands.Indexes;
 
 /// <summary>Shows the hashes and JSON documents of a store to its indexes. Keys of slots that it does not serve are missing.</summary>
 /// <param name="store">The store.</param>
-internal sealed class StoredDocuments(KeyValueStore store) : IDocuments
+/// <param name="isOfSearch">True to show each key until it is deleted. A search goes by the time and the slots of its start.</param>
+internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = false) : IDocuments
 {
-    /// <summary>The work of one posting or row of a search (see <see cref="Keyspace.Spend"/>).</summary>
-    private const int WorkOfUnit = 256;
+    /// <summary>No part could hold more of one hash.</summary>
+    private const int MaxReadBytes = 64 << 20;
 
-    private const int WorkOfField = 1_024;
+    private const int BytesOfField = 64;
 
-    private readonly AppliedKeys keys = new(store);
+    private readonly AppliedKeys keys = isOfSearch ? new UnexpiringKeys(store) : new AppliedKeys(store);
     private readonly ByteWriter name = new();
     private ReadOnlyMemory<byte> key;
     private int slot;
     private Collection? items; // of the present hash, unless it is packed
 
-    /// <summary>The command that pays for the work; null while the indexes follow the store.</summary>
-    public Keyspace? Command { get; set; }
-
     /// <summary>The slots whose documents a search may find; null for all.</summary>
-    public SlotSet? Visible { get; set; }
+    public SlotSet? Visible { get; init; }
 
     /// <summary>True if the present document or one of its fields expires.</summary>
     public bool Expires { get; private set; }
+
+    /// <inheritdoc/>
+    public ulong Revision { get; private set; }
 
     /// <inheritdoc/>
     public bool HidesKeys => Visible is not null;
@@ -51,26 +52,22 @@ internal sealed class StoredDocuments(KeyValueStore store) : IDocuments
         name.WriteBytes(key);
         (this.key, slot) = (Databases.KeyOf(0, name.WrittenMemory), SlotOf(key));
         (items, Expires) = (null, false);
-        if (!store.IsServed(slot) || !store.TryGet(slot, this.key.Span, out ValueRef value)) return false;
+        if (!TryFind(out ValueRef value)) return false;
         CollectionHead? head = value.Head;
         if ((head?.Kind ?? new PackedValue(value.Bytes).Kind) != (asJson ? ValueKind.Json : ValueKind.Hash)) return false;
         Expires = value.Expires || head is { HasExpiringFields: true };
-        Pay(WorkOfField + (asJson ? value.Document.Length : value.Bytes.Length));
+        Revision = value.Revision;
         if (asJson || head is null) return true;
 
         keys.BeginCommand(slot, outdated: null);
-        keys.AllowWork(long.MaxValue / 2); // the command has the limits
+        keys.AllowWork(long.MaxValue / 2);
         items = keys.Open(this.key, ValueKind.Hash);
         return true;
     }
 
     /// <inheritdoc/>
-    public bool TryGetField(ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value)
-    {
-        bool exists = items is null ? PackedHash.TryGet(new(Find().Bytes), name, out value) : HashItems.TryGet(items, name, out value);
-        Pay(WorkOfUnit + value.Length);
-        return exists;
-    }
+    public bool TryGetField(ReadOnlySpan<byte> name, out ReadOnlySpan<byte> value) =>
+        items is null ? PackedHash.TryGet(new(Find().Bytes), name, out value) : HashItems.TryGet(items, name, out value);
 
     /// <inheritdoc/>
     public void ReadFields(List<KeyValuePair<byte[], byte[]>> fields)
@@ -86,7 +83,7 @@ internal sealed class StoredDocuments(KeyValueStore store) : IDocuments
         }
         else
         {
-            Pay(items.Count * WorkOfField);
+            if (items.Bytes + (items.Count * BytesOfField) > MaxReadBytes) throw new InsufficientMemoryException();
             long[] ranks = HashItems.RanksByAge(new CommandContext(keys, ReplyBuffer.Unbudgeted(keys, 0)), items);
             ItemsByRank byRank = items.ByRank(ranks);
             foreach (long rank in ranks)
@@ -96,27 +93,18 @@ internal sealed class StoredDocuments(KeyValueStore store) : IDocuments
             }
         }
 
-        void Add(ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
-        {
-            Pay(WorkOfUnit + field.Length + value.Length);
-            fields.Add(new([.. field], [.. value]));
-        }
+        void Add(ReadOnlySpan<byte> field, ReadOnlySpan<byte> value) => fields.Add(new([.. field], [.. value]));
     }
-
-    /// <inheritdoc/>
-    public void Spend(int units) => Pay((long)units * WorkOfUnit);
 
     private ValueRef Find()
     {
-        store.TryGet(slot, key.Span, out ValueRef value);
+        TryFind(out ValueRef value);
         return value;
     }
 
-    /// <summary>Ends the search if its command is refused. The caller of a command's function expects that.</summary>
-    private void Pay(long work)
+    private bool TryFind(out ValueRef value)
     {
-        if (Command is not { } command) return;
-        command.Spend(work);
-        if (command.IsRefused) throw new OperationCanceledException();
+        if (keys is UnexpiringKeys unexpiring) return unexpiring.TryGet(slot, key, out value);
+        return store.TryGet(slot, key.Span, out value) && store.IsServed(slot);
     }
 }

@@ -50,8 +50,8 @@ internal sealed partial class CommandParts(ByteBudget memory, ILogger log)
     /// <summary>Asks the leaders that long requests have lost; null in a node that asks no questions.</summary>
     public LeaderSurvival? Survival { get; set; }
 
-    /// <summary>Compares the vectors of searches; null if the replica's step must do that.</summary>
-    public Indexes.VectorScans? VectorScans { get; init; }
+    /// <summary>Runs the searches that outlast their first slice; null in a node that answers none.</summary>
+    public Indexes.SearchScheduler? Searches { get; init; }
 
     /// <summary>Stops the long script that runs at this node.</summary>
     public ScriptKill LongScript { get; } = new();

@@ -155,7 +155,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         var request = new ShardRequest([.. forwarded.Calls], share, ReadLevel.Linearizable, forwarded.Term, forwarded.IsLong, abandoned)
         {
             Outdated = router.Cluster?.Outdated, Receipt = forwarded.Receipt, NoMemory = ShardWork.NoRoom, Parts = parts,
-            TellsKinds = tellsKinds, MayYield = !from.NeverYields,
+            TellsKinds = tellsKinds, MayYield = !from.NeverYields, IsForwarded = true,
         };
         await request.RunAsync(own, Grant.Forwarded).ConfigureAwait(false);
         ShardResult[] ends = request.End();

@@ -35,11 +35,15 @@ internal sealed class ShardRequest : StoreRequest
     private static readonly Refusal WouldFillMemory = new(
         RefusalCode.MemoryFull, "the command would take the store beyond its limit. Delete keys, or raise --max-memory");
 
+    /// <summary>A forwarded search that takes longer comes again as a long request, for which its sender waits.</summary>
+    private static readonly TimeSpan ShortSearch = TimeSpan.FromMilliseconds(500);
+
     private readonly CommandCall[] calls;
     private readonly BudgetShare share;
     private readonly ShardResult[] ends;
+    private readonly bool isSentAsLong;
     private ItemWaits? waits;
-    private DeferredVectors? vectors; // only for a search
+    private PendingSearch? search;
     private ScriptTrace? trace; // only while somebody monitors
     private bool hasRenamed; // the last call, across slots
 
@@ -53,6 +57,7 @@ internal sealed class ShardRequest : StoreRequest
     public ShardRequest(CommandCall[] calls, BudgetShare share, ReadLevel level, ulong term, bool isLong, CancellationToken abandoned)
     {
         (this.calls, this.share, ends) = (calls, share, new ShardResult[calls.Length]);
+        (isSentAsLong, isLong) = (isLong, isLong && !IsSearch); // a search takes no loan (P18)
         (IsReadOnly, IsLong, Level, Term, Abandoned) = (!isLong, isLong, level, term, abandoned);
         for (int i = 0; i < calls.Length; i++) (IsReadOnly, Bytes) = (IsReadOnly && calls[i].IsReadOnly, Bytes + calls[i].Bytes);
         bool mayUseLease = Array.TrueForAll(calls, static call => call.Options.MayUseLease);
@@ -81,6 +86,9 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>False if the node that has forwarded the request does not know <see cref="ShardResultKind.MustYield"/>.</summary>
     public bool MayYield { get; init; } = true;
 
+    /// <summary>True if another node waits for the answer.</summary>
+    public bool IsForwarded { get; init; }
+
     /// <summary>Has the subscribers, and logs faults.</summary>
     public required CommandParts Parts { get; init; }
 
@@ -90,6 +98,8 @@ internal sealed class ShardRequest : StoreRequest
     /// <inheritdoc/>
     public override int Bytes { get; }
 
+    private bool IsSearch => calls is [{ Commands: [var only] }] && ReferenceEquals(only.Row, SearchPart.Row);
+
     /// <inheritdoc/>
     public override bool MayStopShard(KeyValueStore store) => Parts.Limits is not { } limits || Parts.Stops.MayBegin(store, limits.Time);
 
@@ -98,8 +108,7 @@ internal sealed class ShardRequest : StoreRequest
     public ValueTask RunAsync(IShard own, Permit permit)
     {
         waits = own.ItemWaits;
-        bool isSearch = IsReadOnly && calls is [{ Commands: [var only] }] && ReferenceEquals(only.Row, SearchPart.Row);
-        return isSearch && Parts.VectorScans is { } scans ? RunSearchAsync(own, permit, scans) : own.RunAsync(permit, this);
+        return IsSearch && Parts.Searches is { } scheduler ? RunSearchAsync(own, permit, scheduler) : own.RunAsync(permit, this);
     }
 
     /// <summary>Ends the request that has run, and returns a result for each call.</summary>
@@ -133,7 +142,7 @@ internal sealed class ShardRequest : StoreRequest
         {
             OnScriptCall = trace is null ? countKeys : countKeys + trace.Add, DescribeNode = Parts.DescribeNode,
             Subscribers = Parts.Subscribers, Random = Parts.Random, OnCaughtError = Parts.OnCaughtError,
-            AllowsLongStrings = Parts.AllowsLongStrings, Renamed = Parts.Renamed, HasJson = Parts.HasJson(), Vectors = vectors,
+            AllowsLongStrings = Parts.AllowsLongStrings, Renamed = Parts.Renamed, HasJson = Parts.HasJson(), Search = search,
         };
         Rehearsal? receipts = Receipt is null ? null : keys as Rehearsal;
         receipts?.ReserveReceipt(RequestWire.LeastBytesOfEnds(calls.Length));
@@ -178,12 +187,26 @@ internal sealed class ShardRequest : StoreRequest
         return ends[0].Kind != ShardResultKind.Deferred;
     }
 
-    private async ValueTask RunSearchAsync(IShard own, Permit permit, VectorScans scans)
+    /// <summary>Runs the command, and then the work that it has left. After a preparation the command runs again.</summary>
+    private async ValueTask RunSearchAsync(IShard own, Permit permit, SearchScheduler scheduler)
     {
-        vectors = new DeferredVectors();
-        await own.RunAsync(permit, this).ConfigureAwait(false);
-        if (Refusal is null && await scans.TryFinishAsync(vectors, Abandoned).ConfigureAwait(false))
+        using PendingSearch pending = search = scheduler.Begin();
+        bool isShort = IsForwarded && !isSentAsLong;
+        ShardResult? result = null;
+        while (result is null)
+        {
             await own.RunAsync(permit, this).ConfigureAwait(false);
+            if (Refusal is not null || ends[0].Kind != ShardResultKind.Replied || pending.Open is null) return;
+            result = await scheduler.ContinueAsync(own, permit, pending, ends[0], isShort ? ShortSearch : null, Abandoned)
+                .ConfigureAwait(false);
+        }
+
+        calls[0].RunMicroseconds += (long)pending.Time.TotalMicroseconds;
+        int bytes = result.Value.Value.Length, maxBytes = calls[0].Options.MaxReplyBytes;
+        ends[0] = isShort && bytes > RequestWire.MaxCallBytes ? new ShardResult(ShardResultKind.MustRunLong)
+            : bytes > maxBytes ? ShardResult.Error(RedisErrors.ReplyTooLarge(maxBytes))
+            : share.TryGrow(bytes) ? result.Value
+            : ShardResult.Refused(NoMemory);
     }
 
     /// <summary>Tells the store the slots of the next calls, so that it waits for memory once for all of them.</summary>

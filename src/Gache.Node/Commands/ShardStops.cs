@@ -1,5 +1,4 @@
 using Gache.Commands;
-using Gache.Commands.Indexes;
 using Gache.Store;
 using Microsoft.Extensions.Logging;
 
@@ -38,7 +37,7 @@ internal sealed partial class ShardStops(ILogger log)
         if (took <= LongStop) return;
         Interlocked.Increment(ref count);
         Interlocked.Add(ref ticks, took.Ticks);
-        string command = call.IsTransaction ? "EXEC" : SearchPart.NameOfQuery(call.Commands[0]) ?? call.Commands[0].Row.Name;
+        string command = call.IsTransaction ? "EXEC" : call.Commands[0].Row.Name;
         string advice = hasRenamed ? RedisErrors.RenameCure : "";
         LogStop(log, command, call.Client ?? "unknown", (long)took.TotalMilliseconds, call.Bytes, effectBytes, replyBytes, advice);
     }

@@ -1,4 +1,3 @@
-using Gache.Commands.Indexes;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Search;
@@ -18,16 +17,15 @@ internal sealed class VectorScans(Router router, int threads)
     private readonly KeyedSemaphore<int> running = new(router, threads);
     private int scans;
 
-    /// <summary>Finishes the scan that a search has left. Returns false if it has left none, or if the scan was not done.</summary>
-    public async ValueTask<bool> TryFinishAsync(DeferredVectors vectors, CancellationToken abandoned)
+    /// <summary>Finishes the scan that a search has left. Returns false if too many others run.</summary>
+    public async ValueTask<bool> TryFinishAsync(VectorScan scan, CancellationToken abandoned)
     {
-        if (vectors.Scan is not { } scan) return false;
         try
         {
             if (Interlocked.Increment(ref scans) > MaxScansOfThread * threads) return false;
             if (!await running.EnterAsync(0, LongestWait, [abandoned]).ConfigureAwait(false)) return false;
             await RunAsync(scan).ConfigureAwait(false);
-            return vectors.IsDone = true;
+            return true;
         }
         finally
         {

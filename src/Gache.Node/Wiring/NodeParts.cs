@@ -56,7 +56,7 @@ internal class NodeParts
             Clock = timer.ExactClock,
             Random = runtime.Random,
             Top = Top,
-            VectorScans = new(Router, threads: Math.Max(1, runtime.Processors / 2)),
+            Searches = new(Router, runtime, settings.Memory, () => Commands!),
         };
         SpareMemory = settings.ConnectionMemory?.Part(long.MaxValue);
         Channels = new ChannelHub(Router, () => Watches?.Invoke(), Commands.Subscribers, settings.Memory, log, SpareMemory);
@@ -209,4 +209,8 @@ internal class NodeParts
 /// <param name="Processors">The number of processors.</param>
 internal sealed record NodeRuntime(
     INodeThreads Threads, Random Random, Func<long> AllocatedBytes, Func<long, bool> HasFreeMemory, Func<long> NowMilliseconds,
-    int Processors = 1);
+    int Processors = 1)
+{
+    /// <summary>The sizes of the slices of searches.</summary>
+    public SearchPace Searches { get; init; } = new();
+}

@@ -2,8 +2,12 @@ using Gache.Commands;
 using Gache.Commands.Indexes;
 using Gache.Node.Access;
 using Gache.Node.Commands;
+using Gache.Node.Indexes;
+using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Reads;
 using Gache.Search;
+using Gache.Store.Commands;
 using Gache.Store.Slots;
 
 namespace Gache.Redis.Search;
@@ -16,14 +20,20 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
 {
     private const int LongestPauseMilliseconds = 32;
 
+    /// <summary>Larger parts may take more than about a millisecond to merge, and much memory.</summary>
+    private const int MaxQuickMergeBytes = 128 * 1024;
+
     private static readonly RespError NotReady = "TRYAGAIN the index is still being built, or is overloaded; try again in a moment";
 
     private readonly Permit permit = grant.Present;
     private readonly ClusterCatalog catalog = new(session, grant.Present);
     private readonly List<ReadOnlyMemory<byte>> parts = [];
+    private readonly bool tiesByRevision = session.Host.Settings.Levels is { AreKnown: true } all && !all.IsAnyBelow(FeatureLevels.Ninth);
     private SlotSet? left; // null once all slots were searched
     private long partBytes;
     private int rounds;
+
+    private SearchScheduler Scheduler => session.Host.Node.Commands.Searches!;
 
     /// <summary>Writes the reply, or returns the error.</summary>
     /// <remarks>
@@ -37,15 +47,19 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
             StoredCatalog used = catalog.Known;
             (left, partBytes) = (SlotSet.All, 0);
             parts.Clear();
-            var query = IndexQuery.Parse(command, used.Catalog, out string? wrong);
+            var query = IndexQuery.Parse(command, used.Catalog, out string? wrong, tiesByRevision);
             RespError? error = SearchCommands.ErrorOfRights(grant, used.Catalog.Find(command[1]), KeyAccess.Read) ?? wrong;
             if (error is not null) error = await catalog.ReadAsync().ConfigureAwait(false) ?? error;
             while (error is null && left is not null && catalog.Known == used) error = await AskShardsAsync(used).ConfigureAwait(false);
             if (catalog.Known != used) continue;
             if (error is not null) return error;
 
+            var writer = new SearchReply(reply);
+            if (partBytes > MaxQuickMergeBytes || query!.IsCostlyToMerge)
+                return await Scheduler.MergeAsync(check => query!.WriteReply(parts, writer, check)).ConfigureAwait(false);
+
             if (partBytes > SearchCommands.SmallBytes) await session.Host.Router.Yield(); // this thread has other requests to answer
-            query!.WriteReply(parts, new SearchReply(reply));
+            query.WriteReply(parts, writer);
             return null;
         }
     }
@@ -55,8 +69,9 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
     {
         // A follower gets only the first round. It may have just started, or have less memory, while the leader has the index.
         bool isFirst = rounds++ == 0, differs = false, isNotReady = false;
+        int known = parts.Count;
         IEnumerable<Invocation> questions =
-            session.Host.Node.CatalogCopies.ByShard(left!).Select(slots => SearchPart.Asking(slots, used, command));
+            session.Host.Node.CatalogCopies.ByShard(left!).Select(slots => SearchPart.Asking(slots, used, command, tiesByRevision));
         foreach (CommandOperation answer in await AskAsync(questions, mayReadHere: isFirst).ConfigureAwait(false))
         {
             if (answer.Error is { Kind: ErrorKind.Ordinary } && isFirst) continue;
@@ -68,6 +83,7 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
         }
 
         if (left is null) return null;
+        if (parts.Count > known) session.Deadline.TryRenew(); // a part may take longer than other commands
         if (differs && await CompareCatalogsAsync(used).ConfigureAwait(false) is { } failure) return failure;
         if (isNotReady && !session.Deadline.TryRenew()) return NotReady;
         if (isFirst) return null;
@@ -86,13 +102,18 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
         foreach (Invocation command in commands)
             operations.Add(new CommandOperation { Deadline = session.Deadline }.Begin(permit, command, options));
 
-        while (session.Host.Shard is { } own && session.Deadline.MayStart() && operations.FindAll(IsOpen) is [_, ..] open)
+        // The own replica gets its part apart from the others. So a follower answers it, and no timeout of a call ends it.
+        CommandOperation? near = operations.Find(one => !session.Host.Router.IsOfOtherShard(one.Slot));
+        if (near is not null && session.Host.Shard is { } own && (mayReadHere || own.Status.Role == ReplicaRole.Leader))
         {
-            var run = new RunOptions(session.Deadline.MayStart) { Level = mayReadHere ? session.LevelOfReads(own) : null };
-            await session.Host.Runner.RunAsync(own, open, run).ConfigureAwait(false);
-            if (open.TrueForAll(IsOpen)) break;
+            ReadLevel? level = mayReadHere ? session.LevelOfReads(own) : ReadLevel.Linearizable;
+            var onlyHere = new RunOptions(static () => false) { Level = level, Until = session.Connection.RequestAborted };
+            ValueTask others = AskLeadersAsync(operations.FindAll(one => one != near));
+            await session.Host.Runner.RunAsync(own, [near], onlyHere).ConfigureAwait(false);
+            await others.ConfigureAwait(false);
         }
 
+        await AskLeadersAsync(operations).ConfigureAwait(false);
         foreach (CommandOperation operation in operations)
         {
             if (!operation.IsDone) operation.FailAsLate();
@@ -100,6 +121,15 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
         }
 
         return operations;
+    }
+
+    private async ValueTask AskLeadersAsync(List<CommandOperation> operations)
+    {
+        while (session.Host.Shard is { } own && session.Deadline.MayStart() && operations.FindAll(IsOpen) is [_, ..] open)
+        {
+            await session.Host.Runner.RunAsync(own, open, new RunOptions(session.Deadline.MayStart) { Level = null }).ConfigureAwait(false);
+            if (open.TrueForAll(IsOpen)) break;
+        }
 
         static bool IsOpen(CommandOperation operation) => !operation.IsDone;
     }

@@ -54,7 +54,7 @@ internal sealed class NameTable
     {
         uint hash = HashOf(name);
         while (SegmentOf(hash).IsFull) Grow(hash);
-        int id = entries.Add(new Entry { NameLength = name.Length, Head = -1 });
+        int id = entries.Add(new Entry { NameLength = name.Length });
         Place(id, name, name.Length);
         SegmentOf(hash).Add(new Slot(hash, id));
         return id;
@@ -136,7 +136,7 @@ internal sealed class NameTable
         public int Cell;
         public int NameLength;
 
-        /// <summary>For a term, its first posting, or -1.</summary>
+        /// <summary>For a term, its only document, or the id of its set of several.</summary>
         public int Head;
 
         /// <summary>For a term, its number of documents. For a document, its number of words.</summary>

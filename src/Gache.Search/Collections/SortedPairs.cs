@@ -3,12 +3,21 @@ using System.Runtime.InteropServices;
 namespace Gache.Search.Collections;
 
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
-internal readonly record struct Pair(ulong Key, int Id)
+internal readonly record struct Pair(ulong Key, int Id) : IComparable<Pair>
 {
-    public bool IsBefore(Pair other) => Key < other.Key || (Key == other.Key && Id < other.Id);
+    /// <summary>Returns the place before all pairs with a key.</summary>
+    public static Pair Below(ulong key) => new(key, -1);
+
+    /// <summary>Returns the place after all pairs with a key.</summary>
+    public static Pair Above(ulong key) => new(key, int.MaxValue);
+
+    public int CompareTo(Pair other) => Key < other.Key ? -1 : Key > other.Key ? 1 : Id.CompareTo(other.Id);
 }
 
-/// <summary>Holds distinct pairs in their order, as a B+ tree of two levels.</summary>
+/// <summary>
+/// Holds distinct pairs in their order, as a B+ tree of two levels. A probe stands for a place in that order, and compares itself
+/// with pairs. A reader remembers a probe and no position, so it can go on after any change.
+/// </summary>
 internal sealed class SortedPairs
 {
     private const int LeafSize = 128;
@@ -16,94 +25,114 @@ internal sealed class SortedPairs
     /// <summary>A pair has 12 bytes, and leaves are about two thirds full.</summary>
     private const int BytesPerPair = 19;
 
+    /// <summary>No leaf is empty.</summary>
     private readonly List<Leaf> leaves = [];
 
-    /// <summary>Each pair of leaf i is at most bounds[i], and each later pair is greater. The last leaf has no bound.</summary>
-    private readonly List<Pair> bounds = [];
+    /// <summary>The last pair of each leaf.</summary>
+    private readonly List<Pair> lasts = [];
     private long count;
 
     public long Bytes => count * BytesPerPair;
 
-    public void Add(Pair pair)
+    public void Add(Pair pair) => Add(pair, pair);
+
+    public void Remove(Pair pair) => Remove(pair, pair);
+
+    public void Add<TProbe>(Pair pair, TProbe place) where TProbe : IComparable<Pair>, allows ref struct
     {
-        if (leaves.Count == 0) leaves.Add(new Leaf(new Pair[LeafSize], 0));
-        (int number, int at) = Locate(pair);
+        if (count++ == 0)
+        {
+            leaves.Add(new Leaf(new Pair[LeafSize], 0));
+            lasts.Add(pair);
+        }
+
+        (int number, int at) = Locate(place, passesEqual: false);
         if (leaves[number].Count == LeafSize)
         {
             // Rising keys, such as times, would leave all leaves half empty after even splits.
-            Split(number, kept: at == LeafSize ? LeafSize * 7 / 8 : LeafSize / 2);
-            (number, at) = Locate(pair);
+            int kept = at == LeafSize ? LeafSize * 7 / 8 : LeafSize / 2;
+            Split(number, kept);
+            if (at >= kept) (number, at) = (number + 1, at - kept);
         }
 
         ref Leaf leaf = ref CollectionsMarshal.AsSpan(leaves)[number];
         leaf.Used[at..].CopyTo(leaf.Pairs.AsSpan(at + 1));
         leaf.Pairs[at] = pair;
-        leaf.Count++;
-        count++;
+        if (at == leaf.Count++) lasts[number] = pair;
     }
 
-    public void Remove(Pair pair)
+    public void Remove<TProbe>(Pair pair, TProbe place) where TProbe : IComparable<Pair>, allows ref struct
     {
-        (int number, int at) = Locate(pair);
+        (int number, int at) = Locate(place, passesEqual: false);
         ref Leaf leaf = ref CollectionsMarshal.AsSpan(leaves)[number];
         if (leaf.Used[at] != pair) throw new InvalidOperationException("A record names a pair that its index lacks.");
         leaf.Used[(at + 1)..].CopyTo(leaf.Pairs.AsSpan(at));
-        leaf.Count--;
         count--;
+        if (--leaf.Count == 0)
+        {
+            leaves.RemoveAt(number);
+            lasts.RemoveAt(number);
+            return;
+        }
+
+        if (at == leaf.Count) lasts[number] = leaf.Pairs[at - 1];
         MergeIfSparse(number);
         MergeIfSparse(number - 1);
     }
 
-    /// <summary>Estimates the number of pairs between two keys, inclusive, in logarithmic time.</summary>
-    public long Estimate(ulong min, ulong max)
+    /// <summary>Returns some of the pairs that directly follow a place; none only at the end. They are valid until a change.</summary>
+    public ReadOnlySpan<Pair> After<TProbe>(scoped TProbe place) where TProbe : IComparable<Pair>, allows ref struct
     {
-        if (count == 0 || min > max) return 0;
-        (int first, int from) = Locate(new Pair(min, -1));
-        (int last, int to) = Locate(new Pair(max, int.MaxValue));
-        return first == last ? to - from : leaves[first].Count - from + to + ((last - first - 1) * count / leaves.Count);
+        if (count == 0) return [];
+        (int number, int at) = Locate(place, passesEqual: true);
+        return leaves[number].Used[at..];
     }
 
-    /// <summary>Returns the pairs between two keys, inclusive, in rising order.</summary>
-    public IEnumerable<Pair> Between(ulong min, ulong max)
+    /// <summary>Returns some of the pairs that follow a place and have at most a key; none only at their end.</summary>
+    public ReadOnlySpan<Pair> After(Pair place, ulong max)
     {
-        if (count == 0) yield break;
-        for ((int number, int at) = Locate(new Pair(min, -1)); number < leaves.Count; number++, at = 0)
-        {
-            for (Leaf leaf = leaves[number]; at < leaf.Count; at++)
-            {
-                if (leaf.Pairs[at].Key > max) yield break;
-                yield return leaf.Pairs[at];
-            }
-        }
+        ReadOnlySpan<Pair> pairs = After(place);
+        return pairs.IsEmpty || pairs[^1].Key <= max ? pairs : pairs[..~pairs.BinarySearch(Pair.Above(max))];
     }
 
-    /// <summary>Returns all pairs in falling order.</summary>
-    public IEnumerable<Pair> Descending()
+    /// <summary>Returns some of the pairs that directly precede a place, in the same way.</summary>
+    public ReadOnlySpan<Pair> Before(Pair place)
     {
-        for (int number = leaves.Count - 1; number >= 0; number--)
-        {
-            for (int at = leaves[number].Count - 1; at >= 0; at--) yield return leaves[number].Pairs[at];
-        }
+        if (count == 0) return [];
+        (int number, int at) = Locate(place, passesEqual: false);
+        return at == 0 && number > 0 ? leaves[number - 1].Used : leaves[number].Used[..at];
     }
 
-    private static int CountBefore(ReadOnlySpan<Pair> pairs, Pair pair)
+    /// <summary>Returns some of the first pairs.</summary>
+    public ReadOnlySpan<Pair> First() => count == 0 ? [] : leaves[0].Used;
+
+    /// <summary>Estimates the number of pairs between two places, in logarithmic time.</summary>
+    public long Estimate(Pair low, Pair high)
     {
-        int low = 0;
-        int high = pairs.Length;
+        if (count == 0) return 0;
+        (int first, int from) = Locate(low, passesEqual: false);
+        (int last, int to) = Locate(high, passesEqual: false);
+        return Math.Max(0, first >= last ? to - from : leaves[first].Count - from + to + ((last - first - 1) * count / leaves.Count));
+    }
+
+    private static int CountBefore<TProbe>(ReadOnlySpan<Pair> pairs, scoped TProbe place, bool passesEqual)
+        where TProbe : IComparable<Pair>, allows ref struct
+    {
+        int low = 0, high = pairs.Length, least = passesEqual ? 0 : 1;
         while (low < high)
         {
             int middle = (low + high) >> 1;
-            if (pairs[middle].IsBefore(pair)) low = middle + 1;
+            if (place.CompareTo(pairs[middle]) >= least) low = middle + 1;
             else high = middle;
         }
 
         return low;
     }
 
-    private (int Leaf, int At) Locate(Pair pair)
+    private (int Leaf, int At) Locate<TProbe>(scoped TProbe place, bool passesEqual) where TProbe : IComparable<Pair>, allows ref struct
     {
-        int number = CountBefore(CollectionsMarshal.AsSpan(bounds), pair);
-        return (number, CountBefore(leaves[number].Used, pair));
+        int number = CountBefore(CollectionsMarshal.AsSpan(lasts)[..^1], place, passesEqual);
+        return (number, CountBefore(leaves[number].Used, place, passesEqual));
     }
 
     private void Split(int number, int kept)
@@ -113,7 +142,7 @@ internal sealed class SortedPairs
         left.Used[kept..].CopyTo(right.Pairs);
         leaves[number] = left with { Count = kept };
         leaves.Insert(number + 1, right);
-        bounds.Insert(number, left.Pairs[kept - 1]);
+        lasts.Insert(number, left.Pairs[kept - 1]);
     }
 
     private void MergeIfSparse(int number)
@@ -125,7 +154,7 @@ internal sealed class SortedPairs
         right.Used.CopyTo(left.Pairs.AsSpan(left.Count));
         leaves[number] = left with { Count = left.Count + right.Count };
         leaves.RemoveAt(number + 1);
-        bounds.RemoveAt(number);
+        lasts.RemoveAt(number);
     }
 
     private record struct Leaf(Pair[] Pairs, int Count)

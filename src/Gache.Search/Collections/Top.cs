@@ -5,6 +5,8 @@ internal sealed class Top<T>(int limit, Comparison<T> order)
 {
     private readonly PriorityQueue<T, T> heap = new(Math.Min(limit, 16), Comparer<T>.Create((a, b) => order(b, a)));
 
+    public int Count => heap.Count;
+
     public bool IsFull => heap.Count == limit;
 
     /// <summary>Gets the item that the next better one would replace.</summary>
@@ -18,16 +20,5 @@ internal sealed class Top<T>(int limit, Comparison<T> order)
         return default;
     }
 
-    /// <summary>Returns the items in their order, without the first ones. Call it once.</summary>
-    public T[] Finish(int skipped, WorkMeter meter)
-    {
-        var sorted = new T[Math.Max(0, heap.Count - skipped)];
-        for (int at = sorted.Length - 1; at >= 0; at--)
-        {
-            meter.Spend(1);
-            sorted[at] = heap.Dequeue();
-        }
-
-        return sorted;
-    }
+    public T TakeLast() => heap.Dequeue();
 }

@@ -7,7 +7,7 @@ using Gache.Search.Text;
 namespace Gache.Search.Indexing;
 
 /// <summary>The values of one field: texts, keys of numbers or places, or stored vectors. A JSON null is present without a value.</summary>
-internal readonly ref struct FieldValues(ReadOnlySpan<byte> bytes, ReadOnlySpan<Range> ranges)
+internal readonly ref struct FieldValues(ReadOnlySpan<byte> bytes, ReadOnlySpan<Range> ranges, ulong hash)
 {
     private readonly ReadOnlySpan<byte> bytes = bytes;
     private readonly ReadOnlySpan<Range> ranges = ranges;
@@ -15,6 +15,11 @@ internal readonly ref struct FieldValues(ReadOnlySpan<byte> bytes, ReadOnlySpan<
     public bool IsPresent { get; } = true;
 
     public int Count => ranges.Length;
+
+    public int Bytes => ranges.IsEmpty ? 0 : ranges[^1].End.Value - ranges[0].Start.Value;
+
+    /// <summary>Gets a hash of all texts or tags.</summary>
+    public ulong Hash { get; } = hash;
 
     public ReadOnlySpan<byte> this[int number] => bytes[ranges[number]];
 }
@@ -26,12 +31,13 @@ internal sealed class DocumentReader(IndexDefinition definition)
     private const int MaxValueBytes = 64 * 1024 * 1024;
 
     private const int WorkOfValue = 1_024;
-    private const int WorkOfTextByte = 128;
+    private const int WorkOfCopiedByte = 2;
     private const int WorkOfNumberByte = 24;
 
     private readonly Scratch<byte> bytes = new();
     private readonly Scratch<Range> values = new();
     private readonly Range?[] fields = new Range?[definition.Fields.Length];
+    private readonly ulong[] hashes = new ulong[definition.Fields.Length];
     private readonly PathFinder finder = new();
 
     /// <summary>Gets or sets the work that reading and indexing may still take. If it is negative, the last read does not count.</summary>
@@ -44,10 +50,12 @@ internal sealed class DocumentReader(IndexDefinition definition)
     /// <summary>Reads the current document. Returns the first field whose value does not fit, or null.</summary>
     public Field? Read(IDocuments documents)
     {
+        ReadOnlySpan<byte> json = definition.IsOnJson ? documents.Json : default;
         foreach (Field field in definition.Fields)
         {
             int first = values.Length;
             bool isPresent;
+            hashes[field.Number] = 0;
             if (field.Has(FieldFlags.NoIndex) && !field.Has(FieldFlags.Sortable)) continue;
             if (field.Path is null)
             {
@@ -56,7 +64,6 @@ internal sealed class DocumentReader(IndexDefinition definition)
             }
             else
             {
-                ReadOnlySpan<byte> json = documents.Json;
                 if (!finder.TryFind(field.Path, json, out ReadOnlySpan<JsonMatch> matches) || !TryAdd(field, json, matches)) return field;
                 isPresent = !matches.IsEmpty;
             }
@@ -67,7 +74,8 @@ internal sealed class DocumentReader(IndexDefinition definition)
         return null;
     }
 
-    public FieldValues ValuesOf(int field) => fields[field] is { } range ? new FieldValues(bytes.Span, values.Span[range]) : default;
+    public FieldValues ValuesOf(int field) =>
+        fields[field] is { } range ? new FieldValues(bytes.Span, values.Span[range], hashes[field]) : default;
 
     public void Clear()
     {
@@ -114,7 +122,7 @@ internal sealed class DocumentReader(IndexDefinition definition)
     private bool TryAdd(Field field, ReadOnlySpan<byte> value)
     {
         if (value.Length > MaxValueBytes - bytes.Length) return false;
-        if (!TrySpend(value, field.Type == FieldType.Vector ? 2 : WorkOfTextByte)) return false;
+        if (!TrySpend(value, field.Type is FieldType.Numeric or FieldType.Geo ? WorkOfNumberByte : WorkOfCopiedByte)) return false;
         switch (field.Type)
         {
             case FieldType.Numeric when Numbers.TryParse(value, out double number):
@@ -128,6 +136,7 @@ internal sealed class DocumentReader(IndexDefinition definition)
                 return true;
             case FieldType.Text or FieldType.Tag:
                 value.CopyTo(Append(value.Length));
+                hashes[field.Number] = BytesComparer.Hash(value, hashes[field.Number]);
                 return true;
             default:
                 return false;

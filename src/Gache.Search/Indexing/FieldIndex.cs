@@ -5,7 +5,12 @@ namespace Gache.Search.Indexing;
 /// <summary>Finds documents by the values of one field.</summary>
 internal abstract class FieldIndex
 {
+    private const int WorkOfOldEntry = 384;
+
     public abstract long Bytes { get; }
+
+    /// <summary>Returns the work of <see cref="Replace"/>, as the bytes that could be copied in the same time.</summary>
+    public virtual long WorkOf(ReadOnlySpan<int> old, FieldValues values) => (long)old.Length * WorkOfOldEntry;
 
     /// <summary>
     /// Replaces the values that a document's old section names, and appends its new section to the draft of its record.

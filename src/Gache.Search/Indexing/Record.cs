@@ -4,7 +4,7 @@ using Gache.Search.Collections;
 namespace Gache.Search.Indexing;
 
 /// <summary>
-/// All that an index knows of one document: the key, the offsets of the sections, and the sections, which are integers.
+/// All that an index knows of one document: the key, its revision, the offsets of the sections, and the sections of integers.
 /// Each field has a section, and after them each sortable text has one. The section of a missing value is empty.
 /// It is valid until a record is stored or removed.
 /// </summary>
@@ -25,13 +25,19 @@ internal readonly struct Record
 
     public ReadOnlyMemory<byte> Key => content.AsMemory(0, keyLength);
 
-    private Span<int> Body => MemoryMarshal.Cast<byte, int>(content.AsSpan(Padded(keyLength)));
+    public ulong Revision => MemoryMarshal.Read<ulong>(content.AsSpan(Padded(keyLength)));
 
-    /// <summary>Replaces the offsets and sections of a document.</summary>
-    public static void Store(NameTable records, int id, ReadOnlySpan<int> body)
+    private int BodyAt => Padded(keyLength) + sizeof(ulong);
+
+    private Span<int> Body => MemoryMarshal.Cast<byte, int>(content.AsSpan(BodyAt));
+
+    /// <summary>Replaces the revision, offsets and sections of a document.</summary>
+    public static void Store(NameTable records, int id, ulong revision, ReadOnlySpan<int> body)
     {
-        records.Resize(id, Padded(records[id].NameLength) + (body.Length * sizeof(int)));
-        body.CopyTo(new Record(records, id).Body);
+        records.Resize(id, Padded(records[id].NameLength) + sizeof(ulong) + (body.Length * sizeof(int)));
+        var record = new Record(records, id);
+        MemoryMarshal.Write(record.content.AsSpan(Padded(record.keyLength)), revision);
+        body.CopyTo(record.Body);
     }
 
     /// <summary>Appends a section that <see cref="TryGetText"/> reads.</summary>
@@ -50,7 +56,7 @@ internal readonly struct Record
     public bool TryGetText(int number, out ReadOnlyMemory<byte> text)
     {
         Span<int> section = Section(number);
-        text = section.IsEmpty ? default : content.AsMemory(Padded(keyLength) + ((Body[number] + 1) * sizeof(int)), section[0]);
+        text = section.IsEmpty ? default : content.AsMemory(BodyAt + ((Body[number] + 1) * sizeof(int)), section[0]);
         return !section.IsEmpty;
     }
 

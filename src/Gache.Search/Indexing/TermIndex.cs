@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Gache.Search.Collections;
 using Gache.Search.Schema;
 using Gache.Search.Text;
@@ -5,68 +6,85 @@ using Gache.Search.Text;
 namespace Gache.Search.Indexing;
 
 /// <summary>
-/// Indexes a TEXT or TAG field. The postings of a term form a doubly linked list, so that each is added and removed in constant time.
-/// A section has the length of the sequence, the sequence of term ids as in the text, and the ids of the document's postings.
+/// Indexes a TEXT or TAG field. A section has a hash of the values, and then the sequence of term ids as in the text.
+/// Values with the same hash are not tokenized again. The hash has 64 bits, and a secret of the process.
 /// </summary>
-internal sealed class TermIndex(Field definition, StopWords stopWords) : FieldIndex
+internal sealed class TermIndex : FieldIndex
 {
     /// <summary>Stands in the sequence between two texts of an array, so that no phrase spans them.</summary>
     private const int Gap = -1;
 
-    private readonly Pool<Posting> postings = new();
+    private const int HashInts = sizeof(ulong) / sizeof(int);
+    private const int WorkOfTextByte = 128;
+
+    /// <summary>Up to this length, a search in the other sequence is faster than removing a posting and adding it again.</summary>
+    private const int MaxComparedTerms = 512;
+
+    private readonly Field definition;
+    private readonly StopWords stopWords;
     private readonly Scratch<byte> lowerCase = new();
 
-    public Vocabulary Vocabulary { get; } = new(definition.Type == FieldType.Text && !definition.Has(FieldFlags.NoStem));
+    public TermIndex(Field definition, StopWords stopWords, NameTable records)
+    {
+        (this.definition, this.stopWords) = (definition, stopWords);
+        Vocabulary = new Vocabulary(definition.Type == FieldType.Text && !definition.Has(FieldFlags.NoStem));
+        Postings = new Postings(Vocabulary.Terms, records);
+    }
 
-    public int PostingCount => postings.Count;
+    public Vocabulary Vocabulary { get; }
 
-    public override long Bytes => postings.Bytes + Vocabulary.Bytes;
+    public Postings Postings { get; }
 
-    public static ReadOnlySpan<int> SequenceIn(ReadOnlySpan<int> section) => section.IsEmpty ? [] : section.Slice(1, section[0]);
+    public long PostingCount => Postings.Count;
+
+    public override long Bytes => Postings.Bytes + Vocabulary.Bytes;
+
+    public static ReadOnlySpan<int> SequenceIn(ReadOnlySpan<int> section) => section.IsEmpty ? [] : section[HashInts..];
 
     public int CountOf(int term) => Vocabulary.Terms[term].Count;
 
-    /// <summary>Appends the documents that have a term.</summary>
-    public void Collect(int term, List<int> documents, WorkMeter meter)
-    {
-        for (int at = Vocabulary.Terms[term].Head; at >= 0; at = postings[at].Next)
-        {
-            meter.Spend(1);
-            documents.Add(postings[at].Document);
-        }
-    }
+    public override long WorkOf(ReadOnlySpan<int> old, FieldValues values) =>
+        IsUnchanged(old, values) ? 0 : base.WorkOf(old, values) + ((long)values.Bytes * WorkOfTextByte);
 
     public override void Replace(int document, Span<int> old, FieldValues values, Scratch<int> draft)
     {
-        if (definition.Has(FieldFlags.NoIndex)) return;
+        if (IsUnchanged(old, values))
+        {
+            draft.Add(old);
+            return;
+        }
+
         int start = draft.Length;
         if (values.IsPresent) AddSequence(values, draft);
         ReadOnlySpan<int> sequence = SequenceIn(draft.Span[start..]);
         ReadOnlySpan<int> oldSequence = SequenceIn(old);
-        ReadOnlySpan<int> oldPostings = old.IsEmpty ? [] : old[(1 + oldSequence.Length)..];
-        if (sequence.SequenceEqual(oldSequence))
+        bool compares = Math.Max(sequence.Length, oldSequence.Length) <= MaxComparedTerms;
+        bool hasUnused = false;
+        foreach (int term in oldSequence)
         {
-            draft.Add(oldPostings);
-            return;
+            if (term == Gap || (compares && sequence.Contains(term))) continue;
+            Postings.Remove(term, document);
+            hasUnused |= CountOf(term) == 0;
         }
 
-        foreach (int posting in oldPostings) Unlink(posting);
         foreach (int term in sequence)
         {
-            if (term != Gap) Link(term, document, draft);
+            if (term != Gap && !(compares && oldSequence.Contains(term))) Postings.Add(term, document);
         }
 
         // Unused terms go last, because the new sequence may name a term that only the old one had.
-        foreach (int term in oldSequence)
+        foreach (int term in hasUnused ? oldSequence : [])
         {
             if (Vocabulary.Terms.Has(term) && CountOf(term) == 0) Vocabulary.Remove(term);
         }
     }
 
+    private bool IsUnchanged(ReadOnlySpan<int> old, FieldValues values) => definition.Has(FieldFlags.NoIndex)
+        || (values.IsPresent && !old.IsEmpty && MemoryMarshal.Cast<int, ulong>(old)[0] == values.Hash);
+
     private void AddSequence(FieldValues values, Scratch<int> draft)
     {
-        int start = draft.Length;
-        draft.Add(0);
+        MemoryMarshal.Cast<int, ulong>(draft.Extend(HashInts))[0] = values.Hash;
         for (int i = 0; i < values.Count; i++)
         {
             if (i > 0 && definition.Type == FieldType.Text) draft.Add(Gap);
@@ -75,7 +93,6 @@ internal sealed class TermIndex(Field definition, StopWords stopWords) : FieldIn
             else AddTags(values[i], draft);
         }
 
-        draft.Span[start] = draft.Length - start - 1;
         lowerCase.Clear();
     }
 
@@ -97,30 +114,4 @@ internal sealed class TermIndex(Field definition, StopWords stopWords) : FieldIn
         if (term.IsEmpty && !definition.Has(FieldFlags.IndexEmpty)) return;
         draft.Add(Vocabulary.GetOrAdd(definition.Has(FieldFlags.CaseSensitive) ? term : Characters.ToLower(term, lowerCase)));
     }
-
-    private void Link(int term, int document, Scratch<int> draft)
-    {
-        ref NameTable.Entry entry = ref Vocabulary.Terms[term];
-
-        // New postings go to the head, so a repeated word finds its own document there.
-        if (entry.Head >= 0 && postings[entry.Head].Document == document) return;
-        int id = postings.Add(new Posting(document, term, Previous: -1, entry.Head));
-        if (entry.Head >= 0) postings[entry.Head].Previous = id;
-        entry.Head = id;
-        entry.Count++;
-        draft.Add(id);
-    }
-
-    private void Unlink(int id)
-    {
-        Posting posting = postings[id];
-        ref NameTable.Entry entry = ref Vocabulary.Terms[posting.Term];
-        if (posting.Previous >= 0) postings[posting.Previous].Next = posting.Next;
-        else entry.Head = posting.Next;
-        if (posting.Next >= 0) postings[posting.Next].Previous = posting.Previous;
-        entry.Count--;
-        postings.Remove(id);
-    }
-
-    private record struct Posting(int Document, int Term, int Previous, int Next);
 }

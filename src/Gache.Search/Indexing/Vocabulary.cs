@@ -10,55 +10,53 @@ internal sealed class Vocabulary(bool hasStems)
     /// <summary>RediSearch indexes no stem for a shorter word.</summary>
     private const int MinStemmedBytes = 4;
 
-    /// <summary>The terms by their first eight bytes.</summary>
-    private readonly SortedPairs byStart = new();
-
     /// <summary>The terms that differ from their stem, by a hash of that stem.</summary>
     private readonly SortedPairs byStem = new();
+    private readonly List<TermScan> scans = [];
 
     public NameTable Terms { get; } = new();
 
-    public long Bytes => Terms.Bytes + byStart.Bytes + byStem.Bytes;
+    /// <summary>Gets the terms by their first eight bytes.</summary>
+    public SortedPairs ByStart { get; } = new();
+
+    public long Bytes => Terms.Bytes + ByStart.Bytes + byStem.Bytes;
 
     public int GetOrAdd(ReadOnlySpan<byte> term)
     {
         int id = Terms.Find(term);
         if (id >= 0) return id;
         id = Terms.Add(term);
-        byStart.Add(new Pair(StartOf(term, 0), id));
+        ByStart.Add(new Pair(StartOf(term, 0), id));
         if (StemKeyOf(term) is { } key) byStem.Add(new Pair(key, id));
+        if (scans.Count > 0) scans.RemoveAll(static scan => scan.HasEnded);
+        foreach (TermScan scan in scans) scan.Test(id);
         return id;
     }
 
     public void Remove(int id)
     {
         ReadOnlySpan<byte> term = Terms.NameOf(id);
-        byStart.Remove(new Pair(StartOf(term, 0), id));
+        ByStart.Remove(new Pair(StartOf(term, 0), id));
         if (StemKeyOf(term) is { } key) byStem.Remove(new Pair(key, id));
         Terms.Remove(id);
     }
 
-    /// <summary>Appends the ids of all terms that match. An id may come twice.</summary>
-    public void Expand(TermPattern pattern, List<int> ids, WorkMeter meter)
+    /// <summary>Shows all later terms to a scan, until it ends.</summary>
+    public void Follow(TermScan scan)
     {
-        meter.SpendOnBytes(pattern.Text.Length);
-        if (pattern.Kind is PatternKind.Exact or PatternKind.Stemmed)
-        {
-            if (Terms.Find(pattern.Text) is >= 0 and int id) ids.Add(id);
-            if (pattern.Kind == PatternKind.Stemmed) ExpandStem(pattern.Text, ids);
-            return;
-        }
-
-        if (pattern.IsTooShort) return;
-        foreach (Pair pair in byStart.Between(StartOf(pattern.Start, 0), StartOf(pattern.Start, byte.MaxValue)))
-        {
-            ReadOnlySpan<byte> term = Terms.NameOf(pair.Id);
-            meter.SpendOnBytes(term.Length);
-            if (pattern.Matches(term, meter)) ids.Add(pair.Id);
-        }
+        if (scans.Count == scans.Capacity) scans.RemoveAll(static other => other.HasEnded);
+        scans.Add(scan);
     }
 
-    private static ulong StartOf(ReadOnlySpan<byte> term, byte padding)
+    /// <summary>Appends the ids of the terms that an exact or stemmed pattern matches. An id may come twice.</summary>
+    public void Find(TermPattern pattern, List<int> ids)
+    {
+        if (Terms.Find(pattern.Text) is >= 0 and int id) ids.Add(id);
+        if (pattern.Kind == PatternKind.Stemmed) ExpandStem(pattern.Text, ids);
+    }
+
+    /// <summary>Returns a key of <see cref="ByStart"/>.</summary>
+    public static ulong StartOf(ReadOnlySpan<byte> term, byte padding)
     {
         Span<byte> start = stackalloc byte[sizeof(ulong)];
         start.Fill(padding);
@@ -72,9 +70,12 @@ internal sealed class Vocabulary(bool hasStems)
         if (!stem.SequenceEqual(word) && Terms.Find(stem) is >= 0 and int id) ids.Add(id);
         Span<byte> buffer = stackalloc byte[EnglishStemmer.MaxWordBytes];
         ulong key = (uint)BytesComparer.Hash(stem);
-        foreach (Pair pair in byStem.Between(key, key))
+        for (ReadOnlySpan<Pair> pairs = byStem.After(Pair.Below(key), key); !pairs.IsEmpty; pairs = byStem.After(pairs[^1], key))
         {
-            if (EnglishStemmer.Stem(Terms.NameOf(pair.Id), buffer).SequenceEqual(stem)) ids.Add(pair.Id);
+            foreach (Pair pair in pairs)
+            {
+                if (EnglishStemmer.Stem(Terms.NameOf(pair.Id), buffer).SequenceEqual(stem)) ids.Add(pair.Id);
+            }
         }
     }
 

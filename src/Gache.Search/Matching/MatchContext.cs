@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using Gache.Search.Collections;
 using Gache.Search.Indexing;
 using Gache.Search.Parsing;
 using Gache.Search.Schema;
@@ -7,13 +8,33 @@ using Gache.Search.Text;
 namespace Gache.Search.Matching;
 
 /// <summary>Binds conditions to an index, and holds what the matchers of one search share. Nothing here changes the index.</summary>
-internal sealed class MatchContext(SearchIndex index, WorkMeter meter, VectorScan? scan)
+/// <param name="index">The index.</param>
+/// <param name="meter">Counts the work.</param>
+/// <param name="scan">Has distances that were computed in advance.</param>
+/// <param name="slowTerms">Keeps the scans of patterns that outlast the slice. Bind again once they are complete.</param>
+internal sealed class MatchContext(
+    SearchIndex index, WorkMeter meter, VectorScan? scan, Dictionary<(int Field, TermPattern Pattern), TermScan> slowTerms)
 {
+    public const string ExpandedTerms = "words and tags in the expanded query";
+
     private long expansions;
 
     public SearchIndex Index => index;
 
     public WorkMeter Meter => meter;
+
+    /// <summary>Gets the average at the search's start. All scores of a search must use the same statistics.</summary>
+    public double AverageWordCount { get; } = index.AverageWordCount;
+
+    /// <summary>Gets about the memory of a large <see cref="IdSet"/>.</summary>
+    public int SetBytes { get; } = index.IdLimit / 8;
+
+    /// <summary>Counts an operation on a whole <see cref="IdSet"/>. Returns true if the slice is over.</summary>
+    public bool SpendOnSet()
+    {
+        meter.Spend(1 + (index.IdLimit / IdSet.PageIds));
+        return meter.IsDue;
+    }
 
     public Matcher Bind(Condition condition)
     {
@@ -38,7 +59,7 @@ internal sealed class MatchContext(SearchIndex index, WorkMeter meter, VectorSca
         return matcher;
     }
 
-    public VectorMatcher BindVector(VectorClause clause) => new(this, clause, scan?.DistancesOf(clause, index));
+    public VectorMatcher BindVector(VectorClause clause) => new(this, clause, scan?.DistancesOf(clause));
 
     /// <summary>Tests a document, and counts that work.</summary>
     public bool Test(Matcher matcher, Record record)
@@ -64,11 +85,21 @@ internal sealed class MatchContext(SearchIndex index, WorkMeter meter, VectorSca
         foreach (TermPattern pattern in patterns)
         {
             int before = ids.Count;
-            terms.Vocabulary.Expand(pattern, ids, meter);
+            meter.SpendOnBytes(pattern.Text.Length);
+            if (pattern.Kind is PatternKind.Exact or PatternKind.Stemmed) terms.Vocabulary.Find(pattern, ids);
+            else ids.AddRange(Scan(field, terms.Vocabulary, pattern).Terms);
             expansions += Math.Max(1, ids.Count - before);
-            Limits.Check(expansions, Limits.Expansions, "words and tags in the expanded query");
+            Limits.Check(expansions, Limits.Expansions, ExpandedTerms);
         }
 
         return new FieldTerms(field, terms, ids);
+    }
+
+    private TermScan Scan(Field field, Vocabulary vocabulary, TermPattern pattern)
+    {
+        if (slowTerms.TryGetValue((field.Number, pattern), out TermScan? known)) return known;
+        var terms = new TermScan(vocabulary, pattern, meter);
+        if (!terms.Continue()) vocabulary.Follow(slowTerms[(field.Number, pattern)] = terms);
+        return terms;
     }
 }

@@ -1,10 +1,20 @@
+using Gache.Search.Collections;
 using Gache.Search.Indexing;
 
 namespace Gache.Search.Matching;
 
+/// <summary>The documents that a matcher has listed.</summary>
+internal sealed class Candidates
+{
+    public IdSet Ids { get; } = new();
+
+    /// <summary>Gets or sets whether some of them may not match.</summary>
+    public bool NeedTest { get; set; }
+}
+
 /// <summary>
 /// A condition that is bound to an index, for one search. It can list its documents, or test one by its record.
-/// An intersection lists only its cheapest part and tests the others, so its time depends on that part alone.
+/// The index may change at each pause. A list is then still right for the unchanged documents, and the search ignores the others.
 /// </summary>
 internal abstract class Matcher(MatchContext context)
 {
@@ -17,51 +27,21 @@ internal abstract class Matcher(MatchContext context)
 
     public abstract bool Matches(Record record);
 
-    /// <summary>Returns the ids of all matches, each once, in any order. By default, it tests every document.</summary>
-    public virtual List<int> Collect()
-    {
-        var ids = new List<int>(context.Index.DocumentCount);
-        for (int id = 0; id < context.Index.IdLimit; id++)
-        {
-            if (context.Index.Has(id)) ids.Add(id);
-        }
+    /// <summary>Gets whether <see cref="Collect"/> is much cheaper for each document than a test.</summary>
+    public virtual bool HasPostings => false;
 
-        return Keep(ids, this);
+    /// <summary>Adds all matches to a list. By default, it adds every document, to be tested.</summary>
+    public virtual IEnumerable<Pause> Collect(Candidates found)
+    {
+        found.NeedTest |= this is not EveryMatcher;
+        found.Ids.UnionWith(context.Index.Ids);
+        if (context.SpendOnSet()) yield return default;
     }
 
     /// <summary>Returns the score of a document that matches. Only text has one.</summary>
     public double Score(Record record) => Weight * UnweightedScore(record);
 
     protected virtual double UnweightedScore(Record record) => 0;
-
-    /// <summary>Removes the documents that fail a test.</summary>
-    protected List<int> Keep(List<int> ids, Matcher test)
-    {
-        if (test is EveryMatcher) return ids;
-        ids.RemoveAll(id => !context.Test(test, context.Index.RecordOf(id)));
-        return ids;
-    }
-
-    /// <summary>Removes repeated ids, in a time that depends only on their number.</summary>
-    protected List<int> Distinct(List<int> ids)
-    {
-        if (ids.Count < context.Index.IdLimit / 256)
-        {
-            var seen = new HashSet<int>(ids.Count);
-            ids.RemoveAll(id => !seen.Add(id));
-            return ids;
-        }
-
-        ulong[] bits = new ulong[(context.Index.IdLimit / 64) + 1];
-        foreach (int id in ids) bits[id / 64] |= 1UL << (id % 64);
-        ids.Clear();
-        for (int word = 0; word < bits.Length; word++)
-        {
-            for (ulong rest = bits[word]; rest != 0; rest &= rest - 1) ids.Add((word * 64) + (int)ulong.TrailingZeroCount(rest));
-        }
-
-        return ids;
-    }
 }
 
 /// <summary>Matches all documents. An optional part adds to the score of those that match it.</summary>
@@ -76,10 +56,29 @@ internal sealed class EveryMatcher(MatchContext context, Matcher? optional) : Ma
 internal sealed class NotMatcher(MatchContext context, Matcher part) : Matcher(context)
 {
     public override bool Matches(Record record) => !Context.Test(part, record);
+
+    public override bool HasPostings => part.HasPostings;
+
+    public override IEnumerable<Pause> Collect(Candidates found)
+    {
+        var excluded = new Candidates { NeedTest = !HasPostings };
+        Context.Meter.Hold(Context.SetBytes);
+        foreach (Pause pause in HasPostings ? part.Collect(excluded) : []) yield return pause;
+        var rest = new IdSet();
+        rest.UnionWith(Context.Index.Ids);
+        if (!excluded.NeedTest) rest.ExceptWith(excluded.Ids);
+        found.Ids.UnionWith(rest);
+        found.NeedTest |= excluded.NeedTest;
+        Context.Meter.Hold(-Context.SetBytes);
+        if (Context.SpendOnSet()) yield return default;
+    }
 }
 
 internal sealed class AndMatcher : Matcher
 {
+    /// <summary>A test of a record takes as long as listing this many postings.</summary>
+    private const int PostingsOfTest = 16;
+
     /// <summary>Scores are added in the order of the query, because costs differ between replicas and rounding would, too.</summary>
     private readonly List<Matcher> parts;
     private readonly Matcher[] byCost;
@@ -102,11 +101,32 @@ internal sealed class AndMatcher : Matcher
         return true;
     }
 
-    public override List<int> Collect()
+    public override bool HasPostings => parts.TrueForAll(part => part.HasPostings);
+
+    /// <summary>Lists the cheapest part. A part with far more documents is left to the test, so the time depends on the cheapest.</summary>
+    public override IEnumerable<Pause> Collect(Candidates found)
     {
-        List<int> ids = byCost[0].Collect();
-        foreach (Matcher part in byCost.AsSpan(1)) Keep(ids, part);
-        return ids;
+        var common = new Candidates();
+        Context.Meter.Hold(2 * Context.SetBytes);
+        foreach (Pause pause in byCost[0].Collect(common)) yield return pause;
+        long maxCost = (long)common.Ids.Count() * PostingsOfTest;
+        foreach (Matcher part in byCost.Skip(1).Where(part => part is not EveryMatcher))
+        {
+            var other = new Candidates { NeedTest = part.Cost > maxCost || !part.HasPostings };
+            if (!other.NeedTest)
+            {
+                foreach (Pause pause in part.Collect(other)) yield return pause;
+                common.Ids.IntersectWith(other.Ids);
+                if (Context.SpendOnSet()) yield return default;
+            }
+
+            common.NeedTest |= other.NeedTest;
+        }
+
+        found.Ids.UnionWith(common.Ids);
+        found.NeedTest |= common.NeedTest;
+        Context.Meter.Hold(-2 * Context.SetBytes);
+        if (Context.SpendOnSet()) yield return default;
     }
 
     protected override double UnweightedScore(Record record)
@@ -137,19 +157,9 @@ internal sealed class OrMatcher : Matcher
         return false;
     }
 
-    public override List<int> Collect()
-    {
-        List<int> ids = [];
-        foreach (Matcher part in parts)
-        {
-            List<int> more = part.Collect();
-            Context.Meter.SpendOnBytes(more.Count * sizeof(int) * 8);
-            ids.AddRange(more);
-            if (ids.Count > 2L * Context.Index.DocumentCount) Distinct(ids);
-        }
+    public override bool HasPostings => parts.TrueForAll(part => part.HasPostings);
 
-        return Distinct(ids);
-    }
+    public override IEnumerable<Pause> Collect(Candidates found) => parts.SelectMany(part => part.Collect(found));
 
     protected override double UnweightedScore(Record record)
     {

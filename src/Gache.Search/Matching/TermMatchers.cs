@@ -78,15 +78,19 @@ internal sealed class TermMatcher : Matcher
         return false;
     }
 
-    public override List<int> Collect()
+    public override bool HasPostings => true;
+
+    public override IEnumerable<Pause> Collect(Candidates found)
     {
-        var ids = new List<int>((int)Math.Min(Cost, Context.Index.DocumentCount));
         foreach (FieldTerms field in Fields)
         {
-            foreach (int term in field.Ids) field.Index.Collect(term, ids, Context.Meter);
+            foreach (int term in field.Ids)
+            {
+                // A term that is gone, or whose id serves another word, has only documents that have changed.
+                if (field.Index.Vocabulary.Terms.Has(term)) Context.Meter.Spend(field.Index.Postings.CopyTo(term, found.Ids));
+                if (Context.Meter.IsDue) yield return default;
+            }
         }
-
-        return Fields is [{ Ids.Count: 1 }] ? ids : Distinct(ids);
     }
 
     protected override double UnweightedScore(Record record)
@@ -97,7 +101,7 @@ internal sealed class TermMatcher : Matcher
             if (field.Field.Type == FieldType.Text) frequency += field.Field.Weight * field.CountIn(record, Context.Meter);
         }
 
-        double length = 1 - LengthShare + (LengthShare * record.WordCount / Context.Index.AverageWordCount);
+        double length = 1 - LengthShare + (LengthShare * record.WordCount / Context.AverageWordCount);
         return rarity * frequency * (Saturation + 1) / (frequency + (Saturation * length));
     }
 }
@@ -135,7 +139,11 @@ internal sealed class PhraseMatcher : Matcher
         return false;
     }
 
-    public override List<int> Collect() => Keep(allWords.Collect(), this);
+    public override IEnumerable<Pause> Collect(Candidates found)
+    {
+        found.NeedTest = true;
+        return allWords.Collect(found);
+    }
 
     protected override double UnweightedScore(Record record) => allWords.Score(record);
 }

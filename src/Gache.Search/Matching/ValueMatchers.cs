@@ -21,7 +21,7 @@ internal abstract class RangeMatcher : Matcher
         foreach ((ulong min, ulong max) in ranges)
         {
             context.Meter.Spend(1);
-            Cost += pairs.Estimate(min, max);
+            Cost += min > max ? 0 : pairs.Estimate(Pair.Below(min), Pair.Above(max));
         }
     }
 
@@ -37,27 +37,39 @@ internal abstract class RangeMatcher : Matcher
         return false;
     }
 
-    public override List<int> Collect()
+    public override IEnumerable<Pause> Collect(Candidates found)
     {
-        List<int> ids = [];
         foreach ((ulong min, ulong max) in ranges)
         {
-            foreach (Pair pair in pairs.Between(min, max))
+            for (Pair? place = Pair.Below(min); place is not null;)
             {
-                Context.Meter.Spend(1);
-                if (Accepts(pair.Key)) ids.Add(pair.Id);
+                place = Add(pairs.After(place.Value, max), found.Ids);
+                if (Context.Meter.IsDue) yield return default;
             }
         }
-
-        return Distinct(ids);
     }
 
     protected abstract bool Accepts(ulong key);
+
+    /// <summary>Adds the matches among some pairs of a range. Returns the last pair, if any.</summary>
+    private Pair? Add(ReadOnlySpan<Pair> some, IdSet ids)
+    {
+        bool acceptsAll = HasPostings;
+        Context.Meter.Spend(2 + (acceptsAll ? some.Length / 16 : some.Length));
+        foreach (Pair pair in some)
+        {
+            if (acceptsAll || Accepts(pair.Key)) ids.Add(pair.Id);
+        }
+
+        return some.IsEmpty ? null : some[^1];
+    }
 }
 
 internal sealed class NumberMatcher(MatchContext context, NumberCondition range)
     : RangeMatcher(context, range.Field, [(range.Min, range.Max)])
 {
+    public override bool HasPostings => true;
+
     protected override bool Accepts(ulong key) => key >= range.Min && key <= range.Max;
 }
 
@@ -95,5 +107,9 @@ internal sealed class KeysMatcher : Matcher
 
     public override bool Matches(Record record) => ids.Contains(Context.Index.IdOf(record.Key.Span));
 
-    public override List<int> Collect() => [.. ids];
+    public override IEnumerable<Pause> Collect(Candidates found)
+    {
+        foreach (int id in ids) found.Ids.Add(id);
+        return [];
+    }
 }

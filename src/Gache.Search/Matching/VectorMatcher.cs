@@ -1,4 +1,3 @@
-using Gache.Search.Collections;
 using Gache.Search.Indexing;
 using Gache.Search.Parsing;
 
@@ -7,7 +6,7 @@ namespace Gache.Search.Matching;
 /// <summary>Matches a VECTOR_RANGE, and finds the neighbors of a KNN. A document is as near as its nearest vector.</summary>
 internal sealed class VectorMatcher(MatchContext context, VectorClause clause, DistanceCache? cache) : Matcher(context)
 {
-    /// <summary>A known distance is cheap. At full cost, a large scan would be repeated as a large command.</summary>
+    /// <summary>A known distance is cheap.</summary>
     private const int LookupsOfUnit = 16;
 
     private int lookups;
@@ -19,57 +18,31 @@ internal sealed class VectorMatcher(MatchContext context, VectorClause clause, D
     public double? DistanceOf(Record record) =>
         NearestOf(record) is { Slot: >= 0, Distance: double distance } && distance <= clause.Radius ? distance : null;
 
-    public override List<int> Collect()
-    {
-        List<int> ids = [];
-        for (int slot = NextWithin(0, clause.Radius); slot >= 0; slot = NextWithin(slot + 1, clause.Radius))
-        {
-            ids.Add(vectors.StampAt(slot).Document);
-        }
+    public override IEnumerable<Pause> Collect(Candidates found) => VisitWithin(() => clause.Radius, id => found.Ids.Add(id));
 
-        return Distinct(ids);
+    /// <summary>Returns whether the distances of all vectors cost less than listing the matches of a filter.</summary>
+    public bool IsCheaperThan(Matcher filter) =>
+        filter is EveryMatcher || (cache is { HasAllSlots: true } && filter.Cost > vectors.Count / 16);
+
+    /// <summary>Visits the document of each vector within a radius, which may shrink meanwhile. A document may come twice.</summary>
+    public IEnumerable<Pause> VisitWithin(Func<double> radius, Action<int> visit)
+    {
+        // A removal moves the last vector to a lower slot. So this way misses no vector of an unchanged document.
+        for (int end = vectors.Count; (end = VisitBelow(Math.Min(end, vectors.Count), radius, visit)) > 0;) yield return default;
     }
 
-    /// <summary>Returns the nearest documents that pass a filter. Keys decide between equal distances.</summary>
-    public List<int> Neighbors(Matcher filter)
+    private int VisitBelow(int end, Func<double> radius, Action<int> visit)
     {
-        if (clause.Neighbors is not (> 0 and int count)) return [];
-        SearchIndex index = Context.Index;
-        var nearest = new Top<(double Distance, int Id)>(count, (a, b) =>
-            a.Distance != b.Distance ? a.Distance.CompareTo(b.Distance) : index.KeyOf(a.Id).SequenceCompareTo(index.KeyOf(b.Id)));
-        if (filter is EveryMatcher || (cache is { HasAllSlots: true } && filter.Cost > vectors.Count / 16))
+        for (double farthest = radius(); end > 0 && !Context.Meter.IsDue;)
         {
-            // Distances cost less than the filter here, so only a document that is near enough is tested.
-            double farthest = double.PositiveInfinity;
-            for (int slot = NextWithin(0, farthest); slot >= 0; slot = NextWithin(slot + 1, farthest))
+            if (DistanceAt(--end) <= farthest)
             {
-                int id = vectors.StampAt(slot).Document;
-                Record record = index.RecordOf(id);
-                if (!Context.Test(filter, record)) continue;
-                (int bestSlot, double distance) = NearestOf(record);
-                if (bestSlot == slot) nearest.Offer((distance, id));
-                if (nearest.IsFull) farthest = nearest.Last.Distance;
-            }
-        }
-        else
-        {
-            foreach (int id in filter.Collect())
-            {
-                if (DistanceOf(index.RecordOf(id)) is { } distance) nearest.Offer((distance, id));
+                visit(vectors.StampAt(end).Document);
+                farthest = radius();
             }
         }
 
-        return [.. nearest.Finish(0, Context.Meter).Select(neighbor => neighbor.Id)];
-    }
-
-    private int NextWithin(int slot, double radius)
-    {
-        for (; slot < vectors.Count; slot++)
-        {
-            if (DistanceAt(slot) <= radius) return slot;
-        }
-
-        return -1;
+        return end;
     }
 
     private (int Slot, double Distance) NearestOf(Record record)

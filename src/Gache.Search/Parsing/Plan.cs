@@ -7,6 +7,7 @@ namespace Gache.Search.Parsing;
 internal enum ColumnSource
 {
     Key,
+    Revision,
     Score,
     Distance,
 
@@ -179,6 +180,19 @@ internal sealed class Plan
 
     public static RefusedException NotInPipeline(byte[] name) =>
         new($"Property `{RefusedException.Show(name)}` not loaded nor in pipeline");
+
+    /// <summary>Lets the order of writing decide between documents that a SORTBY finds equal. The default orders have no name.</summary>
+    public Plan WithTiesByRevision()
+    {
+        foreach (Stage stage in Stages.Where(stage => stage.Columns == First.Columns))
+        {
+            if (stage.Order is not [SortKey key, ..] || stage.Columns[key.Column].Name is []) continue;
+            stage.Columns.Add(new Column([], ColumnSource.Revision) { IsShown = false });
+            stage.Order = [.. stage.Order, new SortKey(stage.Columns.Count - 1, stage.ReversesTies)];
+        }
+
+        return this;
+    }
 
     /// <summary>Adds a column for each distance that has a name.</summary>
     public void ShowDistances()

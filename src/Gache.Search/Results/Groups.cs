@@ -4,7 +4,7 @@ using Gache.Search.Parsing;
 namespace Gache.Search.Results;
 
 /// <summary>Collects the groups of one GROUPBY, from rows or from the groups of shards.</summary>
-internal sealed class Groups(Stage stage)
+internal sealed class Groups(Stage stage, WorkMeter meter)
 {
     private const int MaxHeldBytes = 4 * Limits.PartBytes;
 
@@ -16,6 +16,8 @@ internal sealed class Groups(Stage stage)
     private long addedRows;
     private int workOfRow;
 
+    public int Count => groups.Count;
+
     /// <summary>Adds a row, and returns the work that this took.</summary>
     public int Add(Value[] row)
     {
@@ -26,12 +28,11 @@ internal sealed class Groups(Stage stage)
         return workOfRow;
     }
 
-    public void Write(PartWriter part, WorkMeter meter)
+    public void Write(PartWriter part)
     {
         part.Count(groups.Count);
         foreach ((byte[] key, Total[] totals) in groups)
         {
-            meter.Spend(1);
             part.Bytes(key);
             foreach (Total total in totals)
             {
@@ -58,9 +59,8 @@ internal sealed class Groups(Stage stage)
         }
     }
 
-    public List<Row> ToRows()
+    public IEnumerable<Row> ToRows()
     {
-        List<Row> rows = [];
         foreach ((byte[] key, Total[] totals) in groups)
         {
             var row = new Row(stage.Columns.Count) { Key = key };
@@ -68,10 +68,8 @@ internal sealed class Groups(Stage stage)
             int column = 0;
             while (column < stage.GroupBy.Count) row.Values[column++] = Value.Read(reader);
             for (int i = 0; i < totals.Length; i++) row.Values[column++] = totals[i].Result(stage.Reducers[i].Kind);
-            rows.Add(row);
+            yield return row;
         }
-
-        return rows;
     }
 
     /// <summary>Returns a rank that looks random, and is the same at every node for one row and one seed (FNV-1a and SplitMix64).</summary>
@@ -176,7 +174,12 @@ internal sealed class Groups(Stage stage)
         return groups[key.ToArray()] = new Total[stage.Reducers.Count];
     }
 
-    private void Hold(int bytes) => Limits.Check(heldBytes += bytes, MaxHeldBytes, "bytes in groups");
+    private void Hold(int bytes)
+    {
+        Limits.Check(heldBytes += bytes, MaxHeldBytes, "bytes in groups");
+        meter.Hold(bytes);
+        meter.Spend(1);
+    }
 
     /// <summary>The state of one reducer in one group.</summary>
     private struct Total

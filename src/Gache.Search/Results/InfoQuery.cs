@@ -15,13 +15,12 @@ internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definit
     private const double Megabyte = 1024 * 1024;
     private const int Entries = 34;
 
-    private protected override void Run(SearchIndex index, IDocuments documents, VectorScan? scan, bool isOnlyPart, PartWriter part)
+    internal override ShardScan Bind(MatchContext context, IDocuments documents, bool isOnlyPart)
     {
+        (SearchIndex index, var part) = (context.Index, new PartWriter());
         FieldIndex[] fields = Array.ConvertAll(Index.Fields, index.IndexOf<FieldIndex>);
-        var context = new MatchContext(index, new WorkMeter(documents.Spend), null);
-        part.Count(documents.HidesKeys ? new VisibleMatcher(context, documents).Collect().Count : index.DocumentCount);
         part.Count(Index.TextFields.Sum(field => (long)index.IndexOf<TermIndex>(field).Vocabulary.Terms.Count));
-        part.Count(fields.OfType<TermIndex>().Sum(field => (long)field.PostingCount));
+        part.Count(fields.OfType<TermIndex>().Sum(field => field.PostingCount));
         part.Count(fields.Where(field => field is not VectorIndex).Sum(field => field.Bytes));
         part.Count(fields.OfType<VectorIndex>().Sum(field => field.Bytes));
         part.Count(index.Bytes);
@@ -31,9 +30,11 @@ internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definit
             part.Count(failures.LastField);
             part.Bytes(failures.LastKey.Span);
         }
+
+        return new CountScan(context, documents, part.ToArray());
     }
 
-    private protected override void Merge(PartReader[] parts, IReplyWriter writer)
+    private protected override void Merge(PartReader[] parts, IReplyWriter writer, WorkMeter meter)
     {
         bool hasStopWords = Index.StopWords != StopWords.English;
         writer.Map(Entries + (hasStopWords ? 1 : 0));

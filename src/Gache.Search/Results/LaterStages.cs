@@ -1,69 +1,82 @@
+using Gache.Search.Collections;
 using Gache.Search.Expressions;
 using Gache.Search.Parsing;
 
 namespace Gache.Search.Results;
 
 /// <summary>Runs the stages after the first one, at the node that merges the parts.</summary>
-internal sealed class LaterStages
+internal sealed class LaterStages(WorkMeter meter)
 {
-    private readonly WorkMeter meter;
-    private long work;
     private long computedBytes;
 
-    /// <summary>No timeout ends a merge, so its work has a limit.</summary>
-    private LaterStages() => meter = new WorkMeter(units => Limits.Check(work += units, Limits.MergeWork, "operations after the search"));
+    /// <summary>Gets or sets the number of rows before the last page was cut.</summary>
+    public long Total { get; set; }
 
     /// <summary>Returns the rows of the reply.</summary>
     /// <param name="plan">The plan.</param>
     /// <param name="parts">The parts, which are read only if they hold groups.</param>
     /// <param name="rows">The page of the first stage, in its order.</param>
-    /// <param name="total">The number of rows before the last page was cut.</param>
-    public static List<Row> Run(Plan plan, PartReader[] parts, List<Row> rows, ref long total)
+    public List<Row> Run(Plan plan, PartReader[] parts, List<Row> rows)
     {
-        var run = new LaterStages();
         for (int number = 1; number < plan.Stages.Count; number++)
         {
             Stage stage = plan.Stages[number];
+            IEnumerable<Row> input = rows;
             if (stage.IsGrouping)
             {
-                var groups = new Groups(stage);
+                var groups = new Groups(stage, meter);
                 if (number == 1 && plan.GroupsAtShards) Array.ForEach(parts, groups.Merge);
-                foreach (Row row in rows) run.meter.Spend(groups.Add(row.Values));
-                rows = groups.ToRows();
-                total = rows.Count;
+                foreach (Row row in rows) meter.Spend(groups.Add(row.Values));
+                (input, Total) = (groups.ToRows(), groups.Count);
             }
 
-            total -= run.RunSteps(stage, rows);
-            KeepPage(rows, stage.IsGrouping || stage.Order is not [] ? Row.OrderBy(stage.Order, stage.ReversesTies) : null, stage.Page);
+            Comparison<Row>? order = stage.IsGrouping || stage.Order is not [] ? Row.OrderBy(stage.Order, stage.ReversesTies) : null;
+            rows = KeepPage(RunSteps(stage, input), order, stage.Page);
         }
 
         return rows;
     }
 
-    /// <summary>Sorts rows if there is an order, and removes those outside a page.</summary>
-    public static void KeepPage(List<Row> rows, Comparison<Row>? order, Page page)
+    /// <summary>Reads all rows, and returns a page of them. It holds only the rows that can still reach the page.</summary>
+    /// <param name="rows">The rows.</param>
+    /// <param name="order">Their order; null to keep the present one.</param>
+    /// <param name="page">The page.</param>
+    public List<Row> KeepPage(IEnumerable<Row> rows, Comparison<Row>? order, Page page)
     {
-        Limits.Check(Math.Min(rows.Count, page.End), Limits.Rows, "results");
-        if (order is not null) rows.Sort(order);
-        if (rows.Count > page.End) rows.RemoveRange(page.End, rows.Count - page.End);
-        rows.RemoveRange(0, Math.Min(page.Offset, rows.Count));
+        List<Row> kept = [];
+        Top<Row>? best = order is null || page.End == 0 ? null : new Top<Row>(page.End, order);
+        foreach (Row row in rows)
+        {
+            Row? dropped = best is not null ? best.Offer(row) : kept.Count < page.End ? null : row;
+            if (best is null && dropped is null) kept.Add(row);
+            Limits.Check(best?.Count ?? kept.Count, Limits.Rows, "results");
+            meter.Hold(row.Bytes - (dropped?.Bytes ?? 0));
+            meter.Spend(1);
+        }
+
+        while (best?.Count > 0) kept.Add(best.TakeLast());
+        if (best is not null) kept.Reverse();
+        kept.RemoveRange(0, Math.Min(page.Offset, kept.Count));
+        return kept;
     }
 
-    /// <summary>Returns the number of rows that filters have removed.</summary>
-    private int RunSteps(Stage stage, List<Row> rows)
+    private IEnumerable<Row> RunSteps(Stage stage, IEnumerable<Row> rows)
     {
         var evaluation = new Evaluation(stage.Steps, meter);
-        return rows.RemoveAll(row =>
+        foreach (Row row in rows)
         {
             if (!evaluation.Run(row.Values))
             {
                 Array.Clear(row.Values);
-                return true;
+                Total--;
+                continue;
             }
 
-            foreach (Step step in stage.Steps) computedBytes += step.Target is int column ? row.Values[column].Text.Length : 0;
-            Limits.Check(computedBytes, Limits.PartBytes, "bytes in the results of expressions");
-            return false;
-        });
+            int bytes = 0;
+            foreach (Step step in stage.Steps) bytes += step.Target is int column ? row.Values[column].Text.Length : 0;
+            Limits.Check(computedBytes += bytes, Limits.PartBytes, "bytes in the results of expressions");
+            meter.Hold(bytes);
+            yield return row;
+        }
     }
 }

@@ -14,6 +14,9 @@ internal sealed class Row(int columns)
 
     public (ReadOnlyMemory<byte> Name, ReadOnlyMemory<byte> Text)[] Content { get; private set; } = [];
 
+    /// <summary>Gets about the memory of a row that is kept, without its texts.</summary>
+    public int Bytes => 192 + (32 * (Values.Length + Content.Length));
+
     /// <summary>Reads what <see cref="RowLoader.Write"/> wrote.</summary>
     public static Row Read(PartReader part, Stage stage)
     {

@@ -63,6 +63,7 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
         return column.Source switch
         {
             ColumnSource.Key => Value.Of(record.Key),
+            ColumnSource.Revision => Value.Of(record.Revision),
             ColumnSource.Score => Value.Of(definition.Score * (plan.Query.HasText ? filter.Score(record) : 1)),
             ColumnSource.Distance => distances[column.Clause!.Number].DistanceOf(record) is { } distance ? Value.Of(distance) : default,
             ColumnSource.Record => FromRecord(record, column.Field!),

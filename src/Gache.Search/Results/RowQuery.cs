@@ -1,3 +1,4 @@
+using Gache.Search.Matching;
 using Gache.Search.Parsing;
 
 namespace Gache.Search.Results;
@@ -7,46 +8,38 @@ internal sealed class RowQuery(IndexDefinition definition, Plan plan) : IndexQue
 {
     public override bool IsCostlyToMerge => plan.HasSteps;
 
-    public override VectorScan? PrepareScan(SearchIndex index) =>
-        Index.IsSameAs(index.Definition) ? VectorScan.Prepare(plan.Query, index) : null;
+    internal override VectorScan? PrepareScan(SearchIndex index) => VectorScan.Prepare(plan.Query, index);
 
-    private protected override void Run(SearchIndex index, IDocuments documents, VectorScan? scan, bool isOnlyPart, PartWriter part)
+    internal override ShardScan Bind(MatchContext context, IDocuments documents, bool isOnlyPart) =>
+        plan.GroupsAtShards ? new GroupScan(plan, context, documents) : new PageScan(plan, context, documents, isOnlyPart);
+
+    private protected override void Merge(PartReader[] parts, IReplyWriter writer, WorkMeter meter)
     {
-        var search = new ShardSearch(plan, index, documents, scan);
-        if (plan.GroupsAtShards) search.WriteGroups(part);
-        else search.WriteRows(part, isOnlyPart);
+        var stages = new LaterStages(meter);
+        List<Row> rows = stages.Run(plan, parts, plan.GroupsAtShards ? [] : MergeRows(parts, stages));
+        new RowReply(plan, writer).Write(stages.Total, rows);
     }
 
-    private protected override void Merge(PartReader[] parts, IReplyWriter writer)
-    {
-        long total = 0;
-        List<Row> rows = plan.GroupsAtShards ? [] : MergeRows(parts, out total);
-        rows = LaterStages.Run(plan, parts, rows, ref total);
-        new RowReply(plan, writer).Write(total, rows);
-    }
-
-    private List<Row> MergeRows(PartReader[] parts, out long total)
+    private List<Row> MergeRows(PartReader[] parts, LaterStages stages)
     {
         Stage stage = plan.First;
-        List<Row> rows = [];
         bool isPage = false;
-        total = 0;
         foreach (PartReader part in parts)
         {
             isPage |= part.Byte() != 0;
-            total += part.Count();
-            rows.AddRange(part.List(() => Row.Read(part, stage)));
+            stages.Total += part.Count();
         }
 
-        if (isPage) return parts.Length == 1 ? rows : throw new InvalidOperationException("A part that was made as the only one is not.");
+        if (isPage && parts.Length > 1) throw new InvalidOperationException("A part that was made as the only one is not.");
+        IEnumerable<Row> rows = parts.SelectMany(part => Enumerable.Range(0, part.Length()).Select(_ => Row.Read(part, stage)));
+        if (isPage) return stages.KeepPage(rows, order: null, Page.All);
         if (plan.Query.Knn is { Neighbors: int count })
         {
-            Comparison<Row> nearest = Row.OrderBy([new SortKey(Plan.KnnColumn, IsDescending: false)], reversesTies: false);
-            LaterStages.KeepPage(rows, nearest, new Page(0, count));
-            total = rows.Count;
+            Comparison<Row> byDistance = Row.OrderBy([new SortKey(Plan.KnnColumn, IsDescending: false)], reversesTies: false);
+            List<Row> nearest = stages.KeepPage(rows, byDistance, new Page(0, count));
+            (rows, stages.Total) = (nearest, nearest.Count);
         }
 
-        LaterStages.KeepPage(rows, Row.OrderBy(stage.Order, stage.ReversesTies), stage.Page);
-        return rows;
+        return stages.KeepPage(rows, Row.OrderBy(stage.Order, stage.ReversesTies), stage.Page);
     }
 }

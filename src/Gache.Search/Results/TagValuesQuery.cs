@@ -1,5 +1,7 @@
 using Gache.Search.Collections;
 using Gache.Search.Indexing;
+using Gache.Search.Matching;
+using Gache.Search.Parsing;
 using Gache.Search.Schema;
 
 namespace Gache.Search.Results;
@@ -7,34 +9,69 @@ namespace Gache.Search.Results;
 /// <summary>Runs FT.TAGVALS, which lists the distinct tags of a field.</summary>
 internal sealed class TagValuesQuery(IndexDefinition definition, Field field) : IndexQuery(definition)
 {
-    private protected override void Run(SearchIndex index, IDocuments documents, VectorScan? scan, bool isOnlyPart, PartWriter part)
+    private const int BytesOfTag = 80;
+
+    internal override ShardScan Bind(MatchContext context, IDocuments documents, bool isOnlyPart) => new TagScan(context, documents, field);
+
+    private protected override void Merge(PartReader[] parts, IReplyWriter writer, WorkMeter meter)
     {
-        var meter = new WorkMeter(documents.Spend);
-        TermIndex terms = index.IndexOf<TermIndex>(field);
-        NameTable tags = terms.Vocabulary.Terms;
-        Limits.Check(tags.Count, Limits.Rows, "results");
-        List<int> visible = [];
-        for (int tag = 0; tag < tags.IdLimit; tag++)
+        var tags = new SortedSet<byte[]>(BytesComparer.Instance);
+        foreach (PartReader part in parts)
         {
-            meter.Spend(1);
-            if (tags.Has(tag) && (!documents.HidesKeys || IsVisible(tag))) visible.Add(tag);
+            for (int remaining = part.Length(); remaining > 0; remaining--)
+            {
+                byte[] tag = part.Bytes().ToArray();
+                meter.Spend(4);
+                if (tags.Add(tag)) meter.Hold(BytesOfTag + tag.Length);
+            }
         }
 
-        part.Count(visible.Count);
-        foreach (int tag in visible) part.Bytes(tags.NameOf(tag));
-
-        bool IsVisible(int tag)
-        {
-            List<int> ids = [];
-            terms.Collect(tag, ids, meter);
-            return ids.Exists(id => !documents.IsHidden(index.KeyOf(id)));
-        }
-    }
-
-    private protected override void Merge(PartReader[] parts, IReplyWriter writer)
-    {
-        var tags = new SortedSet<byte[]>(parts.SelectMany(part => part.List(() => part.Bytes().ToArray())), BytesComparer.Instance);
         writer.Set(tags.Count);
         foreach (byte[] tag in tags) writer.Bulk(tag);
+    }
+
+    private sealed class TagScan(MatchContext context, IDocuments documents, Field field)
+        : ShardScan(context, Condition.Everything, documents)
+    {
+        private readonly TermIndex tags = context.Index.IndexOf<TermIndex>(field);
+        private readonly bool hidesKeys = documents.HidesKeys;
+
+        /// <summary>A term that an unsettled document has still has its id of the start.</summary>
+        private readonly IdSet taken = new();
+        private readonly List<byte[]> names = [];
+
+        public override IEnumerable<Pause> Read() => hidesKeys ? Filter.Collect(Found).Concat(VisitFound()) : ReadTerms();
+
+        public override void Write(PartWriter part)
+        {
+            part.Count(names.Count);
+            foreach (byte[] name in names) part.Bytes(name);
+        }
+
+        protected override bool Take(int id)
+        {
+            foreach (int term in TermIndex.SequenceIn(Context.Index.RecordOf(id).Section(field.Number))) TakeTerm(term);
+            return true;
+        }
+
+        private IEnumerable<Pause> ReadTerms()
+        {
+            NameTable terms = tags.Vocabulary.Terms;
+            for (int term = terms.IdLimit - 1; term >= 0; term--)
+            {
+                Context.Meter.Spend(1);
+                if (terms.Has(term) && !taken.Has(term) && !tags.Postings.DocumentsOf(term).All(IsSettled)) TakeTerm(term);
+                if (Context.Meter.IsDue) yield return default;
+            }
+        }
+
+        private void TakeTerm(int term)
+        {
+            if (!taken.Add(term)) return;
+            names.Add(tags.Vocabulary.Terms.NameOf(term).ToArray());
+            Limits.Check(names.Count, Limits.Rows, "results");
+            Context.Meter.SpendOnBytes(names[^1].Length);
+            Context.Meter.Hold(BytesOfTag + (3L * names[^1].Length));
+        }
     }
 }

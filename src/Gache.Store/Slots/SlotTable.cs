@@ -69,6 +69,9 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     /// <summary>The running backups. They are called before each change of a record, too.</summary>
     public SlotsCapture[] Backups { get; set; } = [];
 
+    /// <inheritdoc cref="KeyValueStore.KeyChanging"/>
+    public Action<ReadOnlySpan<byte>>? KeyChanging { get; set; }
+
     /// <summary>The blocks of the old records that the snapshot and the backups keep, in bytes.</summary>
     public long PreimageBlockBytes
     {
@@ -373,6 +376,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     private void BeforeChange(int tree, ReadOnlySpan<byte> key, in BlockPath present, long newWeight)
     {
         Version++;
+        if (KeyChanging is not null && present.IsFound && !IsRehearsing && Trees.IsOfKeys(tree)) KeyChanging(key);
         Capture?.BeforeChange(tree, key, in present, newWeight);
         foreach (SlotsCapture backup in Backups) backup.BeforeChange(tree, key, in present, newWeight);
     }

@@ -68,6 +68,21 @@ public sealed class SearchTests
         }
     }
 
+    /// <summary>The parts take many slices, and the merge has a thread of its own (P18).</summary>
+    [Fact]
+    public async Task Broad_searches_of_two_shards_are_merged()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLineAsync(Create);
+        const string Fill = "for i = ARGV[1], 9999, 2 do redis.call('hset', KEYS[1] .. i, 'n', i, 't', 'word' .. i) end";
+        await client.AskAsync("EVAL", Fill, "1", "d:{a}", "0");
+        await client.AskAsync("EVAL", Fill, "1", "d:{b}", "1");
+        Assert.Equal("[:1 \"d:{b}9999\"]", await client.AskLineAsync("FT.SEARCH i *9999 NOCONTENT"));
+        string top = await client.AskLineAsync("FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 AS c SORTBY 2 @n DESC LIMIT 1 1");
+        Assert.Equal("[:10000 [\"n\" \"9998\" \"c\" \"1\"]]", top);
+    }
+
     [Theory]
     [InlineData(Way.Leader)]
     [InlineData(Way.TwoShards)]

@@ -206,7 +206,10 @@ internal sealed class SimulatedNode : INodeThreads
         };
         var runtime = new NodeRuntime(
             this, random.Fork(), AllocatedBytes: static () => 0, HasFreeMemory: static _ => true,
-            NowMilliseconds: () => (long)Time.GetElapsedTime(0).TotalMilliseconds);
+            NowMilliseconds: () => (long)Time.GetElapsedTime(0).TotalMilliseconds)
+        {
+            Searches = new(FirstUnits: 24, Units: 16, Pause: TimeSpan.FromMilliseconds(2)), // so that writes come between the slices
+        };
         var timer = new RequestTimer(settings, static () => { }, static () => 0);
         return new NodeParts(settings, timer, new FaultLog(world, Process.Name), runtime)
         {

@@ -34,6 +34,7 @@ internal static class RedisCounts
     public const string LastItems = "items that a reader got before their removal";
     public const string Outages = "TTLs that were checked after an outage";
     public const string Searches = "searches that were compared with plain reads";
+    public const string WritesBesideSearches = "transactions that ended while their client's search ran";
     public const string SearchesAfterSnapshots = "searches at members that have loaded a snapshot";
     public const string DroppedIndexes = "indexes that were dropped with their documents";
     public const string RefusedJobs = "jobs that a full backlog refused";

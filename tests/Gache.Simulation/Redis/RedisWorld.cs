@@ -51,6 +51,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
             workloads.Add(new ExpiringKeys(this, random.Fork(), losses) { ReadsInARow = 8 });
 
         if (world.Has(Features.Search)) workloads.Add(new Searches(this, random.Fork()) { HasLongCuts = plot == RedisPlot.LongCuts });
+        if (world.Has(Features.Search) && plot != RedisPlot.LongCuts) workloads.Add(new Balances(this, random.Fork()));
         if (world.Has(Features.Search)) Keys = [.. Keys, "{catalog}", "{06S}"]; // the catalog moves, and so does a copy in slot 0
         if (plot == RedisPlot.Patches) workloads.Add(new DocumentPatches(this, random.Fork()));
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));

@@ -1,0 +1,165 @@
+using Gache.Commands;
+using Gache.Commands.Indexes;
+using Gache.Node.Batches;
+using Gache.Node.Commands;
+using Gache.Node.Requests;
+using Gache.Node.Wiring;
+using Gache.Primitives;
+using Gache.Replication;
+using Gache.Replication.Node;
+using Gache.Replication.Reads;
+using Gache.Search;
+using Gache.Store.Effects;
+
+namespace Gache.Node.Indexes;
+
+/// <summary>The sizes of slices, in the units of <see cref="PartSearch.Work"/>. The simulation takes tiny ones, with pauses.</summary>
+/// <param name="FirstUnits">The work of the command itself.</param>
+/// <param name="Units">The most work of a later slice.</param>
+/// <param name="Pause">The time between two slices.</param>
+internal sealed record SearchPace(int FirstUnits = PendingSearch.DefaultFirstUnits, int Units = 16_384, TimeSpan Pause = default);
+
+/// <summary>
+/// Runs the searches that outlast their first slice, and large merges (P18). The replica gets one slice at a time, at the end of a step.
+/// So each slice follows all other work that was queued, and the searches take turns.
+/// </summary>
+/// <param name="router">Has the other threads, and the clock.</param>
+/// <param name="runtime">Has the threads that may block.</param>
+/// <param name="requests">The node's memory for requests.</param>
+/// <param name="parts">Returns the limits of commands, and logs faults.</param>
+internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBudget requests, Func<CommandParts> parts)
+{
+    /// <summary>Each write shows its document to all running searches. Further ones are told to ask again (P10).</summary>
+    private const int MaxRunning = 64;
+
+    /// <summary>A slice reads the clock after this much work.</summary>
+    private const int UnitsBetweenChecks = 256;
+
+    /// <summary>A write needs about three steps, and each may wait for one slice.</summary>
+    private static readonly TimeSpan SliceTime = TimeSpan.FromMicroseconds(500);
+
+    private static readonly RespError TooMuchTime =
+        new(ErrorKind.TooMuchWork, "ERR the search takes too long. Raise --max-command-time, or make the query more selective");
+
+    private readonly VectorScans vectors = new(router, Math.Max(1, runtime.Processors / 2));
+    private readonly KeyedSemaphore<int> slices = new(router, maxRunning: 1);
+    private readonly KeyedSemaphore<int> merges = new(router, Math.Max(1, runtime.Processors / 2));
+    private readonly SearchMemory memory = new(requests);
+    private int running;
+
+    private CommandLimits? Limits => parts().Limits;
+
+    private TimeSpan MaxWork => Limits?.LongTime ?? TimeSpan.MaxValue;
+
+    /// <summary>The longest time with the turns of other searches. A forwarded long request has twice as much.</summary>
+    private TimeSpan MaxTime => CommandLimits.TimeoutFor(Limits?.LongTime ?? TimeSpan.Zero) / 2;
+
+    /// <summary>Begins a search.</summary>
+    public PendingSearch Begin() => new(runtime.Searches.FirstUnits);
+
+    /// <summary>Does the work that a command has left. Returns its result, or null if the command must run again.</summary>
+    /// <param name="own">This node's shard.</param>
+    /// <param name="permit">The permit of the command.</param>
+    /// <param name="pending">The search, which is open.</param>
+    /// <param name="notReady">The command's result so far, which tells the client's node to ask again.</param>
+    /// <param name="shortTimeout">The time after which the caller must ask again in a long request; null if it waits.</param>
+    /// <param name="abandoned">Cancelled when nobody needs the result.</param>
+    public async ValueTask<ShardResult?> ContinueAsync(
+        IShard own, Permit permit, PendingSearch pending, ShardResult notReady, TimeSpan? shortTimeout, CancellationToken abandoned)
+    {
+        PartSearch search = pending.Open!;
+        if (search.Next == SearchStep.CompareVectors)
+            return await vectors.TryFinishAsync(search.Vectors!, abandoned).ConfigureAwait(false) ? null : notReady;
+
+        using SearchMemory.Reservation reserved = memory.Reserve();
+        try
+        {
+            if (Interlocked.Increment(ref running) > MaxRunning) return notReady;
+            for (long began = router.Time.GetTimestamp(); ;)
+            {
+                await router.Yield(); // this thread has run a step, and has its answers to give
+                search.Digest();
+                if (!reserved.TryGrow(search.HeldBytes)
+                    && await RunBlockingAsync(() => reserved.GrowInFreeHeap(search.HeldBytes, Limits)).ConfigureAwait(false) is { } error)
+                {
+                    return ShardResult.Error(error);
+                }
+
+                if (pending.IsOutdated) return notReady;
+                if (search.Next != SearchStep.Slice) break;
+                TimeSpan elapsed = router.Time.GetElapsedTime(began);
+                if (elapsed > shortTimeout) return new ShardResult(ShardResultKind.MustRunLong);
+                if (pending.Time > MaxWork || elapsed > MaxTime) return ShardResult.Error(TooMuchTime);
+                if (abandoned.IsCancellationRequested || !await slices.EnterAsync(0, MaxTime, [abandoned]).ConfigureAwait(false))
+                    return notReady;
+
+                if (await RunSliceAsync(own, permit, pending).ConfigureAwait(false) is { } refusal) return ShardResult.Refused(refusal);
+            }
+
+            if (search.Next == SearchStep.Begin) return null;
+            bool isLarge = search.HeldBytes > PendingSearch.MaxBytesInStep;
+            byte[] reply = isLarge ? await RunBlockingAsync(pending.Finish).ConfigureAwait(false) : pending.Finish();
+            if (search.Fault is { } fault) parts().Failed(fault);
+            return notReady with { Value = reply };
+        }
+        finally
+        {
+            Interlocked.Decrement(ref running);
+        }
+    }
+
+    /// <summary>Merges parts on a thread of its own. Returns the error if it could not begin.</summary>
+    /// <param name="merge">Gets the check of <see cref="IndexQuery.WriteReply"/>.</param>
+    public async ValueTask<RespError?> MergeAsync(Action<Func<long, string?>> merge)
+    {
+        if (!await merges.EnterAsync(0, MaxTime, []).ConfigureAwait(false)) return TooMuchTime;
+        try
+        {
+            using SearchMemory.Reservation reserved = memory.Reserve();
+            long began = router.Time.GetTimestamp();
+            return await RunBlockingAsync<RespError?>(() =>
+            {
+                merge(bytes => router.Time.GetElapsedTime(began) > MaxWork ? TooMuchTime.Text
+                    : reserved.TryGrow(bytes) ? null
+                    : reserved.GrowInFreeHeap(bytes, Limits)?.Text);
+                return null;
+            }).ConfigureAwait(false);
+        }
+        finally
+        {
+            merges.Leave(0);
+        }
+    }
+
+    /// <summary>The thread pool has a thread for each core, and other clients need them. So long work gets a new thread.</summary>
+    private Task<T> RunBlockingAsync<T>(Func<T> work) => Task.Factory.StartNew(
+        work, CancellationToken.None, TaskCreationOptions.LongRunning | TaskCreationOptions.HideScheduler, runtime.Threads.Scheduler);
+
+    private async Task<Refusal?> RunSliceAsync(IShard own, Permit permit, PendingSearch pending)
+    {
+        try
+        {
+            if (runtime.Searches.Pause > TimeSpan.Zero) await Task.Delay(runtime.Searches.Pause, router.Time).ConfigureAwait(false);
+            Inspected<TimeSpan> slice = await own.InspectOwnAsync(permit, (_, _) => RunSlice(pending)).ConfigureAwait(false);
+            pending.Time += slice.Seen;
+            return slice.Refusal;
+        }
+        finally
+        {
+            slices.Leave(0);
+        }
+    }
+
+    /// <summary>Runs in the replica's step, and returns its time.</summary>
+    private TimeSpan RunSlice(PendingSearch pending)
+    {
+        long began = router.Time.GetTimestamp();
+        int left = runtime.Searches.Units;
+        while (pending.RunSlice(Math.Min(left, UnitsBetweenChecks)))
+        {
+            if ((left -= UnitsBetweenChecks) <= 0 || router.Time.GetElapsedTime(began) >= SliceTime) break;
+        }
+
+        return router.Time.GetElapsedTime(began);
+    }
+}
