@@ -57,7 +57,8 @@ public sealed class DocumentTests
         RawAnswer first = await node.AskAsync("PUT", "/key/shop?type=json", body: Shop), last = first;
         (string Method, string Type, string Body)[] writes =
         [
-            ("PUT", Json, """{"a":1}"""), ("POST", "content-type: Application/JSON ; charset=utf-8\r\n", "\uFEFF[ 1,\r\n2 ]\r\n"),
+            ("PUT", Json, """{"a":1}"""),
+            ("POST", "content-type: Application/JSON ; charset=utf-8\r\n", "\u00EF\u00BB\u00BF[ 1,\r\n2 ]\r\n"), // the bytes of a BOM
             ("PUT", "Content-Type: application/ld+json\r\n", "7"),
         ];
         foreach ((string method, string type, string body) in writes)
