@@ -83,7 +83,7 @@ public sealed class SlicedSearchTests : IDisposable
         var applied = new AppliedKeys(keys.Store);
         applied.Begin(keys.Now);
         applied.BeginCommand(slot: 0, outdated: null);
-        var call = new CommandCall([SearchPart.Asking(SlotSet.All, OneIndex, Split(query))]);
+        var call = new CommandCall([SearchPart.Asking(SlotSet.All, OneIndex, Split(query))]) { Options = new(false, 1 << 20, 1 << 20) };
         call.Execute(new CommandContext(applied, ReplyBuffer.Unbudgeted(applied, 1 << 20)) { Search = search });
         Assert.NotNull(search.Open);
         return search;
