@@ -38,6 +38,7 @@ public static class AlarmCodes
     {
         AlarmCode.MemoryLow => AlarmCode.MemoryFull,
         AlarmCode.IdempotencyLow => AlarmCode.IdempotencyFull,
+        AlarmCode.IndexLow => AlarmCode.IndexFull,
         _ => null,
     };
 }
@@ -191,4 +192,10 @@ public enum AlarmCode
 
     /// <summary>Producers of the keys of <c>--overflow</c> are refused, for memory or disk space.</summary>
     BacklogFull,
+
+    /// <summary>The search indexes use over 85 % of their limit.</summary>
+    IndexLow,
+
+    /// <summary>The search indexes have reached their limit, so writes that grow their keys are refused.</summary>
+    IndexFull,
 }

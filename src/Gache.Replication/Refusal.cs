@@ -85,4 +85,10 @@ public sealed record Refusal(RefusalCode Code, string Detail, string? LeaderApi 
     /// <summary>The refusal for a full queue. It has an instance of its own, because there may be more of these than of all other answers together.</summary>
     public static Refusal QueueIsFull { get; } = new(
         RefusalCode.Overloaded, "too many requests are waiting at this node. Send fewer at a time", RetryAfter: TimeSpan.FromSeconds(1));
+
+    /// <summary>The refusal of a write that would take the search indexes beyond their limit.</summary>
+    public static Refusal IndexesFull { get; } = new(
+        RefusalCode.MemoryFull,
+        "the write would take the search indexes beyond their memory limit. Other keys, searches and deletes still work. "
+        + "Delete keys, drop an index, or add memory");
 }

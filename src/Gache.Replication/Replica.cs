@@ -1070,11 +1070,12 @@ public sealed class Replica : ITransportEvents
     {
         if (!state.IsLeader || core.IsWriting || state.IsLoading || taker.IsFull || transfer.HoldsProposals) return NextProposal.AfterInput;
         if (missing.HoldsProposals) return NextProposal.AfterInput;
-        if (rehearser.IsLongPending || indexes.IsBehind) return NextProposal.AfterApply;
+        if (rehearser.IsLongPending || indexes.IsFarBehind) return NextProposal.AfterApply;
         calendar.ProposeIfDue();
         if (snapshots.WantsFixedIndex) snapshots.LeadToFixedIndex();
         if (!expiry.TryBeginTerm()) return NextProposal.AfterApply;
         settings.ProposeIfDue();
+        settings.Allow(indexes.ToAllow);
         links.ProposeIfDue();
         return turns.Propose();
     }

@@ -187,6 +187,9 @@ public sealed record ReplicaStatus
     /// <summary>The memory of the search indexes, in bytes; 0 only if there are none.</summary>
     public long IndexBytes { get; init; }
 
+    /// <summary>The present limit of the search indexes, in bytes. It falls when other data grows.</summary>
+    public long MaxIndexBytes { get; init; }
+
     /// <summary>True while the search indexes are built after a start or a loaded snapshot.</summary>
     public bool IsRebuildingIndexes { get; init; }
 

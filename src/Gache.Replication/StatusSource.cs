@@ -50,6 +50,7 @@ internal sealed class StatusSource(
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
     private bool isMemoryFull;
     private (Alarm? Alarm, string Prefixes) backlog = (null, "");
+    private (Alarm? Alarm, long LimitBytes) indexSpace;
     private long? leaderLostTick; // when this replica noticed the loss, so a pause of its process does not count
     private (ulong Term, ShardSpace Space) heard;
 
@@ -79,6 +80,7 @@ internal sealed class StatusSource(
             figures = (store.Revision, store.UserKeyCount, store.ExpiringKeyCount, store.Bytes, store.FeatureLevel);
             isMemoryFull = space.IsFull && state.Evictor?.Holds(commandBytes: 0) is not true; // writes that wait for it are not refused
             backlog = (space.Backlog.Alarm, IsMemoryLow(store.Bytes, SpaceOfShard) ? space.Backlog.DescribePrefixes() : "");
+            indexSpace = (space.Indexes.Alarm, Math.Min(space.Indexes.LimitBytes, space.MemoryBoundBytes));
             databases = store.DatabaseSizes();
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
         }
@@ -124,6 +126,7 @@ internal sealed class StatusSource(
             IsStopped = state.IsBusyWithLargeCommand && core.IsLeaderHeard,
             IsLoading = state.IsLoading,
             IndexBytes = store.Indexes?.Bytes ?? 0,
+            MaxIndexBytes = indexSpace.LimitBytes,
             IsRebuildingIndexes = indexes.IsRebuilding,
             SnapshotIndex = core.SnapshotIndex,
             Revision = figures.Revision,
@@ -254,6 +257,7 @@ internal sealed class StatusSource(
         if (shard.IsDiskLow || space.IsLow) yield return DiskFull;
         if (comparison.IsUndecided) yield return ChecksumsDiffer;
         if (store.Indexes?.Failure is { } index) yield return new Alarm(AlarmCode.IndexFailed, index);
+        if (indexSpace.Alarm is { } ofIndexes && !shard.IsMemoryFull) yield return ofIndexes;
         if (store.HasImportMark) yield return ImportUnfinished;
         if (DescribeMemory(figures.Bytes, shard) is { } memory) yield return memory with { KeyDetail = backlog.Prefixes };
         if (backlog.Alarm is { } ofBacklog && !shard.IsMemoryFull && !space.IsLow) yield return ofBacklog;
@@ -302,6 +306,7 @@ internal sealed class StatusSource(
         string limit = ByteSize.Describe(shard.LimitBytes);
         string ofCache = state.Evictor?.Keys is { } cache ? $"No key that matches --evict {cache} can be evicted. " : "";
         string ofIndexes = store.Indexes?.Bytes is > 0 and long bytes ? $"Search indexes use {ByteSize.Describe(bytes)}. " : "";
+        if (ofIndexes.Length > 0 && !shard.IsMemoryFull) ofIndexes += "Their keys cannot grow beyond 90 %. ";
         return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,

@@ -30,6 +30,18 @@ public abstract class IndexQuery
     /// <summary>Gets whether <see cref="WriteReply"/> may take long even for small parts.</summary>
     public virtual bool IsCostlyToMerge => false;
 
+    /// <summary>Gets whether the query may run while keys still wait for a build. See <see cref="WithProgress"/>.</summary>
+    public bool RunsDuringBuild => this is InfoQuery;
+
+    /// <summary>Appends the number of keys that wait for a build to a part. Nodes of version 0.6 do not read it.</summary>
+    public static byte[] WithProgress(byte[] part, long waitingKeys)
+    {
+        if (waitingKeys == 0 || part[0] != ResultPart) return part;
+        var count = new PartWriter();
+        count.Count(waitingKeys);
+        return [.. part, .. count.Written];
+    }
+
     /// <summary>Parses a command, whose name is the first argument. Returns null and the text of the error if it is refused.</summary>
     /// <param name="args">The command.</param>
     /// <param name="catalog">The definitions.</param>

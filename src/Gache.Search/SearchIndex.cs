@@ -60,6 +60,9 @@ public sealed class SearchIndex
     /// <summary>Returns whether a document has this id.</summary>
     public bool Has(int id) => records.Has(id);
 
+    /// <summary>Returns whether a key is indexed.</summary>
+    public bool Contains(ReadOnlySpan<byte> key) => records.Find(key) >= 0;
+
     /// <summary>Returns the key of a document. It is valid until the index changes, and may be passed to that change.</summary>
     public ReadOnlySpan<byte> KeyOf(int id) => records.NameOf(id);
 

@@ -1,11 +1,17 @@
+using Gache.Store.Blocks;
 using Gache.Store.Changes;
+using Gache.Store.Items;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 
 namespace Gache.Store;
 
 /// <summary>The parts of the store that search indexes need.</summary>
 public sealed partial class KeyValueStore
 {
+    /// <summary>The most slots and records that one check for expired documents visits: about a millisecond.</summary>
+    private const int MaxCheckedForExpiry = 8_192;
+
     /// <summary>The search indexes; null in a store that answers no search.</summary>
     public DerivedIndexes? Indexes { get; set; }
 
@@ -14,15 +20,63 @@ public sealed partial class KeyValueStore
         ? []
         : ServedSlots().Slots.Where(slot => table.Reserved.KeysOf(ReservedCounts.Catalogs, slot) > 0);
 
-    /// <summary>Notes for <see cref="HasFoundOverdue"/> that a read is true only until the next key or field expires.</summary>
-    /// <returns>False if some have expired and are not deleted yet. Observers do not know of those.</returns>
-    public bool TryReadUntilNextExpiry()
+    /// <summary>Begins a read of all keys with some prefixes and a type. Notes for <see cref="HasFoundOverdue"/> if one is due.</summary>
+    /// <param name="now">The moment of the read.</param>
+    /// <param name="prefixes">The prefixes, in database 0.</param>
+    /// <param name="kind">The type.</param>
+    /// <returns>False if such keys or their fields may have expired, and are not deleted yet. Observers do not know of those.</returns>
+    public bool TryReadAt(Moment now, IReadOnlyList<byte[]> prefixes, ValueKind kind)
     {
+        if (!MayBeDue(now, prefixes, kind)) return true;
         foundExpiry = foundExpiry with
         {
             StoreTime = Math.Min(foundExpiry.StoreTime, Math.Min(due.NextAt, dueFields.NextAt)),
             Date = Math.Min(foundExpiry.Date, NextDate),
         };
         return !HasExpired;
+    }
+
+    /// <summary>Returns the type of a key's value.</summary>
+    internal static ValueKind KindOf(BlockRecord record) =>
+        record.IsHead ? CollectionHead.KindOf(record.Value) : new PackedValue(record.Value).Kind;
+
+    /// <summary>Visits the keys that are due. A leader deletes them every 50 ms, so they are few. If they are many, it says true.</summary>
+    private bool MayBeDue(Moment now, IReadOnlyList<byte[]> prefixes, ValueKind kind)
+    {
+        (ulong at, ulong date) = (Math.Max(now.StoreTime, time.Applied), Math.Max(now.Date, clocks.PassedDate));
+        int left = MaxCheckedForExpiry;
+        foreach (int slot in due.SlotsUntil(at).Concat(dueFields.SlotsUntil(at)).Concat(dates.SlotsUntil(date)))
+        {
+            var passed = new PassedTime(SlotTime(slot, now), date);
+            if (--left < 0 || HasDueIn(slot, slot, passed) || HasDueIn(DueKeys.HashesOf(slot), slot, passed)) return true;
+
+            // The order of expiry has no long keys. If one of them is due, the keys with the prefixes must be read.
+            FirstDues ofLongKeys = table.Blocks.FirstDuesOf(slot);
+            if ((passed.Ends(ofLongKeys.Time) || passed.Ends(ofLongKeys.Date)) && HasDueRecord(slot, passed)) return true;
+        }
+
+        return false;
+
+        bool HasDueIn(int tree, int slot, PassedTime passed) => table.Dues.IsAnyDue(tree, passed, key =>
+            --left < 0 || (HasPrefix(key) && table.Blocks.TryFind(slot, key, out BlockRecord record) && KindOf(record) == kind));
+
+        bool HasPrefix(ReadOnlySpan<byte> key)
+        {
+            for (int i = 0; i < prefixes.Count; i++)
+                if (key.StartsWith(prefixes[i])) return true;
+            return false;
+        }
+
+        bool HasDueRecord(int slot, PassedTime passed)
+        {
+            var cursor = default(BlockCursor);
+            foreach (byte[] prefix in prefixes)
+            {
+                for (SeekNext(ref cursor, slot, prefix, after: default); FindMatch(ref cursor, slot, prefix); cursor.MoveNext())
+                    if (--left < 0 || (passed.Ends(cursor.Record.Due) && KindOf(cursor.Record) == kind)) return true;
+            }
+
+            return false;
+        }
     }
 }

@@ -20,7 +20,8 @@ public sealed partial class KeyValueStore
     {
         var given = ShardSettings.Parse(view.Value);
         Invariant.Holds(given is not null, $"entry {AppliedIndex} has settings that cannot be read");
-        UseSettings(given with { Cluster = Settings.Cluster.Merge(given.Cluster) });
+        IReadOnlyList<ulong>? allowed = given.AllowedIndexes ?? Settings.AllowedIndexes;
+        UseSettings(given with { Cluster = Settings.Cluster.Merge(given.Cluster), AllowedIndexes = allowed });
         return new ApplyResult(ApplyStatus.Done, Revision, false);
     }
 

@@ -3,6 +3,7 @@ using Gache.Commands.Indexes;
 using Gache.Search;
 using Gache.Store.Changes;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 using Xunit;
 
 namespace Gache.Commands.Tests;
@@ -22,7 +23,7 @@ public sealed class ShardIndexesTests : IDisposable
     public void A_build_takes_slices_and_no_search_sees_a_part_of_it()
     {
         long before = Fill(new());
-        keys.Store.Indexes!.Work(IndexWork.Slots, freeBytes: 1 << 30);
+        keys.Store.Indexes!.Work(IndexWork.Slots);
         Assert.Equal($":{(int)PartOutcome.NotReady}\r\n", Search(0));
 
         Finish(limitBytes: 1 << 30);
@@ -74,11 +75,75 @@ public sealed class ShardIndexesTests : IDisposable
         {
             long before = indexes.Bytes;
             keys.Ask(command);
-            indexes.Work(IndexWork.Keys, freeBytes: 1 << 30);
+            indexes.Work(IndexWork.Keys);
             Assert.Equal((IndexWork.LargeDocument, true, before), (indexes.Left, indexes.AreBehind, indexes.Bytes));
-            indexes.Work(IndexWork.LargeDocument, freeBytes: 1 << 30);
+            indexes.Work(IndexWork.LargeDocument);
             Assert.NotEqual(before, indexes.Bytes);
         }
+    }
+
+    [Fact]
+    public void The_count_of_a_build_is_exact_before_any_key_is_indexed_and_while_keys_change()
+    {
+        var catalog = StoredCatalog.Of(Catalog.Empty.Change(Split("FT.CREATE i PREFIX 3 {a}k k {a} SCHEMA t TEXT")).Catalog!);
+        ShardIndexes.AttachTo(keys.Store, new());
+        var random = new Random(1);
+        Dictionary<string, bool> isHash = [];
+        for (int i = 0; i < 600; i++) Change(i, toHash: i % 10 > 0);
+        keys.Ask("HSET other t x");
+        keys.Run(catalog.Replacing(StoredCatalog.Empty.Version).Args);
+        DerivedIndexes indexes = keys.Store.Indexes!;
+        int answersOfBuild = 0;
+        do
+        {
+            indexes.Work(IndexWork.Keys | IndexWork.Slots);
+            Change(random.Next(700), toHash: random.Next(2) == 0);
+            indexes.Work(IndexWork.Keys);
+            (LiveIndex index, IndexQuery query) = Open(catalog, "FT.INFO i");
+            if (!index.IsReadyFor(query, SlotSet.All, keys.Now)) continue;
+            Assert.Equal(isHash.Values.Count(static one => one), index.Index.DocumentCount + index.WaitingIn(SlotSet.All));
+            if (index.WaitingIn(SlotSet.All) > 200) answersOfBuild++;
+        }
+        while (indexes.Left != IndexWork.None);
+
+        Assert.True(answersOfBuild > 3);
+
+        void Change(int number, bool toHash)
+        {
+            string key = number % 2 == 0 ? $"{{a}}k{number}" : $"k{number}";
+            keys.Ask($"DEL {key}");
+            keys.Ask(toHash ? ["HSET", key, "t", new string('x', 1_000)] : ["SET", key, "x"]);
+            isHash[key] = toHash;
+        }
+    }
+
+    [Theory]
+    [InlineData("SET session x PX 10", false)]
+    [InlineData("SET key7 x PX 10", false)]
+    [InlineData("SET LONG x PX 10", false)]
+    [InlineData("PEXPIRE key7 10", true)]
+    [InlineData("PEXPIREAT key7 1800000000010", true)]
+    [InlineData("HPEXPIRE key7 10 FIELDS 1 t", true)]
+    [InlineData("PEXPIRE LONG 10", true)]
+    public void A_search_is_overdue_only_if_a_key_of_its_index_is(string command, bool isOverdue)
+    {
+        string longKey = new('k', 100);
+        Fill(new());
+        keys.Play($"EXPIRE key1 1000 => :1 | HSET {longKey} t v => :1");
+        keys.Ask(command.Replace("LONG", longKey, StringComparison.Ordinal));
+        Finish(limitBytes: 1 << 30);
+        var later = new Moment(keys.Now.StoreTime + 20, keys.Now.Date + 20);
+        (LiveIndex index, IndexQuery query) = Open(OneIndex, "FT.SEARCH i *");
+
+        keys.Store.BeginRead();
+        Assert.True(index.IsReadyFor(query, SlotSet.All, later));
+        Assert.Equal(isOverdue, keys.Store.HasFoundOverdue(() => later));
+    }
+
+    private (LiveIndex Index, IndexQuery Query) Open(StoredCatalog catalog, string command)
+    {
+        IndexQuery query = IndexQuery.Parse(Split(command), catalog.Catalog, out _)!;
+        return (((ShardIndexes)keys.Store.Indexes!).Find(query.Index)!, query);
     }
 
     private static byte[][] Split(string line) => [.. line.Split(' ').Select(Encoding.ASCII.GetBytes)];
@@ -94,7 +159,8 @@ public sealed class ShardIndexesTests : IDisposable
 
     private void Finish(long limitBytes)
     {
-        do keys.Store.Indexes!.Work(IndexWork.Keys | IndexWork.Slots, limitBytes - keys.Store.Bytes);
+        keys.Store.Indexes!.Memory = new(limitBytes);
+        do keys.Store.Indexes.Work(IndexWork.Keys | IndexWork.Slots);
         while (keys.Store.Indexes.Left != IndexWork.None);
     }
 

@@ -91,7 +91,7 @@ public sealed class SlicedSearchTests : IDisposable
 
     private void UpdateIndex()
     {
-        do keys.Store.Indexes!.Work(IndexWork.Keys | IndexWork.Slots, freeBytes: 1 << 30);
+        do keys.Store.Indexes!.Work(IndexWork.Keys | IndexWork.Slots);
         while (keys.Store.Indexes.Left != IndexWork.None);
     }
 }

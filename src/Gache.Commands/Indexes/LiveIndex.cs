@@ -1,9 +1,11 @@
+using System.IO.Hashing;
 using Gache.Primitives;
 using Gache.Search;
 using Gache.Store;
 using Gache.Store.Changes;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
+using Gache.Store.Time;
 
 namespace Gache.Commands.Indexes;
 
@@ -20,22 +22,34 @@ internal sealed class LiveIndex
     private const int WorkOfDocument = 4_000;
     private const int WorkOfPage = 4_000;
     private const int WorkOfId = 128;
+    private const int WorkOfListedKey = 768;
 
     private readonly KeyValueStore store;
     private readonly StoredDocuments documents;
     private readonly Queue<ReadOnlyMemory<byte>> marks = new();
     private readonly HashSet<ReadOnlyMemory<byte>> marked = new(ByteKeys.Instance);
     private readonly HashSet<ReadOnlyMemory<byte>> large = new(ByteKeys.Instance);
-    private readonly SlotSet unscanned = new(); // the index may lack keys of these slots
+    private readonly WaitingKeys waiting = new(); // the index has none of them
+    private readonly byte[][] prefixes; // in byte order, and none begins with another
+    private readonly SlotSet unscanned = new(); // these slots may have keys that are neither indexed nor waiting
     private SlotSet unswept = new(); // it may have keys of these slots that the store lacks
     private (ScanPosition Position, int Prefix)? scan;
     private (SlotSet Slots, int NextId)? sweep;
     private int lastScanned;
+    private bool mayExpire; // true once the index has met a document that expires, or that has such a field
+    private (int Documents, long Bytes) earlierSize, laterSize; // noted whenever the documents have doubled
 
     /// <summary>Creates an empty index that has all keys of the store before it.</summary>
     public LiveIndex(IndexDefinition definition, KeyValueStore store, StoredDocuments documents)
     {
         (Definition, Index, this.store, this.documents) = (definition, new SearchIndex(definition), store, documents);
+        var hash = new XxHash3();
+        foreach (byte[] argument in definition.Arguments) hash.Append([.. StoredCatalog.BytesOf(argument.Length), .. argument]);
+        Hash = hash.GetCurrentHashAsUInt64();
+        List<byte[]> distinct = [];
+        foreach (byte[] prefix in definition.Prefixes.Order(Comparer<byte[]>.Create(static (a, b) => a.AsSpan().SequenceCompareTo(b))))
+            if (distinct.Count == 0 || !prefix.AsSpan().StartsWith(distinct[^1])) distinct.Add(prefix);
+        prefixes = [.. distinct];
         for (int slot = 0; slot < Slot.Count; slot++)
             if (store.KeyCountOf(slot) > 0 && store.KeyCountOf(slot, database: 0) > 0) unscanned.Add(slot);
     }
@@ -43,14 +57,31 @@ internal sealed class LiveIndex
     /// <summary>The definition.</summary>
     public IndexDefinition Definition { get; }
 
+    /// <summary>Names the definition in the shard's list of allowed indexes. That makes it a format.</summary>
+    public ulong Hash { get; }
+
+    /// <summary>The type of the keys.</summary>
+    public ValueKind Kind => Definition.IsOnJson ? ValueKind.Json : ValueKind.Hash;
+
     /// <summary>The documents.</summary>
     public SearchIndex Index { get; }
 
     /// <summary>The memory of the marked keys, in bytes.</summary>
     public long MarkBytes { get; private set; }
 
-    /// <summary>True once the index has met a document that expires, or that has such a field.</summary>
-    public bool MayExpire { get; private set; }
+    /// <summary>The memory of the index, and of the keys that wait for it, in bytes.</summary>
+    public long Bytes => Index.Bytes + MarkBytes + waiting.Bytes;
+
+    /// <summary>An estimate of the memory when the waiting keys are indexed, in bytes.</summary>
+    /// <remarks>The first documents bring most of the words. So only the later ones tell the cost of the next.</remarks>
+    public long ExpectedBytes => Index.Bytes + (long)(waiting.Count
+        * Math.Max(0, (Index.Bytes - earlierSize.Bytes) / (double)Math.Max(1, Index.DocumentCount - earlierSize.Documents)));
+
+    /// <summary>True if the index has no document, and none waits.</summary>
+    public bool IsEmpty => Index.DocumentCount + waiting.Count == 0;
+
+    /// <summary>True if the shard's log lists the index as allowed.</summary>
+    public bool IsAllowed { get; set; }
 
     /// <summary>True once the index has had all documents.</summary>
     public bool WasBuilt { get; set; }
@@ -58,18 +89,27 @@ internal sealed class LiveIndex
     /// <summary>True if the index may have documents of slots that the shard does not serve any more.</summary>
     public bool IsSweeping => unswept.Count > 0 || sweep is not null;
 
+    /// <summary>True while <see cref="ListSlots"/> has work.</summary>
+    public bool IsListing => scan is not null || unscanned.Count > 0;
+
     /// <summary>The work that is left.</summary>
     public IndexWork Left => (marks.Count > 0 ? IndexWork.Keys : IndexWork.None)
-        | (unscanned.Count > 0 || scan is not null || IsSweeping ? IndexWork.Slots : IndexWork.None)
+        | (IsListing || waiting.Count > 0 || IsSweeping ? IndexWork.Slots : IndexWork.None)
         | (large.Count > 0 ? IndexWork.LargeDocument : IndexWork.None);
 
-    /// <summary>Returns true if only marked keys can differ in these slots.</summary>
-    public bool IsCompleteIn(SlotSet slots) => (Left & ~IndexWork.Keys) == IndexWork.None
-        || (large.Count == 0
-            && !unscanned.Overlaps(slots)
-            && !unswept.Overlaps(slots)
-            && sweep?.Slots.Overlaps(slots) is not true
-            && (scan is not { } scanning || !slots.Contains(scanning.Position.Slot)));
+    /// <summary>Returns true if a query gets the right answer for these slots at a moment. It may note that the read is overdue.</summary>
+    public bool IsReadyFor(IndexQuery query, SlotSet slots, Moment now)
+    {
+        if (marks.Count > 0 || unscanned.Overlaps(slots) || unswept.Overlaps(slots)) return false;
+        if (sweep?.Slots.Overlaps(slots) is true || (scan is { } scanning && slots.Contains(scanning.Position.Slot))) return false;
+        bool isBuilt = large.Count == 0 && !waiting.AreIn(slots);
+        if (!isBuilt && (!query.RunsDuringBuild || large.Any(name => Index.Contains(name.Span)))) return false; // it may be deleted
+        return !mayExpire || store.TryReadAt(now, prefixes, Kind);
+    }
+
+    /// <summary>Returns the number of keys in these slots that are not indexed yet. Ask after <see cref="IsReadyFor"/>.</summary>
+    public long WaitingIn(SlotSet slots) =>
+        waiting.CountIn(slots) + large.Count(name => slots.Contains(StoredDocuments.SlotOf(name.Span)));
 
     /// <summary>Marks a changed key. Returns the memory that this takes, in bytes.</summary>
     public int Mark(byte[] name)
@@ -84,7 +124,11 @@ internal sealed class LiveIndex
     public void MarkAdded(int slot) => unscanned.Add(slot);
 
     /// <summary>Marks a slot whose keys may have been removed.</summary>
-    public void MarkRemoved(int slot) => unswept.Add(slot);
+    public void MarkRemoved(int slot)
+    {
+        unswept.Add(slot);
+        waiting.Forget(slot);
+    }
 
     /// <summary>Indexes marked keys.</summary>
     public void UpdateKeys(ref long left)
@@ -101,10 +145,17 @@ internal sealed class LiveIndex
         marked.TrimExcess();
     }
 
-    /// <summary>Indexes marked slots. Searches wait for new slots, but not for lost ones, so the new ones come first.</summary>
+    /// <summary>Lists the keys of added slots. That is quick, and <c>FT.INFO</c> then knows their number.</summary>
+    public void ListSlots(ref long left)
+    {
+        while (left > 0 && IsListing) ScanPage(ref left);
+    }
+
+    /// <summary>Indexes listed keys, and then removes those of lost slots. Searches wait for new slots, but not for lost ones.</summary>
     public void UpdateSlots(ref long left)
     {
-        while (left > 0 && (scan is not null || unscanned.Count > 0)) ScanPage(ref left);
+        while (left > 0 && waiting.Count > 0) Update(waiting.First(), MaxWorkInStep, ref left);
+        if (Index.DocumentCount >= 2 * laterSize.Documents) (earlierSize, laterSize) = (laterSize, (Index.DocumentCount, Index.Bytes));
         while (left > 0 && IsSweeping) Sweep(ref left);
     }
 
@@ -112,15 +163,15 @@ internal sealed class LiveIndex
     public void UpdateLargeDocument(ref long left)
     {
         if (left <= 0 || large.Count == 0) return;
-        ReadOnlyMemory<byte> name = large.First();
-        large.Remove(name);
-        Update(name.Span, long.MaxValue, ref left);
+        Update(large.First().Span, long.MaxValue, ref left);
     }
 
     private void Update(ReadOnlySpan<byte> name, long maxWork, ref long left)
     {
+        if (large.Count > 0) large.Remove(name.ToArray());
         long work = Index.Update(name, documents, maxWork);
-        MayExpire |= documents.Expires;
+        waiting.Remove(name);
+        mayExpire |= documents.Expires;
         if (work > maxWork) large.Add(name.ToArray());
         left -= WorkOfDocument + work;
     }
@@ -129,22 +180,38 @@ internal sealed class LiveIndex
     private void ScanPage(ref long left)
     {
         while (scan is null && !unscanned.Contains(lastScanned)) lastScanned = (lastScanned + 1) % Slot.Count;
-        if (scan is null) unscanned.Remove(lastScanned);
-        (ScanPosition from, int prefix) = scan ?? (new ScanPosition(lastScanned, default), 0);
-        var query = new ScanQuery(Definition.Prefixes[prefix], from, from.Slot, KeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false);
-        ScanPage page = store.Scan(query);
-        left -= WorkOfPage;
-        foreach (ScannedKey found in page.Keys)
+        if (scan is null)
         {
-            left -= WorkOfId;
-            ReadOnlySpan<byte> name = Databases.NameOf(found.Key.Span);
-            if (!ReservedKeys.IsReserved(found.Key.Span) && Definition.Covers(name)) Update(name, MaxWorkInStep, ref left);
-            scan = (new ScanPosition(from.Slot, found.Key), prefix);
-            if (left <= 0) return;
+            unscanned.Remove(lastScanned);
+            waiting.Forget(lastScanned);
         }
 
-        scan = page.End == ScanEnd.Bound ? (page.Next, prefix)
-            : prefix + 1 < Definition.Prefixes.Count ? (new ScanPosition(from.Slot, default), prefix + 1)
+        (ScanPosition from, int prefix) = scan ?? (new ScanPosition(lastScanned, default), 0);
+        var query = new ScanQuery(prefixes[prefix], from, from.Slot, KeysOfPage, ScanQuery.MaxBytesOfPage, WithValues: false);
+        ScanPage page = store.Scan(query with { WithExpiry = true });
+        left -= WorkOfPage;
+        List<ReadOnlyMemory<byte>> names = [];
+        ScanPosition? stop = null;
+        foreach (ScannedKey found in page.Keys)
+        {
+            left -= WorkOfListedKey;
+            ReadOnlySpan<byte> name = Databases.NameOf(found.Key.Span);
+            if (ReservedKeys.IsReserved(found.Key.Span) || found.Collection?.Kind != Kind) continue;
+            mayExpire |= found.ExpiresInMilliseconds is not null;
+
+            // A key is either indexed or waiting, so that it counts once. The empty name would break the order of the waiting ones.
+            bool isKnown = name.IsEmpty || Index.Contains(name) || (large.Count > 0 && large.Contains(found.Key));
+            if (isKnown) Update(name, MaxWorkInStep, ref left);
+            else names.Add(found.Key);
+            if (!isKnown || left > 0) continue;
+            stop = new ScanPosition(from.Slot, found.Key);
+            break;
+        }
+
+        waiting.Add(from.Slot, names);
+        scan = stop is { } next ? (next, prefix)
+            : page.End == ScanEnd.Bound ? (page.Next, prefix)
+            : prefix + 1 < prefixes.Length ? (new ScanPosition(from.Slot, default), prefix + 1)
             : null;
     }
 

@@ -25,6 +25,7 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
     private PartSearch? search;
     private KeyValueStore? followed;
     private long untoldChanges;
+    private long waitingKeys; // for a build, at the start
     private SlotSet slots = SlotSet.All;
 
     /// <summary>The search, if the last run of the command has left work; otherwise that run has the answer.</summary>
@@ -51,7 +52,7 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
     /// <summary>Returns the reply of the command, once the search has read everything. Any thread may call it.</summary>
     public byte[] Finish()
     {
-        byte[] bits = slots.ToBits(), results = search!.Finish();
+        byte[] bits = slots.ToBits(), results = IndexQuery.WithProgress(search!.Finish(), waitingKeys);
         return [.. "*2\r\n"u8, .. HeadOf(bits), .. bits, .. "\r\n"u8, .. HeadOf(results), .. results, .. "\r\n"u8];
 
         static byte[] HeadOf(byte[] bulk) => Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"${bulk.Length}\r\n"));
@@ -77,7 +78,7 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
             search = new PartSearch(query, index.Index);
         }
 
-        (slots, untoldChanges) = (wanted, store.UntoldChanges);
+        (slots, untoldChanges, waitingKeys) = (wanted, store.UntoldChanges, index.WaitingIn(wanted));
         var documents = new StoredDocuments(store, isOfSearch: true) { Visible = hidesOthers ? wanted : null };
         search.Begin(documents, isOnlyPart: wanted.Count == Slot.Count, firstUnits);
         if (search is { Next: SearchStep.Finish, HeldBytes: <= MaxBytesInStep, Fault: null }) return Finish();

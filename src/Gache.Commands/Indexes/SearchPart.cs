@@ -59,8 +59,8 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
         if (keys is Rehearsal { IsLong: false }) keys.Refuse(CommandEnd.TooMuchWork);
         KeyValueStore store = keys.ReachAllSlots(out SlotSet? outdated);
         var indexes = (ShardIndexes)store.Indexes!;
-        while (!keys.IsRefused && !indexes.TryFinishKeys()) keys.Spend(ShardIndexes.WorkOfKeys);
         if (keys.IsRefused) return;
+        indexes.HelpWithKeys();
         if (indexes.Version != StoredCatalog.NumberOf(args.Span(2)))
         {
             context.Reply.Number((int)PartOutcome.OtherCatalog);
@@ -75,12 +75,10 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
         query ??= IndexQuery.Parse(args.From(byRevision ? QueryAt + 1 : QueryAt).ToArrays(), indexes.Catalog, out error, byRevision);
         if (query is null) context.Fail(error!);
         else if (indexes.Find(query.Index) is not { } index) context.Fail(indexes.ErrorOf(query.Index));
-        else if (IsCurrent(index, slots, store) && Search(context, store, query, index, slots) is { } reply) context.Reply.Raw(reply);
+        else if (index.IsReadyFor(query, slots, keys.Now) && Search(context, store, query, index, slots) is { } reply)
+            context.Reply.Raw(reply);
         else context.Reply.Number((int)PartOutcome.NotReady);
     }
-
-    private static bool IsCurrent(LiveIndex index, SlotSet slots, KeyValueStore store) =>
-        index.IsCompleteIn(slots) && (!index.MayExpire || store.TryReadUntilNextExpiry());
 
     /// <summary>Runs the first slice. Returns the reply, or null if work is left.</summary>
     private static byte[]? Search(CommandContext context, KeyValueStore store, IndexQuery query, LiveIndex index, SlotSet slots)

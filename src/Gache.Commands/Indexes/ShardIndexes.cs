@@ -11,8 +11,8 @@ namespace Gache.Commands.Indexes;
 /// <summary>The limits of a replica's indexes, and its reports on them. The store's owner calls the actions.</summary>
 public sealed record IndexOptions
 {
-    /// <summary>The most memory of all indexes, in bytes, even if the store's limit leaves more.</summary>
-    public long MaxBytes { get; init; } = long.MaxValue;
+    /// <summary>The limit of all indexes in bytes, even if the store's limit leaves more. A quarter above it, one is given up.</summary>
+    public long MaxBytes { get; init; } = long.MaxValue / 2;
 
     /// <summary>The most memory of marked keys, in bytes (P10). Further changes mark their whole slot.</summary>
     public long MaxMarkBytes { get; init; } = 4 << 20;
@@ -27,10 +27,8 @@ public sealed record IndexOptions
 /// <summary>Derives the search indexes of one replica from its store. See DESIGN.md.</summary>
 public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
 {
-    /// <summary>The work of a slice of marked keys: about 5 ms.</summary>
-    internal const long WorkOfKeys = 5 * WorkOfSlots;
-
-    private const long WorkOfSlots = 2_500_000;
+    /// <summary>The work of a slice: about 1 ms.</summary>
+    private const long WorkOfSlice = 2_500_000;
 
     private readonly KeyValueStore store;
     private readonly IndexOptions options;
@@ -39,12 +37,15 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
     private readonly List<FailedIndex> failed = [];
     private StoredCatalog stored = StoredCatalog.Empty;
     private bool mayCatalogDiffer = true;
+    private bool mayListDiffer;
     private bool hasChanges = true;
     private long markBytes;
-    private long lastFreeBytes = long.MaxValue / 2;
+    private IReadOnlyList<ulong>? allowedHashes; // of the store's settings, at the last slice
+    private CacheCensus? census;
+    private long? keptDataBytes; // the data that cannot be evicted, once the census has ended
     private SlotSet? served;
 
-    private ShardIndexes(KeyValueStore store, IndexOptions options) =>
+    private ShardIndexes(KeyValueStore store, IndexOptions options) : base(store, options.MaxBytes) =>
         (this.store, this.options, documents) = (store, options, new(store));
 
     /// <summary>The <see cref="StoredCatalog.Version"/> that the shard has stored.</summary>
@@ -56,7 +57,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
     /// <summary>The slots that the shard serves. Do not change the set.</summary>
     internal SlotSet Served => served ??= store.ServedSlots();
 
-    private long CapacityBytes => Math.Min(lastFreeBytes, options.MaxBytes - Bytes);
+    private long FreeBytes => LimitBytes(Memory.StoreLimitBytes) - Bytes;
 
     /// <summary>Gives a store the indexes that its catalog defines, from now on.</summary>
     public static void AttachTo(KeyValueStore store, IndexOptions options)
@@ -67,16 +68,18 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
     }
 
     /// <inheritdoc/>
-    public override void Work(IndexWork allowed, long freeBytes)
+    public override void Work(IndexWork allowed)
     {
-        lastFreeBytes = freeBytes;
-        if (!hasChanges && (Left & allowed) == IndexWork.None && failed.Count == 0) return;
+        hasChanges |= !ReferenceEquals(allowedHashes, store.Settings.AllowedIndexes);
+        if (!hasChanges && (Left & allowed) == IndexWork.None && failed.Count == 0 && TrialBytes == 0) return;
         (RecentReads? reads, store.Reads) = (store.Reads, null); // indexing is no use that should save a key from eviction
         if (mayCatalogDiffer) FollowCatalog();
+        if (!ReferenceEquals(allowedHashes, store.Settings.AllowedIndexes)) FollowList();
         if (failed.Count > 0) RetryFailed();
-        long ofKeys = allowed.HasFlag(IndexWork.Keys) ? WorkOfKeys : 0;
-        long ofSlots = allowed.HasFlag(IndexWork.Slots) ? WorkOfSlots : 0;
-        long ofLarge = allowed.HasFlag(IndexWork.LargeDocument) ? WorkOfKeys : 0;
+        long ofKeys = allowed.HasFlag(IndexWork.Keys) ? WorkOfSlice : 0;
+        long ofSlots = allowed.HasFlag(IndexWork.Slots) && !ContinueCensus() ? WorkOfSlice : 0;
+        long ofLarge = allowed.HasFlag(IndexWork.LargeDocument) ? WorkOfSlice : 0;
+        bool isListing = indexes.Exists(static index => index.IsListing); // that goes first, or FT.INFO could wait for another build
         for (int i = indexes.Count - 1; i >= 0; i--)
         {
             LiveIndex index = indexes[i];
@@ -84,7 +87,8 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
             try
             {
                 index.UpdateKeys(ref ofKeys);
-                index.UpdateSlots(ref ofSlots);
+                if (isListing) index.ListSlots(ref ofSlots);
+                else index.UpdateSlots(ref ofSlots);
                 index.UpdateLargeDocument(ref ofLarge);
             }
             catch (Exception fault) when (fault is not InvariantBrokenException) // the same document would end every replica
@@ -97,7 +101,22 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         Measure();
         while (FindTooLarge() is { } tooLarge) GiveUp(tooLarge, bug: null);
         Failure = failed.FirstOrDefault()?.Reason;
-        foreach (LiveIndex index in indexes) index.WasBuilt |= (index.Left & ~IndexWork.Keys) == IndexWork.None;
+        foreach (LiveIndex index in indexes)
+        {
+            if (index.WasBuilt || census is not null || (index.Left & ~IndexWork.Keys) != IndexWork.None) continue;
+            index.WasBuilt = mayListDiffer = true;
+        }
+
+        if (mayListDiffer) CompareWithList();
+    }
+
+    /// <inheritdoc/>
+    public override bool Cover(ReadOnlySpan<byte> key, ValueKind kind)
+    {
+        if (kind is not (ValueKind.Hash or ValueKind.Json) || ReservedKeys.IsReserved(key)) return false;
+        foreach (LiveIndex index in indexes)
+            if (index.Kind == kind && index.Definition.Covers(Databases.NameOf(key))) return true;
+        return false;
     }
 
     /// <inheritdoc/>
@@ -137,12 +156,8 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         (served, mayCatalogDiffer, hasChanges) = (null, true, true);
     }
 
-    /// <summary>Indexes a slice of the marked keys, for a search. Returns true if none is left.</summary>
-    internal bool TryFinishKeys()
-    {
-        Work(IndexWork.Keys, lastFreeBytes);
-        return !Left.HasFlag(IndexWork.Keys);
-    }
+    /// <summary>Indexes a slice of the marked keys, for a search that would have to wait for them.</summary>
+    internal void HelpWithKeys() => Work(IndexWork.Keys);
 
     /// <summary>Returns the index with a definition of <see cref="Catalog"/>; null if it was given up.</summary>
     internal LiveIndex? Find(IndexDefinition definition)
@@ -177,63 +192,130 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
     {
         bool isStored = StoredCatalog.TryFind(store, out ReadOnlySpan<byte> bytes);
         if (isStored) stored = stored.UpdatedTo(bytes);
-        (Version, mayCatalogDiffer) = (isStored ? stored.Version : StoredCatalog.NoCopy, false);
+        (Version, mayCatalogDiffer, mayListDiffer) = (isStored ? stored.Version : StoredCatalog.NoCopy, false, true);
         indexes.RemoveAll(index => IsDropped(index.Definition));
         failed.RemoveAll(index => IsDropped(index.Definition));
         foreach (IndexDefinition definition in Catalog.Indexes)
         {
-            if (Find(definition) is null && !failed.Exists(one => one.Definition.IsSameAs(definition)))
-                indexes.Add(new LiveIndex(definition, store, documents));
+            if (Find(definition) is null && !failed.Exists(one => one.Definition.IsSameAs(definition))) Build(definition);
         }
 
         bool IsDropped(IndexDefinition definition) => Catalog.Find(definition.Name)?.IsSameAs(definition) is not true;
     }
 
+    private void Build(IndexDefinition definition)
+    {
+        var index = new LiveIndex(definition, store, documents);
+        index.IsAllowed = allowedHashes?.Contains(index.Hash) is true;
+        indexes.Add(index);
+    }
+
+    /// <summary>A build may have failed here only because it ended later than the leader's. It begins again once it is allowed.</summary>
+    private void FollowList()
+    {
+        (allowedHashes, mayListDiffer) = (store.Settings.AllowedIndexes, true);
+        HashSet<ulong> hashes = [.. allowedHashes ?? []];
+        foreach (LiveIndex index in indexes) index.IsAllowed = hashes.Contains(index.Hash);
+        foreach (FailedIndex one in failed.FindAll(one => one.TrialHash is { } hash && hashes.Contains(hash))) Retry(one);
+    }
+
+    private void CompareWithList()
+    {
+        ulong[] wanted = [.. indexes.Where(static index => index.IsAllowed || index.WasBuilt).Select(static index => index.Hash).Order()];
+        bool isLogged = allowedHashes?.SequenceEqual(wanted) ?? Catalog.Indexes.Count == 0;
+        (ToAllow, mayListDiffer) = (isLogged || Version == StoredCatalog.NoCopy ? null : wanted, false);
+        Measure();
+    }
+
     /// <summary>Builds an index again once it has clearly more memory, or clearly less data, than when it failed.</summary>
     private void RetryFailed()
     {
-        FailedIndex? next = failed.Find(one => CapacityBytes > one.RetryAboveBytes || store.ContentBytes < one.RetryBelowBytes);
-        if (next is null) return;
-        failed.Remove(next);
-        indexes.Add(new LiveIndex(next.Definition, store, documents));
+        long freeBytes = FreeBytes;
+        if (failed.Find(one => freeBytes > one.RetryAboveBytes || store.ContentBytes < one.RetryBelowBytes) is { } next) Retry(next);
     }
 
-    /// <summary>A built index stays above the store's limit. The leader refuses writes then, and searches still work.</summary>
-    private LiveIndex? FindTooLarge() => CapacityBytes >= 0 ? null : indexes
-        .Where(index => index.Index.DocumentCount > 0 && (!index.WasBuilt || Bytes > options.MaxBytes))
-        .MaxBy(static index => (!index.WasBuilt, index.Index.Bytes));
+    private void Retry(FailedIndex index)
+    {
+        failed.Remove(index);
+        Build(index.Definition);
+    }
+
+    /// <summary>Without a list, as below feature level 9, each replica decides by itself.</summary>
+    private bool IsOnTrial(LiveIndex index) => allowedHashes is null ? !index.WasBuilt : !index.IsAllowed;
+
+    /// <summary>Returns the index that must be given up next, or null.</summary>
+    private LiveIndex? FindTooLarge()
+    {
+        long limitBytes = Memory.StoreLimitBytes, storeBytes = DataBytes + Bytes;
+        if (TrialBytes > 0 && !TrialsFit(limitBytes) && Largest(IsOnTrial) is { } trial) return trial;
+
+        // An allowed index stays above its limit: the leader refuses writes then, and searches still work. But a node plans for only a
+        // quarter more than its limits. With more, the system could kill it at each start.
+        if (Bytes / 5 * 4 > MaxBytes) return Largest(static _ => true);
+        return storeBytes / 5 * 4 > limitBytes ? Largest(static index => !index.WasBuilt) : null;
+
+        LiveIndex? Largest(Func<LiveIndex, bool> counts) =>
+            indexes.Where(index => !index.IsEmpty && counts(index)).MaxBy(static index => index.Bytes);
+    }
+
+    /// <summary>Returns true if the indexes are within their limit, or will be after eviction, or if that is not known yet.</summary>
+    private bool TrialsFit(long limitBytes)
+    {
+        // Without a list, a start cannot know whether an index has worked before. It keeps each one that leaves the shard writable.
+        if (allowedHashes is null && Memory.IsStarting && DataBytes + Bytes < limitBytes) return true;
+        if (FreeBytes >= 0) return true;
+        if (Memory.Cache is not { } cache) return false;
+        if (keptDataBytes is { } kept) return indexes.Sum(static index => index.ExpectedBytes) <= LimitBytes(limitBytes, kept);
+        census ??= new CacheCensus(store, cache);
+        Left |= IndexWork.Slots;
+        return true;
+    }
+
+    /// <summary>Does a slice of the census that a build waits for. Returns false if there is none.</summary>
+    private bool ContinueCensus()
+    {
+        if (census is null) return false;
+        if (census.Continue() is { } evictable) (census, keptDataBytes) = (null, (long)(DataBytes * (1 - evictable)));
+        return true;
+    }
 
     private void GiveUp(LiveIndex index, Exception? bug)
     {
+        bool lacksHeap = indexes.Sum(static one => one.ExpectedBytes) > MaxBytes || Bytes > MaxBytes || FreeBytes >= 0;
         indexes.Remove(index);
+        mayListDiffer = true;
         Measure();
         string name = Uri.EscapeDataString(Encoding.UTF8.GetString(index.Definition.Name)).Replace("%3A", ":", StringComparison.Ordinal);
-        string cure = CapacityBytes < lastFreeBytes ? "give the nodes more memory" : "raise --max-memory";
+        string cure = lacksHeap ? "give the nodes more memory" : "raise --max-memory";
         string reason = bug is null
             ? $"the index '{name}' does not fit into memory. Delete keys, drop an index, or {cure}. It is then built again"
             : $"the index '{name}' hit a bug in gache. See the log";
-        long retryAboveBytes = bug is null ? Math.Max(CapacityBytes, index.Index.Bytes) / 4 * 5 : long.MaxValue;
-        failed.Add(new FailedIndex(index.Definition, reason, retryAboveBytes, store.ContentBytes / 5 * 4));
+        long retryAboveBytes = bug is null ? Math.Max(FreeBytes, index.Bytes) / 4 * 5 : long.MaxValue;
+        ulong? trialHash = bug is null && !index.IsAllowed ? index.Hash : null;
+        failed.Add(new FailedIndex(index.Definition, reason, retryAboveBytes, store.ContentBytes / 5 * 4, trialHash));
         if (bug is not null) options.Failed(bug);
     }
 
     private void Measure()
     {
         long bytes = 0;
-        (markBytes, Left, AreBehind) = (0, IndexWork.None, false);
+        (markBytes, TrialBytes, Left, AreBehind) = (0, 0, IndexWork.None, false);
         foreach (LiveIndex index in indexes)
         {
             markBytes += index.MarkBytes;
-            bytes += index.Index.Bytes + index.MarkBytes;
+            bytes += index.Bytes;
+            if (IsOnTrial(index)) TrialBytes += index.Bytes;
             Left |= index.Left;
             AreBehind |= index.Left.HasFlag(IndexWork.Keys) || (index.WasBuilt && index.Left.HasFlag(IndexWork.LargeDocument));
         }
 
-        if (bytes == Bytes) return;
-        lastFreeBytes -= bytes - Bytes;
-        options.Resized(Bytes = bytes);
+        if (TrialBytes == 0) (census, keptDataBytes) = (null, null);
+        if (census is not null) Left |= IndexWork.Slots;
+        AreFarBehind = markBytes > options.MaxMarkBytes / 2;
+        if (bytes != Bytes) options.Resized(Bytes = bytes);
     }
 
-    /// <summary>An index that was given up. It is built again above so much free memory, or below so much data.</summary>
-    private sealed record FailedIndex(IndexDefinition Definition, string Reason, long RetryAboveBytes, long RetryBelowBytes);
+    /// <summary>An index that was given up. It is built again with so much free memory, so little data, or once it is allowed.</summary>
+    private sealed record FailedIndex(
+        IndexDefinition Definition, string Reason, long RetryAboveBytes, long RetryBelowBytes, ulong? TrialHash);
 }

@@ -28,6 +28,7 @@ internal sealed record AlarmReport(SharedAlarm[] Alarms, string[] Missing)
     {
         AlarmCode.MemoryLow, AlarmCode.MemoryFull, AlarmCode.IdempotencyLow, AlarmCode.IdempotencyFull, AlarmCode.RightsOutdated,
         AlarmCode.BacklogFull,
+        AlarmCode.IndexLow, AlarmCode.IndexFull,
     }.ToDictionary(static code => code.Name());
 
     /// <summary>Merges the alarms that say the same. The first of them gives its code and text.</summary>

@@ -326,6 +326,7 @@ internal sealed class ShardRequest : StoreRequest
             CommandEnd.NoSpace => (ShardResult.Refused(noSpace ?? WouldFillMemory), null),
             CommandEnd.NoBacklogMemory => (ShardResult.Refused(Refusal.BacklogMemoryFull), null),
             CommandEnd.NoBacklogDisk => (ShardResult.Refused(Refusal.BacklogDiskFull), null),
+            CommandEnd.NoIndexSpace => (ShardResult.Refused(Refusal.IndexesFull), null),
             _ when reply == ReplyState.TooLarge => (default, RedisErrors.ReplyTooLarge(call.Options.MaxReplyBytes)),
             _ when reply == ReplyState.NoMemory => (WithoutMemory(from), null),
             _ => (default, "ERR the command hit a bug in gache, and has changed nothing. See the log of the shard's leader"),

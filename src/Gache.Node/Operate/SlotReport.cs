@@ -24,10 +24,16 @@ internal sealed record SlotReport(uint FeatureLevel, long StoreBytes, long MaxSt
     /// <summary>A fixed link is repeated less often: once in each period, and while it waits for the log.</summary>
     private const int ManyRepeats = 8;
 
+    /// <summary>The part of the store's memory that search indexes use, and the most that the leader's node can give them.</summary>
+    public (long Bytes, long MaxBytes) Indexes { get; init; } = (0, long.MaxValue);
+
     /// <summary>Reads the facts from a store, at a store time.</summary>
     public static SlotReport Of(KeyValueStore store, ulong time, long maxStoreBytes) => new(
         store.FeatureLevel, store.Bytes - store.PreimageBytes, maxStoreBytes, store.Reads is not null, store.EstimateSlotBytes(),
-        store.Links.All(time));
+        store.Links.All(time))
+    {
+        Indexes = (store.Indexes?.Bytes ?? 0, Math.Min(store.Indexes?.MaxBytes ?? long.MaxValue, maxStoreBytes)),
+    };
 
     /// <summary>Lists the groups of linked slots.</summary>
     /// <remarks>

@@ -11,22 +11,24 @@ namespace Gache.Replication.Apply;
 /// <param name="handOver">Runs an action on another thread.</param>
 internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan loan, Action<Action> handOver)
 {
+    private static readonly long LongestPauseTicks = ReplicaOptions.InTicks(TimeSpan.FromSeconds(5));
+
     private readonly DerivedIndexes? indexes = state.Store.Indexes;
     private IndexWork left;
     private bool isResting; // until the other thread asks for the next slice
     private bool isStarting = true;
     private bool hasLogged; // in this start
+    private long unpausedTick; // when no build had to wait for eviction
 
     /// <summary>True until the indexes have followed a start or a loaded snapshot. A later <c>FT.CREATE</c> does not count.</summary>
     public bool IsRebuilding => isStarting && (left & ~IndexWork.Keys) != IndexWork.None;
 
-    /// <summary>True while changed keys are not indexed. A leader then proposes nothing.</summary>
-    /// <remarks>So writes cannot outrun the indexes, and each check of the memory sees what all applied writes need.</remarks>
-    public bool IsBehind { get; private set; }
+    /// <summary>True while very many changed keys are not indexed. A leader then proposes nothing.</summary>
+    /// <remarks>Writes to indexed keys wait much earlier. This bounds the rest: expiry, eviction and plain deletes.</remarks>
+    public bool IsFarBehind { get; private set; }
 
-    /// <summary>A store may have been full before its restart, and its indexes must fit again.</summary>
-    /// <remarks>A node plans for a quarter above its limit. With more, the system could kill it at each start.</remarks>
-    private long FreeBytes => (Math.Min(space.OwnLimitBytes, long.MaxValue / 4) / 4 * (isStarting ? 5 : 4)) - state.Store.Bytes;
+    /// <summary>The indexes that a leader must write into its log as allowed; null if the log has them.</summary>
+    public IReadOnlyList<ulong>? ToAllow => IsRebuilding ? null : indexes?.ToAllow;
 
     /// <summary>Does a slice of the work. Call this after apply.</summary>
     /// <param name="hasCaughtUp">True once the store has what its shard had committed at this node's start.</param>
@@ -35,27 +37,35 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
     {
         isStarting |= state.IsLoading;
         if (indexes is null || state.IsLoading) return false;
-        bool wasBehind = IsBehind;
-        indexes.Work(isResting ? IndexWork.Keys : IndexWork.Keys | IndexWork.Slots, FreeBytes);
-        (left, IsBehind) = (indexes.Left, indexes.AreBehind);
+        (bool wasFarBehind, bool hadNothingToAllow) = (IsFarBehind, ToAllow is null);
+
+        // A build must not fill the store faster than the leader evicts. If eviction does not help, the build goes on, and fails.
+        bool waitsForEviction = indexes.TrialBytes > 0 && state.Evictor is not null
+            && state.Store.Bytes - state.Store.PreimageBytes > space.OwnLimitBytes / 20 * 19;
+        if (!waitsForEviction) unpausedTick = state.NowTick;
+        bool mayEvict = state.Evictor is { WillFreeMemory: true } && state.Since(unpausedTick) < LongestPauseTicks;
+        IndexWork allowed = waitsForEviction && mayEvict && !isStarting ? IndexWork.Keys : IndexWork.Keys | IndexWork.Slots;
+        indexes.Memory = new IndexMemory(space.OwnLimitBytes, mayEvict ? state.Evictor!.Keys : null, isStarting);
+        indexes.Work(isResting ? IndexWork.None : allowed);
+        (left, IsFarBehind) = (indexes.Left, indexes.AreFarBehind);
         if (IsRebuilding && !hasLogged) state.Logger.RebuildsIndexes();
         hasLogged |= IsRebuilding;
         if (hasCaughtUp && !IsRebuilding) isStarting = hasLogged = false;
-        if (left != IndexWork.None && !isResting)
+        if ((left & (allowed | IndexWork.LargeDocument)) != IndexWork.None && !isResting)
         {
-            // This thread may have clients to answer. So it does not loop, and their steps do no further slice of a build.
+            // This thread may have clients to answer. So it does not loop, and their steps do no further slice.
             isResting = true;
             handOver(() => state.Post(() => isResting = false));
         }
 
-        return wasBehind && !IsBehind;
+        return space.Indexes.TryRelease() || (wasFarBehind && !IsFarBehind) || (hadNothingToAllow && ToAllow is not null);
     }
 
     /// <summary>Lends the store for the next large document. Returns false if there is none.</summary>
     public bool TryLend()
     {
         if (state.IsLoading || !left.HasFlag(IndexWork.LargeDocument)) return false;
-        loan.Begin(() => indexes!.Work(IndexWork.LargeDocument, FreeBytes));
+        loan.Begin(() => indexes!.Work(IndexWork.LargeDocument));
         return true;
     }
 }

@@ -35,6 +35,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     private readonly List<RequestOperation> rehearsed = []; // by the present rehearsal
     private readonly Queue<(RequestOperation Request, ulong Index, ulong Term)> proposed = new();
     private readonly Queue<RequestOperation> waitingLong = new();
+    private readonly Queue<RequestOperation> behindIndexes = new(); // they write indexed keys, and others pass them meanwhile
     private readonly List<RequestOperation> heldTries = []; // of blocking commands, until those of older commands have come
     private bool awaitsApply; // the next rehearsal begins only when the whole log is applied
     private long rehearsedTick;
@@ -44,11 +45,11 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     private long acrossSlots; // before the present rehearsal
 
     /// <summary>True if requests wait for a rehearsal.</summary>
-    public bool IsWaiting => waiting.Count > 0;
+    public bool IsWaiting => waiting.Count > 0 || (behindIndexes.Count > 0 && space.Indexes.Admit() is not { BatchBytes: 0 });
 
     /// <summary>True if a long request may take its turn.</summary>
-    public bool IsLongDue =>
-        waitingLong.Count > 0 && state.NowTick >= restsUntilTick && waitingLong.Peek().Request.MayStopShard(state.Store);
+    public bool IsLongDue => waitingLong.Count > 0 && state.NowTick >= restsUntilTick && !space.Indexes.AreBehind
+        && waitingLong.Peek().Request.MayStopShard(state.Store);
 
     /// <summary>The size of the long request that <see cref="IsLongDue"/>, in bytes.</summary>
     public int NextLongBytes => waitingLong.Peek().Request.Bytes;
@@ -60,7 +61,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     public bool HasLent => lent is not null;
 
     /// <summary>True if no request waits, neither for a rehearsal nor for its entry.</summary>
-    public bool IsIdle => waiting.Count + waitingLong.Count + heldTries.Count + proposed.Count == 0 && lent is null;
+    public bool IsIdle => waiting.Count + behindIndexes.Count + waitingLong.Count + heldTries.Count + proposed.Count == 0 && lent is null;
 
     /// <summary>True if the store has the state that the next entry will meet.</summary>
     public bool IsLogApplied => state.AppliedIndex == core.LastIndex;
@@ -124,11 +125,13 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
 
     /// <summary>Takes the first request that waits for a rehearsal, or returns null.</summary>
     public RequestOperation? TakeWaiting() =>
-        waiting.TryDequeue(out RequestOperation? request) || waitingLong.TryDequeue(out request) ? request : TakeHeld(long.MaxValue);
+        waiting.TryDequeue(out RequestOperation? request) || behindIndexes.TryDequeue(out request) || waitingLong.TryDequeue(out request)
+            ? request
+            : TakeHeld(long.MaxValue);
 
     /// <summary>Takes a waiting request whose deadline is not after a tick, or a long one whose deadline has passed.</summary>
     public RequestOperation? TakeExpired(long tick) =>
-        TakeExpired(waiting, tick) ?? TakeHeld(tick) ?? TakeExpired(waitingLong, state.NowTick);
+        TakeExpired(waiting, tick) ?? TakeExpired(behindIndexes, tick) ?? TakeHeld(tick) ?? TakeExpired(waitingLong, state.NowTick);
 
     /// <summary>
     /// Rehearses as many waiting requests as fit, and proposes their entry. Call this only if <see cref="CanFollowLog"/>.
@@ -138,6 +141,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     {
         Refusal? noSpace = Begin(isLong: false);
         FollowLog();
+        while (rehearsal.Indexed is not { BatchBytes: 0 } && behindIndexes.TryDequeue(out RequestOperation? held)) waiting.Enqueue(held);
         for (int taken = 0; !rehearsal.IsFull && waiting.TryPeek(out RequestOperation? next); taken++)
         {
             if (taken % KeyValueStore.MaxExpected == 0) ExpectWaiting();
@@ -150,6 +154,12 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
             long dependent = rehearsal.DependentCommands;
             if (!TryRun(next, noSpace))
             {
+                if (rehearsal.WaitsForIndexes)
+                {
+                    behindIndexes.Enqueue(waiting.Dequeue());
+                    continue;
+                }
+
                 awaitsApply = true; // it may need the outcome of a plain write
                 break;
             }
@@ -168,7 +178,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     {
         Begin(isLong: false);
         FollowLog();
-        rehearsal.Limits = null;
+        (rehearsal.Limits, rehearsal.Indexed) = (null, null);
         change(rehearsal);
         return Propose(rehearsal.End()).Commands > 0;
     }
@@ -288,6 +298,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         (rehearsal.HasSpace, rehearsal.HasDiskSpace, rehearsal.IsLong) = (noSpace is null, !space.IsLow, isLong);
         (rehearsal.UsedReserve, acrossSlots) = (space.UsedReserve, rehearsal.CommandsAcrossSlots);
         rehearsal.Backlog = space.Backlog.Limits;
+        rehearsal.Indexed = space.Indexes.Admit();
         rehearsal.Begin(state.Now);
         return noSpace;
     }
@@ -339,6 +350,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         if (Planted.Is(PlantedFault.EffectsStampedLater)) Command.StampTime(effects[0], state.StoreTime + PlantedLateness);
         ulong index = core.ProposeAll(effects);
         Invariant.Holds(index != 0, "the core has not taken the entry of a rehearsal");
+        space.Indexes.Proposed(rehearsal.IndexedGrowthBytes);
 
         // Subscribers at followers get a message when it is applied there. All should apply a long request at the same time.
         if (rehearsal.HasMessages || rehearsal.IsLong) core.AnnounceCommitOf(index);

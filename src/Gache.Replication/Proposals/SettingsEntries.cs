@@ -8,6 +8,7 @@ internal sealed class SettingsEntries(StepState state, LevelSwitch levels)
 {
     private ShardSettings? logged; // in the log for all that this leader proposes in the term and level below
     private (ulong Term, uint Level) at;
+    private (ulong Term, ulong Index) lastOfIndexes;
 
     /// <summary>Call this before writes are proposed, once the term is applied. So none misses its notifications.</summary>
     public void ProposeIfDue()
@@ -17,9 +18,21 @@ internal sealed class SettingsEntries(StepState state, LevelSwitch levels)
         if (levels.Proposed < FeatureLevels.Fourth || !state.Core.TakesProposals || state.NoWrites is not null) return;
         (logged, at) = (known, (state.Core.Term, levels.Proposed));
         known = known.ForLevel(levels.Proposed);
-        if (state.Store.Settings.Includes(known)) return;
-        byte[] command = known.EncodeCommand();
+        if (!state.Store.Settings.Includes(known)) Propose(known);
+    }
+
+    /// <summary>Proposes the search indexes that the shard keeps. One entry is under way at a time. Null proposes nothing.</summary>
+    public void Allow(IReadOnlyList<ulong>? indexes)
+    {
+        if (indexes is null || levels.Proposed < FeatureLevels.Ninth || !state.Core.TakesProposals || state.NoWrites is not null) return;
+        if (lastOfIndexes.Term == state.Core.Term && lastOfIndexes.Index > state.AppliedIndex) return;
+        lastOfIndexes = (state.Core.Term, Propose(state.Settings.Known.ForLevel(levels.Proposed) with { AllowedIndexes = indexes }));
+    }
+
+    private ulong Propose(ShardSettings settings)
+    {
+        byte[] command = settings.EncodeCommand();
         Command.StampTime(command, state.Clock.Now());
-        state.Core.Propose(command);
+        return state.Core.Propose(command);
     }
 }

@@ -7,6 +7,7 @@ using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Backlogs;
 using Gache.Store.Commands;
+using Gache.Store.Effects;
 using Gache.Store.Transactions;
 
 namespace Gache.Replication.Proposals;
@@ -22,6 +23,10 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     /// <summary>True if writes of an earlier leadership wait for their outcome.</summary>
     public bool HasInherited => inherited.Count > 0;
 
+    /// <summary>True if a write can be proposed. None passes one that waits for the indexes: both may be of one connection (P14).</summary>
+    public bool HasWork => writes.First is { } first
+        && (space.Indexes.Admit() is not { BatchBytes: 0 } || space.Indexes.GrowthOf(first.Command) is null);
+
     /// <summary>Proposes the waiting writes, as many as a batch may have.</summary>
     /// <returns>Their number and size.</returns>
     public (int Commands, long Bytes) ProposeWrites()
@@ -32,8 +37,12 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         long bytes = 0;
         int count = 0;
         List<WriteOperation>? inDoubt = null;
+        IndexedWrites? indexed = space.Indexes.Admit();
+        long indexedBytes = 0;
         for (int i = 0; i < options.MaxBatchEntries && bytes < options.MaxBatchBytes && core.TakesProposals; i++)
         {
+            long? growth = indexed is not null && writes.First is { } next ? space.Indexes.GrowthOf(next.Command) : null;
+            if (growth is not null && indexedBytes >= indexed?.BatchBytes) break;
             if (!writes.TryTake(out WriteOperation? write)) break;
             if (write.Waiting is WaitingWrite { Permit.IsInDoubt: true })
             {
@@ -41,7 +50,8 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
                 continue;
             }
 
-            if (RefusalOf(write, time, isShort, backlog) is { } refusal)
+            Refusal? ofIndexes = growth > indexed?.MaxGrowthBytes ? Refusal.IndexesFull : null;
+            if ((RefusalOf(write, time, isShort, backlog) ?? ofIndexes) is { } refusal)
             {
                 answers.Refuse(write, refusal);
                 continue;
@@ -55,8 +65,10 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
             bytes += write.QueuedBytes;
             writes.Proposed.Add(write);
             count++;
+            indexedBytes += growth ?? 0;
         }
 
+        space.Indexes.Proposed(indexedBytes);
         foreach (WriteOperation later in inDoubt ?? []) writes.Add(later);
         writes.NoteLength(oldest: 0);
         if (count == 0) pacer.Taken(writes.Count, batch: 0);

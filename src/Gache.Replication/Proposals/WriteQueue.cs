@@ -22,6 +22,9 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
     /// <summary>When the first waiting write arrived.</summary>
     public long OldestSince => waitingSince.Oldest;
 
+    /// <summary>The first waiting write; null if there is none.</summary>
+    public WriteOperation? First => waiting.TryPeek(out WriteOperation? first) ? first : null;
+
     public void Add(WriteOperation write) => waiting.Enqueue(write);
 
     public bool TryTake([NotNullWhen(true)] out WriteOperation? write) => waiting.TryDequeue(out write);

@@ -45,7 +45,11 @@ internal sealed class Evictor
     /// <summary>True if that work is due although no write waits for it. A search that finds nothing is repeated once a tick.</summary>
     public bool IsDue => emptySearchTick != state.NowTick && HasWork;
 
-    private bool WillFreeMemory => CanEvict && (cold.MayExist || IsPending || store.IsBehind);
+    /// <summary>True unless the cache is empty, or nothing may be evicted now.</summary>
+    public bool WillFreeMemory => CanEvict && (cold.MayExist || IsPending || store.IsBehind);
+
+    /// <summary>True if eviction can free more than a trickle of new keys: a twentieth of the limit.</summary>
+    public bool HasReserve => WillFreeMemory && cold.LeftBytes >= space.MemoryBoundBytes / 20;
 
     /// <summary>An import would apply later changes to an evicted key, and leave a part of it.</summary>
     private bool CanEvict => store.FeatureLevel >= FeatureLevels.Third && state.NoWrites is null && !store.HasImportMark;
@@ -53,7 +57,10 @@ internal sealed class Evictor
     private bool IsPending => lastEntry.Term == state.Core.Term && lastEntry.Index > state.AppliedIndex;
 
     /// <summary>A fifth stays free, or will soon be.</summary>
-    private long ExcessBytes => (space.MemoryBoundBytes / 5) - space.FreeMemoryBytes - SoonFreeBytes;
+    private long ExcessBytes => (space.MemoryBoundBytes / 5) - space.FreeMemoryBytes - SoonFreeBytes - TrialBytes;
+
+    /// <summary>A new index gets half of that fifth without eviction. By then it is clear whether the index can fit.</summary>
+    private long TrialBytes => Math.Min(store.Indexes?.TrialBytes ?? 0, space.MemoryBoundBytes / 10);
 
     /// <summary>The memory that removed keys still hold. The size of collections that clients removed is unknown: a tenth.</summary>
     private long SoonFreeBytes => Math.Max(UnsweptBytes + OldRecordBytes, store.HasDroppedItems ? space.MemoryBoundBytes / 10 : 0);

@@ -54,6 +54,9 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>True if that holds for the disk of some voter.</summary>
     public bool IsBacklogDiskShort { get; private set; }
 
+    /// <summary>The space of the search indexes.</summary>
+    public IndexSpace Indexes => field ??= new IndexSpace(state, this);
+
     /// <summary>The free space of this node's disk, in bytes.</summary>
     public long FreeBytes { get; private set; }
 
@@ -82,7 +85,8 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     public long ExpectedSnapshotBytes => store.SnapshotBytes / 8 * 9; // it was 0.96 to 1.07 of that
 
     /// <summary>True if the shard can take slots of other shards.</summary>
-    public bool HasRoomForSlots => !IsLow && store.Bytes * 10 < MemoryBoundBytes * 9 && store.IdempotencyCount * 10 < Answers.Limit * 9;
+    public bool HasRoomForSlots => !IsLow && store.Bytes * 10 < MemoryBoundBytes * 9 && store.IdempotencyCount * 10 < Answers.Limit * 9
+        && (store.Indexes is not { } indexes || Indexes.UsedBytes < indexes.MaxBytes / 10 * 9);
 
     /// <summary>True if some commands that need space cannot be proposed now. Nothing changes this while a batch is proposed.</summary>
     public bool IsShort => IsLow || IsFull;

@@ -8,12 +8,14 @@ namespace Gache.Search.Results;
 
 /// <summary>
 /// Runs FT.INFO. Some clients read it by position, so it has all entries of RediSearch 2.10 in their order.
-/// Those about structures that gache lacks are 0. Like any query, it runs only on an index that is built.
+/// Those about structures that gache lacks are 0. During a build, num_docs includes the keys that are not indexed yet:
+/// LangChain names new keys by it, so a lower number would overwrite documents.
 /// </summary>
 internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definition)
 {
     private const double Megabyte = 1024 * 1024;
     private const int Entries = 34;
+    private const int Sizes = 6;
 
     internal override ShardScan Bind(MatchContext context, IDocuments documents, bool isOnlyPart)
     {
@@ -36,15 +38,17 @@ internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definit
 
     private protected override void Merge(PartReader[] parts, IReplyWriter writer, WorkMeter meter)
     {
+        long[] sizes = [.. Enumerable.Range(0, Sizes).Select(_ => parts.Sum(static part => part.Count()))];
+        Failures[] failures = [.. Enumerable.Range(0, 1 + Index.Fields.Length).Select(_ => ReadFailures(parts))];
+        long waiting = parts.Sum(static part => part.HasMore ? part.Count() : 0);
         bool hasStopWords = Index.StopWords != StopWords.English;
         writer.Map(Entries + (hasStopWords ? 1 : 0));
         WriteDefinition(writer);
-        WriteSizes(parts, writer);
-        Failures failures = ReadFailures(parts);
-        writer.Key("hash_indexing_failures"u8).Number(failures.Count);
+        WriteSizes(sizes, waiting, writer);
+        writer.Key("hash_indexing_failures"u8).Number(failures[0].Count);
         writer.Key("total_indexing_time"u8).Fraction(0);
-        writer.Key("indexing"u8).Number(0);
-        writer.Key("percent_indexed"u8).Fraction(1);
+        writer.Key("indexing"u8).Number(waiting > 0 ? 1 : 0);
+        writer.Key("percent_indexed"u8).Fraction(waiting > 0 ? sizes[0] / (double)(sizes[0] + waiting) : 1);
         ZeroCounts(writer, "number_of_uses", "cleaning");
         writer.Key("gc_stats"u8).Map(7);
         Zeros(writer, "bytes_collected", "total_ms_run", "total_cycles", "average_cycle_time_ms", "last_run_time_ms");
@@ -60,7 +64,7 @@ internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definit
         writer.Key("dialect_stats"u8).Map(4);
         ZeroCounts(writer, "dialect_1", "dialect_2", "dialect_3", "dialect_4");
         writer.Key("Index Errors"u8).Map(4);
-        WriteFailures(failures, writer);
+        WriteFailures(failures[0], writer);
         writer.Key("background indexing status"u8).Status("OK"u8);
         writer.Key("field statistics"u8).Array(Index.Fields.Length);
         foreach (Field field in Index.Fields)
@@ -68,7 +72,7 @@ internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definit
             writer.Map(3);
             WriteNames(field, writer);
             writer.Key("Index Errors"u8).Map(3);
-            WriteFailures(ReadFailures(parts), writer);
+            WriteFailures(failures[1 + field.Number], writer);
         }
     }
 
@@ -94,10 +98,10 @@ internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definit
         return sum;
     }
 
-    private static void WriteSizes(PartReader[] parts, IReplyWriter writer)
+    private static void WriteSizes(long[] sizes, long waiting, IReplyWriter writer)
     {
-        (long documents, long terms, long postings) = (NextSum(), NextSum(), NextSum());
-        (long invertedBytes, long vectorBytes, long allBytes) = (NextSum(), NextSum(), NextSum());
+        (long documents, long terms, long postings) = (sizes[0] + waiting, sizes[1], sizes[2]);
+        (long invertedBytes, long vectorBytes, long allBytes) = (sizes[3], sizes[4], sizes[5]);
         writer.Key("num_docs"u8).Number(documents);
         writer.Key("max_doc_id"u8).Number(documents);
         writer.Key("num_terms"u8).Number(terms);
@@ -112,8 +116,6 @@ internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definit
         Zeros(writer, "geoshapes_sz_mb");
         writer.Key("records_per_doc_avg"u8).Fraction(postings / Math.Max(1.0, documents));
         Zeros(writer, "bytes_per_record_avg", "offsets_per_term_avg", "offset_bits_per_record_avg");
-
-        long NextSum() => parts.Sum(part => part.Count());
     }
 
     private static void WriteNames(Field field, IReplyWriter writer)

@@ -27,7 +27,7 @@ internal sealed class LiveMemory : IDisposable
         if (host.Parts.Live.StoreCapacityBytes is not null) host.Parts.Live.Follow(Use);
     }
 
-    /// <summary>The limits of the search indexes. Requests and garbage keep half of the largest heap.</summary>
+    /// <summary>The limits of the search indexes. They may take half of the largest heap. Requests and garbage need the rest.</summary>
     public IndexOptions Indexes => new()
     {
         MaxBytes = MemoryBound.LargestHeapBytes / 2,

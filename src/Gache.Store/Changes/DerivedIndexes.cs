@@ -1,11 +1,24 @@
+using Gache.Store.Eviction;
+
 namespace Gache.Store.Changes;
 
 /// <summary>The search indexes of a store, as the store and the replica see them. They are no part of the replicated state.</summary>
 /// <remarks>Apply only marks the changed keys. The store's owner lets the indexes follow afterwards, in slices.</remarks>
-public abstract class DerivedIndexes
+/// <param name="store">The store.</param>
+/// <param name="maxBytes">The most memory that the node can give to indexes, whatever the store's limit is.</param>
+public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
 {
     /// <summary>The memory of the indexes, in bytes.</summary>
     public long Bytes { get; protected set; }
+
+    /// <summary>The part of <see cref="Bytes"/> in indexes that the shard has not allowed yet.</summary>
+    public long TrialBytes { get; protected set; }
+
+    /// <summary>The most memory that the node can give to indexes, in bytes.</summary>
+    public long MaxBytes => maxBytes;
+
+    /// <summary>The limits that <see cref="Work"/> obeys.</summary>
+    public IndexMemory Memory { get; set; } = new(long.MaxValue);
 
     /// <summary>The kinds of work that were left after the last call of <see cref="Work"/>.</summary>
     public IndexWork Left { get; protected set; }
@@ -13,14 +26,36 @@ public abstract class DerivedIndexes
     /// <summary>True if applied writes were not indexed yet after that call. A build does not count.</summary>
     public bool AreBehind { get; protected set; }
 
+    /// <summary>True if the marked keys use half of the memory that they may have.</summary>
+    public bool AreFarBehind { get; protected set; }
+
     /// <summary>Says why an index was given up, and what to do; null if none was.</summary>
     public string? Failure { get; protected set; }
 
+    /// <summary>The value that a leader wants for <see cref="Settings.ShardSettings.AllowedIndexes"/>; null if the log has it.</summary>
+    public IReadOnlyList<ulong>? ToAllow { get; protected set; }
+
+    /// <summary>The memory of the store without indexes, and without the old records that a snapshot keeps for a while.</summary>
+    protected long DataBytes => store.Bytes - store.PreimageBytes - Bytes;
+
+    /// <summary>Returns the limit of all indexes in bytes, given that of the store. A tenth of that stays for other keys.</summary>
+    public long LimitBytes(long storeLimitBytes) => LimitBytes(storeLimitBytes, DataBytes);
+
     /// <summary>Does one slice of each of the given kinds of work. It is cheap if there is none.</summary>
-    /// <param name="allowed">The kinds of work.</param>
-    /// <param name="freeBytes">The further memory that the first build of an index may take.</param>
-    public abstract void Work(IndexWork allowed, long freeBytes);
+    public abstract void Work(IndexWork allowed);
+
+    /// <summary>Returns true if an index takes a stored key with a value of this type.</summary>
+    public abstract bool Cover(ReadOnlySpan<byte> key, ValueKind kind);
+
+    /// <summary>Returns the limit of all indexes beside so much data, in bytes.</summary>
+    protected long LimitBytes(long storeLimitBytes, long dataBytes) => Math.Min(maxBytes, (storeLimitBytes / 10 * 9) - dataBytes);
 }
+
+/// <summary>The facts that decide whether an index fits.</summary>
+/// <param name="StoreLimitBytes">This node's limit on the store's memory.</param>
+/// <param name="Cache">The keys that may be evicted for a build; null if none can be.</param>
+/// <param name="IsStarting">True until the indexes have followed a start or a loaded snapshot.</param>
+public readonly record struct IndexMemory(long StoreLimitBytes, CacheKeys? Cache = null, bool IsStarting = false);
 
 /// <summary>The kinds of work that bring <see cref="DerivedIndexes"/> up to date.</summary>
 [Flags]
@@ -29,7 +64,7 @@ public enum IndexWork
     /// <summary>The indexes have the state of the store.</summary>
     None = 0,
 
-    /// <summary>Single keys have changed. A slice takes about 5 ms.</summary>
+    /// <summary>Single keys have changed. A slice takes about 1 ms.</summary>
     Keys = 1,
 
     /// <summary>Whole slots must be added or removed, as in a build. A slice takes about 1 ms.</summary>

@@ -45,6 +45,7 @@ public static class FeatureLevels
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch
     {
+        CommandKind.Settings when Settings.ShardSettings.NameIndexes(command[Command.HeadBytes..]) => Ninth,
         CommandKind.SetDocument => Eighth,
         _ when Command.IsTagged(command) => Seventh,
         _ when command.Length > StoreLimits.MaxKeyBytes && IsOverReleasedLimits(command) => Fifth,

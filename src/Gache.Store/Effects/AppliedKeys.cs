@@ -110,7 +110,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     protected KeyValueStore Store => store;
 
     /// <summary>The moment at which all commands run.</summary>
-    protected Moment Now { get; private protected set; }
+    public Moment Now { get; private protected set; }
 
     private Moment Shown => ShowsHeldDate ? Now with { RealDate = 0 } : Now;
 
@@ -448,6 +448,9 @@ public enum CommandEnd
 
     /// <summary>The command adds to the keys of <c>--overflow</c>, and their drain needs the rest of the disk space.</summary>
     NoBacklogDisk,
+
+    /// <summary>The command makes indexed keys larger, and the search indexes are at their limit.</summary>
+    NoIndexSpace,
 
     /// <summary>The caller of the command's function has a reason of its own, or the function has a fault.</summary>
     Failed,

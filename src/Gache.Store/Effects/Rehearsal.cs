@@ -98,7 +98,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         unsettled.Clear();
         Events = Store.Events;
         ForgetChangedSlots();
-        (followsTimeEntry, needsEntry) = (false, false);
+        (followsTimeEntry, needsEntry, IndexedGrowthBytes) = (false, false, 0);
         (table.IsRehearsing, reservedBytes, changes, HasMessages) = (true, 0, 0, false);
     }
 
@@ -116,7 +116,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         base.BeginCommand(slot, outdated);
         usedCompactBuffers = 0;
         reachedSlots.Clear();
-        (hasReachedRange, restsOnChanges, hasMetExpired) = (false, false, false);
+        (hasReachedRange, restsOnChanges, hasMetExpired, WaitsForIndexes) = (false, false, false, false);
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
         (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
@@ -284,8 +284,14 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (Verdict != CommandEnd.Done) return false;
         if (Events != KeyEvents.None) NoteExistence(slot, key);
         ref ChangedKey change = ref CollectionsMarshal.GetValueRefOrAddDefault(changed, key, out bool isKnown);
-        if (!isKnown) change = new ChangedKey(slot, undo.Keep(slot, key.Span) is { } old ? SizeOf(old) : 0, null);
-        if (!isKnown) NoteListed(slot, key.Span);
+        if (!isKnown)
+        {
+            change = undo.Keep(slot, key.Span) is { } old
+                ? new ChangedKey(slot, SizeOf(old), null, OldIndexedBytes: IndexedBytesOf(key.Span, old))
+                : new ChangedKey(slot, 0, null);
+            NoteListed(slot, key.Span);
+        }
+
         if (valueBytes is { } bytes)
         {
             writtenBytes += bytes - (change.ValueBytes ?? 0);
@@ -345,6 +351,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         fits |= Backlog is { } backlog && !IsRefused && AdmitToBacklog(backlog);
         if (stores && !HasSpace && !fits) Refuse(CommandEnd.NoSpace);
         CheckEntrySize();
+        if (Indexed is { } limits) AdmitToIndexes(limits);
     }
 
     private void CheckEntrySize()
@@ -361,7 +368,8 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <param name="Splice">The way from its value before the command to the new one, if the command has stored only one.</param>
     /// <param name="Source">The key that had its last value before the command; empty if the value is no such copy.</param>
     /// <param name="Kept">The rest of its document from before the command, if only splices have changed it.</param>
+    /// <param name="OldIndexedBytes">Its memory before the command, if an index took it then.</param>
     private record struct ChangedKey(
         int Slot, int OldBytes, int? ValueBytes, CompactItems? Edited = null, ValueSplice? Splice = null,
-        ReadOnlyMemory<byte> Source = default, List<KeptRange>? Kept = null);
+        ReadOnlyMemory<byte> Source = default, List<KeptRange>? Kept = null, long OldIndexedBytes = 0);
 }

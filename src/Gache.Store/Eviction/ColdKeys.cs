@@ -22,6 +22,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
     private readonly List<UInt128> samples = []; // last uses of the keys that this lap has spared
     private ulong[]? arrivals; // by slot: the shard's revision when the slot came from another shard
     private long spared;
+    private (long Last, long Present) sparedBytes = (long.MaxValue, 0); // by laps
     private long sparedInRow; // since the last cold key of this lap
     private long sampleEvery = 1;
     private UInt128 coldUpTo;
@@ -31,6 +32,9 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
 
     /// <summary>False if a whole lap has met no key, and none has come since.</summary>
     public bool MayExist { get; private set; } = true;
+
+    /// <summary>The memory of the keys that the last lap has left, in bytes; the greatest value before the first lap has ended.</summary>
+    public long LeftBytes => Math.Max(sparedBytes.Last, sparedBytes.Present);
 
     /// <summary>Continues the lap until the found keys have this many bytes, or until the work of one search is done.</summary>
     public List<byte[]> Search(long wantedBytes)
@@ -120,6 +124,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
         UInt128 lastUse = LastUseOf(record);
         if (lastUse <= coldUpTo) lapsWithoutFind = 0;
         else if (spared++ % sampleEvery == 0) AddSample(lastUse);
+        if (lastUse > coldUpTo) sparedBytes.Present += BytesOf(record);
         sparedInRow = lastUse <= coldUpTo ? 0 : sparedInRow + 1;
         return lastUse <= coldUpTo;
     }
@@ -145,6 +150,7 @@ public sealed class ColdKeys(KeyValueStore store, CacheKeys keys, RecentReads re
         lapsWithoutFind = samples.Count == 0 ? 0 : lapsWithoutFind + 1;
         coldUpTo = samples.Count == 0 ? UInt128.Zero : lapsWithoutFind > 2 ? UInt128.MaxValue : OldestQuarter();
         samples.Clear();
+        sparedBytes = (sparedBytes.Present, 0);
         (MayExist, hasLapMetKeys, hand, spared, sparedInRow, sampleEvery) = (hasLapMetKeys, false, (0, 0, []), 0, 0, 1);
     }
 }

@@ -4,7 +4,10 @@ using Gache.Store.Commands;
 namespace Gache.Store.Settings;
 
 /// <summary>The settings in a shard's state, and the body of a <see cref="CommandKind.Settings"/> command.</summary>
-/// <remarks>Format, little-endian: the leader's option (4 bytes), then the <see cref="ClusterSettings"/>.</remarks>
+/// <remarks>
+/// Format, little-endian: the leader's option (4 bytes), then the <see cref="ClusterSettings"/>. From feature level 9 on, the option may
+/// have its top bit set. Then the number of <see cref="AllowedIndexes"/> (2) and their hashes (8 each) come before the settings.
+/// </remarks>
 /// <param name="Cluster">The values that clients have set.</param>
 /// <param name="OptionEvents">The notifications that the leader's option asks for. Apply needs them, so they must be in the log.</param>
 public sealed record ShardSettings(ClusterSettings Cluster, KeyEvents OptionEvents)
@@ -12,8 +15,14 @@ public sealed record ShardSettings(ClusterSettings Cluster, KeyEvents OptionEven
     /// <summary>The bytes of settings at feature level 4. Longer ones need level 5.</summary>
     internal const int FixedBytes = sizeof(uint) + ClusterSettings.FixedBytes;
 
+    private const uint IndexesFlag = 1u << 31;
+
     /// <summary>The settings of a shard whose log has none.</summary>
     public static ShardSettings None { get; } = new(ClusterSettings.None, KeyEvents.None);
+
+    /// <summary>The hashes of the search indexes that a leader has built within their limit. Each replica keeps those.</summary>
+    /// <remarks>Null in a shard whose leaders have never said that, and in a command that leaves them as they are.</remarks>
+    public IReadOnlyList<ulong>? AllowedIndexes { get; init; }
 
     /// <summary>The notifications that the shard publishes.</summary>
     internal KeyEvents Events =>
@@ -23,7 +32,8 @@ public sealed record ShardSettings(ClusterSettings Cluster, KeyEvents OptionEven
     public bool Includes(ShardSettings other)
     {
         ArgumentNullException.ThrowIfNull(other);
-        return OptionEvents == other.OptionEvents && Cluster.Includes(other.Cluster);
+        return OptionEvents == other.OptionEvents && Cluster.Includes(other.Cluster)
+            && (other.AllowedIndexes is null || AllowedIndexes?.SequenceEqual(other.AllowedIndexes) is true);
     }
 
     /// <summary>Returns the part that the log of a shard of this feature level can hold.</summary>
@@ -42,14 +52,23 @@ public sealed record ShardSettings(ClusterSettings Cluster, KeyEvents OptionEven
     internal static ShardSettings? Parse(ReadOnlySpan<byte> bytes)
     {
         var reader = new ByteReader(bytes);
-        var events = (KeyEvents)reader.ReadUInt32();
-        return ClusterSettings.ReadFrom(ref reader) is { } cluster ? new(cluster, events) : null;
+        uint option = reader.ReadUInt32();
+        ulong[]? allowed = (option & IndexesFlag) == 0 ? null : new ulong[reader.ReadUInt16()];
+        for (int i = 0; i < allowed?.Length; i++) allowed[i] = reader.ReadUInt64();
+        return ClusterSettings.ReadFrom(ref reader) is { } cluster
+            ? new(cluster, (KeyEvents)(option & ~IndexesFlag)) { AllowedIndexes = allowed }
+            : null;
     }
+
+    /// <summary>Returns true if encoded settings have <see cref="AllowedIndexes"/>.</summary>
+    internal static bool NameIndexes(ReadOnlySpan<byte> bytes) => (new ByteReader(bytes).ReadUInt32() & IndexesFlag) != 0;
 
     internal ReadOnlyMemory<byte> Encode()
     {
         var writer = new ByteWriter();
-        writer.WriteUInt32((uint)OptionEvents);
+        writer.WriteUInt32((uint)OptionEvents | (AllowedIndexes is null ? 0 : IndexesFlag));
+        if (AllowedIndexes is not null) writer.WriteUInt16((ushort)AllowedIndexes.Count);
+        foreach (ulong hash in AllowedIndexes ?? []) writer.WriteUInt64(hash);
         Cluster.WriteTo(writer);
         return writer.WrittenMemory;
     }

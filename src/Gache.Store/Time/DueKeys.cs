@@ -70,6 +70,24 @@ internal sealed class DueKeys(NativeLedger ledger, BlockForest records)
         return covered == 0 ? copied : Math.Min(covered, copied);
     }
 
+    /// <summary>Returns true if a key whose time has come meets a condition. It leaves out the long keys, which are only counted.</summary>
+    public bool IsAnyDue(int slot, PassedTime now, Func<ReadOnlySpan<byte>, bool> condition)
+    {
+        if (trees is null || trees.IsEmpty(slot)) return false;
+        var cursor = default(BlockCursor);
+        Span<byte> from = stackalloc byte[sizeof(ulong)];
+        foreach (ulong first in (ReadOnlySpan<ulong>)[0, Dates.First])
+        {
+            for (cursor.SeekFrom(trees, slot, Name(from, first, default)); !cursor.IsAtEnd; cursor.MoveNext())
+            {
+                if (!now.Ends(BinaryPrimitives.ReadUInt64BigEndian(cursor.Record.Key))) break;
+                if (condition(cursor.Record.Key[sizeof(ulong)..])) return true;
+            }
+        }
+
+        return false;
+    }
+
     [SkipLocalsInit]
     public void Add(int slot, ulong due, ReadOnlySpan<byte> key)
     {

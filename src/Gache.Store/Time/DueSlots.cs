@@ -38,6 +38,19 @@ internal sealed class DueSlots
         NextAt = heap.Count == 0 ? ulong.MaxValue : heap[0].At;
     }
 
+    /// <summary>Lists the slots with a record that expires at or before a time. Do not change this object meanwhile.</summary>
+    public IEnumerable<int> SlotsUntil(ulong at)
+    {
+        if (NextAt > at) yield break;
+        for (Stack<int> open = new([0]); open.TryPop(out int place);)
+        {
+            if (place >= heap.Count || heap[place].At > at) continue;
+            yield return heap[place].Slot;
+            open.Push((2 * place) + 1);
+            open.Push((2 * place) + 2);
+        }
+    }
+
     public void Clear()
     {
         heap.Clear();

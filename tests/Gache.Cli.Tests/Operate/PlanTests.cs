@@ -148,6 +148,9 @@ public sealed class PlanTests : IDisposable
 
         Cluster(first with { Evicts = true }, second);
         AssertHas((await PlanAsync(line)).Output, "will evict keys");
+
+        Cluster(first with { LimitBytes = 1_000 * MiB, MaxIndexBytes = 50 * MiB }, second with { MaxIndexBytes = 50 * MiB });
+        AssertHas((await TypeAsync([.. line, "--yes"])).Errors, "the search indexes of shard aaaa0000 would use 50 MiB of 50 MiB");
     }
 
     [Fact]
@@ -271,7 +274,10 @@ public sealed class PlanTests : IDisposable
         {
             long[] bytes = new long[SlotRanges.Count];
             foreach (int slot in ClusterView.SlotsOf(json)) bytes[slot] = shard.BytesOf(slot);
-            var report = new SlotReportJson(shard.Level, bytes.Sum(), shard.LimitBytes, shard.Evicts, bytes, shard.Groups);
+            var report = new SlotReportJson(shard.Level, bytes.Sum(), shard.LimitBytes, shard.Evicts, bytes, shard.Groups)
+            {
+                IndexBytes = shard.MaxIndexBytes is null ? 0 : bytes.Sum() / 2, MaxIndexBytes = shard.MaxIndexBytes,
+            };
             string answer = JsonSerializer.Serialize(new MovesJson([], 0, 0) { Report = report }, Wire.Default.MovesJson);
             string plain = JsonSerializer.Serialize(new MovesJson([], 0, shard.ReleasedCount), Wire.Default.MovesJson);
             int asked = 0;
@@ -299,6 +305,9 @@ public sealed class PlanTests : IDisposable
         public Func<int, long> BytesOf { get; init; } = static _ => 0;
 
         public long LimitBytes { get; init; } = 100 * MiB;
+
+        /// <summary>If it is set, half of the memory is that of search indexes.</summary>
+        public long? MaxIndexBytes { get; init; }
 
         public uint Level { get; init; } = 5;
 

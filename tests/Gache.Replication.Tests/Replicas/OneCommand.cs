@@ -13,6 +13,8 @@ internal sealed class OneCommand : StoreRequest
     public OneCommand(bool isReadOnly, Func<AppliedKeys, bool> run, ReadLevel level = ReadLevel.Linearizable) =>
         (IsReadOnly, Level, this.run) = (isReadOnly, level, run);
 
+    public CommandEnd End { get; private set; }
+
     public override int Count => 1;
 
     public override int Bytes => 1;
@@ -27,6 +29,7 @@ internal sealed class OneCommand : StoreRequest
     {
         keys.BeginCommand(0, null);
         result = run(keys);
-        return keys.EndCommand(out _) != CommandEnd.EntryFull;
+        End = keys.EndCommand(out _);
+        return End != CommandEnd.EntryFull;
     }
 }

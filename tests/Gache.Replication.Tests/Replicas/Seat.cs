@@ -1,3 +1,4 @@
+using Gache.Commands.Indexes;
 using Gache.Log;
 using Gache.Log.Snapshots;
 using Gache.Node.Life;
@@ -54,6 +55,9 @@ internal sealed class Seat(Room room, string name) : IBackground
 
     /// <summary>The options for the next start.</summary>
     public ReplicaOptions Options { get; set; } = Room.ReplicaSizes;
+
+    /// <summary>The options of its search indexes for the next start; null for a store without any.</summary>
+    public IndexOptions? Indexes { get; set; }
 
     public KeyValueStore Store => start!.Store;
 
@@ -146,6 +150,7 @@ internal sealed class Seat(Room room, string name) : IBackground
         };
         End = null;
         start = ReplicaStart.OpenOrStaySilent(Disk, Data, who, Room.LogSizes, Room.CoreSizes, room.Random);
+        if (Indexes is not null) ShardIndexes.AttachTo(start.Store, Indexes);
         Replica = new Replica(new ReplicaParts
         {
             Identity = Identity, Core = start.Core, Log = start.Log, Submit = start.Log.Submit, Store = start.Store, Snapshots = start.Snapshots,

@@ -52,6 +52,21 @@ public sealed class SearchTests
         }
     }
 
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.TwoShards)]
+    public async Task Info_counts_all_documents_and_shows_progress_during_a_build(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLineAsync("CLIENT STANDALONE");
+        string text = string.Join(',', Enumerable.Range(0, 1_000));
+        await client.AskLinesAsync([.. Enumerable.Range(0, 1_000).Select(i => $"HSET d:{i} t {text}")]);
+        string[] replies = await client.AskLinesAsync(Create, "FT.INFO i", "FT.SEARCH i * LIMIT 0 0", "FT.INFO i");
+        Assert.Matches("num_docs :1000 .* indexing :1 percent_indexed \"0", replies[1]);
+        Assert.Matches("num_docs :1000 .* indexing :0 percent_indexed \"1\"", replies[3]);
+    }
+
     [Fact]
     public async Task Hashes_of_each_form_and_size_are_found_with_all_their_fields()
     {

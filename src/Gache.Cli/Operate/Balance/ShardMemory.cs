@@ -18,7 +18,14 @@ internal sealed record ShardMemory(string Shard, SlotReportJson? Report, long? A
     private const int EvictionPercent = 80;
 
     /// <summary>True if the moves would stand still, because the shard is too full.</summary>
-    public bool Overflows => Report is { Evicts: false } && Reaches(MaxPercent);
+    public bool Overflows => OverflowsStore || (AddedIndexBytes > 0 && IndexBytesAfter >= Report?.MaxIndexBytes / 100 * MaxPercent);
+
+    /// <summary>The part of <see cref="AddedBytes"/> that search indexes use.</summary>
+    private long AddedIndexBytes { get; init; }
+
+    private bool OverflowsStore => Report is { Evicts: false } && Reaches(MaxPercent);
+
+    private long IndexBytesAfter => (Report?.IndexBytes ?? 0) + AddedIndexBytes;
 
     private long BytesAfter => Report!.StoreBytes + (AddedBytes ?? 0);
 
@@ -39,8 +46,16 @@ internal sealed record ShardMemory(string Shard, SlotReportJson? Report, long? A
                 survey.ReportOf(id),
                 arriving[id].Any(slot => survey.ReportOf(owners[slot]!.Shard) is null) ? null
                     : arriving[id].Sum(survey.BytesOf) - leaving[id].Sum(survey.BytesOf),
-                arriving.Contains(id))),
+                arriving.Contains(id))
+            {
+                AddedIndexBytes = arriving[id].Sum(IndexBytesOf) - leaving[id].Sum(IndexBytesOf),
+            }),
         ];
+
+        // The size of a slot includes its share of the indexes.
+        long IndexBytesOf(int slot) => survey.ReportOf(owners[slot]!.Shard) is { StoreBytes: > 0 } giver
+            ? (long)((double)survey.BytesOf(slot) * giver.IndexBytes / giver.StoreBytes)
+            : 0;
     }
 
     /// <summary>Returns how full a shard is, in percent.</summary>
@@ -67,7 +82,12 @@ internal sealed record ShardMemory(string Shard, SlotReportJson? Report, long? A
     }
 
     /// <summary>Says why the moves do not fit.</summary>
-    public string WhyNot() =>
+    public string WhyNot() => OverflowsStore ? WhyStoreOverflows() :
+        $"the slots do not fit: the search indexes of shard {ClusterView.Short(Shard)} would use {ByteSize.Describe(IndexBytesAfter)} "
+        + $"of {ByteSize.Describe(Report!.MaxIndexBytes ?? 0)}. A shard accepts slots only while they use less than {MaxPercent} %. "
+        + "Nothing was moved. Give the shard's nodes more memory, drop an index, or move fewer slots to it";
+
+    private string WhyStoreOverflows() =>
         "the slots do not fit: "
         + $"shard {ClusterView.Short(Shard)} would use {Describe(BytesAfter)} of {ByteSize.Describe(Report!.MaxStoreBytes)}. "
         + $"A shard accepts slots only while it is less than {MaxPercent} % full. Nothing was moved. Raise the shard's --max-memory, "

@@ -13,6 +13,8 @@ internal static class SlotReportText
         "the shard's feature level. Below level 5, 'groups' covers only the time since the leader started");
     private static readonly Field StoreBytes = new("storeBytes", "integer", "the memory that the shard's data uses");
     private static readonly Field MaxStoreBytes = new("maxStoreBytes", "integer", "the memory limit for the shard's data");
+    private static readonly Field IndexBytes = new("indexBytes", "integer", "the part of 'storeBytes' that search indexes use");
+    private static readonly Field MaxIndexBytes = new("maxIndexBytes", "integer", "the most memory that the node can give to indexes");
     private static readonly Field Evicts = new("evicts", "boolean", "true if the shard evicts keys when memory is short");
     private static readonly Field SlotBytes = new("slotBytes", "array", "the memory used by each of the 16,384 slots")
     {
@@ -44,7 +46,7 @@ internal static class SlotReportText
     /// <summary>The field.</summary>
     public static Field Report { get; } = new("report", "object", "with report=true: the data for planning slot moves")
     {
-        Fields = [Level, StoreBytes, MaxStoreBytes, Evicts, SlotBytes, Groups],
+        Fields = [Level, StoreBytes, MaxStoreBytes, IndexBytes, MaxIndexBytes, Evicts, SlotBytes, Groups],
     };
 
     /// <summary>Writes the field. Only a user who may read all keys gets their prefixes (P13).</summary>
@@ -54,6 +56,8 @@ internal static class SlotReportText
         json.WriteNumber(Level.Name, report.FeatureLevel);
         json.WriteNumber(StoreBytes.Name, report.StoreBytes);
         json.WriteNumber(MaxStoreBytes.Name, report.MaxStoreBytes);
+        json.WriteNumber(IndexBytes.Name, report.Indexes.Bytes);
+        json.WriteNumber(MaxIndexBytes.Name, report.Indexes.MaxBytes);
         json.WriteBoolean(Evicts.Name, report.Evicts);
         json.WriteStartArray(SlotBytes.Name);
         foreach (long bytes in report.SlotBytes) json.WriteNumberValue(bytes);
