@@ -94,6 +94,10 @@ public sealed class Catalog
     public IndexDefinition? Find(ReadOnlySpan<byte> nameOrAlias) =>
         byName.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(nameOrAlias, out IndexDefinition? index) ? index : null;
 
+    /// <summary>Returns the aliases of an index.</summary>
+    public IEnumerable<byte[]> AliasesOf(byte[] indexName) =>
+        aliases.Where(alias => alias.Target.SequenceEqual(indexName)).Select(static alias => alias.Name);
+
     /// <summary>Writes the reply to FT._LIST.</summary>
     public void WriteList(IReplyWriter writer)
     {
@@ -106,13 +110,13 @@ public sealed class Catalog
     {
         if (Named(indexName) is null)
         {
-            writer.Error("Unknown index name");
+            writer.Error(ErrorOfMissing(indexName));
             return;
         }
 
-        Alias[] found = Array.FindAll(aliases, alias => alias.Target.SequenceEqual(indexName));
+        byte[][] found = [.. AliasesOf(indexName)];
         writer.Set(found.Length);
-        foreach (Alias alias in found) writer.Bulk(alias.Name);
+        foreach (byte[] alias in found) writer.Bulk(alias);
     }
 
     /// <summary>Runs FT.CREATE, ALTER, DROPINDEX, DROP, ALIASADD, ALIASUPDATE or ALIASDEL. The arguments begin with that name.</summary>
@@ -140,6 +144,10 @@ public sealed class Catalog
         }
     }
 
+    /// <summary>Begins with the error of RediSearch 2, and ends with that of Redis 8. Clients look for one or the other.</summary>
+    /// <remarks>FT.DROPINDEX has its own text, because Redis OM for Node.js compares all of it.</remarks>
+    internal static string ErrorOfMissing(byte[] name) => $"Unknown index name. {RefusedException.Show(name)}: no such index";
+
     private IndexDefinition? Named(byte[] name) => Find(name) is { } index && index.Name.SequenceEqual(name) ? index : null;
 
     private CatalogChange Create(IReadOnlyList<byte[]> args)
@@ -152,7 +160,7 @@ public sealed class Catalog
 
     private CatalogChange Alter(IReadOnlyList<byte[]> args)
     {
-        if (Find(args[1]) is not { } old) return new CatalogChange("Unknown index name");
+        if (Find(args[1]) is not { } old) return new CatalogChange(ErrorOfMissing(args[1]));
         IndexDefinition altered = SchemaParser.Alter(old, args);
         return new CatalogChange(null, new Catalog([.. indexes.Select(index => index == old ? altered : index)], aliases), altered);
     }

@@ -30,6 +30,9 @@ public abstract class IndexQuery
     /// <summary>Gets whether <see cref="WriteReply"/> may take long even for small parts.</summary>
     public virtual bool IsCostlyToMerge => false;
 
+    /// <summary>Gets the largest offset and the largest count that the query has in its limits.</summary>
+    public virtual (int Offset, int Count) LargestPage => default;
+
     /// <summary>Gets whether the query may run while keys still wait for a build. See <see cref="WithProgress"/>.</summary>
     public bool RunsDuringBuild => this is InfoQuery;
 
@@ -76,7 +79,7 @@ public abstract class IndexQuery
         IndexDefinition Searched() =>
             catalog.Find(args[1]) ?? throw new RefusedException($"No such index {RefusedException.Show(args[1])}");
 
-        IndexDefinition Described() => catalog.Find(args[1]) ?? throw new RefusedException("Unknown index name");
+        IndexDefinition Described() => catalog.Find(args[1]) ?? throw new RefusedException(Catalog.ErrorOfMissing(args[1]));
     }
 
     /// <summary>Merges the parts of shards that have no key in common, and writes one reply. The error of any part is the reply.</summary>

@@ -2,6 +2,7 @@ using System.Text;
 using Gache.Commands.Indexes;
 using Gache.Search;
 using Gache.Store.Changes;
+using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Time;
 using Xunit;
@@ -138,6 +139,21 @@ public sealed class ShardIndexesTests : IDisposable
         keys.Store.BeginRead();
         Assert.True(index.IsReadyFor(query, SlotSet.All, later));
         Assert.Equal(isOverdue, keys.Store.HasFoundOverdue(() => later));
+    }
+
+    [Fact]
+    public void Only_the_first_slice_of_a_drop_with_documents_begins_a_deletion()
+    {
+        Fill(new());
+        var deletions = new MassDeletions();
+        keys.Ask("DEL key1");
+        Assert.Null(deletions.BegunBy(keys.LastEntry));
+        foreach (bool isFirst in (bool[])[true, false])
+        {
+            keys.Run(DocumentRemoval.Of(OneIndex.Catalog.Indexes[0], [], ScanPosition.Start).Args);
+            Assert.True(keys.LoggedBytes > 0);
+            Assert.Equal(isFirst, deletions.BegunBy(keys.LastEntry) is not null);
+        }
     }
 
     private (LiveIndex Index, IndexQuery Query) Open(StoredCatalog catalog, string command)

@@ -94,7 +94,7 @@ public sealed class QueryTests
 
     [Theory]
     [InlineData("FT.SEARCH x *", "No such index x")]
-    [InlineData("FT.INFO x", "Unknown index name")]
+    [InlineData("FT.INFO x", "Unknown index name. x: no such index")]
     [InlineData("FT.SEARCH i (walk", "Syntax error at offset 1 near walk")]
     [InlineData("FT.SEARCH i `* red`", "Syntax error")]
     [InlineData("FT.SEARCH i %red%", "fuzzy")]

@@ -1,6 +1,7 @@
 using System.Globalization;
 using Gache.Primitives;
 using Gache.Redis.Admin;
+using Gache.Redis.Search;
 using Gache.Server.Options;
 using Gache.Store;
 using Gache.Store.Eviction;
@@ -27,6 +28,7 @@ internal static class RedisOptions
             line.Check(Size(line) == DefaultBulkBytes ? null : OptionValues.MaxValue(draft, $"{Size(line)}"))),
         ("timeout", static (draft, line) => line.Check(SettingOptions.OptionOf(SettingId.IdleSeconds)!.Set(draft, line.Value))),
         .. SettingTable.Rows.Where(static row => row.FileNames.Length > 0).Select(row => (string.Join(' ', row.FileNames), SetterOf(row))),
+        .. SearchSettings.Rows(ClusterSettings.None).Select(row => (row.Names[0], SetterOfSearch(row))),
         ("availability-zone", static (draft, line) => line.Check(line.Value is "" ? null : OptionValues.Zone(draft, line.Value))),
         ("loglevel", SetLogLevel),
         ("log-format", static (draft, line) => draft.LogFormat = line.OneOf("legacy", "json") == "json" ? LogFormat.Json : LogFormat.Plain),
@@ -66,6 +68,13 @@ internal static class RedisOptions
         line.Check(row.Give(draft, NearestLimit(draft, row.Id, line) ?? line.Value));
         if (row.Id == SettingId.Events && draft.Defaults.Events.HasFlag(KeyEvents.Misses))
             throw line.Refuse("gache does not support key-miss events: leave out the letter m");
+    };
+
+    /// <summary>Redis 8 needs no <c>loadmodule</c>, so each setting of search turns it on, too.</summary>
+    private static Action<OptionsDraft, Directive> SetterOfSearch(SettingRow row) => (draft, line) =>
+    {
+        line.Check(row.Give(draft, line.Value));
+        draft.Defaults = draft.Defaults with { HasJson = true };
     };
 
     /// <summary>Returns the nearest value if Redis takes a limit of the slow log or of scripts, but gache does not; else null.</summary>

@@ -100,6 +100,7 @@ public sealed class AclCommand
         @scripting @slow: eval eval_ro evalsha evalsha_ro fcall fcall_ro function|dump function|help function|kill function|list
         @scripting @slow: function|stats script|debug script|exists script|flush script|help script|kill script|load script|show
         @scripting @slow @write: function|delete function|flush function|load function|restore
+        @search @admin: ft.config
         @search @admin @slow: ft._list
         @search @dangerous @slow @write: ft.drop ft.dropindex
         @search @read: ft.aggregate ft.aliaslist ft.info ft.search

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using Gache.Commands.Scripts;
 using Gache.Search;
 using Gache.Store;
@@ -53,6 +54,7 @@ public static class DocumentRemoval
             break;
         }
 
+        (context.Stored as Rehearsal)?.NoteDroppedIndex(XxHash32.HashToUInt32(definition.Name));
         context.Reply.Array(3);
         context.Reply.Bulk(StoredCatalog.BytesOf(next.Slot));
         context.Reply.Bulk(next.After.Span);

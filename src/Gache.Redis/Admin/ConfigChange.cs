@@ -125,7 +125,8 @@ internal sealed class ConfigChange(RedisSession session)
             ? new(ErrorKind.UnsupportedSetting, "ERR CONFIG SET does not support key-miss events: leave out the letter m")
             : null,
         <= SettingId.MaxTrackedKeys => exchange.HasEarlierLevels ? NeedsUpgrade : null,
-        SettingId.Overflow => session.Host.Settings.Levels.IsAnyBelow(FeatureLevels.Ninth) ? NeedsUpgrade : null,
+        SettingId.Overflow or SettingId.SearchDialect or SettingId.MaxSearchResults or SettingId.MaxAggregateResults =>
+            session.Host.Settings.Levels.IsAnyBelow(FeatureLevels.Ninth) ? NeedsUpgrade : null, // older nodes would not obey them
         < SettingId.FirstOfEncodings => session.Host.Settings.Levels.IsAnyBelowFifth ? NeedsUpgrade : null,
         _ => null, // it has no effect, so no log needs it
     };

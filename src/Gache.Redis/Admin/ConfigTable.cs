@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.Node.Access;
+using Gache.Redis.Search;
 using Gache.Store;
 using Gache.Store.Settings;
 
@@ -83,6 +84,9 @@ internal static class ConfigTable
         values = values with { MaxStoreBytes = values.MaxStoreBytes ?? server.Shard?.Status.MaxStoreBytes ?? 0 };
         foreach (SettingRow row in SettingTable.Rows.Where(row => mayObserve || !row.NeedsObserve).Concat(Tunings(server.Live.Known)))
             foreach (string name in row.Names) yield return new(name, Text(row.Show(values)), row);
+
+        foreach (SettingRow row in server.HasJson ? SearchSettings.Rows(server.Live.Known.Cluster) : [])
+            yield return new(row.Names[0], Text(row.Show(values)), row);
 
         yield return new(Policy, server.Settings.EvictionPolicy);
     }

@@ -31,6 +31,7 @@ internal static class SearchCommands
         Query("FT.INFO", "index", -2, "describes an index"),
         new("FT.ALIASLIST", CommandGroup.Search, "index", 2, "lists the aliases of an index") { Later = ListAsync },
         new("FT._LIST", CommandGroup.Search, "", -1, "lists the indexes") { Later = ListAsync },
+        SearchSettings.Command,
     ];
 
     /// <summary>Returns the error unless a client may use all keys that an index can ever have (P13); null for no index.</summary>
@@ -58,7 +59,8 @@ internal static class SearchCommands
         session.Login.Identify(out Grant grant);
         RespError? error = args.Length > MaxCommandBytes
             ? TooLarge
-            : await new SearchRun(session, grant, args.ToArrays()).RunAsync(reply).ConfigureAwait(false);
+            : await new SearchRun(session, grant, SearchSettings.WithDialect(args, session.Host.Live.Values)).RunAsync(reply)
+                .ConfigureAwait(false);
         if (error is not null) reply.Error(error);
     }
 

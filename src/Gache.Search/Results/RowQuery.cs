@@ -8,6 +8,9 @@ internal sealed class RowQuery(IndexDefinition definition, Plan plan) : IndexQue
 {
     public override bool IsCostlyToMerge => plan.HasSteps;
 
+    public override (int Offset, int Count) LargestPage => (
+        plan.Stages.Max(static stage => stage.Page.Offset), plan.Stages.Max(static stage => stage.Page == Page.All ? 0 : stage.Page.Count));
+
     internal override VectorScan? PrepareScan(SearchIndex index) => VectorScan.Prepare(plan.Query, index);
 
     internal override ShardScan Bind(MatchContext context, IDocuments documents, bool isOnlyPart) =>

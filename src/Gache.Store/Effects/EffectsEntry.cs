@@ -132,4 +132,9 @@ public ref struct EffectsEntry
 /// <summary>Names a request that a member has forwarded to its leader, so that the member finds the outcome in the log.</summary>
 /// <param name="Process">The random number of the member's process. So an entry from before a restart never matches.</param>
 /// <param name="Number">The number of the request in that process.</param>
-public readonly record struct ReceiptId(ulong Process, ulong Number);
+public readonly record struct ReceiptId(ulong Process, ulong Number)
+{
+    /// <summary>Stands for no process. Such a receipt marks a slice of <c>FT.DROPINDEX DD</c>, and its number names the index.</summary>
+    /// <remarks>Members skip the receipts of other processes. So those of earlier versions can apply the entry.</remarks>
+    internal const ulong OfDroppedIndex = 0;
+}

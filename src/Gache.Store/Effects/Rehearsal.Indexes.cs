@@ -6,6 +6,8 @@ namespace Gache.Store.Effects;
 /// <summary>The limits of writes to the keys that search indexes take.</summary>
 public sealed partial class Rehearsal
 {
+    private uint? droppedIndex; // by the present command
+
     /// <summary>The limits; null if the store has no index.</summary>
     public IndexedWrites? Indexed { get; set; }
 
@@ -14,6 +16,17 @@ public sealed partial class Rehearsal
 
     /// <summary>True if the last command got <see cref="CommandEnd.EntryFull"/> because it must wait for the indexes.</summary>
     public bool WaitsForIndexes { get; private set; }
+
+    /// <summary>Notes that the present command is a slice of <c>FT.DROPINDEX DD</c>, so that members log a restore point.</summary>
+    /// <param name="index">A hash of the index's name. It is short, because the high bits of a receipt's number are flags.</param>
+    public void NoteDroppedIndex(uint index) => droppedIndex = index;
+
+    private void MarkDroppedIndex(bool hasChanged)
+    {
+        if (droppedIndex is { } index && hasChanged && ReceiptCapacity >= reservedBytes)
+            AddReceipt(new ReceiptId(ReceiptId.OfDroppedIndex, index), []);
+        droppedIndex = null;
+    }
 
     /// <summary>Returns the memory of a key with its items, but without its expiry; 0 if no index takes it.</summary>
     private long IndexedBytesOf(ReadOnlySpan<byte> key, BlockRecord record) =>

@@ -209,6 +209,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (isLarge) changed.TrimExcess();
         existedAtLastEvent = null;
         hasChanged = effects.Length > before.Effects || (mayFillGroup && parts.Count > 0);
+        MarkDroppedIndex(hasChanged);
         if (hasChanged)
         {
             ChangingCommands++;

@@ -12,12 +12,12 @@ public sealed class MassDeletions
 
     private const int MaxPrefixes = 64;
 
-    private readonly Dictionary<ulong, (int Slot, ulong Time)> lastSlices = []; // by the hash of the prefix
+    private readonly Dictionary<ulong, (int Slot, ulong Time)> lastSlices = []; // by the hash of the prefix, or of an index's name
 
     /// <summary>Returns the deletion that a command begins, or null. Call this for the commands in the order of the log.</summary>
     public MassDeletion? BegunBy(ReadOnlySpan<byte> command)
     {
-        if (EffectsEntry.TryOpen(command, out EffectsEntry effects)) return effects.IsFlush ? FlushOf(effects) : null;
+        if (EffectsEntry.TryOpen(command, out EffectsEntry effects)) return effects.IsFlush ? FlushOf(effects) : DropOf(effects, command);
         if ((CommandKind)command[0] != CommandKind.DeleteRange) return null;
         DeleteRangeCommand slice = DeleteRangeCommand.Parse(Command.WithoutTag(command)[Command.HeadBytes..])!;
         ulong prefix = XxHash3.HashToUInt64(slice.Prefix.Span);
@@ -37,9 +37,24 @@ public sealed class MassDeletions
         DatabaseFlush? flush = effects.TryReadEffect(out KeyEffect effect) ? DatabaseFlush.Parse(effect.Value) : null;
         return new MassDeletion("a flush", flush?.First == flush?.Last ? flush?.First : null);
     }
+
+    private MassDeletion? DropOf(EffectsEntry effects, ReadOnlySpan<byte> command)
+    {
+        while (effects.TryReadReceipt(out ReceiptId id, out ReadOnlySpan<byte> content))
+        {
+            if (id.Process != ReceiptId.OfDroppedIndex || !content.IsEmpty) continue;
+            ulong time = Command.TimeOf(command);
+            bool continues = lastSlices.TryGetValue(id.Number, out var last) && time < last.Time + PauseMilliseconds;
+            if (lastSlices.Count >= MaxPrefixes) lastSlices.Clear();
+            lastSlices[id.Number] = (0, time);
+            if (!continues) return new MassDeletion("FT.DROPINDEX DD", Database: 0);
+        }
+
+        return null;
+    }
 }
 
-/// <summary>A flush or a deletion by prefix.</summary>
-/// <param name="Name">Says which of the two it is, such as "a flush".</param>
+/// <summary>A flush, a deletion by prefix, or the drop of an index with its documents.</summary>
+/// <param name="Name">Says which of them it is, such as "a flush".</param>
 /// <param name="Database">The database of its keys; null if they may be in several.</param>
 public readonly record struct MassDeletion(string Name, int? Database);

@@ -74,8 +74,20 @@ public enum SettingId
     /// <summary>How far the archives reach: a date, a blank, the shards that have slots in them, and a report of each.</summary>
     Archive = 40,
 
+    /// <summary><see cref="SettingValues.SearchDialect"/>. This and the next two need feature level 9.</summary>
+    SearchDialect = 50,
+
+    /// <summary><see cref="SettingValues.MaxSearchResults"/>.</summary>
+    MaxSearchResults = 51,
+
+    /// <summary><see cref="SettingValues.MaxAggregateResults"/>.</summary>
+    MaxAggregateResults = 52,
+
     /// <summary>The first of 32 ids for Redis's tuning of encodings. Clients only read these numbers back.</summary>
     FirstOfEncodings = 64,
+
+    /// <summary>The first of 64 ids for the tuning of RediSearch. Clients only read these texts back.</summary>
+    FirstOfSearch = 96,
 }
 
 /// <summary>The values of <c>--redis-reads</c>.</summary>
@@ -145,6 +157,15 @@ public sealed record SettingValues
     /// <summary>Limits the messages that wait for one subscriber.</summary>
     public SubscriberBuffer SubscriberBuffer { get; init; } = SubscriberBuffer.Default;
 
+    /// <summary>The dialect of a search that names none.</summary>
+    public int SearchDialect { get; init; } = 1;
+
+    /// <summary>The largest offset and count that <c>FT.SEARCH</c> may ask for; -1 for any.</summary>
+    public long MaxSearchResults { get; init; } = -1;
+
+    /// <summary>The same for <c>FT.AGGREGATE</c>.</summary>
+    public long MaxAggregateResults { get; init; } = -1;
+
     /// <summary>Returns the lowest and the highest value that a client may set.</summary>
     public static (long Least, long Most) RangeOf(SettingId id) => id switch
     {
@@ -170,6 +191,9 @@ public sealed record SettingValues
             MaxTrackedKeys = set.ValueOf(SettingId.MaxTrackedKeys) ?? MaxTrackedKeys,
             LastBackupSeconds = set.ValueOf(SettingId.LastBackup) ?? LastBackupSeconds,
             HasJson = set.ValueOf(SettingId.Json) is { } json ? json == 1 : HasJson,
+            SearchDialect = (int?)set.ValueOf(SettingId.SearchDialect) ?? SearchDialect,
+            MaxSearchResults = set.ValueOf(SettingId.MaxSearchResults) ?? MaxSearchResults,
+            MaxAggregateResults = set.ValueOf(SettingId.MaxAggregateResults) ?? MaxAggregateResults,
             IdleSeconds = set.ValueOf(SettingId.IdleSeconds) ?? IdleSeconds,
             SubscriberBuffer = SubscriberBuffer.Parse(set.TextOf(SettingId.SubscriberBuffer)) ?? SubscriberBuffer,
             Evict = set.TextOf(SettingId.Evict) is { } list ? ClusterOption.Evict.Read(this, list).Evict : Evict,

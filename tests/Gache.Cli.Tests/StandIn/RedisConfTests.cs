@@ -33,6 +33,16 @@ public sealed class RedisConfTests : IDisposable
     }
 
     [Fact]
+    public void Settings_of_search_turn_it_on_and_are_obeyed_or_refused()
+    {
+        ServerOptions options = Translate("--search-default-dialect", "2", "--search-max-search-results", "50000").Options;
+
+        Assert.Equal((true, 2, 50_000), (options.Defaults.HasJson, options.Defaults.SearchDialect, options.Defaults.MaxSearchResults));
+        Assert.True(Translate("--search-workers", "8", "--search-ext-load", "").Options.Defaults.HasJson);
+        Assert.Throws<StartException>(() => Translate("--search-min-prefix", "1"));
+    }
+
+    [Fact]
     public void TTLs_run_while_the_server_is_stopped_unless_a_variable_turns_that_off()
     {
         Assert.True(Translate("--timeout", "5").Options.Defaults.CountsDowntime);

@@ -54,8 +54,8 @@ public sealed class IndexLimitTests
         Assert.Same(Refusal.IndexesFull, Put(room, 0, 2_000)[^1].Refusal);
         Assert.InRange(room.Leader.Store.Bytes, Limit / 100 * 89, Limit / 100 * 92);
         long indexBytes = room.Leader.Store.Indexes!.Bytes;
-        for (int i = 0; Write(room, [Command.EncodeSet(Encoding.ASCII.GetBytes($"{i}"), new byte[100_000])])[0].Refusal is null; i++)
-            Assert.True(i < 100);
+        for (int i = 0; Write(room, [Command.EncodeSet(Encoding.ASCII.GetBytes($"{i}"), new byte[4_000])])[0].Refusal is null; i++)
+            Assert.True(i < 1_000);
 
         Restart(room, Limit);
         Assert.Null(room.Leader.Store.Indexes!.Failure);

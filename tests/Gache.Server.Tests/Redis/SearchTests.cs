@@ -127,6 +127,28 @@ public sealed class SearchTests
     }
 
     [Fact]
+    public async Task A_setting_is_obeyed_or_refused_unless_it_is_tuning()
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
+        using RespClient client = await node.ConnectAsync();
+        const string Compared = "FT.SEARCH i @n>0 NOCONTENT";
+        (string Command, string Reply)[] steps =
+        [
+            (Create, "OK"), ("HSET d:a n 1", ":1"), (Compared, "-Syntax error"),
+            ("FT.CONFIG SET default_dialect 2", "OK"), (Compared, "[:1 \"d:a\"]"), ($"{Compared} DIALECT 1", "-Syntax error"),
+            ("CONFIG GET search-default-dialect", "[\"search-default-dialect\" \"2\"]"),
+            ("CONFIG SET search-max-search-results 20", "OK"), ($"{All} LIMIT 0 20", "[:1"), ("FT.AGGREGATE i * LIMIT 0 21", "[:1"),
+            ($"{All} LIMIT 0 21", "-LIMIT exceeds maximum of 20"), ($"{All} LIMIT 21 1", "-OFFSET exceeds maximum of 20"),
+            ("FT.CONFIG SET MAXSEARCHRESULTS -1", "OK"), ($"{All} LIMIT 0 21", "[:1"),
+            ("FT.CONFIG GET MAXSEARCHRESULTS", "[[\"MAXSEARCHRESULTS\" \"unlimited\"]]"),
+            ("FT.CONFIG SET TIMEOUT 100", "OK"), ("FT.CONFIG GET TIMEOUT", "[[\"TIMEOUT\" \"100\"]]"), ("FT.CONFIG SET TIMEOUT x", "-ERR"),
+            ("FT.CONFIG SET MINPREFIX 2", "OK"), ("FT.CONFIG SET MINPREFIX 1", "-ERR"), ("FT.CONFIG SET NONE 1", "-Invalid option"),
+        ];
+        foreach ((string command, string reply) in steps)
+            Assert.StartsWith(reply, await client.AskLineAsync(command), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Transactions_and_scripts_name_the_way_to_search()
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader);
@@ -152,6 +174,7 @@ public sealed class SearchTests
         [
             "FT.SEARCH wide *", "FT.SEARCH alias *", "FT.INFO wide", "FT.TAGVALS wide t", "FT.AGGREGATE wide *", "FT.DROPINDEX i DD",
             "FT.DROPINDEX i", "FT.CREATE all SCHEMA t TAG", "FT.ALIASUPDATE alias own", "FT.ALIASDEL alias",
+            "FT.CONFIG SET TIMEOUT 1",
         ];
         Assert.All(await client.AskLinesAsync(forbidden), static reply => Assert.StartsWith("-NOPERM", reply, StringComparison.Ordinal));
     }

@@ -97,23 +97,39 @@ public sealed class IndexImportTests
     }
 
     [Fact]
-    public async Task Files_backups_and_exports_warn_only_if_they_leave_out_indexes()
+    public async Task Files_and_exports_warn_only_if_they_leave_out_indexes()
     {
         await using TransferRig rig = await TransferRig.StartRealAsync();
-        using var http = new HttpClient();
-        var backup = new Uri($"http://127.0.0.1:{rig.Port}/backup");
         foreach (bool hasIndex in (bool[])[false, true])
         {
             if (hasIndex) await rig.Client.AskLineAsync("FT.CREATE i SCHEMA f TAG");
             Check(NotFromFile, await rig.ImportAsync(Encoding.Latin1.GetBytes(hasIndex ? WithAlias : ModuleState + "\0\0" + End)));
             Check(NotFromFile, await rig.ImportAsync(Encode("SELECT 0", hasIndex ? "FT._CREATEIFNX i SCHEMA f TAG" : "SET a 1")));
-            Check(NotFromFile, await rig.ImportAsync(await http.GetByteArrayAsync(backup, TestContext.Current.CancellationToken)));
             Check("search indexes", await rig.ExportAsync());
             Check("search indexes", await rig.ExportAsync("--format", "rdb"));
 
             void Check(string warning, TransferResult result) =>
                 Assert.True(result.ExitCode == 0 && result.Errors.Contains(warning, StringComparison.Ordinal) == hasIndex, result.Errors);
         }
+    }
+
+    [Fact]
+    public async Task A_backup_brings_back_the_missing_indexes_and_aliases_of_its_keys()
+    {
+        await using TransferRig rig = await TransferRig.StartRealAsync();
+        await rig.Client.AskLinesAsync(
+            "FT.CREATE a PREFIX 1 a: SCHEMA f TAG", "FT.CREATE b PREFIX 1 b: SCHEMA f TAG", "FT.CREATE kept SCHEMA f TAG",
+            "FT.ALIASADD shop a", "FT.ALIASADD moved a", "HSET a:1 f x", "HSET b:1 f x");
+        using var http = new HttpClient();
+        byte[] backup = await http.GetByteArrayAsync(new Uri($"http://127.0.0.1:{rig.Port}/backup"), TestContext.Current.CancellationToken);
+        await rig.Client.AskLinesAsync("FT.DROPINDEX a DD", "FT.DROPINDEX b", "FT.ALTER kept SCHEMA ADD g TAG", "FT.ALIASADD moved kept");
+
+        Assert.Equal(1, (await rig.ImportAsync(backup, "--verify", "--prefix", "b:")).ExitCode);
+        Assert.Equal(0, (await rig.ImportAsync(backup, "--prefix", "a:")).ExitCode);
+        string[] questions = ["FT._LIST", "FT.SEARCH shop @f:{x} NOCONTENT", "FT.ALIASLIST kept"];
+        Assert.Equal(["[kept a]", "[:1 \"a:1\"]", "[\"moved\"]"], await rig.Client.AskLinesAsync(questions));
+        Assert.Equal(0, (await rig.ImportAsync(backup, "--db", "0")).ExitCode);
+        Assert.Equal(["[kept a b]", "[]"], await rig.Client.AskLinesAsync("FT._LIST", "FT.TAGVALS kept g"));
     }
 
     private static async Task ImportAsync(TransferRig rig, int exitCode, string message, params string[] args)

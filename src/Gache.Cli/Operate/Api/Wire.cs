@@ -141,7 +141,8 @@ internal sealed record MovesJson([property: JsonRequired] MoveJson[] Moves, [pro
 /// <summary>The memory of a shard and of each of its slots, and the slots that its clients use together.</summary>
 internal sealed record SlotReportJson(
     uint FeatureLevel, long StoreBytes, long MaxStoreBytes, bool Evicts,
-    [property: JsonRequired] long[] SlotBytes, [property: JsonRequired] GroupJson[] Groups, long IndexBytes = 0, long? MaxIndexBytes = null);
+    [property: JsonRequired] long[] SlotBytes, [property: JsonRequired] GroupJson[] Groups,
+    long IndexBytes = 0, long? MaxIndexBytes = null);
 
 /// <summary>Slots that clients use together.</summary>
 internal sealed record GroupJson(

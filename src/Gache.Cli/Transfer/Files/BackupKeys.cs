@@ -1,6 +1,8 @@
 using Gache.Cli.Transfer.Model;
+using Gache.Commands.Indexes;
 using Gache.Commands.Scripts.Functions;
 using Gache.Rdb;
+using Gache.Search;
 using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Effects;
@@ -24,8 +26,8 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
     /// <summary>The code of the backup's libraries of functions. It is known after the last key.</summary>
     public List<byte[]> Libraries { get; } = [];
 
-    /// <summary>True if the backup has search indexes. It is known after the last key.</summary>
-    public bool HasIndexes { get; private set; }
+    /// <summary>The backup's search indexes and aliases. They are known after the last key.</summary>
+    public Catalog Indexes { get; private set; } = Catalog.Empty;
 
     /// <summary>Loads one slot after the other, and returns the store while it has that slot.</summary>
     /// <param name="backup">The backup, at its start.</param>
@@ -104,7 +106,8 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
             var now = new Moment(0, (ulong)(countsDowntime ? backup.Begun : clock.GetUtcNow()).ToUnixTimeMilliseconds());
             var keys = new SlotKeys(store, slot, now);
             if (slot == FunctionsSlot) Libraries.AddRange(StoredLibraries.TextsIn(keys.Context));
-            if (slot == IndexesSlot) HasIndexes = keys.Context.Stored.Find(ReservedKeys.IndexCatalog.ToArray()).Exists;
+            if (slot == IndexesSlot)
+                Indexes = StoredCatalog.Empty.UpdatedTo(keys.Context.Stored.Find(ReservedKeys.IndexCatalog.ToArray()).Value).Catalog;
             foreach ((RdbKey key, ExpiryKind expiry) in keys.Read(selection))
                 yield return RdbItems.ToKey(key) with { IsExpiryAssumed = !countsDowntime && expiry != ExpiryKind.AtDate };
         }

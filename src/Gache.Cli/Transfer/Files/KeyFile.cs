@@ -2,6 +2,7 @@ using Gache.Cli.Transfer.Files.AppendOnly;
 using Gache.Cli.Transfer.Indexes;
 using Gache.Cli.Transfer.Model;
 using Gache.Rdb;
+using Gache.Search;
 using Gache.Store;
 using Gache.Store.Backups;
 
@@ -38,6 +39,9 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
 
     /// <summary>The code of the file's libraries of functions. It is known after the last key.</summary>
     public List<byte[]> Libraries { get; private set; } = [];
+
+    /// <summary>The search indexes and aliases of a backup. They are known after the last key.</summary>
+    public Catalog Indexes { get; private set; } = Catalog.Empty;
 
     /// <summary>Returns the chosen keys.</summary>
     /// <exception cref="TransferException">The file cannot be read. The enumeration may throw this, too.</exception>
@@ -104,7 +108,7 @@ internal sealed class KeyFile(InputFiles input, TransferReport report, TimeProvi
         using FileStream? owned = copy;
         var keys = new BackupKeys(() => Rewind(copy), clock, CountsDowntime);
         foreach (SourceKey key in keys.Read(selection)) yield return Comparable(key);
-        if (keys.HasIndexes) ServerIndexes.WarnOfFile(selection, report);
+        Indexes = keys.Indexes;
         TakeLibraries(keys.Libraries, selection);
     }
 

@@ -17,7 +17,7 @@ internal sealed class IndexCopier(RespSession source, RespSession target, KeySel
     private readonly ServerIndexes from = new(source);
     private readonly ServerIndexes to = new(target);
 
-    // gache answers FT.INFO only when the index is built. A live import must not wait for that at each copy.
+    // gache 0.6 answers FT.INFO only when the index is built. A live import must not wait for that at each copy.
     private readonly Dictionary<string, string[]> created = [];
     private HashSet<string> possibleAliases = [];
 

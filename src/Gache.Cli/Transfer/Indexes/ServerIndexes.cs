@@ -14,7 +14,7 @@ internal sealed class ServerIndexes(RespSession server)
     public static void WarnOfFile(KeySelection selection, TransferReport report)
     {
         if (selection.Database is not (null or 0)) return;
-        report.Warn("the source has search indexes, which are not imported from a file or backup. Create missing ones with FT.CREATE");
+        report.Warn("the source has search indexes, which are not imported from Redis's files. Create missing ones with FT.CREATE");
     }
 
     /// <summary>Warns if the server has indexes that a transfer leaves behind.</summary>
