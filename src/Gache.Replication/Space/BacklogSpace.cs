@@ -38,7 +38,7 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     }
 
     /// <summary>The memory that counts for producers. A cache makes room for them, so none counts while it is large.</summary>
-    private long UsedBytes => state.Evictor is { HasWork: true } ? 0 : store.Bytes;
+    private long UsedBytes => state.Evictor is { HasReserve: true } ? 0 : store.Bytes;
 
     /// <summary>True if all live members still have the part of the log's reserve that a group may take.</summary>
     private bool HasDiskReserve => space.IsLow && !space.IsFull && space.MaxGroupBytes >= LeastDiskReserveBytes;
