@@ -119,6 +119,27 @@ public sealed class RespWriter(IBufferWriter<byte> output)
     /// <summary>Writes text as bytes.</summary>
     public void Bulk(string text) => Bulk(Encoding.UTF8.GetBytes(text));
 
+    /// <summary>Writes an entry of a map whose value is a text.</summary>
+    public void Field(string name, string value)
+    {
+        Bulk(name);
+        Bulk(value);
+    }
+
+    /// <summary>Writes an entry of a map whose value is a number.</summary>
+    public void Field(string name, long value)
+    {
+        Bulk(name);
+        Number(value);
+    }
+
+    /// <summary>Writes the error, or OK if there is none.</summary>
+    public void OkOr(RespError? error)
+    {
+        if (error is null) Ok();
+        else Error(error);
+    }
+
     /// <summary>Writes that there is no value.</summary>
     public void Null() => Raw(IsVersion3 ? "_\r\n"u8 : "$-1\r\n"u8);
 

@@ -66,20 +66,13 @@ internal static class AclLog
     {
         (string reason, string context, string name, string user) = entry.Cause;
         reply.Map(10);
-        Number("count", entry.Count);
+        reply.Field("count", entry.Count);
         foreach (string text in (string[])["reason", reason, "context", context, "object", name, "username", user]) reply.Bulk(text);
         reply.Bulk("age-seconds");
         reply.Real(Math.Max(0, now - entry.UpdatedAt) / 1_000.0);
-        reply.Bulk("client-info");
-        reply.Bulk(entry.Client);
-        Number("entry-id", entry.Id);
-        Number("timestamp-created", entry.CreatedAt);
-        Number("timestamp-last-updated", entry.UpdatedAt);
-
-        void Number(string key, long value)
-        {
-            reply.Bulk(key);
-            reply.Number(value);
-        }
+        reply.Field("client-info", entry.Client);
+        reply.Field("entry-id", entry.Id);
+        reply.Field("timestamp-created", entry.CreatedAt);
+        reply.Field("timestamp-last-updated", entry.UpdatedAt);
     }
 }

@@ -31,15 +31,15 @@ internal static class CommandDescriptions
         bool hasArguments = command.Syntax.Length > 0;
         reply.Bulk(command.Name.ToLowerInvariant());
         reply.Map(hasArguments ? 4 : 3);
-        Pair(reply, "summary", command.Summary);
-        Pair(reply, "since", CommandTable.RedisVersion);
-        Pair(reply, "group", CommandFlags.GroupOf(command));
+        reply.Field("summary", command.Summary);
+        reply.Field("since", CommandTable.RedisVersion);
+        reply.Field("group", CommandFlags.GroupOf(command));
         if (!hasArguments) return;
         reply.Bulk("arguments"); // one for all, because redis-cli only shows them
         reply.Array(1);
         reply.Map(2);
-        Pair(reply, "name", command.PlainSyntax);
-        Pair(reply, "type", "string");
+        reply.Field("name", command.PlainSyntax);
+        reply.Field("type", "string");
     }
 
     /// <summary>Writes a set of flags.</summary>
@@ -88,19 +88,9 @@ internal static class CommandDescriptions
     {
         reply.Bulk(name);
         reply.Map(2);
-        Pair(reply, "type", type);
+        reply.Field("type", type);
         reply.Bulk("spec");
         reply.Map(spec.Length);
-        foreach ((string field, int value) in spec)
-        {
-            reply.Bulk(field);
-            reply.Number(value);
-        }
-    }
-
-    private static void Pair(RespWriter reply, string name, string value)
-    {
-        reply.Bulk(name);
-        reply.Bulk(value);
+        foreach ((string field, int value) in spec) reply.Field(field, value);
     }
 }

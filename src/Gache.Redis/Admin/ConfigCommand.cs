@@ -32,11 +32,7 @@ internal static class ConfigCommand
     {
         ConfigRow[] found = [.. ConfigTable.RowsOf(session).Where(setting => IsNamed(Encoding.ASCII.GetBytes(setting.Name)))];
         reply.Map(found.Length);
-        foreach (ConfigRow row in found)
-        {
-            reply.Bulk(row.Name);
-            reply.Bulk(row.Value);
-        }
+        foreach (ConfigRow row in found) reply.Field(row.Name, row.Value);
 
         bool IsNamed(byte[] name) => Enumerable.Range(2, args.Count - 2).Any(i => Glob.IsMatch(args.Span(i), name, ignoresCase: true));
     }

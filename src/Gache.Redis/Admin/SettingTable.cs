@@ -1,7 +1,6 @@
 using System.Globalization;
 using Gache.Node.Channels;
 using Gache.Primitives;
-using Gache.Store;
 using Gache.Store.Eviction;
 using Gache.Store.Settings;
 

@@ -2,14 +2,10 @@ using System.Globalization;
 using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
-using Gache.Node.Commands;
 using Gache.Node.Operate;
-using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Redis.Keyspace;
 using Gache.Replication;
-using Gache.Replication.Node;
-using Gache.Store;
 using Gache.Store.Slots;
 using static Gache.Commands.CommandTraits;
 
@@ -197,23 +193,15 @@ internal static class ClusterCommands
             foreach (SeenMember member in shard.Members)
             {
                 reply.Map(member.NamedZone is null ? 7 : 8);
-                reply.Bulk("id");
-                reply.Bulk(member.Id);
-                reply.Bulk("port");
-                reply.Number(member.Api.Port);
-                reply.Bulk("ip");
-                reply.Bulk(member.Api.Host);
-                reply.Bulk("endpoint");
-                reply.Bulk(member.Api.Host);
-                reply.Bulk("role");
-                reply.Bulk(member.IsMaster ? "master" : "replica");
-                reply.Bulk("replication-offset");
-                reply.Number(0);
-                reply.Bulk("health");
-                reply.Bulk(member.IsAlive ? "online" : "fail");
+                reply.Field("id", member.Id);
+                reply.Field("port", member.Api.Port);
+                reply.Field("ip", member.Api.Host);
+                reply.Field("endpoint", member.Api.Host);
+                reply.Field("role", member.IsMaster ? "master" : "replica");
+                reply.Field("replication-offset", 0);
+                reply.Field("health", member.IsAlive ? "online" : "fail");
                 if (member.NamedZone is not { } zone) continue;
-                reply.Bulk("availability-zone");
-                reply.Bulk(zone);
+                reply.Field("availability-zone", zone);
             }
         }
     }

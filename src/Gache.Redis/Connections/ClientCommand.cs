@@ -41,15 +41,15 @@ internal static class ClientCommand
 
     private static void Answer(RedisSession session, in RespArgs args, RespWriter reply)
     {
-        if (args.Is(1, "SETNAME"u8) && args.Count == 3) OkOr(SetName(session, args), reply);
+        if (args.Is(1, "SETNAME"u8) && args.Count == 3) reply.OkOr(SetName(session, args));
         else if (args.Is(1, "GETNAME"u8) && args.Count == 2) GetName(session, reply);
-        else if (args.Is(1, "SETINFO"u8) && args.Count == 4) OkOr(SetInfo(session, args), reply);
+        else if (args.Is(1, "SETINFO"u8) && args.Count == 4) reply.OkOr(SetInfo(session, args));
         else if (args.Is(1, "REPLY"u8) && args.Count == 3) SilentReplies.Answer(session, args, reply);
         else if (args.Is(1, "ID"u8) && args.Count == 2) reply.Number(session.Id);
         else if (args.Is(1, "INFO"u8) && args.Count == 2) Describe(session, reply);
-        else if ((args.Is(1, "NO-EVICT"u8) || args.Is(1, "NO-TOUCH"u8)) && args.Count == 3) OkOr(ErrorOfSwitch(session, args), reply);
+        else if ((args.Is(1, "NO-EVICT"u8) || args.Is(1, "NO-TOUCH"u8)) && args.Count == 3) reply.OkOr(ErrorOfSwitch(session, args));
         else if (args.Is(1, "STANDALONE"u8) && args.Count == 2) BecomeStandalone(session, reply);
-        else if (args.Is(1, "CACHING"u8) && args.Count == 3) OkOr(TrackingCommands.ChooseCaching(session, args), reply);
+        else if (args.Is(1, "CACHING"u8) && args.Count == 3) reply.OkOr(TrackingCommands.ChooseCaching(session, args));
         else if (args.Is(1, "GETREDIR"u8) && args.Count == 2) reply.Number(session.Tracking?.RedirectId ?? -1);
         else if (args.Is(1, "TRACKINGINFO"u8) && args.Count == 2) TrackingCommands.Describe(session.Tracking, reply);
         else reply.Error(RedisCommands.UnknownSubcommand(args));
@@ -59,12 +59,6 @@ internal static class ClientCommand
     {
         session.IsStandalone = true;
         reply.Ok();
-    }
-
-    private static void OkOr(RespError? error, RespWriter reply)
-    {
-        if (error is null) reply.Ok();
-        else reply.Error(error);
     }
 
     private static bool IsPrintable(ReadOnlySpan<byte> text) => !text.ContainsAnyExceptInRange((byte)'!', (byte)'~');
@@ -160,6 +154,6 @@ internal static class ClientCommand
         session.LogOperation("CLIENT", "KILL");
         long killed = await ConnectedClients.KillAsync(session, filter).ConfigureAwait(false);
         if (args.Count > 3) reply.Number(killed);
-        else OkOr(killed > 0 ? null : "ERR No such client", reply);
+        else reply.OkOr(killed > 0 ? null : "ERR No such client");
     }
 }

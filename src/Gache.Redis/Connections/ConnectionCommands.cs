@@ -149,23 +149,15 @@ internal static class ConnectionCommands
         (bool isCluster, bool isReplica) = session.SeenAs(grant);
         string zone = session.Host.Settings.Zone;
         reply.Map(zone.Length > 0 ? 8 : 7);
-        Pair("server", "redis"); // redis-py refuses its own cache for any other name
-        Pair("version", CommandTable.RedisVersion);
-        reply.Bulk("proto");
-        reply.Number(isVersion3 ? 3 : 2);
-        reply.Bulk("id");
-        reply.Number(session.Id);
-        Pair("mode", session.Host.Sentinel is not null ? "sentinel" : isCluster ? "cluster" : "standalone");
-        Pair("role", isReplica ? "replica" : "master");
+        reply.Field("server", "redis"); // redis-py refuses its own cache for any other name
+        reply.Field("version", CommandTable.RedisVersion);
+        reply.Field("proto", isVersion3 ? 3 : 2);
+        reply.Field("id", session.Id);
+        reply.Field("mode", session.Host.Sentinel is not null ? "sentinel" : isCluster ? "cluster" : "standalone");
+        reply.Field("role", isReplica ? "replica" : "master");
         reply.Bulk("modules");
         BuiltInModules.Write(session, reply);
-        if (zone.Length > 0) Pair("availability_zone", zone);
-
-        void Pair(string key, string value)
-        {
-            reply.Bulk(key);
-            reply.Bulk(value);
-        }
+        if (zone.Length > 0) reply.Field("availability_zone", zone);
     }
 
     private static (string? Name, string Secret)? LoginOfHello(RespArgs args)

@@ -52,8 +52,7 @@ internal static class SyncCommands
             else error = $"ERR Unrecognized REPLCONF option: {args.Text(i)}";
         }
 
-        if (error is null) reply.Ok();
-        else reply.Error(error);
+        reply.OkOr(error);
     }
 
     private static async Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)

@@ -202,10 +202,8 @@ internal static class FunctionCommand
         reply.Map(1);
         reply.Bulk("LUA");
         reply.Map(2);
-        reply.Bulk("libraries_count");
-        reply.Number(libraries.Count);
-        reply.Bulk("functions_count");
-        reply.Number(libraries.Sum(static library => library.Functions.Count));
+        reply.Field("libraries_count", libraries.Count);
+        reply.Field("functions_count", libraries.Sum(static library => library.Functions.Count));
     }
 
     private static void Write(RespWriter reply, FunctionEntry function)

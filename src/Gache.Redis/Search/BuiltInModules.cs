@@ -20,12 +20,9 @@ internal static class BuiltInModules
         foreach ((string name, int version, _) in modules)
         {
             reply.Map(4);
-            reply.Bulk("name");
-            reply.Bulk(name);
-            reply.Bulk("ver");
-            reply.Number(version);
-            reply.Bulk("path");
-            reply.Bulk("built-in");
+            reply.Field("name", name);
+            reply.Field("ver", version);
+            reply.Field("path", "built-in");
             reply.Bulk("args");
             reply.Array(0);
         }

@@ -146,10 +146,6 @@ internal static class SentinelCommands
             .. more,
         ];
         reply.Map(fields.Length);
-        foreach ((string key, string value) in fields)
-        {
-            reply.Bulk(key);
-            reply.Bulk(value);
-        }
+        foreach ((string key, string value) in fields) reply.Field(key, value);
     }
 }

@@ -1,11 +1,8 @@
 using System.Net;
 using Gache.Commands.Channels;
-using Gache.Node.Access;
 using Gache.Node.Channels;
-using Gache.Node.Requests;
 using Gache.Node.Top;
 using Gache.Redis.Tracking;
-using Gache.Replication;
 
 namespace Gache.Redis.Sessions;
 

@@ -26,8 +26,7 @@ internal static class TrackingCommands
         RespError? error = options.Read(args);
         if (error is null && args.Is(2, "OFF"u8)) session.Tracking?.TurnOff();
         else error ??= args.Is(2, "ON"u8) ? await TurnOnAsync(session, options).ConfigureAwait(false) : CommandErrors.Syntax;
-        if (error is null) reply.Ok();
-        else reply.Error(error);
+        reply.OkOr(error);
     }
 
     /// <summary>Executes <c>CLIENT CACHING</c>. Returns the error, or null.</summary>

@@ -103,8 +103,7 @@ internal static class TransactionCommands
             error = operation.Error ?? session.Watch.Add(watch, WatchCommand.VersionsOf(operation.Result.Value.Span));
         }
 
-        if (error is null) reply.Ok();
-        else reply.Error(error);
+        reply.OkOr(error);
     }
 
     private static async Task ExecuteAsync(RedisSession session, RespArgs args, RespWriter reply)

@@ -2,7 +2,7 @@ using System.IO.Pipelines;
 
 namespace Gache.Server.Resp;
 
-/// <summary>Chooses the moment at which a connection closes: in a pause of its client, if one comes soon. See Sentinel/DESIGN.md.</summary>
+/// <summary>Closes a connection in a pause of its client, if one comes soon. See Gache.Redis/Sentinel/DESIGN.md.</summary>
 /// <param name="input">The connection's bytes. A read that waits is cancelled at that moment.</param>
 /// <param name="time">The clock.</param>
 internal sealed class PendingClose(PipeReader input, TimeProvider time) : IDisposable

@@ -9,7 +9,6 @@ using Gache.Replication.Archives;
 using Gache.Replication.Node;
 using Gache.Replication.Past;
 using Gache.Replication.Reads;
-using Gache.Server.Hosting;
 using Gache.Server.Http.Access;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;

@@ -5,7 +5,6 @@ using Gache.Node.Saves;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
-using Gache.Server.Hosting;
 using Gache.Server.Http.Problems;
 using Gache.Store.Backups;
 using Gache.Store.Settings;
