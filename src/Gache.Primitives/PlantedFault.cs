@@ -259,6 +259,21 @@ public enum PlantedFault
     /// <summary>A session writes all replies of a pipeline, although its client has not read the earlier ones (breaks P10).</summary>
     SlowReaderNotAwaited,
 
+    /// <summary>SCAN skips a slot that it cannot read, because the slot moves or has no leader.</summary>
+    ScanSkipsUnservedSlot,
+
+    /// <summary>A subscriber's connection does not notice the messages that came while its client was reading.</summary>
+    SubscriberMissesWake,
+
+    /// <summary>A listing for a user with a glob pattern has all keys that begin as the pattern does (breaks P13).</summary>
+    ListingIgnoresGlob,
+
+    /// <summary>A client that has logged in keeps its permissions after its user has got other rules (breaks P13).</summary>
+    LoginKeepsOldRules,
+
+    /// <summary>CONFIG SET replies before the other nodes and the logs have the change.</summary>
+    SettingNotAwaited,
+
     /// <summary>A leader proposes a forwarded plain write in a later term than its sender has named (breaks P11).</summary>
     WriteProposedInLaterTerm,
 

@@ -10,7 +10,6 @@ using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Operate;
 using Gache.Node.Requests;
-using Gache.Node.Settings;
 using Gache.Node.Top;
 using Gache.Node.Wiring;
 using Gache.Primitives;
@@ -25,7 +24,6 @@ using Gache.Redis.Sessions;
 using Gache.Redis.Tracking;
 using Gache.Replication;
 using Gache.Replication.Node;
-using Microsoft.Extensions.Logging;
 
 namespace Gache.Redis;
 
@@ -75,6 +73,7 @@ internal sealed class RedisHost : IDisposable
     {
         (Sentinel, Channels, Monitor) = (sentinel, sentinel.Channels, new MonitorFeed(Settings.Memory)); // nobody reads this feed
         Tracking = new TrackingHub(Router, shard: null, Settings.Memory);
+        (MaxClients, DisconnectSlowClients) = (api.MaxClients, api.DisconnectSlowClients);
     }
 
     private RedisHost(ApiSettings settings, NodeParts node, Random random, CommandIndex<RedisCommand> rows, AllNodes nodes, Outage outage)
@@ -85,6 +84,7 @@ internal sealed class RedisHost : IDisposable
         began = NowMilliseconds;
         if (settings.IsJoinable) sessionIdBase = random.NextInt64(MaxSessionIdBase); // no other process has these ids
         (Queued, Running, Answers) = (NewBudget(), NewBudget(), NewBudget());
+        (Flushes, UserChanges) = (new(Router, ManyLimits.MaxDeletions), new(Router, maxRunning: 1));
         Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         Runner = new CommandRunner(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, node.Commands);
         freePlaces = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns) - 1; // an idle run may keep 32 KiB
@@ -173,7 +173,7 @@ internal sealed class RedisHost : IDisposable
     public AllNodes AllNodes { get; }
 
     /// <summary>Limits the flushes that run at once (P10).</summary>
-    public SemaphoreSlim Flushes { get; } = new(ManyLimits.MaxDeletions);
+    public KeyedSemaphore<int> Flushes { get; }
 
     /// <summary>This node's part of a shard; null while it starts.</summary>
     public IShard? Shard => node.Shard;
@@ -247,7 +247,7 @@ internal sealed class RedisHost : IDisposable
     public ScanCursors Cursors { get; } = new();
 
     /// <summary>Lets one ACL command change the users at a time. Several would make each other start again.</summary>
-    public SemaphoreSlim UserChanges { get; } = new(1);
+    public KeyedSemaphore<int> UserChanges { get; }
 
     /// <summary>Limits the dumps that are made or sent at once (P10).</summary>
     public SemaphoreSlim Dumps { get; } = new(SyncCommands.MostAtOnce);

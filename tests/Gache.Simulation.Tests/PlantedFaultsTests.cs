@@ -25,7 +25,7 @@ public class PlantedFaultsTests
     /// <summary>
     /// All faults, or the one that <c>GACHE_FAULT</c> names. The change of voters is left out: it needs two leaders that each start a
     /// change at almost the same time. A story of the core shows it (<c>two-leaders-change-one-voter</c>).
-    /// The simulation has no Redis protocol: <c>OrderTests</c> of the server find its faults.
+    /// Two faults in the order of commands are left to <c>OrderTests</c> of the server.
     /// </summary>
     public static TheoryData<PlantedFault> Faults =>
         [.. Enum.GetValues<PlantedFault>().Except([None, VotersChangedBeforeOwnEntry, ReadsBesideWrites, KeysOfSlotReadApart])
@@ -102,6 +102,8 @@ public class PlantedFaultsTests
         >= IncompleteGroupApplied and <= SnapshotInsideGroup => MixedWorld.Of(Features.LargeCommands),
         >= LeaseNotAwaited and <= LeaseCountedInTicks => LeaseSeedsTests.Options,
         >= RenewalExtendsGrant and <= LeasedReadIgnoresTime => LeaseSeedsTests.OfFollowers(seed: 0) with { Faults = [] },
+        ScanSkipsUnservedSlot => NodeCommandSeedsTests.Options,
+        >= SubscriberMissesWake and <= SettingNotAwaited => NodeCommandSeedsTests.Calm,
         LateHeartbeatTrusted => RedisSeedsTests.OfOutages,
         DueItemsRemoved => RedisSeedsTests.OfLastItems,
         MovedSlotNotIndexed or SlotSearchedTwice or SearchSeesLaterWrite => RedisSeedsTests.OfSearches with { Faults = [] },

@@ -18,12 +18,13 @@ public static class MixedWorld
     public static WorldOptions Draw(ulong seed)
     {
         var random = new SeededRandom(~seed);
-        Features drawn = Enum.GetValues<Features>().Except([Features.ManualBootstrap, Features.FollowerLeases])
+        Features drawn = Enum.GetValues<Features>().Except([Features.ManualBootstrap, Features.FollowerLeases, Features.NodeCommands])
             .Where(_ => random.Chance(0.4)).Aggregate(Features.Tallies, (all, one) => all | one);
         drawn &= ~(Layouts | Features.DefaultTimes | Features.Contenders);
         Features[] layouts = [Features.None, Features.Growth, Features.Shards, Features.None, Features.Growth, Features.PlannedShards];
         drawn |= layouts[seed / 2 % (ulong)layouts.Length]; // so any twelve seeds have each layout with both kinds of times
         if (seed % 2 == 0) drawn |= Features.DefaultTimes;
+        if (seed % 5 == 0) drawn |= Features.NodeCommands;
         if (seed % 3 == 0) drawn |= Features.ManualBootstrap;
         if (drawn.HasFlag(Features.Leases) && seed % 5 != 0) drawn |= Features.FollowerLeases;
         KeepApart(Features.Eviction, MuchData);
@@ -159,4 +160,7 @@ public enum Features
 
     /// <summary>Nodes have <c>--bootstrap manual</c>. At the end all machines lose their disks.</summary>
     ManualBootstrap = 1 << 28,
+
+    /// <summary>Redis clients send the commands that their node answers: SCAN, SUBSCRIBE, CONFIG, CLUSTER, and with logins ACL.</summary>
+    NodeCommands = 1 << 30,
 }

@@ -120,7 +120,7 @@ internal sealed class AccessRules
     private static Grant Next(Grant? old, string name, string token, AccessUser user, DateTimeOffset? ends, AccessKeeper? keeper)
     {
         if (old is null || old.HasEnded || old.Ends != ends) return new Grant(name, token, user, ends, keeper);
-        old.Change(user);
+        if (!Planted.Is(PlantedFault.LoginKeepsOldRules)) old.Change(user);
         return old;
     }
 }

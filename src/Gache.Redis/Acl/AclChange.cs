@@ -29,7 +29,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         Invocation command = session.InvocationOf(server.Rows.Find("ACL"u8)!, args);
         Permit? permit = RedisLogin.Authorize(grant, command, server.Settings.Levels, out RespError? error);
         error ??= session.Login.ErrorOfRole(Rights.Admin); // again, because only now is there a permit that ends with the right
-        if (error is not null || !await server.UserChanges.WaitAsync(session.Deadline.LeftToStart).ConfigureAwait(false))
+        if (error is not null || !await server.UserChanges.EnterAsync(0, session.Deadline.LeftToStart, []).ConfigureAwait(false))
         {
             reply.Error(error ?? RedisErrors.Late);
             return;
@@ -46,7 +46,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
         finally
         {
             server.UserChanger = null;
-            server.UserChanges.Release();
+            server.UserChanges.Leave(0);
         }
 
         session.HasKilledItself |= RevokedClients.IsRevoked(session);
@@ -157,8 +157,7 @@ internal sealed class AclChange(RedisSession session, RespWriter reply)
                 ? $"ERR {NoFile}: set aclfile. Otherwise the users are lost when the server restarts from a dump"
             : server.Settings.IsTemporary ? $"ERR {NoFile}, and a temporary node loses its users when it stops"
             : null;
-        if (error is null) reply.Ok();
-        else reply.Error(error);
+        reply.OkOr(error);
     }
 
     private string? SaveTo(string path)

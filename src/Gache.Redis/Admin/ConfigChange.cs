@@ -156,7 +156,8 @@ internal sealed class ConfigChange(RedisSession session)
         if (savePoints is not null) session.Host.Settings.Saves!.Points = savePoints;
         if (aclLogLength is { } length) session.Host.AccessLog!.History.MaxLength = length;
         if (newUser is not null) session.Host.Settings.ConfiguredUsers!.NewUser = newUser;
-        if (changes.Ids.Count > 0 && !await exchange.ChangeAsync(changes, () => session.Deadline.LeftToStart).ConfigureAwait(false))
+        Task<bool>? storing = changes.Ids.Count > 0 ? exchange.ChangeAsync(changes, () => session.Deadline.LeftToStart) : null;
+        if (storing is not null && !Planted.Is(PlantedFault.SettingNotAwaited) && !await storing.ConfigureAwait(false))
             reply.Error(Unconfirmed, true);
         else if (json == 0 && await jsonSwitch.UndoIfUsedAsync().ConfigureAwait(false) is { } undone)
             reply.Error(undone);

@@ -74,7 +74,7 @@ internal static class FlushCommands
             : await own.InspectOwnAsync(permit, static (store, _) => store.ServedSlots()).ConfigureAwait(false);
         if (slots.Refusal is { } refusal) return OfError(RedisErrors.Of(Declined.Of(refusal)));
         if (!session.Deadline.MayStart()) return OfError(RedisErrors.Late); // the client may have written new keys
-        if (!await host.Flushes.WaitAsync(session.Deadline.LeftToStart).ConfigureAwait(false))
+        if (!await host.Flushes.EnterAsync(0, session.Deadline.LeftToStart, []).ConfigureAwait(false))
             return OfError(new(ErrorKind.Overloaded, "TRYAGAIN too many flushes are running on this node; nothing was changed"));
 
         try
@@ -93,7 +93,7 @@ internal static class FlushCommands
         }
         finally
         {
-            host.Flushes.Release();
+            host.Flushes.Leave(0);
         }
     }
 

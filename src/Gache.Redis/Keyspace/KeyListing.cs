@@ -5,6 +5,7 @@ using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
+using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Store;
@@ -128,7 +129,8 @@ internal sealed class KeyListing
         keys.RemoveAll(one => IsBefore(next, new ScanPosition(Slot.Of(one.Key.Span), one.Key))); // the next page has them
         return (new Page(keys, next, IsOfPeer: true), null);
 
-        bool IsReadable(ScannedKey one) => rights.Allows(KeyAccess.Read, Databases.NameOf(one.Key.Span));
+        bool IsReadable(ScannedKey one) =>
+            Planted.Is(PlantedFault.ListingIgnoresGlob) || rights.Allows(KeyAccess.Read, Databases.NameOf(one.Key.Span));
 
         // In its slot, a key comes before all longer keys that begin with it. So the first key of that slot decides.
         async Task<(Page Page, RespError? Error)> OneKeyAsync(byte[] key)
@@ -190,6 +192,7 @@ internal sealed class KeyListing
         var merge = new ScanMerge(from, bounds.LastSlot, bounds.MaxKeys, bounds.MaxBytes);
         RequestFailure? stop = await new KeyPages(permit, server.Work, server.Router, own, isInCluster: true)
             .ReadAsync(merge, prefix, bounds, CancellationToken.None).ConfigureAwait(false);
+        if (stop is not null && Planted.Is(PlantedFault.ScanSkipsUnservedSlot)) merge.PassTo(new(merge.Position.Slot + 1, default));
         bool hasAdvanced = merge.Keys.Count > 0 || merge.Position.Slot > from.Slot; // the next page meets the failure, if it lasts
         return (new Page(merge.Keys, merge.Position, IsOfPeer: true), hasAdvanced ? null : stop);
     }

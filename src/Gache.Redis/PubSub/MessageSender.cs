@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Commands.Channels;
 using Gache.Node.Access;
 using Gache.Node.Channels;
+using Gache.Primitives;
 
 namespace Gache.Redis.PubSub;
 
@@ -24,6 +25,7 @@ internal sealed class MessageSender(RedisSession session, RespWriter reply, Func
             bool hasMore = await SendWaitingAsync(subscriber).ConfigureAwait(false);
             if (session.IsEnding) session.Connection.Abort();
             if (reading.IsCompleted || session.IsEnding) return await reading.ConfigureAwait(false);
+            if (Planted.Is(PlantedFault.SubscriberMissesWake)) (hasMore, woken) = (false, subscriber.NextWake());
             if (!hasMore) await woken.ConfigureAwait(false);
         }
     }

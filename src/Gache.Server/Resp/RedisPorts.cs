@@ -32,11 +32,7 @@ internal sealed class RedisPorts : IDisposable
         if (settings.Sentinel is { } options)
         {
             var sentinel = new NodeSentinel(options, settings, node, Api.Host.Outage, AskClientsToCheckServers);
-            var host = new RedisHost(Api.Host, sentinel)
-            {
-                MaxClients = Api.Host.MaxClients, DisconnectSlowClients = Api.Host.DisconnectSlowClients,
-            };
-            Sentinel = new RedisListener(host, node.Clients);
+            Sentinel = new RedisListener(new RedisHost(Api.Host, sentinel), node.Clients);
         }
 
         if (Sentinel is null && settings.CloseClientsAfter == TimeSpan.Zero) return;
@@ -77,7 +73,7 @@ internal sealed class RedisPorts : IDisposable
         Sentinel?.Dispose();
     }
 
-    /// <summary>Uses the channel that StackExchange.Redis has for this purpose. See Sentinel/DESIGN.md.</summary>
+    /// <summary>Uses the channel that StackExchange.Redis has for this purpose. See Gache.Redis/Sentinel/DESIGN.md.</summary>
     private void AskClientsToCheckServers() => Api.Host.Channels.Announce("__Booksleeve_MasterChanged"u8, [(byte)'*']);
 
     private async Task PollAsync(PeriodicTimer ticks)

@@ -21,6 +21,11 @@ internal static class RedisCounts
     public const string Orders = "orders";
     public const string Expiries = "expiries";
     public const string Flushes = "flushes";
+    public const string Scans = "listings by SCAN or KEYS";
+    public const string ResumedScans = "listings that went on after an error";
+    public const string Subscriptions = "subscribed connections that got all messages";
+    public const string Revocations = "revocations by ACL that were checked at once";
+    public const string SettingChanges = "changes by CONFIG SET that were checked at once";
     public const string Evictions = "evictions";
     public const string Invalidations = "invalidated keys";
     public const string DroppedCaches = "invalidated caches";

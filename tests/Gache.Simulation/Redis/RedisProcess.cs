@@ -1,11 +1,8 @@
 using Gache.Commands;
-using Gache.Node.Channels;
-using Gache.Node.Requests;
 using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Redis;
 using Gache.Redis.Acl;
-using Gache.Replication.Node;
 using Gache.Simulation.Access;
 using Gache.Simulation.Clock;
 using Gache.Simulation.Nodes;
@@ -32,10 +29,16 @@ internal sealed class RedisProcess(SimulatedNode node, NodeParts parts)
     public long ReservedBytes =>
         Host.Queued.Taken + Host.Running.Taken + Host.Answers.Taken + Host.Tracking.QueueBudget.Taken + node.Forwarded!.Taken;
 
+    /// <summary>Returns true if another process is this one, or if this one includes it when it asks all nodes.</summary>
+    public bool Knows(RedisProcess other) =>
+        other == this || Host.AllNodes.Others().Any(peer => peer.Node == other.Host.Shard?.Status.Node);
+
     /// <summary>Logs a client in: as a user if the node knows that one, else with the password or the cluster's key.</summary>
-    public RedisLogin LogIn()
+    /// <param name="isAdmin">True if the user would have too few permissions.</param>
+    public RedisLogin LogIn(bool isAdmin)
     {
-        string? secret = parts.Access?.Rules?.Find(RightsWorld.AppToken) is null ? Host.Settings.Passwords?.All[0] : RightsWorld.AppToken;
+        bool isUser = !isAdmin && parts.Access?.Rules?.Find(RightsWorld.AppToken) is not null;
+        string? secret = isUser ? RightsWorld.AppToken : Host.Settings.Passwords?.All[0];
         var login = new RedisLogin(parts.Logins, hasClusterKey: secret is null);
         bool isIn = secret is null || login.LogInAsync(name: null, secret).AsTask() is { IsCompletedSuccessfully: true, Result: null };
         Invariant.Holds(isIn, "a right login was refused or delayed");

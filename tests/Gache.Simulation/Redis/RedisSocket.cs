@@ -12,7 +12,8 @@ namespace Gache.Simulation.Redis;
 /// <param name="client">The number of the client.</param>
 /// <param name="node">The process.</param>
 /// <param name="random">Draws the time of each way.</param>
-internal sealed class RedisSocket(RedisWorld redis, int client, RedisProcess node, SeededRandom random)
+/// <param name="isAdmin">True if the client has all permissions.</param>
+internal sealed class RedisSocket(RedisWorld redis, int client, RedisProcess node, SeededRandom random, bool isAdmin = false)
 {
     /// <summary>Stands for the reply to a command that a closed connection has surely not executed.</summary>
     public static readonly RedisReply NotConnected = RedisReply.Error("TRYAGAIN the connection is closed");
@@ -22,7 +23,7 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisProcess nod
 
     private static readonly TimeSpan MostWay = TimeSpan.FromMicroseconds(300);
 
-    private readonly SimulatedSession session = new(node);
+    private readonly SimulatedSession session = new(node, isAdmin: isAdmin);
 
     /// <summary>The node's end of the connection.</summary>
     public SimulatedSession Session => session;
@@ -68,6 +69,18 @@ internal sealed class RedisSocket(RedisWorld redis, int client, RedisProcess nod
 
     /// <summary>Interrupts the client after a time, if its commands are running then.</summary>
     public void InterruptAfter(TimeSpan delay, Interruption how) => node.Process.After(delay, () => session.Interrupt(how));
+
+    /// <summary>Receives messages until the connection ends. The client sends no further command.</summary>
+    /// <param name="receive">Takes each message.</param>
+    /// <param name="nextPause">Returns how long the client takes to read; null if it reads at once.</param>
+    public void Listen(Action<RedisReply> receive, Func<TimeSpan>? nextPause)
+    {
+        session.NextReadPause = nextPause;
+        node.Process.After(TimeSpan.Zero, () => redis.Launch(() => session.ListenAsync(receive)));
+    }
+
+    /// <summary>Ends a connection that listens.</summary>
+    public void Close() => node.Process.After(TimeSpan.Zero, session.Abort);
 
     /// <summary>Sends a command that may wait long for items.</summary>
     public async Task<RedisReply> BlockAsync(string command) => (await AskAsync([command], 1, mayWait: true).ConfigureAwait(false))[0];

@@ -57,6 +57,13 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
         if (plot == RedisPlot.Backlog) workloads.Add(new Backlogs(this, random.Fork()));
         if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));
+        if (world.Has(Features.NodeCommands))
+        {
+            workloads.AddRange(new KeyScans(this, random.Fork()), new Subscriptions(this, random.Fork()));
+            workloads.AddRange(new SettingChanges(this), new NodeCommands(this));
+            if (world.Has(Features.Users | Features.Password)) workloads.Add(new UserChanges(this, random.Fork()));
+        }
+
         if (!world.Has(Features.Commands)) return;
         modelled = new ModelledKeys(this, random.Fork());
         workloads.AddRange(
@@ -111,9 +118,8 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     public void Dispose() => modelled?.Dispose();
 
     /// <summary>Connects to a random machine. Returns null if it is down.</summary>
-    public RedisSocket? Connect(int client) => random.Pick(World.Machines).Run?.Redis is { Process.IsAlive: true } node
-        ? new RedisSocket(this, client, node, random)
-        : null;
+    public RedisSocket? Connect(int client, bool isAdmin = false) =>
+        random.Pick(World.Machines).Run?.Redis is { Process.IsAlive: true } node ? new(this, client, node, random, isAdmin) : null;
 
     /// <summary>Returns true if no fault excuses a delay of a request that was sent at <paramref name="began"/>.</summary>
     public bool IsUndisturbed(Machine asked, TimeSpan began) =>

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Gache.Commands;
 using Gache.Node.Commands.Blocked;
 using Gache.Redis;
+using Gache.Redis.PubSub;
 
 namespace Gache.Simulation.Redis;
 
@@ -38,10 +39,10 @@ internal sealed class SimulatedSession : IClientConnection
     private bool isAway;
 
     /// <summary>Opens the session.</summary>
-    public SimulatedSession(RedisProcess node, bool isVersion3 = false)
+    public SimulatedSession(RedisProcess node, bool isVersion3 = false, bool isAdmin = false)
     {
         var reply = new RespWriter(written) { IsVersion3 = isVersion3 };
-        (this.node, session) = (node, new RedisSession(node.Host, this, reply, node.LogIn(), null, null) { Ended = Outcomes.Add });
+        (this.node, session) = (node, new RedisSession(node.Host, this, reply, node.LogIn(isAdmin), null, null) { Ended = Outcomes.Add });
     }
 
     /// <summary>Returns how long the client takes to read the next replies; null if it reads at once.</summary>
@@ -85,6 +86,7 @@ internal sealed class SimulatedSession : IClientConnection
         {
             await session.RunNextAsync().ConfigureAwait(false);
             if (session.Reply.Unflushed >= node.Host.FlushAt) await FlushAsync().ConfigureAwait(false);
+            if (session is { IsEnding: true, Subscriber: not null }) Abort(); // it cannot know its subscriptions
         }
 
         session.Host.Sessions.TryRemove(session.Id, out _);
@@ -129,6 +131,27 @@ internal sealed class SimulatedSession : IClientConnection
         isWoken = false;
         await session.Tracking!.SendAsync().ConfigureAwait(false);
         return await RunAsync([]).ConfigureAwait(false);
+    }
+
+    /// <summary>Sends a subscriber its messages until the connection ends, and then ends the session. Call it in the process.</summary>
+    public async Task ListenAsync(Action<RedisReply> receive)
+    {
+        var ended = new TaskCompletionSource<bool>();
+        inputEnded.Token.Register(() => ended.SetResult(true));
+        session.Host.Sessions[session.Id] = session;
+        if (session.Subscriber is not null)
+            await new MessageSender(session, session.Reply, DeliverAsync).SendUntilAsync(ended.Task).ConfigureAwait(false);
+
+        session.Host.Sessions.TryRemove(session.Id, out _);
+        session.Dispose();
+
+        ValueTask DeliverAsync()
+        {
+            ValueTask<FlushResult> flush = BeginFlushAsync();
+            for (ReadOnlySpan<byte> rest = written.WrittenSpan; !rest.IsEmpty;) receive(RedisReply.Of(Replies.Take(ref rest)));
+            written.Clear();
+            return EndFlushAsync(flush);
+        }
     }
 
     void IClientConnection.Wake() => isWoken = true;
