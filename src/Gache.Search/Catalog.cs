@@ -44,7 +44,6 @@ public sealed class Catalog
             "FT.SUGADD" or "FT.SUGGET" or "FT.SUGDEL" or "FT.SUGLEN" => $"suggestions ({name})",
             "FT.SYNADD" or "FT.SYNUPDATE" or "FT.SYNDUMP" => $"synonyms ({name})",
             "FT.SPELLCHECK" or "FT.DICTADD" or "FT.DICTDEL" or "FT.DICTDUMP" => $"spell checks ({name})",
-            "FT.CURSOR" => $"cursors ({name}): page with LIMIT",
             "FT.HYBRID" => $"hybrid search ({name}): use KNN with a filter",
             _ => name,
         }).Message;

@@ -30,6 +30,9 @@ public interface IReplyWriter
     /// <summary>Writes a null.</summary>
     void Null();
 
+    /// <summary>Keeps the rows of a WITHCURSOR for later reads, and writes their first page or an error.</summary>
+    void Open(Cursor cursor);
+
     /// <summary>Writes an error from its whole text, which has no CR or LF.</summary>
     void Error(string message);
 }

@@ -1,3 +1,4 @@
+using System.Globalization;
 using System.Text;
 using Gache.Search.Matching;
 using Gache.Search.Parsing;
@@ -13,7 +14,7 @@ namespace Gache.Search;
 public abstract class IndexQuery
 {
     /// <summary>The option by which the client's node gives all shards the same seed for RANDOM_SAMPLE.</summary>
-    public const string SeedOption = "_SEED";
+    internal const string SeedOption = "_SEED";
 
     /// <summary>The error of a search that the node's memory cannot hold.</summary>
     public const string NoMemory = "ERR the search needs more memory than this node has free: ask for fewer rows or groups";
@@ -43,6 +44,19 @@ public abstract class IndexQuery
         var count = new PartWriter();
         count.Count(waitingKeys);
         return [.. part, .. count.Written];
+    }
+
+    /// <summary>Returns the command to parse and to send to the shards. It differs only if it draws a random sample.</summary>
+    public static byte[][] WithSeed(byte[][] args, Random random)
+    {
+        for (int at = 3; at < args.Length - 1 && Ascii.EqualsIgnoreCase(args[0], "FT.AGGREGATE"u8); at++)
+        {
+            if (!Ascii.EqualsIgnoreCase(args[at], "REDUCE"u8) || !Ascii.EqualsIgnoreCase(args[at + 1], "RANDOM_SAMPLE"u8)) continue;
+            string seed = random.NextInt64().ToString(CultureInfo.InvariantCulture);
+            return [.. args, Encoding.ASCII.GetBytes(SeedOption), Encoding.ASCII.GetBytes(seed)];
+        }
+
+        return args;
     }
 
     /// <summary>Parses a command, whose name is the first argument. Returns null and the text of the error if it is refused.</summary>

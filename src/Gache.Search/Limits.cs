@@ -17,6 +17,7 @@ internal static class Limits
     public const int ExpressionBytes = 8 * 1024 * 1024;
     public const int GroupedValues = 100_000;
     public const int MergeWork = 50_000_000;
+    public const int CursorIdleMilliseconds = 300_000;
     public const int SampleSize = 1000;
     public const int Rows = 1_000_000;
     public const int PartBytes = 64 * 1024 * 1024;

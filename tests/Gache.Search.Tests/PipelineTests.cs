@@ -27,6 +27,10 @@ public sealed class PipelineTests
     [InlineData("* GROUPBY 0 REDUCE FIRST_VALUE 4 @t BY @n DESC AS a REDUCE FIRST_VALUE 1 @c AS b", "[1 [a blue hat b boxes]]")]
     [InlineData("* SORTBY 1 @n GROUPBY 0 REDUCE FIRST_VALUE 1 @c AS first", "[1 [first blue]]")]
     [InlineData("-red GROUPBY 0 REDUCE TOLIST 1 @n AS l REDUCE FIRST_VALUE 1 @n AS f REDUCE QUANTILE 2 @n 1 AS q", "[1 [l [] f nil q 0]]")]
+    [InlineData("red SORTBY 1 @n WITHCURSOR COUNT 2", "[[[2 [n -3] [n 1.5]] 1] [[1 [n 10]] 0]]")]
+    [InlineData("nothing WITHCURSOR MAXIDLE 5", "[[[0] 0]]")]
+    [InlineData(Nearest + " WITHCURSOR COUNT 1 APPLY split('x') AS l", "[[[1 [d 0 l [x]]] 1] [[1 [d 5 l [x]]] 0]]")]
+    [InlineData("hat LOAD * APPLY 1 AS v WITHCURSOR", "[[[1 [v 1 t blue hat c red g hats n 10]] 0]]")]
     public void One_shard_and_three_give_this_reply(string steps, string reply)
     {
         Assert.Equal(reply, QueryTests.Shop().Run("FT.AGGREGATE i " + steps));
@@ -47,6 +51,15 @@ public sealed class PipelineTests
             .Json("a", """{"colors":["red","blue"],"sizes":[38,40],"n":10}""").Json("b", """{"colors":[],"sizes":7,"n":9}""").Run(command));
 
     [Fact]
+    public void A_page_of_a_cursor_ends_early_after_8_MiB()
+    {
+        var index = new TestIndex("SCHEMA n NUMERIC");
+        for (int i = 0; i < 10; i++) index.Hash($"k{i}", [[(byte)'x'], new byte[1 << 20]]);
+        string pages = index.Run("FT.AGGREGATE i * LOAD 1 x WITHCURSOR").Replace("\0", "", StringComparison.Ordinal);
+        Assert.Matches(@"^\[\[\[8( \[x \]){8}\] 1\] \[\[2( \[x \]){2}\] 0\]\]$", pages);
+    }
+
+    [Fact]
     public void Options_that_save_memory_elsewhere_are_listed_and_cost_no_query()
     {
         TestIndex index = new TestIndex("NOOFFSETS NOFIELDS NOFREQS SCHEMA t TEXT u TEXT").Hash("a", "t `x y`").Hash("b", "u `y x`");
@@ -60,8 +73,8 @@ public sealed class PipelineTests
     public void Each_row_is_as_likely_in_a_sample(string page)
     {
         TestIndex index = QueryTests.Shop(shards: 3);
-        IEnumerable<string> samples = Enumerable.Range(0, 300).Select(_ =>
-            index.Run($"FT.AGGREGATE i * {page} GROUPBY 0 REDUCE RANDOM_SAMPLE 2 @n 2 AS s {IndexQuery.SeedOption} {random.Next()}"));
+        byte[][] command = TestIndex.Args($"FT.AGGREGATE i * {page} GROUPBY 0 REDUCE RANDOM_SAMPLE 2 @n 2 AS s");
+        IEnumerable<string> samples = Enumerable.Range(0, 300).Select(_ => index.Run(IndexQuery.WithSeed(command, random)));
         int[] counts = [.. samples.CountBy(sample => sample).Select(pair => pair.Value)];
         Assert.Equal(6, counts.Length);
         Assert.All(counts, count => Assert.InRange(count, 25, 80));

@@ -28,6 +28,15 @@ internal sealed class TextReply(bool isResp3) : IReplyWriter
 
     public void Null() => Add("nil");
 
+    /// <summary>Writes all pages as one array. The id is 1 while rows are left.</summary>
+    public void Open(Cursor cursor)
+    {
+        List<Action<IReplyWriter, long>> pages = [cursor.TakePage(0)];
+        while (!cursor.IsDone) pages.Add(cursor.TakePage(0));
+        Array(pages.Count);
+        for (int i = 0; i < pages.Count; i++) pages[i](this, i == pages.Count - 1 ? 0 : 1);
+    }
+
     public void Error(string message) => AddLine("-" + message);
 
     public string Finish()

@@ -162,6 +162,10 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
                 byte[]? name = option == "FILTER" ? null : reader.Take("AS") ? reader.Next("AS") : text;
                 steps.Add(plan => Compute(plan, text, name));
                 break;
+            case "WITHCURSOR":
+                var cursor = CursorOptions.Read(reader);
+                steps.Add(plan => plan.Cursor = cursor);
+                break;
             case IndexQuery.SeedOption:
                 seed = reader.Count(option);
                 break;

@@ -153,7 +153,11 @@ internal sealed class Plan
         }
     }
 
+    public IndexDefinition Index => index;
+
     public ParsedQuery Query { get; }
+
+    public CursorOptions? Cursor { get; set; }
 
     public List<Stage> Stages { get; } = [new Stage()];
 

@@ -91,7 +91,7 @@ internal sealed class QueryOptions(IndexDefinition index)
             case "SLOP" or "INORDER":
                 throw RefusedException.Unsupported($"{option}: put a phrase in quotes");
             case "WITHCURSOR":
-                throw RefusedException.Unsupported("cursors (WITHCURSOR): page with LIMIT");
+                throw RefusedException.Unsupported("cursors in FT.SEARCH: use FT.AGGREGATE");
             case "FORMAT" or "EXPANDER" or "EXPLAINSCORE" or "PAYLOAD" or "WITHPAYLOADS":
                 throw RefusedException.Unsupported($"{option} in searches");
             default:

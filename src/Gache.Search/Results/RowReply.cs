@@ -15,6 +15,12 @@ internal sealed class RowReply(Plan plan, IReplyWriter writer)
 
     public void Write(long total, List<Row> rows)
     {
+        if (plan.Cursor is { } options)
+        {
+            writer.Open(new Cursor(plan, options, rows));
+            return;
+        }
+
         if (!writer.IsResp3)
         {
             writer.Array(1 + (rows.Count * ItemsPerRow));
