@@ -19,6 +19,7 @@ using Gache.Redis.Connections;
 using Gache.Redis.Dumps;
 using Gache.Redis.Keyspace;
 using Gache.Redis.Metrics;
+using Gache.Redis.Search;
 using Gache.Redis.Sentinel;
 using Gache.Redis.Sessions;
 using Gache.Redis.Tracking;
@@ -98,6 +99,7 @@ internal sealed class RedisHost : IDisposable
         Live.Follow(SlowLog.Use);
         Live.Follow(values => _ = Tracking.LimitKeysAsync(values.MaxTrackedKeys));
         Logins.Keeper.Changed += () => RevokedClients.Disconnect(this);
+        SearchCursors = new OpenCursors(this);
         FlushCommands.Serve(this);
         ConnectedClients.Serve(this);
         AclLog.Serve(this);
@@ -132,6 +134,9 @@ internal sealed class RedisHost : IDisposable
 
     /// <summary>The scripts that this node has compiled.</summary>
     public ScriptCache Scripts => node.Commands.Scripts;
+
+    /// <summary>The cursors of aggregations that ran at this node.</summary>
+    public OpenCursors SearchCursors { get; }
 
     /// <summary>The catalog of indexes that a session has read last. It may be out of date.</summary>
     public StoredCatalog LastCatalog { get; set; } = StoredCatalog.Empty;
@@ -319,7 +324,11 @@ internal sealed class RedisHost : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => timer.Dispose();
+    public void Dispose()
+    {
+        timer.Dispose();
+        SearchCursors.Dispose();
+    }
 
     /// <summary>Returns a new part of the node's memory.</summary>
     public ByteBudget NewBudget() => Settings.Memory.Part(Settings.RedisBudgetBytes);

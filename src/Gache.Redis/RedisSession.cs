@@ -164,6 +164,9 @@ internal sealed class RedisSession : IDisposable
     /// <summary>True if the commands have come over HTTP, whose reads never depend on a clock.</summary>
     public bool IsOverHttp { get; set; }
 
+    /// <summary>Runs once it is certain that the client is sent the reply of the present <see cref="RedisCommand.Later"/>.</summary>
+    public Func<Task>? BeforeReply { get; set; }
+
     /// <summary>True if a follower without a leader may answer reads from what it has applied.</summary>
     public bool AcceptsStaleReads => ReadsAtReplicas && !IsTracking;
 

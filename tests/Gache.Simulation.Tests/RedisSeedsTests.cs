@@ -76,6 +76,7 @@ public class RedisSeedsTests
         IReadOnlyList<WorldReport> reports = PlayedSeeds.Play(OfSearches, 2);
         reports.HaveEach(30, RedisCounts.Searches, RedisCounts.WritesBesideSearches);
         reports.HaveEach(1, RedisCounts.DroppedIndexes);
+        reports.HaveEach(3, RedisCounts.Cursors);
     }
 
     [Fact]

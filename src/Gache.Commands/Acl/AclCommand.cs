@@ -103,7 +103,7 @@ public sealed class AclCommand
         @search @admin: ft.config
         @search @admin @slow: ft._list
         @search @dangerous @slow @write: ft.drop ft.dropindex
-        @search @read: ft.aggregate ft.aliaslist ft.info ft.search
+        @search @read: ft.aggregate ft.aliaslist ft.cursor ft.cursor|del ft.cursor|gc ft.cursor|help ft.cursor|read ft.info ft.search
         @search @read @dangerous @slow: ft.tagvals
         @search @write: ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create
         @set @slow @write: sdiffstore sinterstore sunionstore

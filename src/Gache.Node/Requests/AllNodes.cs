@@ -68,6 +68,12 @@ internal enum NodeQuestion : byte
 
     /// <summary>Forgets the entries of ACL LOG.</summary>
     ResetAclLog = 74,
+
+    /// <summary>Reads or deletes the cursor of an aggregation, if the node has it.</summary>
+    UseCursor = 80,
+
+    /// <summary>Says that the client is sent the last page of that cursor.</summary>
+    ConfirmCursor = 81,
 }
 
 /// <summary>One node's reply to a question.</summary>

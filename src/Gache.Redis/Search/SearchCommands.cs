@@ -27,6 +27,10 @@ internal static class SearchCommands
         Change("FT.ALIASDEL", "alias", 2, "removes an alias"),
         Query("FT.SEARCH", "index query [option…]", -3, "[finds documents](json-and-search.md#queries)"),
         Query("FT.AGGREGATE", "index query [step…]", -3, "groups and sums documents"),
+        Query("FT.CURSOR", "READ index id [COUNT count] \\| DEL index id \\| GC index id", -2, "reads an aggregation in pages") with
+        {
+            Later = CursorCommand.RunAsync,
+        },
         Query("FT.TAGVALS", "index field", 3, "lists a field's tags"),
         Query("FT.INFO", "index", -2, "describes an index"),
         new("FT.ALIASLIST", CommandGroup.Search, "index", 2, "lists the aliases of an index") { Later = ListAsync },
@@ -35,11 +39,15 @@ internal static class SearchCommands
     ];
 
     /// <summary>Returns the error unless a client may use all keys that an index can ever have (P13); null for no index.</summary>
-    public static RespError? ErrorOfRights(Grant grant, IndexDefinition? index, KeyAccess access)
+    public static RespError? ErrorOfRights(Grant grant, IndexDefinition? index, KeyAccess access) =>
+        ErrorOfRights(grant, index?.Prefixes ?? [], access);
+
+    /// <summary>Returns the error unless a client may use all keys with the prefixes of an index.</summary>
+    public static RespError? ErrorOfRights(Grant grant, IReadOnlyList<byte[]> prefixes, KeyAccess access)
     {
-        for (int i = 0; i < index?.Prefixes.Count; i++)
+        foreach (byte[] prefix in prefixes)
         {
-            if (!grant.HasEnded && grant.KeyRights.Allows(access, index.Prefixes[i], isPrefix: true)) continue;
+            if (!grant.HasEnded && grant.KeyRights.Allows(access, prefix, isPrefix: true)) continue;
             string verbs = access == KeyAccess.Read ? "read" : "read and write";
             return $"NOPERM this command requires the permission to {verbs} all keys with the prefixes of the index";
         }
@@ -57,12 +65,23 @@ internal static class SearchCommands
     {
         if (args.Length > SmallBytes) await session.Host.Router.Yield();
         session.Login.Identify(out Grant grant);
-        RespError? error = args.Length > MaxCommandBytes
-            ? TooLarge
-            : await new SearchRun(session, grant, SearchSettings.WithDialect(args, session.Host.Live.Values)).RunAsync(reply)
-                .ConfigureAwait(false);
-        if (error is not null) reply.Error(error);
+        if (args.Length > MaxCommandBytes)
+        {
+            reply.Error(TooLarge);
+            return;
+        }
+
+        byte[][] command = IndexQuery.WithSeed(SearchSettings.WithDialect(args, session.Host.Live.Values), session.Host.Random);
+        RespError? error = await new SearchRun(session, grant, command).RunAsync(reply).ConfigureAwait(false);
+        if (error is not null) reply.Error(WithUpgradeHint(error, command, session.Host.LastCatalog.Catalog));
     }
+
+    /// <summary>A feature that this node accepts was refused by a node of an earlier version, whose text does not say so.</summary>
+    private static RespError WithUpgradeHint(RespError error, byte[][] command, Catalog catalog) =>
+        error.Text.StartsWith("ERR gache does not support", StringComparison.Ordinal)
+        && IndexQuery.Parse(command, catalog, out _) is not null
+            ? error.FollowedBy(". A node of an earlier version has refused this. It works once all nodes are upgraded")
+            : error;
 
     private static async Task ListAsync(RedisSession session, RespArgs args, RespWriter reply)
     {

@@ -4,7 +4,10 @@ using Gache.Search;
 namespace Gache.Redis.Search;
 
 /// <summary>Lets the search library, which knows no protocol, write a reply.</summary>
-internal sealed class SearchReply(RespWriter reply) : IReplyWriter
+/// <param name="reply">Gets the reply.</param>
+/// <param name="cursors">Keeps the cursor of a query; null for other commands.</param>
+/// <param name="user">The user to whom that cursor belongs.</param>
+internal sealed class SearchReply(RespWriter reply, OpenCursors? cursors = null, string user = "") : IReplyWriter
 {
     /// <inheritdoc/>
     public bool IsResp3 => reply.IsVersion3;
@@ -32,6 +35,9 @@ internal sealed class SearchReply(RespWriter reply) : IReplyWriter
 
     /// <inheritdoc/>
     public void Null() => reply.Null();
+
+    /// <inheritdoc/>
+    public void Open(Cursor cursor) => cursors!.Open(cursor, user, reply);
 
     /// <inheritdoc/>
     public void Error(string message) => reply.Error(message);

@@ -55,7 +55,7 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
             if (catalog.Known != used) continue;
             if (error is not null) return error;
 
-            var writer = new SearchReply(reply);
+            var writer = new SearchReply(reply, session.Host.SearchCursors, grant.Name);
             if (partBytes > MaxQuickMergeBytes || query!.IsCostlyToMerge)
                 return await Scheduler.MergeAsync(check => query!.WriteReply(parts, writer, check)).ConfigureAwait(false);
 

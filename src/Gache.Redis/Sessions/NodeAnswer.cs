@@ -114,6 +114,8 @@ internal static class NodeAnswer
         session.Deadline.Arm(commands: 1);
         long began = session.Host.Timer.ExactClock();
         await command.Later!(session, args, apart).ConfigureAwait(false);
+        Func<Task>? beforeReply = session.BeforeReply;
+        session.BeforeReply = null;
         if (command.RunsInParts) session.RunMicroseconds = session.Host.Timer.ExactClock() - began;
         if (!await session.Deadline.DisarmAsync().ConfigureAwait(false))
         {
@@ -135,6 +137,7 @@ internal static class NodeAnswer
         // A transaction that has changed keys cannot be refused any more.
         if ((isTransaction || isSubscription) && written.Length > session.Host.FlushAt) session.ReplyMemory.Become(written.Length);
         if (session.ReserveReply(written.Length) is { } full) return Fail(full, isUnknown: false);
+        if (beforeReply is not null) await beforeReply().ConfigureAwait(false);
         await session.SendAsync(written.WrittenMemory).ConfigureAwait(false);
         return false;
 

@@ -20,7 +20,11 @@ internal sealed class RestCommands(IBufferWriter<byte> output, string route, Com
     private const int BytesOfFault = 512;
 
     /// <summary>The commands without keys that only read. A list, so that a new command is closed to GET.</summary>
-    private static readonly string[] ReadsOfNode = ["SCAN", "KEYS", "RANDOMKEY", "DBSIZE", "PING", "ECHO", "TIME", "INFO"];
+    private static readonly string[] ReadsOfNode =
+    [
+        "SCAN", "KEYS", "RANDOMKEY", "DBSIZE", "PING", "ECHO", "TIME", "INFO",
+        "FT.SEARCH", "FT.AGGREGATE", "FT.TAGVALS", "FT.INFO", "FT.ALIASLIST", "FT._LIST",
+    ];
 
     private readonly RespWriter writer = new(output);
     private RedisCommand? row; // of the last command; null if its name is unknown

@@ -41,6 +41,7 @@ internal static class RedisCounts
     public const string Searches = "searches that were compared with plain reads";
     public const string WritesBesideSearches = "transactions that ended while their client's search ran";
     public const string SearchesAfterSnapshots = "searches at members that have loaded a snapshot";
+    public const string Cursors = "pages of cursors that another node has read";
     public const string DroppedIndexes = "indexes that were dropped with their documents";
     public const string RefusedJobs = "jobs that a full backlog refused";
     public const string Coups = "leaders deposed with a lease";

@@ -11,6 +11,7 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
 {
     private const int KeysOfClient = 6;
     private const int SearchesInARow = 6;
+    private const int ReadsOfPage = 3;
 
     /// <summary>Faults leave indexes behind, and the catalog must fit into an entry of the simulated log.</summary>
     private const int MaxOwnIndexes = 8;
@@ -117,6 +118,7 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
             results.Add(Describe(items[1..].Chunk(2).Select(static hit => $"{hit[0].Text}={hit[1].Items()[1].Text}"), items[0].Number));
         }
 
+        if (await ReadCursorAsync(connection, index, own).ConfigureAwait(false) is { } paged) results.Add(paged);
         if (results.Count == 0 || await ReadAsync(connection, own).ConfigureAwait(false) != before) return;
         redis.Count(RedisCounts.Searches);
         if (results.Find(found => found != before) is { } wrong) Fail("a search differs from plain reads", $"{wrong}, and not {before}");
@@ -129,6 +131,29 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
         RedisReply reply = (await asked.SendAsync(command).ConfigureAwait(false))[0];
         if (asked.Node.Host.Shard?.Counters.SnapshotsInstalled > 0) redis.Count(RedisCounts.SearchesAfterSnapshots);
         return IsAnswered(reply) ? reply : null;
+    }
+
+    /// <summary>Reads each row at any node, and retries after errors. Returns all rows, or null if the cursor was lost.</summary>
+    private async Task<string?> ReadCursorAsync(RedisSocket connection, string index, Documents own)
+    {
+        string command = $"FT.AGGREGATE {index} @owner:{{{own.Owner}}} LOAD 2 @__key @n FILTER exists(@n)&&@n>=3 "
+            + "APPLY format('%s=%s',@__key,@n) AS row WITHCURSOR COUNT 1 MAXIDLE 2000";
+        RedisReply reply = (await connection.SendAsync(command).ConfigureAwait(false))[0];
+        List<string> rows = [];
+        while (reply is { IsError: false })
+        {
+            RedisReply[] page = reply.Items();
+            rows.AddRange(page[0].Items().Skip(1).Select(static row => row.Items()[^1].Text));
+            if (page[1].Number == 0) return Describe(rows);
+            for (int tries = 0; tries == 0 || (tries < ReadsOfPage && reply.IsError); tries++)
+            {
+                RedisSocket asked = redis.Connect(connection.Client) is { Node.Shard.Status.IsLeaderHeard: true } any ? any : connection;
+                reply = (await asked.SendAsync($"FT.CURSOR READ {index} {page[1].Number}").ConfigureAwait(false))[0];
+                if (!reply.IsError && asked.Machine != connection.Machine) redis.Count(RedisCounts.Cursors);
+            }
+        }
+
+        return null;
     }
 
     /// <summary>Each node must know a new index at once, with all its documents. After its drop, none may know it.</summary>

@@ -1,0 +1,80 @@
+using Gache.Cluster.Slots;
+using Gache.Commands;
+using Gache.Node.Access;
+using Gache.Node.Requests;
+using Gache.Primitives;
+
+namespace Gache.Redis.Search;
+
+/// <summary>Answers <c>FT.CURSOR</c> at any node, by asking the node that keeps the cursor.</summary>
+internal static class CursorCommand
+{
+    /// <summary>Answers the command.</summary>
+    public static async Task RunAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        session.Login.Identify(out Grant grant);
+        long rows = args.Is(1, "DEL"u8) ? CursorRequest.Delete : 0;
+        RespError? error = null;
+        if (args.Is(1, "GC"u8)) reply.Number(0); // a timer has deleted each idle cursor
+        else if (rows == 0 && !args.Is(1, "READ"u8)) error = RedisCommands.UnknownSubcommand(args);
+        else if (args.Count < 4) error = CommandErrors.WrongCount("FT.CURSOR");
+        else if (!Numbers.TryParse(args.Span(3), out long id)) error = "Bad cursor ID";
+        else if (args.Count > 4 && (rows != 0 || args.Count != 6 || !args.Is(4, "COUNT"u8))) error = "ERR syntax error";
+        else if (args.Count > 4 && !(Numbers.TryParse(args.Span(5), out rows) && rows >= 0)) error = "Bad value for COUNT";
+        else error = await UseAsync(session, grant, new CursorRequest(id, grant.Name, rows, reply.IsVersion3), reply).ConfigureAwait(false);
+        if (error is not null) reply.Error(error);
+    }
+
+    private static async Task<RespError?> UseAsync(RedisSession session, Grant grant, CursorRequest request, RespWriter reply)
+    {
+        AllNodes nodes = session.Host.AllNodes;
+        ReadOnlyMemory<byte> body = request.Encode();
+        (ClusterPeer? keeper, NodeReply answer) = await AskAsync(session, request.Id, body).ConfigureAwait(false);
+        var outcome = (CursorAnswer)new ByteReader(answer.Body.Span).ReadByte();
+        bool isDeletion = request.Rows == CursorRequest.Delete;
+        if (outcome == CursorAnswer.NotFound)
+        {
+            string missing = isDeletion ? "Cursor does not exist" : "Cursor not found";
+            return answer.IsUnreachable ? $"{missing}: {answer.Node} may have it, but does not answer" : missing;
+        }
+
+        if (outcome == CursorAnswer.TooLarge) return "ERR the cursor has ended, because a page exceeds 15 MiB. Load fewer fields";
+        if (isDeletion) reply.Ok();
+        else if (WritePage(answer.Body.Span[1..], grant, reply) is { } forbidden) return forbidden;
+        if (outcome == CursorAnswer.Page)
+            session.BeforeReply = () => nodes.AskAsync(keeper, NodeQuestion.ConfirmCursor, body, session.Host.Settings.RedisTimeout);
+
+        return null;
+    }
+
+    /// <summary>Returns the node that has the cursor, where null is this one. If none has it, the answer names a silent node.</summary>
+    private static async Task<(ClusterPeer? Keeper, NodeReply Answer)> AskAsync(RedisSession session, long id, ReadOnlyMemory<byte> body)
+    {
+        RedisHost host = session.Host;
+        string own = host.Settings.AdvertisedApi;
+        ClusterPeer?[] all = [null, .. host.AllNodes.Others()];
+        ClusterPeer?[] asked = [.. all.Where(peer => OpenCursors.MayHave(peer?.ApiAddress ?? own, id))];
+        List<Task<NodeReply>> pending =
+            [.. asked.Select(peer => host.AllNodes.AskAsync(peer, NodeQuestion.UseCursor, body, session.Deadline.LeftToStart))];
+        NodeReply missing = default;
+        for (int i = 0; i < pending.Count; i++)
+        {
+            NodeReply answer = await pending[i].ConfigureAwait(false);
+            if (!answer.Body.IsEmpty) return (asked[i], answer);
+            if (answer.IsUnreachable) missing = answer;
+        }
+
+        return (null, missing);
+    }
+
+    /// <summary>The user may have lost rights since the cursor was opened (P13). Returns the error, or null.</summary>
+    private static RespError? WritePage(ReadOnlySpan<byte> answer, Grant grant, RespWriter reply)
+    {
+        var reader = new ByteReader(answer);
+        List<byte[]> prefixes = [];
+        for (uint left = reader.ReadUInt32(); left > 0 && reader.IsValid; left--) prefixes.Add([.. reader.ReadBlob()]);
+        RespError? error = SearchCommands.ErrorOfRights(grant, prefixes, KeyAccess.Read);
+        if (error is null) reply.Raw(reader.ReadBytes(reader.Remaining));
+        return error;
+    }
+}

@@ -1,0 +1,189 @@
+using System.Text;
+using Gache.Commands;
+using Gache.Node.Requests;
+using Gache.Primitives;
+using Gache.Search;
+using Gache.Store.Slots;
+
+namespace Gache.Redis.Search;
+
+/// <summary>What a node knows about a cursor that a client has named. The numbers are sent between nodes.</summary>
+internal enum CursorAnswer : byte
+{
+    /// <summary>The node has no such cursor of this user, or another read of it is not confirmed.</summary>
+    NotFound = 0,
+
+    /// <summary>The cursor has given its next page, and waits for the confirmation.</summary>
+    Page = 1,
+
+    /// <summary>The cursor has ended, with its last page or because it was deleted.</summary>
+    Ended = 2,
+
+    /// <summary>The cursor has ended, because its next page does not fit into a message.</summary>
+    TooLarge = 3,
+}
+
+/// <summary>A client's FT.CURSOR, as its node sends it to the cursor's node.</summary>
+/// <param name="Id">The cursor.</param>
+/// <param name="User">The name of the client's user.</param>
+/// <param name="Rows">The rows to read: 0 for as many as before, or <see cref="Delete"/>.</param>
+/// <param name="IsResp3">True if the client speaks RESP3.</param>
+internal readonly record struct CursorRequest(long Id, string User, long Rows, bool IsResp3)
+{
+    /// <summary>The <see cref="Rows"/> of a deletion.</summary>
+    public const long Delete = -1;
+
+    /// <summary>Reads the result of <see cref="Encode"/>. Too few bytes name no cursor.</summary>
+    public static CursorRequest Decode(ReadOnlySpan<byte> bytes)
+    {
+        var reader = new ByteReader(bytes);
+        var request = new CursorRequest((long)reader.ReadUInt64(), reader.ReadText(), (long)reader.ReadUInt64(), reader.ReadBoolean());
+        return reader.IsValid ? request : new CursorRequest(0, "", 0, false);
+    }
+
+    /// <summary>Returns the body of a question.</summary>
+    public ReadOnlyMemory<byte> Encode()
+    {
+        var writer = new ByteWriter();
+        writer.WriteUInt64((ulong)Id);
+        writer.WriteText(User);
+        writer.WriteUInt64((ulong)Rows);
+        writer.WriteBoolean(IsResp3);
+        return writer.WrittenMemory;
+    }
+}
+
+/// <summary>Keeps the cursors that clients have opened at this node, and answers the reads of all nodes.</summary>
+/// <remarks>
+/// A page can be lost on its way to the client's node, or that node can fail to send it. The client's next read would then skip
+/// the page unnoticed. So a cursor gives no further page until that node has confirmed that it sends this one.
+/// </remarks>
+internal sealed class OpenCursors : IDisposable
+{
+    private const int MaxCursors = 1024;
+
+    /// <summary>An id has 31 bits, as in RediSearch. Its remainder by this number tells which nodes may have the cursor.</summary>
+    private const int NodeClasses = 64;
+
+    private readonly Lock gate = new();
+    private readonly Dictionary<long, Entry> open = [];
+    private readonly RedisHost host;
+    private readonly ByteBudget memory;
+
+    /// <summary>Creates the table, and lets it answer other nodes.</summary>
+    public OpenCursors(RedisHost host)
+    {
+        this.host = host;
+        memory = host.Settings.Memory.Part(host.Settings.RedisBudgetBytes / 2);
+        host.AllNodes.ReplyTo(NodeQuestion.UseCursor, body => Use(CursorRequest.Decode(body.Span)));
+        host.AllNodes.ReplyTo(NodeQuestion.ConfirmCursor, body => Confirm(CursorRequest.Decode(body.Span)));
+    }
+
+    /// <summary>Returns true if the node with this API address can have made an id.</summary>
+    public static bool MayHave(string address, long id) => id % NodeClasses == ClassOf(address);
+
+    /// <summary>Writes the first page of a cursor and keeps the rest, or writes an error.</summary>
+    public void Open(Cursor cursor, string user, RespWriter reply)
+    {
+        Action<IReplyWriter, long> writePage = cursor.TakePage(0);
+        long id = 0;
+        if (!cursor.IsDone && TryAdd(cursor, user, out id) is { } error) reply.Error(error);
+        else writePage(new SearchReply(reply), id);
+    }
+
+    /// <inheritdoc/>
+    public void Dispose()
+    {
+        lock (gate) Array.ForEach([.. open.Values], Remove);
+    }
+
+    private static int ClassOf(string address) => Slot.Of(Encoding.UTF8.GetBytes(address)) % NodeClasses;
+
+    private RespError? TryAdd(Cursor cursor, string user, out long id)
+    {
+        id = 0;
+        if (cursor.Bytes > memory.LimitBytes)
+        {
+            return $"ERR the rows of a cursor must not exceed {memory.LimitBytes} bytes with this node's memory. "
+                + "Load fewer fields, or narrow the query";
+        }
+
+        lock (gate)
+        {
+            if (open.Count == MaxCursors || !memory.TryTake(cursor.Bytes))
+            {
+                return new(ErrorKind.Overloaded, $"TRYAGAIN this node has no space for another cursor beside its {open.Count}. "
+                    + "Read cursors to their end, or delete them with FT.CURSOR DEL");
+            }
+
+            do id = (host.Random.Next(1, int.MaxValue / NodeClasses) * NodeClasses) + ClassOf(host.Settings.AdvertisedApi);
+            while (open.ContainsKey(id));
+            var entry = new Entry(id, user, cursor);
+            entry.Expiry = host.Router.Time.CreateTimer(_ => Expire(entry), null, cursor.MaxIdle, Timeout.InfiniteTimeSpan);
+            open.Add(id, entry);
+            return null;
+        }
+    }
+
+    /// <summary>Returns a <see cref="CursorAnswer"/>, the prefixes of the index, and the reply for the client.</summary>
+    private ReadOnlyMemory<byte> Use(CursorRequest request)
+    {
+        Entry? entry;
+        lock (gate)
+        {
+            if (!open.TryGetValue(request.Id, out entry) || entry.User != request.User) return default;
+            if (request.Rows == CursorRequest.Delete)
+            {
+                Remove(entry);
+                return new[] { (byte)CursorAnswer.Ended };
+            }
+
+            if (entry.IsUnconfirmed) return default;
+            entry.IsUnconfirmed = true; // no other thread reads the cursor from here on
+            entry.Expiry!.Change(entry.Cursor.MaxIdle, Timeout.InfiniteTimeSpan);
+        }
+
+        Cursor cursor = entry.Cursor;
+        Action<IReplyWriter, long> writePage = cursor.TakePage(request.Rows);
+        var answer = new ByteWriter();
+        answer.WriteByte((byte)(cursor.IsDone ? CursorAnswer.Ended : CursorAnswer.Page));
+        answer.WriteUInt32((uint)cursor.Index.Prefixes.Count);
+        foreach (byte[] prefix in cursor.Index.Prefixes) answer.WriteBlob(prefix);
+        writePage(new SearchReply(new RespWriter(answer) { IsVersion3 = request.IsResp3 }), cursor.IsDone ? 0 : request.Id);
+        bool isTooLarge = answer.Length > AllNodes.MaxReplyBytes;
+        if (cursor.IsDone || isTooLarge) Expire(entry);
+        return isTooLarge ? new[] { (byte)CursorAnswer.TooLarge } : answer.WrittenMemory;
+    }
+
+    private ReadOnlyMemory<byte> Confirm(CursorRequest request)
+    {
+        lock (gate) open.GetValueOrDefault(request.Id)?.IsUnconfirmed = false;
+        return default;
+    }
+
+    private void Expire(Entry entry)
+    {
+        lock (gate) Remove(entry);
+    }
+
+    private void Remove(Entry entry)
+    {
+        if (open.GetValueOrDefault(entry.Id) != entry) return;
+        open.Remove(entry.Id);
+        entry.Expiry!.Dispose();
+        memory.Return(entry.Cursor.Bytes);
+    }
+
+    private sealed class Entry(long id, string user, Cursor cursor)
+    {
+        public long Id => id;
+
+        public string User => user;
+
+        public Cursor Cursor => cursor;
+
+        public ITimer? Expiry { get; set; }
+
+        public bool IsUnconfirmed { get; set; }
+    }
+}

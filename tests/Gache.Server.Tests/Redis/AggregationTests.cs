@@ -1,0 +1,108 @@
+using System.Globalization;
+using Gache.EndToEnd.Harness;
+using Gache.Node.Access;
+using Gache.Node.Requests;
+using Gache.Redis.Search;
+using Gache.Server.Tests.Access;
+using Gache.Store.Commands;
+using Xunit;
+
+namespace Gache.Server.Tests.Redis;
+
+/// <summary>Aggregations at real replicas. A cursor is complete or fails, is bounded (P10), and belongs to its user (P13).</summary>
+public sealed class AggregationTests
+{
+    private const string Open = "FT.AGGREGATE i * SORTBY 1 @n WITHCURSOR COUNT 1";
+
+    private static readonly string[] Filling =
+        ["FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC", "HSET d:{a} n 1", "HSET d:{b} n 2", "HSET d:{c} n 3", "HSET d:{d} n 4"];
+
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.TwoShards)]
+    public async Task Any_connection_reads_the_rows_of_the_cursors_start(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient client = await node.ConnectAsync(), other = await node.ConnectAsync();
+        await client.AskLinesAsync(["CLIENT STANDALONE", .. Filling]);
+        (long id, long deleted) = (IdOf(await client.AskLineAsync(Open)), IdOf(await client.AskLineAsync(Open)));
+        (string Command, string Reply)[] steps =
+        [
+            ("DEL d:{b}", ":1"), ($"FT.CURSOR READ i {id} COUNT 2", $"[[:2 [\"n\" \"2\"] [\"n\" \"3\"]] :{id}]"),
+            ($"FT.CURSOR READ i {id} COUNT -1", "-Bad value for COUNT"), ("FT.CURSOR READ i x", "-Bad cursor ID"),
+            ($"FT.CURSOR READ i {id}", "[[:1 [\"n\" \"4\"]] :0]"), ($"FT.CURSOR READ i {id}", "-Cursor not found"),
+            ($"FT.CURSOR DEL i {deleted}", "OK"), ($"FT.CURSOR DEL i {deleted}", "-Cursor does not exist"),
+        ];
+        Assert.Equal(steps.Select(static step => step.Reply), await other.AskLinesAsync([.. steps.Select(static step => step.Command)]));
+    }
+
+    [Fact]
+    public async Task A_page_that_was_lost_between_nodes_is_not_skipped()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskLinesAsync(Filling);
+        long id = IdOf(await client.AskLineAsync(Open));
+        ReadOnlyMemory<byte> read = new CursorRequest(id, Grant.Open.Name, 0, IsResp3: false).Encode();
+        NodeReply lost = await node.Host.Parts.AllNodes.AskAsync(null, NodeQuestion.UseCursor, read, AllNodes.Timeout);
+        Assert.Equal((byte)CursorAnswer.Page, lost.Body.Span[0]);
+        Assert.Equal("-Cursor not found", await client.AskLineAsync($"FT.CURSOR READ i {id}"));
+    }
+
+    [Fact]
+    public async Task A_node_limits_its_cursors_and_an_idle_one_frees_its_place()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskLinesAsync([.. Filling, .. Enumerable.Repeat(Open, 1023)]);
+        IdOf(await client.AskLineAsync(Open + " MAXIDLE 1"));
+        using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while (await client.AskLineAsync(Open) is ['-', ..]) await Task.Delay(1, timeout.Token);
+        Assert.StartsWith("-TRYAGAIN this node has no space for another cursor", await client.AskLineAsync(Open), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task Only_its_user_reads_or_deletes_a_cursor()
+    {
+        var everything = new AccessUser { Read = [[]], Write = [[]] };
+        await using TestNode node = await SecuredNode.StartRealAsync(("ann", everything), ("bob", everything));
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskLinesAsync([$"AUTH {SecuredNode.TokenOf("ann")}", .. Filling]);
+        long id = IdOf(await client.AskLineAsync(Open));
+        string[] replies = await client.AskLinesAsync(
+            $"AUTH {SecuredNode.TokenOf("bob")}", $"FT.CURSOR READ i {id}", $"FT.CURSOR DEL i {id}",
+            $"AUTH {SecuredNode.TokenOf("ann")}", $"FT.CURSOR READ i {id}");
+        Assert.Equal(["OK", "-Cursor not found", "-Cursor does not exist", "OK", $"[[:1 [\"n\" \"2\"]] :{id}]"], replies);
+    }
+
+    [Fact]
+    public async Task HTTP_GET_searches_but_moves_no_cursor()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await client.AskLinesAsync(Filling);
+        Assert.Equal("{\"result\":[1,\"d:{b}\"]}\n", (await node.AskAsync("GET", "/redis/ft.search/i/@n:%5B2%202%5D/NOCONTENT")).Text);
+        foreach (string path in (string[])["ft.aggregate/i/*", "ft.info/i", "ft._list", "ft.aliaslist/i"])
+            Assert.Equal((path, 200), (path, (await node.AskAsync("GET", $"/redis/{path}")).Status));
+
+        Assert.Equal(405, (await node.AskAsync("GET", "/redis/ft.cursor/read/i/1")).Status);
+    }
+
+    [Theory]
+    [InlineData(FeatureLevels.Eighth, "-ERR NOFREQS needs feature level 9")]
+    [InlineData(FeatureLevels.Ninth, "OK")]
+    public async Task An_option_that_an_earlier_version_cannot_read_needs_level_9(uint level, string reply)
+    {
+        await using RealShard shard = await RealShard.StartAsync(level);
+        await using TestNode node = await TestNode.StartAsync(RealShard.WithLongTimeout(null));
+        node.Host.Serve(shard.Node);
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        Assert.StartsWith(reply, await client.AskLineAsync("FT.CREATE i NOFREQS SCHEMA t TAG"), StringComparison.Ordinal);
+    }
+
+    private static long IdOf(string reply)
+    {
+        Assert.StartsWith("[[:1 [\"n\" \"1\"]] :", reply, StringComparison.Ordinal);
+        return long.Parse(reply.AsSpan()[(reply.LastIndexOf(':') + 1)..^1], CultureInfo.InvariantCulture);
+    }
+}
