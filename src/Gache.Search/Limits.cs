@@ -14,8 +14,8 @@ internal static class Limits
     public const int Expansions = 100_000;
     public const int ExpressionTokens = 16_384;
     public const int ExpressionDepth = 64;
-    public const int ExpressionBytes = 8 * 1024 * 1024;
-    public const int GroupedValues = 100_000;
+    public const int ExpressionBytes = 4 * 1024 * 1024;
+    public const int GroupedValues = 20_000;
     public const int MergeWork = 50_000_000;
     public const int CursorIdleMilliseconds = 300_000;
     public const int SampleSize = 1000;

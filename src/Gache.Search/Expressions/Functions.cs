@@ -12,6 +12,9 @@ internal static class Functions
     /// <summary>A search for a text may compare about this many of its bytes at once.</summary>
     private const int BytesComparedAtOnce = 64;
 
+    /// <summary>Finding one match, or converting one byte of a time's format, takes as long as reading this many bytes.</summary>
+    private const int BytesOfOneStep = 16;
+
     private static readonly Dictionary<string, Function> ByName = new(StringComparer.OrdinalIgnoreCase)
     {
         ["abs"] = OfNumber(Math.Abs),
@@ -101,7 +104,12 @@ internal static class Functions
         if (part.IsEmpty) return Value.Of(text.Length + 1);
         evaluation.Spend((long)text.Length * (part.Length / BytesComparedAtOnce));
         int count = 0;
-        for (int at = text.IndexOf(part); at >= 0; at = text.IndexOf(part), count++) text = text[(at + 1)..];
+        for (int at = text.IndexOf(part); at >= 0; at = text.IndexOf(part), count++)
+        {
+            evaluation.Spend(BytesOfOneStep);
+            text = text[(at + 1)..];
+        }
+
         return Value.Of(count);
     }
 
@@ -115,13 +123,14 @@ internal static class Functions
         return Value.Of(args[0].Text.Span.Slice(offset, length).ToArray()); // a slice would keep the whole text in memory
     }
 
-    private static Value Format(Value[] args, Evaluation _)
+    private static Value Format(Value[] args, Evaluation evaluation)
     {
         ReadOnlySpan<byte> format = TextOf(args[0], "format");
         var text = new ArrayBufferWriter<byte>();
         int next = 1;
         for (int at = format.IndexOf((byte)'%'); at >= 0; format = format[(at + 2)..], at = format.IndexOf((byte)'%'))
         {
+            evaluation.Spend(BytesOfOneStep);
             text.Write(format[..at]);
             text.Write(format[(at + 1)..] switch
             {
@@ -144,6 +153,7 @@ internal static class Functions
         List<Value> items = [];
         while (!text.IsEmpty && items.Count < MaxSplitItems)
         {
+            evaluation.Spend(BytesOfOneStep);
             int end = text.IndexOfAny(separators) is >= 0 and int found ? found : text.Length;
             if (text[..end].Trim(stripped) is { IsEmpty: false } item) items.Add(Value.Of(item.ToArray()));
             text = text[Math.Min(end + 1, text.Length)..];
@@ -152,14 +162,19 @@ internal static class Functions
         return Value.OfList(items);
     }
 
-    private static Value FormatTime(Value[] args, Evaluation _)
+    private static Value FormatTime(Value[] args, Evaluation evaluation)
     {
         ReadOnlySpan<byte> format = args.Length > 1 ? TextOf(args[1], "timefmt") : "%FT%TZ"u8;
+        evaluation.Spend((long)format.Length * BytesOfOneStep);
         return TimeOf(args[0]) is { } time && TimeFormat.Write(time, format) is { } text ? Value.Of(text) : Value.Null;
     }
 
-    private static Value ParseTime(Value[] args, Evaluation _) =>
-        TimeFormat.Read(TextOf(args[0], "parsetime"), TextOf(args[1], "parsetime")) is { } seconds ? Value.Of(seconds) : Value.Null;
+    private static Value ParseTime(Value[] args, Evaluation evaluation)
+    {
+        ReadOnlySpan<byte> format = TextOf(args[1], "parsetime");
+        evaluation.Spend((long)format.Length * BytesOfOneStep);
+        return TimeFormat.Read(TextOf(args[0], "parsetime"), format) is { } seconds ? Value.Of(seconds) : Value.Null;
+    }
 
     /// <summary>Returns the meters between two places. Each is a text, or a longitude and a latitude.</summary>
     private static Value GeoDistance(Value[] args, Evaluation _)
