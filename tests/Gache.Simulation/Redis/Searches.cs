@@ -78,6 +78,9 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
         world.Scheduler.After(LongCut, world.Network.Lines.Heal);
     }
 
+    private RedisSocket AnyNode(RedisSocket connection) =>
+        redis.Connect(connection.Client) is { Node.Host.Shard.Status.IsLeaderHeard: true } any ? any : connection;
+
     private Documents NewDocuments()
     {
         string owner = $"o{++owners}";
@@ -127,7 +130,7 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
     private async Task<RedisReply?> SearchAsync(RedisSocket connection, string index, Documents own)
     {
         string command = $"FT.SEARCH {index} @owner:{{{own.Owner}}} FILTER n 3 +inf RETURN 1 n";
-        RedisSocket asked = redis.Connect(connection.Client) is { Node.Host.Shard.Status.IsLeaderHeard: true } any ? any : connection;
+        RedisSocket asked = AnyNode(connection);
         RedisReply reply = (await asked.SendAsync(command).ConfigureAwait(false))[0];
         if (asked.Node.Host.Shard?.Counters.SnapshotsInstalled > 0) redis.Count(RedisCounts.SearchesAfterSnapshots);
         return IsAnswered(reply) ? reply : null;
@@ -147,7 +150,7 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
             if (page[1].Number == 0) return Describe(rows);
             for (int tries = 0; tries == 0 || (tries < ReadsOfPage && reply.IsError); tries++)
             {
-                RedisSocket asked = redis.Connect(connection.Client) is { Node.Shard.Status.IsLeaderHeard: true } any ? any : connection;
+                RedisSocket asked = AnyNode(connection);
                 reply = (await asked.SendAsync($"FT.CURSOR READ {index} {page[1].Number}").ConfigureAwait(false))[0];
                 if (!reply.IsError && asked.Machine != connection.Machine) redis.Count(RedisCounts.Cursors);
             }
