@@ -188,7 +188,8 @@ public sealed partial class UpgradeTests
         foreach (Node node in cluster.Nodes) await released.StartAsync(node);
         await cluster.ReadyAsync();
         Node first = cluster.Nodes[0];
-        await AnswersAsync(first, "FT.CREATE carts ON JSON SCHEMA $.total AS total NUMERIC SORTABLE $.state AS state TAG", "OK");
+        string created = await AskAsync(first, "FT.CREATE carts ON JSON SCHEMA $.total AS total NUMERIC SORTABLE $.state AS state TAG");
+        Assert.Matches("^OK$|already exists", created); // an earlier try may have had an unknown outcome
         int count = 0;
 
         foreach (Func<Node, Task> start in (Func<Node, Task>[])[static node => node.StartReadyAsync(), released.StartReadyAsync])
@@ -209,10 +210,12 @@ public sealed partial class UpgradeTests
             }
         }
 
-        static async Task AnswersAsync(Node node, string line, string expected)
+        static async Task AnswersAsync(Node node, string line, string expected) => Assert.Equal(expected, await AskAsync(node, line));
+
+        static async Task<string> AskAsync(Node node, string line)
         {
-            using RespClient client = await RespClient.OpenAsync(node.Port);
-            Assert.Equal(expected, await client.RepeatAsync(line.Split(' ')));
+            using var caller = new RedisCaller(node);
+            return (await caller.RepeatAsync(line))[0];
         }
     }
 
