@@ -140,6 +140,6 @@ public sealed partial class ReleasedSurfaceTests
     private static partial Regex MetricType();
 
     /// <summary>Matches the beginning of a command's description: its name and its number of arguments.</summary>
-    [GeneratedRegex(@"\[""([a-z_]+)"" :")]
+    [GeneratedRegex(@"\[""([a-z_.]+)"" :")]
     private static partial Regex RedisCommand();
 }
