@@ -166,13 +166,15 @@ internal sealed class KeyListing
         Grant grant, Permit permit, byte[] prefix, ScanPosition from, int count, bool needsTypes, int? onlySlot = null,
         KeyPart part = default)
     {
-        if (session.FindKeys(grant, out bool isOfAllShards, out RespError none) is not { } own) return (Empty, none);
+        if (session.FindKeys(grant, out _, out RespError none) is not { } own) return (Empty, none);
         SlotSpan span = (onlySlot ?? OnlySlot) is { } slot ? new SlotSpan(slot, slot) : SlotSpan.Of(prefix);
         ScanPosition begin = span.Begin(from);
         if (begin.Slot > span.Last || (hiddenBytes == 0 && ReservedKeys.IsReserved(prefix))) return (Empty, null);
         var bounds = new PageBounds(span.Last, count, ScanQuery.MaxBytesOfPage, WithValues: false) { NeedsTypes = needsTypes };
         return await server.Router.Loop.RunAsync<(Page, RespError?)>(async _ =>
         {
+            // A node that joins may learn of other shards while this waits for a leader. Its own shard would skip their slots.
+            session.FindKeys(grant, out bool isOfAllShards, out none);
             (Page page, RequestFailure? stop) = isOfAllShards
                 ? await ReadAllShardsAsync(permit, own, prefix, begin, bounds).ConfigureAwait(false)
                 : await ReadOwnShardAsync(permit, own, prefix, begin, bounds, part).ConfigureAwait(false);
