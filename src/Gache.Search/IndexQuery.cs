@@ -87,7 +87,12 @@ public abstract class IndexQuery
             return null;
         }
 
-        RowQuery OfRows(Plan plan) => new(Searched(), tiesByRevision ? plan.WithTiesByRevision() : plan);
+        RowQuery OfRows(Plan plan)
+        {
+            // Below feature level 9 a shard may run version 0.6, for which BM25 is BM25STD. All shards must use one scale.
+            if (!tiesByRevision && plan.Scorer.Formula == Formula.LegacyBm25) plan.Scorer = Scorer.Default;
+            return new RowQuery(Searched(), tiesByRevision ? plan.WithTiesByRevision() : plan);
+        }
 
         // Libraries compare these two texts.
         IndexDefinition Searched() =>

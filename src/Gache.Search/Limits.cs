@@ -12,6 +12,9 @@ internal static class Limits
     public const int QueryDepth = 256;
     public const int VectorClauses = 16;
     public const int Expansions = 100_000;
+    public const int FuzzyEdits = 3;
+    public const int FuzzyBytes = 256;
+    public const int MarkupBytes = 256;
     public const int ExpressionTokens = 16_384;
     public const int ExpressionDepth = 64;
     public const int ExpressionBytes = 4 * 1024 * 1024;

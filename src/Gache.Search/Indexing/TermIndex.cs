@@ -12,7 +12,7 @@ namespace Gache.Search.Indexing;
 internal sealed class TermIndex : FieldIndex
 {
     /// <summary>Stands in the sequence between two texts of an array, so that no phrase spans them.</summary>
-    private const int Gap = -1;
+    public const int Gap = -1;
 
     private const int HashInts = sizeof(ulong) / sizeof(int);
     private const int WorkOfTextByte = 128;

@@ -8,7 +8,7 @@ namespace Gache.Search.Indexing;
 internal sealed class Vocabulary(bool hasStems)
 {
     /// <summary>RediSearch indexes no stem for a shorter word.</summary>
-    private const int MinStemmedBytes = 4;
+    public const int MinStemmedBytes = 4;
 
     /// <summary>The terms that differ from their stem, by a hash of that stem.</summary>
     private readonly SortedPairs byStem = new();

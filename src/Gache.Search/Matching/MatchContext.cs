@@ -45,7 +45,7 @@ internal sealed class MatchContext(
             NotCondition negation => new NotMatcher(this, Bind(negation.Part)),
             AndCondition intersection => new AndMatcher(this, intersection.Parts.ConvertAll(Bind)),
             OrCondition union => new OrMatcher(this, union.Parts.ConvertAll(Bind)),
-            TagCondition tags => new TermMatcher(this, [Expand(tags.Field, [.. tags.Patterns])]),
+            TagCondition tags => new TermMatcher(this, [Expand(tags.Field, [.. tags.Patterns])], []),
             WordCondition word => BindWord(word),
             PhraseCondition phrase => BindPhrase(phrase),
             NumberCondition range => new NumberMatcher(this, range),
@@ -68,12 +68,16 @@ internal sealed class MatchContext(
         return matcher.Matches(record);
     }
 
-    private TermMatcher BindWord(WordCondition word) => new(this, Array.ConvertAll(word.Fields ?? index.Definition.TextFields, field =>
+    private TermMatcher BindWord(WordCondition word)
     {
-        // Without a field in the query, RediSearch also looks for the bare stem in NOSTEM fields.
-        bool isExact = word is { Fields: not null, Pattern.Kind: PatternKind.Stemmed } && field.Has(FieldFlags.NoStem);
-        return Expand(field, [isExact ? word.Pattern with { Kind = PatternKind.Exact } : word.Pattern]);
-    }));
+        FieldTerms[] fields = Array.ConvertAll(word.Fields ?? index.Definition.TextFields, field =>
+        {
+            // Without a field in the query, RediSearch also looks for the bare stem in NOSTEM fields.
+            bool isExact = word is { Fields: not null, Pattern.Kind: PatternKind.Stemmed } && field.Has(FieldFlags.NoStem);
+            return Expand(field, [isExact ? word.Pattern with { Kind = PatternKind.Exact } : word.Pattern]);
+        });
+        return new TermMatcher(this, fields, ScoredTerm.Of(this, word.Pattern, fields));
+    }
 
     private PhraseMatcher BindPhrase(PhraseCondition phrase) =>
         new(this, phrase.Words.ConvertAll(word => BindWord(new WordCondition(phrase.Fields, new TermPattern(PatternKind.Exact, word)))));

@@ -1,5 +1,6 @@
 using Gache.Search.Collections;
 using Gache.Search.Indexing;
+using Gache.Search.Parsing;
 
 namespace Gache.Search.Matching;
 
@@ -39,9 +40,12 @@ internal abstract class Matcher(MatchContext context)
     }
 
     /// <summary>Returns the score of a document that matches. Only text has one.</summary>
-    public double Score(Record record) => Weight * UnweightedScore(record);
+    public double Score(Record record, Formula formula) => Weight * UnweightedScore(record, formula);
 
-    protected virtual double UnweightedScore(Record record) => 0;
+    /// <summary>Lists the words of the query by which a document matches, in their order. The document must match.</summary>
+    public virtual IEnumerable<TermMatcher> WordsIn(Record record) => [];
+
+    protected virtual double UnweightedScore(Record record, Formula formula) => 0;
 }
 
 /// <summary>Matches all documents. An optional part adds to the score of those that match it.</summary>
@@ -49,8 +53,11 @@ internal sealed class EveryMatcher(MatchContext context, Matcher? optional) : Ma
 {
     public override bool Matches(Record record) => true;
 
-    protected override double UnweightedScore(Record record) =>
-        optional is not null && Context.Test(optional, record) ? optional.Score(record) : 0;
+    public override IEnumerable<TermMatcher> WordsIn(Record record) =>
+        optional is not null && Context.Test(optional, record) ? optional.WordsIn(record) : [];
+
+    protected override double UnweightedScore(Record record, Formula formula) =>
+        optional is not null && Context.Test(optional, record) ? optional.Score(record, formula) : 0;
 }
 
 internal sealed class NotMatcher(MatchContext context, Matcher part) : Matcher(context)
@@ -103,6 +110,8 @@ internal sealed class AndMatcher : Matcher
 
     public override bool HasPostings => parts.TrueForAll(part => part.HasPostings);
 
+    public override IEnumerable<TermMatcher> WordsIn(Record record) => parts.SelectMany(part => part.WordsIn(record));
+
     /// <summary>Lists the cheapest part. A part with far more documents is left to the test, so the time depends on the cheapest.</summary>
     public override IEnumerable<Pause> Collect(Candidates found)
     {
@@ -129,10 +138,10 @@ internal sealed class AndMatcher : Matcher
         if (Context.SpendOnSet()) yield return default;
     }
 
-    protected override double UnweightedScore(Record record)
+    protected override double UnweightedScore(Record record, Formula formula)
     {
         double score = 0;
-        foreach (Matcher part in parts) score += part.Score(record);
+        foreach (Matcher part in parts) score += part.Score(record, formula);
         return score;
     }
 }
@@ -161,12 +170,15 @@ internal sealed class OrMatcher : Matcher
 
     public override IEnumerable<Pause> Collect(Candidates found) => parts.SelectMany(part => part.Collect(found));
 
-    protected override double UnweightedScore(Record record)
+    public override IEnumerable<TermMatcher> WordsIn(Record record) =>
+        parts.Where(part => Context.Test(part, record)).SelectMany(part => part.WordsIn(record));
+
+    protected override double UnweightedScore(Record record, Formula formula)
     {
         double score = 0;
         foreach (Matcher part in parts)
         {
-            if (Context.Test(part, record)) score += part.Score(record);
+            if (Context.Test(part, record)) score = Scoring.Either(score, part.Score(record, formula), formula);
         }
 
         return score;

@@ -1,4 +1,5 @@
 using Gache.Search.Indexing;
+using Gache.Search.Parsing;
 using Gache.Search.Schema;
 
 namespace Gache.Search.Matching;
@@ -25,6 +26,8 @@ internal sealed class FieldTerms
 
     public List<int> Ids { get; }
 
+    public bool Has(int id) => set?.Contains(id) ?? (Ids.Count > 0 && Ids[0] == id);
+
     /// <summary>Counts how often a document has the terms.</summary>
     public int CountIn(Record record, WorkMeter meter)
     {
@@ -44,29 +47,34 @@ internal sealed class FieldTerms
     }
 }
 
-/// <summary>Matches any of some terms. For BM25, all forms of a word in all fields count as one term.</summary>
+/// <summary>Matches any of some terms. Tags have no score.</summary>
 internal sealed class TermMatcher : Matcher
 {
-    /// <summary>BM25's k1 and b, with their usual values.</summary>
-    private const double Saturation = 1.2;
-    private const double LengthShare = 0.75;
+    private readonly ScoredTerm[] scored;
 
-    private readonly double rarity;
-
-    public TermMatcher(MatchContext context, FieldTerms[] fields) : base(context)
+    public TermMatcher(MatchContext context, FieldTerms[] fields, ScoredTerm[] scored) : base(context)
     {
+        this.scored = scored;
         Fields = fields;
         Cost = 0;
         foreach (FieldTerms field in fields)
         {
             foreach (int id in field.Ids) Cost += field.Index.CountOf(id);
         }
-
-        double having = Math.Min(Cost, context.Index.DocumentCount);
-        rarity = Math.Log(1 + ((context.Index.DocumentCount - having + 0.5) / (having + 0.5)));
     }
 
     public FieldTerms[] Fields { get; }
+
+    /// <summary>Gets the inverse document frequency of the word's first form.</summary>
+    public double Rarity => scored is [ScoredTerm first, ..] ? first.Rarity : 0;
+
+    public FieldTerms? TermsOf(Field field)
+    {
+        Context.Meter.Spend(Fields.Length / 16);
+        return Array.Find(Fields, terms => terms.Field.Number == field.Number);
+    }
+
+    public override IEnumerable<TermMatcher> WordsIn(Record record) => scored.Length > 0 ? [this] : [];
 
     public override bool Matches(Record record)
     {
@@ -93,16 +101,11 @@ internal sealed class TermMatcher : Matcher
         }
     }
 
-    protected override double UnweightedScore(Record record)
+    protected override double UnweightedScore(Record record, Formula formula)
     {
-        double frequency = 0;
-        foreach (FieldTerms field in Fields)
-        {
-            if (field.Field.Type == FieldType.Text) frequency += field.Field.Weight * field.CountIn(record, Context.Meter);
-        }
-
-        double length = 1 - LengthShare + (LengthShare * record.WordCount / Context.AverageWordCount);
-        return rarity * frequency * (Saturation + 1) / (frequency + (Saturation * length));
+        double score = 0;
+        foreach (ScoredTerm term in scored) score = Scoring.Either(score, term.Score(record, formula), formula);
+        return score;
     }
 }
 
@@ -145,5 +148,7 @@ internal sealed class PhraseMatcher : Matcher
         return allWords.Collect(found);
     }
 
-    protected override double UnweightedScore(Record record) => allWords.Score(record);
+    public override IEnumerable<TermMatcher> WordsIn(Record record) => allWords.WordsIn(record);
+
+    protected override double UnweightedScore(Record record, Formula formula) => allWords.Score(record, formula);
 }

@@ -27,7 +27,7 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
         plan.ShowDistances();
         foreach (Action<Plan> step in steps) step(plan);
         if (plan.Query.Knn is not null && plan.First.Order is []) plan.First.Order = [new SortKey(Plan.KnnColumn, IsDescending: false)];
-        options.CheckScorer(plan);
+        options.SetScorer(plan);
         return plan;
     }
 

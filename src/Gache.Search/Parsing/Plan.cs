@@ -172,6 +172,10 @@ internal sealed class Plan
 
     public bool HasSteps => Stages.Exists(static stage => stage.Steps.Count > 0);
 
+    public Scorer Scorer { get; set; } = Scorer.Default;
+
+    public Markup? Markup { get; set; }
+
     public int? ScoreColumn { get; set; }
 
     public int? SortKeyColumn { get; set; }

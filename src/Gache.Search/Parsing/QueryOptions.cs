@@ -12,7 +12,8 @@ internal sealed class QueryOptions(IndexDefinition index)
 
     private Dictionary<byte[], byte[]>? parameters;
     private StopWords stopWords = index.StopWords;
-    private string scorer = "BM25";
+    private string scorer = "BM25STD";
+    private long tanhFactor = 4;
     private long dialect = 1;
     private long usedParameterBytes;
 
@@ -44,11 +45,10 @@ internal sealed class QueryOptions(IndexDefinition index)
     public Field[] Narrow(Field[]? scope, IEnumerable<byte[]> names) =>
         [.. names.Select(index.FieldNamed).OfType<Field>().DistinctBy(field => field.Number).Where((scope ?? index.TextFields).Contains)];
 
-    /// <summary>Refuses another scorer only if the reply depends on it. redis-py names TFIDF in every aggregation.</summary>
-    public void CheckScorer(Plan plan)
+    /// <summary>Gives a plan its scorer. An unknown one is refused only if the reply depends on it.</summary>
+    public void SetScorer(Plan plan)
     {
-        if (scorer is "BM25" or "BM25STD" || !plan.First.Columns.Exists(column => column.Source == ColumnSource.Score)) return;
-        throw RefusedException.Unsupported($"SCORER {scorer}: it ranks by BM25");
+        if (plan.First.Columns.Exists(column => column.Source == ColumnSource.Score)) plan.Scorer = Scorer.Named(scorer, tanhFactor);
     }
 
     /// <summary>Reads the values of an option that both commands have, and refuses any other.</summary>
@@ -86,8 +86,12 @@ internal sealed class QueryOptions(IndexDefinition index)
             case "SCORER":
                 scorer = reader.Keyword(option);
                 break;
+            case "BM25STD_TANH_FACTOR":
+                tanhFactor = reader.Count(option);
+                if (tanhFactor is < 1 or > 10_000) throw new RefusedException($"{option} must be between 1 and 10000 inclusive");
+                break;
             case "HIGHLIGHT" or "SUMMARIZE":
-                throw RefusedException.Unsupported($"highlights ({option})");
+                throw new RefusedException($"{option} is not supported on FT.AGGREGATE");
             case "SLOP" or "INORDER":
                 throw RefusedException.Unsupported($"{option}: put a phrase in quotes");
             case "WITHCURSOR":

@@ -127,11 +127,25 @@ internal sealed class QueryParser
             return inner;
         }
 
-        if (lexer.Take('%')) throw RefusedException.Unsupported("fuzzy matches (%word%)");
         if (lexer.Current.Kind == TokenKind.Field) return OnField(scope);
         if (!isDialect1 && lexer.Sees("ismissing") && lexer.Following.Symbol == '(') return clauses.Missing();
         hasText = true;
-        return Words(scope);
+        return lexer.Current.Symbol == '%' ? Fuzzy(scope) : Words(scope);
+    }
+
+    /// <summary>Reads "%word%". Each pair of percent signs allows one edit.</summary>
+    private WordCondition Fuzzy(Field[]? scope)
+    {
+        int edits = 0;
+        while (lexer.Take('%'))
+        {
+            if (++edits > Limits.FuzzyEdits) throw lexer.SyntaxError($": a fuzzy match allows at most {Limits.FuzzyEdits} edits");
+        }
+
+        byte[] word = Characters.ToLower(lexer.Current.Kind == TokenKind.StopWord ? lexer.TextOf(lexer.Next()) : lexer.Term());
+        Limits.Check(word.Length, Limits.FuzzyBytes, "bytes in a fuzzy word");
+        for (int i = 0; i < edits; i++) lexer.Expect('%');
+        return new WordCondition(scope, new TermPattern(PatternKind.Fuzzy, word) { Edits = edits });
     }
 
     private Condition? OnField(Field[]? scope)

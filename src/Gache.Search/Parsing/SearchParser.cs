@@ -10,6 +10,7 @@ internal sealed class SearchParser(IndexDefinition index, IReadOnlyList<byte[]> 
     private readonly List<Condition> filters = [];
     private Page page = Page.Default;
     private List<byte[]>? returned;
+    private Markup? markup;
     private byte[]? sortBy;
     private bool isDescending;
     private bool hasContent = true;
@@ -50,7 +51,8 @@ internal sealed class SearchParser(IndexDefinition index, IReadOnlyList<byte[]> 
         }
 
         if (hasSortKeys) plan.SortKeyColumn = sortBy is null ? -1 : stage.Order[0].Column;
-        options.CheckScorer(plan);
+        options.SetScorer(plan);
+        if (plan.ShowsFields) plan.Markup = markup?.CheckedFor(plan, hasReturn: returned is not null);
         return plan;
     }
 
@@ -80,6 +82,12 @@ internal sealed class SearchParser(IndexDefinition index, IReadOnlyList<byte[]> 
                 if (sortBy is not null) throw new RefusedException("Multiple SORTBY steps are not allowed");
                 sortBy = reader.Next(option);
                 isDescending = !reader.Take("ASC") && reader.Take("DESC");
+                break;
+            case "HIGHLIGHT":
+                (markup ??= new Markup(index)).ReadHighlight(reader);
+                break;
+            case "SUMMARIZE":
+                (markup ??= new Markup(index)).ReadSummarize(reader);
                 break;
             case "INKEYS":
                 filters.Add(new KeysCondition(reader.List(option)));

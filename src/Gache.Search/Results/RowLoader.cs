@@ -14,6 +14,8 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
     private readonly IndexDefinition definition = context.Index.Definition;
     private readonly List<VectorMatcher> distances = plan.Query.Vectors.ConvertAll(context.BindVector);
     private readonly List<KeyValuePair<byte[], byte[]>> fields = [];
+    private readonly Scoring scoring = new(plan, context, filter);
+    private readonly Highlighter? highlighter = plan.Markup is { } markup ? new Highlighter(markup, context, filter) : null;
     private readonly PathFinder finder = new();
     private readonly Evaluation evaluation = new(plan.First.Steps, context.Meter);
 
@@ -51,7 +53,15 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
     {
         int start = part.Written.Length;
         part.Bytes(context.Index.KeyOf(id));
-        for (int column = 0; column < plan.First.Columns.Count; column++) Read(id, column).Write(part);
+        for (int column = 0; column < plan.First.Columns.Count; column++)
+        {
+            Value value = Read(id, column);
+
+            // The merge sorts by the plain value. The content replaces a sort column that is shown.
+            bool mayChange = !plan.First.HasContent && plan.First.Columns[column].IsShown;
+            (mayChange && highlighter is not null ? highlighter.Apply(id, plan.First.Columns[column], value) : value).Write(part);
+        }
+
         if (plan.First.HasContent) WriteContent(id, part);
         context.Meter.SpendOnBytes(part.Written.Length - start);
     }
@@ -64,7 +74,7 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
         {
             ColumnSource.Key => Value.Of(record.Key),
             ColumnSource.Revision => Value.Of(record.Revision),
-            ColumnSource.Score => Value.Of(definition.Score * (plan.Query.HasText ? filter.Score(record) : 1)),
+            ColumnSource.Score => Value.Of(scoring.Of(record)),
             ColumnSource.Distance => distances[column.Clause!.Number].DistanceOf(record) is { } distance ? Value.Of(distance) : default,
             ColumnSource.Record => FromRecord(record, column.Field!),
             ColumnSource.Computed => default,
@@ -89,7 +99,7 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
         foreach ((byte[] name, byte[] value) in fields)
         {
             part.Bytes(name);
-            part.Bytes(value);
+            part.Bytes(highlighter is null ? value : highlighter.Apply(id, name, value));
         }
     }
 

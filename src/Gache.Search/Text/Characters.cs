@@ -13,6 +13,8 @@ internal static class Characters
 
     public static bool IsWordPart(byte c) => c >= 128 || c == '_' || char.IsAsciiLetterOrDigit((char)c);
 
+    public static bool EndsWord(byte c) => !IsWordPart(c) && c != '\\' && (c == '\t' || !IsControl(c));
+
     /// <summary>Returns whether the text begins with a backslash and a punctuation mark or blank.</summary>
     public static bool StartsWithEscape(ReadOnlySpan<byte> text) =>
         text is [(byte)'\\', byte c, ..] && (c == '_' || Blanks.Contains(c) || !(IsWordPart(c) || IsControl(c)));
@@ -43,7 +45,10 @@ internal static class Characters
         {
             bool isValid = Rune.DecodeFromUtf8(text, out Rune rune, out int length) == OperationStatus.Done;
             Rune lower = Rune.ToLowerInvariant(rune);
-            if (isValid) lower.EncodeToUtf8(buffer.Extend(lower.Utf8SequenceLength));
+
+            // Unicode lowers one letter to two characters: the I with a dot. .NET leaves that letter as it is.
+            if (rune.Value == 0x130) buffer.Add("i\u0307"u8);
+            else if (isValid) lower.EncodeToUtf8(buffer.Extend(lower.Utf8SequenceLength));
             else buffer.Add(text[..length]);
             text = text[length..];
         }

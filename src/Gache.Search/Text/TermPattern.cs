@@ -10,11 +10,15 @@ internal enum PatternKind
     Suffix,
     Infix,
     Wildcard,
+    Fuzzy,
 }
 
 /// <summary>Describes the words or tags that one part of a query stands for.</summary>
 internal readonly record struct TermPattern(PatternKind Kind, byte[] Text)
 {
+    /// <summary>Gets how many characters a fuzzy match may insert, delete or replace.</summary>
+    public int Edits { get; init; }
+
     /// <summary>Gets whether the pattern matches nothing, because RediSearch expands no affix of one byte.</summary>
     public bool IsTooShort => Text.Length < 2 && Kind is PatternKind.Prefix or PatternKind.Suffix or PatternKind.Infix;
 
@@ -26,12 +30,13 @@ internal readonly record struct TermPattern(PatternKind Kind, byte[] Text)
         _ => [],
     };
 
-    /// <summary>Compares a term with an affix or wildcard.</summary>
+    /// <summary>Compares a term with an affix, a wildcard or a fuzzy word.</summary>
     public bool Matches(ReadOnlySpan<byte> term, WorkMeter meter) => Kind switch
     {
         PatternKind.Prefix => term.StartsWith(Text),
         PatternKind.Suffix => term.EndsWith(Text),
         PatternKind.Infix => term.IndexOf(Text) >= 0,
+        PatternKind.Fuzzy => !term.IsEmpty && EditDistance.IsWithin(Text, term, Edits, meter),
         _ => MatchesWildcard(term, meter),
     };
 

@@ -11,30 +11,39 @@ internal ref struct Tokenizer(Span<byte> text)
 
     public ReadOnlySpan<byte> Current { get; private set; }
 
+    /// <summary>Gets where the current word stood in the text, with its backslashes.</summary>
+    public Range Source { get; private set; }
+
     public readonly Tokenizer GetEnumerator() => this;
 
     public bool MoveNext()
     {
         int start = at;
         int end = at;
+        int sourceStart = at;
+        int sourceEnd = at;
         while (at < text.Length)
         {
+            if (end == start) sourceStart = at;
             byte c = text[at++];
             if (Characters.IsWordPart(c))
             {
                 text[end++] = c;
+                sourceEnd = at;
             }
             else if (c == '\\')
             {
                 if (at < text.Length && !Characters.IsControl(text[at])) text[end++] = text[at++];
+                sourceEnd = at;
             }
-            else if (end > start && (c == '\t' || !Characters.IsControl(c)))
+            else if (end > start && Characters.EndsWord(c))
             {
                 break;
             }
         }
 
         Current = text[start..end];
+        Source = sourceStart..sourceEnd;
         return end > start;
     }
 }
