@@ -47,8 +47,9 @@ public sealed class LargeIndexTests
     public void A_merge_reports_its_memory_and_keeps_only_the_rows_of_its_page()
     {
         const string Groups = "FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 SORTBY 2 @n DESC LIMIT 0";
-        Assert.InRange(MostHeld($"{Groups} 1"), Count * 100, Count * 200);
-        Assert.InRange(MostHeld($"{Groups} {Count}"), Count * 300, Count * 600);
+        Assert.InRange(MostHeld($"{Groups} 1"), Count * 50, Count * 100);
+        Assert.InRange(MostHeld($"{Groups} {Count}"), Count * 250, Count * 500);
+        Assert.StartsWith("[10000 [n 9999 ", index.Run($"{Groups} 1"), StringComparison.Ordinal);
 
         IndexQuery query = IndexQuery.Parse(TestIndex.Args($"{Groups} 1"), index.Catalog, out _)!;
         var refused = new TextReply(isResp3: false);

@@ -44,7 +44,8 @@ internal sealed class IdSet
         {
             if (pages[id >> PageShift] is not { } page) id = (id | (PageIds - 1)) + 1;
             else if (page[WordOf(id)] >> id is not 0 and ulong rest) return id + BitOperations.TrailingZeroCount(rest);
-            else id = (id | 63) + 1;
+            else if (page.AsSpan(WordOf(id) + 1).IndexOfAnyExcept(0UL) is >= 0 and int skipped) id = (id | 63) + 1 + (64 * skipped);
+            else id = (id | (PageIds - 1)) + 1;
         }
 
         return -1;

@@ -7,6 +7,8 @@ namespace Gache.Search.Results;
 internal sealed class Groups(Stage stage, WorkMeter meter)
 {
     private const int MaxHeldBytes = 4 * Limits.PartBytes;
+    private const int GroupsOfPass = 8_192;
+    private const int MaxPasses = 8;
 
     /// <summary>The totals of each group, by the encoding of its properties.</summary>
     private readonly Dictionary<byte[], Total[]> groups = new(BytesComparer.Instance);
@@ -15,8 +17,6 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
     private long heldBytes;
     private long addedRows;
     private int workOfRow;
-
-    public int Count => groups.Count;
 
     /// <summary>Adds a row, and returns the work that this took.</summary>
     public int Add(Value[] row)
@@ -44,18 +44,20 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
         }
     }
 
-    /// <summary>Adds the groups that a shard wrote.</summary>
-    public void Merge(PartReader part)
+    /// <summary>
+    /// Adds up the groups that shards wrote. A group takes far more memory here than in a part. So many groups take several passes,
+    /// and each pass holds only those with one remainder of their hash.
+    /// </summary>
+    public static IEnumerable<Row> Merge(Stage stage, PartReader[] parts, WorkMeter meter)
     {
-        for (int remaining = part.Length(); remaining > 0; remaining--)
+        int passes = (int)Math.Min(MaxPasses, 1 + (parts.Sum(static part => part.Copy().Count()) / GroupsOfPass));
+        for (int pass = 0, count = 0; pass < passes; pass++)
         {
-            Total[] totals = TotalsOf(part.Bytes().Span);
-            for (int i = 0; i < totals.Length; i++)
-            {
-                totals[i].Rows += part.Count();
-                if (Value.Read(part).TryGetNumber(out double number)) totals[i].Add(stage.Reducers[i].Kind, number);
-                for (int items = part.Length(); items > 0; items--) Collect(ref totals[i], stage.Reducers[i], part.Bytes().Span);
-            }
+            var groups = new Groups(stage, meter);
+            foreach (PartReader part in parts) groups.Merge(part.Copy(), pass, passes);
+            Limits.Check(count += groups.groups.Count, Limits.Rows, "groups");
+            foreach (Row row in groups.ToRows()) yield return row;
+            meter.Hold(-groups.heldBytes);
         }
     }
 
@@ -80,6 +82,26 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
         hash = (hash ^ (hash >> 30)) * 0xBF58476D1CE4E5B9;
         hash = (hash ^ (hash >> 27)) * 0x94D049BB133111EB;
         return Value.Of(hash ^ (hash >> 31));
+    }
+
+    private void Merge(PartReader part, int pass, int passes)
+    {
+        for (int remaining = part.Length(); remaining > 0; remaining--)
+        {
+            ReadOnlySpan<byte> key = part.Bytes().Span;
+            Total[]? totals = (uint)(BytesComparer.Hash(key, seed: 1) >> 32) % passes == pass ? TotalsOf(key) : null;
+            for (int i = 0; i < stage.Reducers.Count; i++)
+            {
+                (long rows, Value number) = (part.Count(), Value.Read(part));
+                totals?[i].Rows += rows;
+                if (number.TryGetNumber(out double value)) totals?[i].Add(stage.Reducers[i].Kind, value);
+                for (int items = part.Length(); items > 0; items--)
+                {
+                    ReadOnlySpan<byte> item = part.Bytes().Span;
+                    if (totals is not null) Collect(ref totals[i], stage.Reducers[i], item);
+                }
+            }
+        }
     }
 
     /// <summary>A row with a list among its properties is in the group of each item.</summary>

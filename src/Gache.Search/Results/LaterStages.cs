@@ -8,6 +8,7 @@ namespace Gache.Search.Results;
 internal sealed class LaterStages(WorkMeter meter)
 {
     private long computedBytes;
+    private bool isGrouped;
 
     /// <summary>Gets or sets the number of rows before the last page was cut.</summary>
     public long Total { get; set; }
@@ -25,9 +26,9 @@ internal sealed class LaterStages(WorkMeter meter)
             if (stage.IsGrouping)
             {
                 var groups = new Groups(stage, meter);
-                if (number == 1 && plan.GroupsAtShards) Array.ForEach(parts, groups.Merge);
                 foreach (Row row in rows) meter.Spend(groups.Add(row.Values));
-                (input, Total) = (groups.ToRows(), groups.Count);
+                (input, Total) = (number == 1 && plan.GroupsAtShards ? Groups.Merge(stage, parts, meter) : groups.ToRows(), 0);
+                isGrouped = true;
             }
 
             Comparison<Row>? order = stage.IsGrouping || stage.Order is not [] ? Row.OrderBy(stage.Order, stage.ReversesTies) : null;
@@ -50,7 +51,7 @@ internal sealed class LaterStages(WorkMeter meter)
             Row? dropped = best is not null ? best.Offer(row) : kept.Count < page.End ? null : row;
             if (best is null && dropped is null) kept.Add(row);
             Limits.Check(best?.Count ?? kept.Count, Limits.Rows, "results");
-            meter.Hold(row.Bytes - (dropped?.Bytes ?? 0));
+            meter.Hold(BytesOf(row) - (dropped is null ? 0 : BytesOf(dropped)));
             meter.Spend(1);
         }
 
@@ -58,6 +59,9 @@ internal sealed class LaterStages(WorkMeter meter)
         if (best is not null) kept.Reverse();
         kept.RemoveRange(0, Math.Min(page.Offset, kept.Count));
         return kept;
+
+        // The texts of a document lie in its part, but a group may outlive its table.
+        long BytesOf(Row row) => row.Bytes + (isGrouped ? row.Values.Sum(static value => (long)value.Text.Length) : 0);
     }
 
     private IEnumerable<Row> RunSteps(Stage stage, IEnumerable<Row> rows)
@@ -65,6 +69,7 @@ internal sealed class LaterStages(WorkMeter meter)
         var evaluation = new Evaluation(stage.Steps, meter);
         foreach (Row row in rows)
         {
+            if (stage.IsGrouping) Total++;
             if (!evaluation.Run(row.Values))
             {
                 Array.Clear(row.Values);

@@ -53,6 +53,9 @@ internal sealed class PartReader(ReadOnlyMemory<byte> bytes)
 
     public bool HasMore => at < bytes.Length;
 
+    /// <summary>Returns another reader of the remaining bytes.</summary>
+    public PartReader Copy() => new(bytes[at..]);
+
     public byte Byte() => at < bytes.Length ? bytes.Span[at++] : throw EndsEarly();
 
     public long Count()

@@ -13,6 +13,9 @@ internal abstract class ShardScan
 {
     private readonly IdSet settled = new();
 
+    /// <summary>All ids below this one are settled, too, or do not match. That spares the pages of a set.</summary>
+    private int visitedBelow;
+
     /// <summary>True if <see cref="Total"/> already has the matches that are not settled.</summary>
     private bool isCounted;
 
@@ -56,7 +59,7 @@ internal abstract class ShardScan
     {
         Resume();
         if (isNew) settled.Add(id);
-        else Visit(id, needsTest: true);
+        else if (id >= visitedBelow) Visit(id, needsTest: true);
     }
 
     /// <summary>Takes a document that passes the filter. Returns false if it is no match after all.</summary>
@@ -67,8 +70,7 @@ internal abstract class ShardScan
     protected void Visit(int id, bool needsTest)
     {
         Context.Meter.Spend(1);
-        if (!settled.Add(id) || (needsTest && !Context.Test(Filter, Context.Index.RecordOf(id)))) return;
-        if (Take(id) && !isCounted) Total++;
+        if (settled.Add(id)) Offer(id, needsTest);
     }
 
     /// <summary>Counts <see cref="Found"/> at once, if it needs no test. <see cref="Take"/> must accept all documents.</summary>
@@ -83,11 +85,19 @@ internal abstract class ShardScan
 
     protected IEnumerable<Pause> VisitFound()
     {
-        for (int id = Found.Ids.NextFrom(0); id >= 0; id = Found.Ids.NextFrom(id + 1))
+        for (int id = Found.Ids.NextFrom(0); id >= 0; id = Found.Ids.NextFrom(visitedBelow))
         {
-            Visit(id, Found.NeedTest);
+            visitedBelow = id + 1;
+            Context.Meter.Spend(1);
+            if (!settled.Has(id)) Offer(id, Found.NeedTest);
             if (Context.Meter.IsDue) yield return default;
         }
+    }
+
+    private void Offer(int id, bool needsTest)
+    {
+        if (needsTest && !Context.Test(Filter, Context.Index.RecordOf(id))) return;
+        if (Take(id) && !isCounted) Total++;
     }
 }
 

@@ -90,12 +90,11 @@ public sealed class SearchTests
         await using RedisNode node = await RedisNode.StartRealAsync(Way.TwoShards);
         using RespClient client = await node.ConnectAsync();
         await client.AskLineAsync(Create);
-        const string Fill = "for i = ARGV[1], 9999, 2 do redis.call('hset', KEYS[1] .. i, 'n', i, 't', 'word' .. i) end";
-        await client.AskAsync("EVAL", Fill, "1", "d:{a}", "0");
-        await client.AskAsync("EVAL", Fill, "1", "d:{b}", "1");
-        Assert.Equal("[:1 \"d:{b}9999\"]", await client.AskLineAsync("FT.SEARCH i *9999 NOCONTENT"));
-        string top = await client.AskLineAsync("FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 AS c SORTBY 2 @n DESC LIMIT 1 1");
-        Assert.Equal("[:10000 [\"n\" \"9998\" \"c\" \"1\"]]", top);
+        string word = new('x', 8_000);
+        await client.AskLinesAsync([.. Enumerable.Range(100, 200).Select(i => $"HSET d:{i} n {i} t {word}{i}")]);
+        Assert.Equal("[:1 \"d:299\"]", await client.AskLineAsync("FT.SEARCH i *299 NOCONTENT"));
+        string top = await client.AskLineAsync("FT.AGGREGATE i * GROUPBY 1 @t REDUCE SUM 1 @n AS s SORTBY 2 @s DESC LIMIT 1 1");
+        Assert.Equal($"[:200 [\"t\" \"{word}298\" \"s\" \"298\"]]", top);
     }
 
     [Theory]
