@@ -98,7 +98,7 @@ internal sealed class ShardRequest : StoreRequest
     /// <inheritdoc/>
     public override int Bytes { get; }
 
-    private bool IsSearch => calls is [{ Commands: [var only] }] && ReferenceEquals(only.Row, SearchPart.Row);
+    private bool IsSearch => calls is [{ Commands: [var only] }, ..] && ReferenceEquals(only.Row, SearchPart.Row);
 
     /// <inheritdoc/>
     public override bool MayStopShard(KeyValueStore store) => Parts.Limits is not { } limits || Parts.Stops.MayBegin(store, limits.Time);
@@ -151,6 +151,8 @@ internal sealed class ShardRequest : StoreRequest
         long now = Parts.Clock();
         while (goesOn && count < calls.Length && (count == 0 || !(keys.IsFull || replies.Length + bytesOfReports >= EnoughReplyBytes)))
         {
+            if (count > 0 && search is not null) break; // a request has slices for one search
+
             // A read cannot run again after a later write (P14). So the write waits for the next request, unless the receipt has the read.
             if (receipts is not null && bytesOfReads > RequestWire.MaxReceiptBytesOfReads && !calls[count].IsReadOnly) break;
             if (count % KeyValueStore.MaxExpected == 0 && calls.Length - count > 1) ExpectCalls(keys, count);

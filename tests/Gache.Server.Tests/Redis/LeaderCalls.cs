@@ -56,7 +56,10 @@ internal sealed class LeaderCalls(ManyHandler handler, RequestHandler commands, 
         };
         ManyHandler handler = TestNode.HandlerOf(leader, BodyLimits.MaxBytesOfAll);
         var budget = new ByteBudget(BodyLimits.MaxBytesOfAll);
-        CommandParts parts = leaderParts ?? new CommandParts(budget, NullLogger.Instance) { Clock = node.Host.Parts.Timer.ExactClock };
+        CommandParts parts = leaderParts ?? new CommandParts(budget, NullLogger.Instance)
+        {
+            Clock = node.Host.Parts.Timer.ExactClock, Searches = node.Host.Parts.Commands.Searches,
+        };
         var commands = new RequestHandler(() => leader, node.Host.Parts.Router, budget, parts);
         var changes = new ChangedKeysHandler(node.Host.Parts.Router, () => leader);
         var calls = new LeaderCalls(handler, commands, changes, answered) { Parts = parts };
