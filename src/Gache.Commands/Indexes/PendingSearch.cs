@@ -34,6 +34,9 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
     /// <summary>True if the state of the search's start cannot be read any more. The client's node must ask again.</summary>
     public bool IsOutdated { get; private set; }
 
+    /// <summary>True if the last run of the command could not begin, because changed keys were not indexed yet.</summary>
+    public bool HasMetChanges { get; internal set; }
+
     /// <summary>The time of the slices after the first one.</summary>
     public TimeSpan Time { get; set; }
 
@@ -65,7 +68,7 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
     internal IndexQuery? Restart()
     {
         StopFollowing();
-        (Open, IsOutdated) = (null, false);
+        (Open, IsOutdated, HasMetChanges) = (null, false, false);
         return search?.Query;
     }
 

@@ -2,6 +2,7 @@ using Gache.Commands.Scripts;
 using Gache.Primitives;
 using Gache.Search;
 using Gache.Store;
+using Gache.Store.Changes;
 using Gache.Store.Effects;
 using Gache.Store.Slots;
 
@@ -60,7 +61,7 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
         KeyValueStore store = keys.ReachAllSlots(out SlotSet? outdated);
         var indexes = (ShardIndexes)store.Indexes!;
         if (keys.IsRefused) return;
-        indexes.HelpWithKeys();
+        indexes.Work(IndexWork.Keys);
         if (indexes.Version != StoredCatalog.NumberOf(args.Span(2)))
         {
             context.Reply.Number((int)PartOutcome.OtherCatalog);
@@ -77,7 +78,11 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
         else if (indexes.Find(query.Index) is not { } index) context.Fail(indexes.ErrorOf(query.Index));
         else if (index.IsReadyFor(query, slots, keys.Now) && Search(context, store, query, index, slots) is { } reply)
             context.Reply.Raw(reply);
-        else context.Reply.Number((int)PartOutcome.NotReady);
+        else
+        {
+            context.Search?.HasMetChanges = index.Left.HasFlag(IndexWork.Keys);
+            context.Reply.Number((int)PartOutcome.NotReady);
+        }
     }
 
     /// <summary>Runs the first slice. Returns the reply, or null if work is left.</summary>

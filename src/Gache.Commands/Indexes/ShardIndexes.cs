@@ -156,9 +156,6 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         (served, mayCatalogDiffer, hasChanges) = (null, true, true);
     }
 
-    /// <summary>Indexes a slice of the marked keys, for a search that would have to wait for them.</summary>
-    internal void HelpWithKeys() => Work(IndexWork.Keys);
-
     /// <summary>Returns the index with a definition of <see cref="Catalog"/>; null if it was given up.</summary>
     internal LiveIndex? Find(IndexDefinition definition)
     {

@@ -29,6 +29,9 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>This many keys of a call are checked for due items. The check counts as the call's own work.</summary>
     private const int MaxCheckedKeys = 256;
 
+    /// <summary>A search begins again this often after the index has caught up. Then the client's node must ask again.</summary>
+    private const int MaxWaitsForIndex = 3;
+
     private static readonly Refusal NotServed = new(
         RefusalCode.NotServed, "this shard does not serve the slot of a key, or the slot is moving", RetryAfter: TimeSpan.FromSeconds(1));
 
@@ -195,10 +198,13 @@ internal sealed class ShardRequest : StoreRequest
         using PendingSearch pending = search = scheduler.Begin();
         bool isShort = IsForwarded && !isSentAsLong;
         ShardResult? result = null;
-        while (result is null)
+        for (int tries = 0; result is null;)
         {
             await own.RunAsync(permit, this).ConfigureAwait(false);
-            if (Refusal is not null || ends[0].Kind != ShardResultKind.Replied || pending.Open is null) return;
+            if (Refusal is not null || ends[0].Kind != ShardResultKind.Replied) return;
+            if (pending.HasMetChanges && tries++ < MaxWaitsForIndex && await scheduler.TryCatchUpAsync(own, permit).ConfigureAwait(false))
+                continue;
+            if (pending.Open is null) return;
             result = await scheduler.ContinueAsync(own, permit, pending, ends[0], isShort ? ShortSearch : null, Abandoned)
                 .ConfigureAwait(false);
         }

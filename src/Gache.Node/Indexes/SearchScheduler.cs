@@ -9,6 +9,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Search;
+using Gache.Store.Changes;
 using Gache.Store.Effects;
 
 namespace Gache.Node.Indexes;
@@ -38,6 +39,9 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
     /// <summary>A write needs about three steps, and each may wait for one slice.</summary>
     private static readonly TimeSpan SliceTime = TimeSpan.FromMicroseconds(500);
 
+    /// <summary>A search waits this long for the index in one try. A forwarded one must answer within a short timeout.</summary>
+    private static readonly TimeSpan LongestCatchUp = TimeSpan.FromMilliseconds(100);
+
     private static readonly RespError TooMuchTime =
         new(ErrorKind.TooMuchWork, "ERR the search takes too long. Raise --max-command-time, or make the query more selective");
 
@@ -56,6 +60,33 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
 
     /// <summary>Begins a search.</summary>
     public PendingSearch Begin() => new(runtime.Searches.FirstUnits);
+
+    /// <summary>Waits until all changed keys are indexed. Returns false if that takes too long.</summary>
+    /// <remarks>Under steady writes that state lasts only until the next entry is applied. A later retry would often miss it.</remarks>
+    public async ValueTask<bool> TryCatchUpAsync(IShard own, Permit permit)
+    {
+        long began = router.Time.GetTimestamp();
+        while (router.Time.GetElapsedTime(began) < LongestCatchUp)
+        {
+            await router.Yield();
+            if (!await slices.EnterAsync(0, LongestCatchUp, []).ConfigureAwait(false)) return false;
+            try
+            {
+                Inspected<bool> isBehind = await own.InspectOwnAsync(permit, static (store, _) =>
+                {
+                    store.Indexes!.Work(IndexWork.Keys);
+                    return store.Indexes.Left.HasFlag(IndexWork.Keys);
+                }).ConfigureAwait(false);
+                if (isBehind.Refusal is not null || !isBehind.Seen) return isBehind.Refusal is null;
+            }
+            finally
+            {
+                slices.Leave(0);
+            }
+        }
+
+        return false;
+    }
 
     /// <summary>Does the work that a command has left. Returns its result, or null if the command must run again.</summary>
     /// <param name="own">This node's shard.</param>
