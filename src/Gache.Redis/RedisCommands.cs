@@ -18,7 +18,7 @@ internal static class RedisCommands
     [
         .. CommandTable.All.Select(static row => new RedisCommand(row))
             .Concat([.. ScanCommands.All, .. FlushCommands.All, .. TransactionCommands.All, ScriptCommand.Row, FunctionCommand.Row])
-            .Concat([.. SearchCommands.All, .. SubscribeCommands.All, .. ClusterCommands.All])
+            .Concat([.. SearchCommands.All, SearchSettings.Command, .. SubscribeCommands.All, .. ClusterCommands.All])
             .Append(new RedisCommand(Imports.Row) { NeedsInManual = "`--read ''`, `--write ''`" })
             .Concat(ConnectionCommands.All)
             .Concat(ServerCommands.All)

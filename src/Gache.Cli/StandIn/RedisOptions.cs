@@ -1,7 +1,6 @@
 using System.Globalization;
 using Gache.Primitives;
 using Gache.Redis.Admin;
-using Gache.Redis.Search;
 using Gache.Server.Options;
 using Gache.Store;
 using Gache.Store.Eviction;

@@ -1,6 +1,5 @@
 using System.Globalization;
 using Gache.Node.Access;
-using Gache.Redis.Search;
 using Gache.Store;
 using Gache.Store.Settings;
 

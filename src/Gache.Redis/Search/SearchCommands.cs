@@ -1,6 +1,8 @@
+using System.Text;
 using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Search;
+using Gache.Store.Settings;
 using static Gache.Redis.CommandOutcome;
 
 namespace Gache.Redis.Search;
@@ -35,7 +37,6 @@ internal static class SearchCommands
         Query("FT.INFO", "index", -2, "describes an index"),
         new("FT.ALIASLIST", CommandGroup.Search, "index", 2, "lists the aliases of an index") { Later = ListAsync },
         new("FT._LIST", CommandGroup.Search, "", -1, "lists the indexes") { Later = ListAsync },
-        SearchSettings.Command,
     ];
 
     /// <summary>Returns the error unless a client may use all keys that an index can ever have (P13); null for no index.</summary>
@@ -55,6 +56,22 @@ internal static class SearchCommands
         return null;
     }
 
+    /// <summary>Returns the error if a query asks for more results than the settings allow; else null.</summary>
+    public static string? ErrorOfLimit(IndexQuery? query, byte[] command, SettingValues values)
+    {
+        long most = Ascii.EqualsIgnoreCase(command, "FT.SEARCH"u8) ? values.MaxSearchResults : values.MaxAggregateResults;
+        if (most < 0 || query?.LargestPage is not (int offset, int count) || Math.Max(offset, count) <= most) return null;
+        return FormattableString.Invariant($"{(count > most ? "LIMIT" : "OFFSET")} exceeds maximum of {most}");
+    }
+
+    /// <summary>Returns the arguments of a query with the default dialect. A DIALECT of the client comes later, and so wins.</summary>
+    private static byte[][] WithDialect(in RespArgs args, SettingValues values)
+    {
+        byte[][] all = args.ToArrays();
+        bool hasDialect = values.SearchDialect > 1 && (args.Is(0, "FT.SEARCH"u8) || args.Is(0, "FT.AGGREGATE"u8));
+        return hasDialect ? [.. all[..3], [.. "DIALECT"u8], [(byte)('0' + values.SearchDialect)], .. all[3..]] : all;
+    }
+
     private static RedisCommand Query(string name, string syntax, int arity, string summary) =>
         new(name, CommandGroup.Search, syntax, arity, summary) { Access = KeyAccess.Read, Needs = Rights.Read, Later = QueryAsync };
 
@@ -71,7 +88,7 @@ internal static class SearchCommands
             return;
         }
 
-        byte[][] command = IndexQuery.WithSeed(SearchSettings.WithDialect(args, session.Host.Live.Values), session.Host.Random);
+        byte[][] command = IndexQuery.WithSeed(WithDialect(args, session.Host.Live.Values), session.Host.Random);
         RespError? error = await new SearchRun(session, grant, command).RunAsync(reply).ConfigureAwait(false);
         if (error is not null) reply.Error(WithUpgradeHint(error, command, session.Host.LastCatalog.Catalog));
     }

@@ -48,7 +48,7 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
             (left, partBytes) = (SlotSet.All, 0);
             parts.Clear();
             var query = IndexQuery.Parse(command, used.Catalog, out string? wrong, tiesByRevision);
-            wrong ??= SearchSettings.ErrorOfLimit(query, command[0], session.Host.Live.Values);
+            wrong ??= SearchCommands.ErrorOfLimit(query, command[0], session.Host.Live.Values);
             RespError? error = SearchCommands.ErrorOfRights(grant, used.Catalog.Find(command[1]), KeyAccess.Read) ?? wrong;
             if (error is not null) error = await catalog.ReadAsync().ConfigureAwait(false) ?? error;
             while (error is null && left is not null && catalog.Known == used) error = await AskShardsAsync(used).ConfigureAwait(false);

@@ -1,11 +1,9 @@
 using System.Globalization;
 using System.Text;
 using Gache.Commands;
-using Gache.Redis.Admin;
-using Gache.Search;
 using Gache.Store.Settings;
 
-namespace Gache.Redis.Search;
+namespace Gache.Redis.Admin;
 
 /// <summary>The settings of RediSearch, for <c>FT.CONFIG</c>, <c>CONFIG</c> and a redis.conf.</summary>
 /// <remarks>Three are obeyed. The others that would change results keep their value. The rest is tuning, which is only stored.</remarks>
@@ -59,22 +57,6 @@ internal static class SearchSettings
     /// <summary>Returns all settings under the names of Redis 8.</summary>
     /// <param name="stored">Has the values of the tuning.</param>
     public static IEnumerable<SettingRow> Rows(ClusterSettings stored) => Options(stored).Select(static one => one.Row);
-
-    /// <summary>Returns the arguments of a query with the default dialect. A DIALECT of the client comes later, and so wins.</summary>
-    public static byte[][] WithDialect(in RespArgs args, SettingValues values)
-    {
-        byte[][] all = args.ToArrays();
-        bool hasDialect = values.SearchDialect > 1 && (args.Is(0, "FT.SEARCH"u8) || args.Is(0, "FT.AGGREGATE"u8));
-        return hasDialect ? [.. all[..3], [.. "DIALECT"u8], [(byte)('0' + values.SearchDialect)], .. all[3..]] : all;
-    }
-
-    /// <summary>Returns the error if a query asks for more results than the settings allow; else null.</summary>
-    public static string? ErrorOfLimit(IndexQuery? query, byte[] command, SettingValues values)
-    {
-        long most = Ascii.EqualsIgnoreCase(command, "FT.SEARCH"u8) ? values.MaxSearchResults : values.MaxAggregateResults;
-        if (most < 0 || query?.LargestPage is not (int offset, int count) || Math.Max(offset, count) <= most) return null;
-        return FormattableString.Invariant($"{(count > most ? "LIMIT" : "OFFSET")} exceeds maximum of {most}");
-    }
 
     private static IEnumerable<(string Option, SettingRow Row)> Options(ClusterSettings stored) => Obeyed.Concat(Others.Select((one, i) => (
         one.Option ?? one.Name.Replace('-', '_').ToUpperInvariant(),
