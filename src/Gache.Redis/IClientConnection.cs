@@ -1,4 +1,5 @@
 using System.IO.Pipelines;
+using Gache.Node.Clients;
 using Gache.Redis.Tracking;
 
 namespace Gache.Redis;
@@ -36,6 +37,9 @@ internal interface IClientConnection
     /// <summary>Disconnects the client. No further command of it begins. Any thread may call it.</summary>
     void Abort();
 
+    /// <summary>Does <see cref="Abort"/> for a slow client, and logs the reason.</summary>
+    void CutOff(SlowReason reason);
+
     /// <summary>Closes the connection as soon as the commands that have begun are answered. Any thread may call it.</summary>
     void Close();
 
@@ -48,12 +52,12 @@ internal interface IClientConnection
     /// <summary>Begins to send the written replies. A timer may call it.</summary>
     ValueTask<FlushResult> BeginFlushAsync();
 
-    /// <summary>Waits until the client has read what was sent, and disconnects a client that reads nothing.</summary>
+    /// <summary>Waits until the client has read what was sent, or is disconnected.</summary>
     ValueTask EndFlushAsync(ValueTask<FlushResult> flush);
 
     /// <summary>Waits for a blocking command, and goes on receiving. Unread commands would hide that the client has gone.</summary>
     Task ReceiveUntilAsync(Task blocked);
 
-    /// <summary>Polls the session's deadline, and disconnects a client that reads nothing. Returns true if something still waits.</summary>
+    /// <summary>Polls the deadline, and disconnects a client that has quit and reads nothing. Returns true if something waits.</summary>
     bool Poll(long lateIfStartedBy, long stalledIfWaitingSince);
 }

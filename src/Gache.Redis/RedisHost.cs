@@ -36,7 +36,7 @@ internal sealed class RedisHost : IDisposable
 
     private const int MaxIdleRuns = 256;
 
-    /// <summary>How long a client may read nothing while replies wait for it.</summary>
+    /// <summary>How long a client may read nothing after <c>QUIT</c>, while replies wait for it.</summary>
     private const long MaxStandstillMilliseconds = 60_000;
 
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
@@ -257,6 +257,9 @@ internal sealed class RedisHost : IDisposable
     /// <summary>Limits the dumps that are made or sent at once (P10).</summary>
     public SemaphoreSlim Dumps { get; } = new(SyncCommands.MostAtOnce);
 
+    /// <summary>Takes one of <see cref="Dumps"/> by the given function. It may first disconnect a stalled client.</summary>
+    public Func<Func<bool>, ValueTask<bool>> TakeDumpPlace { get; init; } = static tryTake => new(tryTake());
+
     /// <summary>The number of connections whose command waits for items.</summary>
     public int BlockedClients => Sessions.Count(static one => one.Value.Blocked is not null);
 
@@ -316,7 +319,7 @@ internal sealed class RedisHost : IDisposable
         else Interlocked.Increment(ref freePlaces);
     }
 
-    /// <summary>Starts the one timer that finds late commands and clients that read nothing. It stops when nothing waits.</summary>
+    /// <summary>Starts the one timer that finds late commands and clients that have quit. It stops when nothing waits.</summary>
     public void StartPolling()
     {
         if (Volatile.Read(ref isPolling) == 0 && Interlocked.Exchange(ref isPolling, 1) == 0)

@@ -345,7 +345,7 @@ internal sealed class RedisSession : IDisposable
         ? null
         : new(ErrorKind.Overloaded, "TRYAGAIN this node is sending too many large replies at once; nothing was changed");
 
-    /// <summary>Sends a reply, or a part of one, in pieces. So a slow reader is not taken for one that reads nothing.</summary>
+    /// <summary>Sends a reply, or a part of one, in pieces. So the connection holds no second copy of it.</summary>
     public async ValueTask SendAsync(ReadOnlyMemory<byte> written)
     {
         for (ReadOnlyMemory<byte> rest = written; !rest.IsEmpty && !IsEnding && !connection.DropsReplies;)

@@ -47,20 +47,6 @@ public sealed class TracedNodeTests
         await writers.VerifyAsync(shard);
     }
 
-    /// <summary>Otherwise the kernel keeps the connection of a vanished host for a quarter of an hour.</summary>
-    [Fact]
-    public async Task The_kernel_is_told_to_give_up_a_watcher_whose_host_vanished()
-    {
-        await using Shard shard = await Shard.StartAsync(1);
-        await shard.First.StopAsync();
-        string trace = shard.Folder["watch.trace"];
-        shard.First.Start(Strace.Command(trace, "setsockopt"));
-        await shard.First.ReadyAsync();
-        await using var watching = new Watching([shard.First], "prefix=");
-        await watching.StandsAsync();
-        Assert.Contains(Strace.Read(trace), call => call.Text.Contains("TCP_USER_TIMEOUT, [20000]", StringComparison.Ordinal));
-    }
-
     [Fact]
     public async Task A_slow_disk_is_named_by_the_log_and_shown_by_the_figures()
     {

@@ -3,6 +3,7 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
 using Gache.Replication;
 using Gache.Server.Hosting;
+using Gache.Server.Hosting.Clients;
 using Gache.Tests;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
@@ -49,6 +50,18 @@ public sealed class ClientConnectionsTests : IAsyncLifetime
         Assert.Equal("1", answer["Retry-After"]);
         Assert.Equal("close", answer["Connection"]);
         Assert.Equal(200, (await AskAsync(connected[0], "GET", "/livez")).Status);
+    }
+
+    [Fact]
+    public async Task A_client_that_has_stopped_reading_loses_its_connection_to_a_new_one()
+    {
+        var clock = new HandClock();
+        SlowClients slow = host.Parts.Connections.Slow = new SlowClients(clock);
+        using IDisposable stuck = slow.Begin(connected[0].Dispose, socket: null, static resource => resource == Scarce.Connections);
+        Assert.Equal(503, (await AskBeyondAsync("GET", "/docs")).Status);
+        clock.Pass(Scarce.Connections.LongestStandstill);
+        using var late = new CancellationTokenSource(TimeSpan.FromMinutes(1));
+        while ((await AskBeyondAsync("GET", "/docs")).Status != 200) await Task.Delay(10, late.Token); // a busy node frees the place later
     }
 
     [Fact]

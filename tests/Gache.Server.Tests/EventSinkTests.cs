@@ -4,6 +4,7 @@ using CsCheck;
 using Gache.Cluster.Watches;
 using Gache.Primitives;
 using Gache.Replication.History;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Watch;
 using Gache.Server.Metrics;
 using Gache.Store;
@@ -97,7 +98,9 @@ public sealed class EventSinkTests
         var context = new DefaultHttpContext();
         context.Features.Set<IHttpResponseBodyFeature>(new StreamResponseBodyFeature(client));
         var batch = new WatchBatch(new ClusterId(3), [(new SlotPlace(0, Slot.Count - 1, 1, 0), true)], changes.WrittenMemory, () => client.NotedTaken++);
-        var sink = new EventSink(context, new WatchCounters(), static (_, _) => throw new InvalidOperationException("no collections"));
+        var sink = new EventSink(
+            context, new WatchCounters(), new SlowClients(TimeProvider.System),
+            static (_, _) => throw new InvalidOperationException("no collections"));
         Assert.True(await sink.SendAsync(batch));
         return client;
     }

@@ -163,17 +163,6 @@ public sealed class LoopTransportTests : IAsyncLifetime, IDisposable
     }
 
     [Fact]
-    public async Task A_connection_that_ends_resets_a_client_that_reads_nothing()
-    {
-        await using var connection = (LoopConnection)await AcceptAsync();
-        connection.Output.Write(new byte[32 << 20]);
-        await connection.Output.CompleteAsync();
-        await connection.FinishSendingAsync(TimeSpan.FromMilliseconds(120));
-        await using var stream = new NetworkStream(client);
-        await Assert.ThrowsAsync<IOException>(() => stream.CopyToAsync(Stream.Null, Cancel));
-    }
-
-    [Fact]
     public async Task A_batch_of_answers_returns_to_the_loop_and_is_given_even_after_its_end()
     {
         using var loop = new SocketLoop();

@@ -5,6 +5,7 @@ using System.Net.Sockets;
 using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Server.Hosting;
+using Gache.Server.Hosting.Sockets;
 using Gache.Server.Metrics;
 using Gache.Server.Resp;
 using Microsoft.AspNetCore.Builder;
@@ -99,7 +100,7 @@ public sealed class QuietClientTests
             Socket socket = features.GetRequiredFeature<IConnectionSocketFeature>().Socket;
             int Get(SocketOptionName name) => (int)socket.GetSocketOption(SocketOptionLevel.Tcp, name)!;
             int probing = Get(SocketOptionName.TcpKeepAliveInterval) * Get(SocketOptionName.TcpKeepAliveRetryCount);
-            seconds.SetResult(Keepalive.IsUnanswered(socket) ? 0 : Get(SocketOptionName.TcpKeepAliveTime) + probing);
+            seconds.SetResult(TcpState.Of(socket) is { IsUnanswered: true } ? 0 : Get(SocketOptionName.TcpKeepAliveTime) + probing);
             return Task.CompletedTask;
         }
     }

@@ -1,6 +1,8 @@
 using Gache.Cluster.Watches;
+using Gache.Node.Access;
 using Gache.Replication;
 using Gache.Replication.History;
+using Gache.Server.Tests.Access;
 using Gache.Store.Slots;
 using Xunit;
 
@@ -101,6 +103,20 @@ public sealed class WatchTests
         node.Host.Parts.EndWatches();
         ComesBack(await node.AskAsync("GET", "/watch?prefix=", EventSource), "shutting-down");
         AssertProblem.Is(await node.AskAsync("GET", "/watch?prefix=", Program), 503, "shutting-down", isRetryable: true);
+    }
+
+    /// <summary>The EventSource of Node.js sends no sign of a browser. Its fetch has the same headers, except that for caches.</summary>
+    [Theory]
+    [InlineData(false, "not-serving")]
+    [InlineData(true, "access-unknown")]
+    public async Task An_EventSource_outside_a_browser_is_told_to_reconnect_and_other_programs_get_the_status(bool hasKey, string code)
+    {
+        const string Fetch = $"{Program}Accept-Language: *\r\nSec-Fetch-Mode: cors\r\nUser-Agent: node\r\n";
+        await using TestNode node = await TestNode.StartAsync(
+            settings => hasKey ? settings with { Access = new AccessOptions(() => SecuredNode.Key) } : settings, isServing: false);
+        if (hasKey) node.Login = SecuredNode.LoginOf("ann");
+        ComesBack(await node.AskAsync("GET", "/watch?prefix=", $"{Fetch}Cache-Control: no-cache\r\n"), code);
+        AssertProblem.Is(await node.AskAsync("GET", "/watch?prefix=", Fetch), 503, code, isRetryable: true);
     }
 
     [Fact]

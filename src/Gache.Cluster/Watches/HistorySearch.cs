@@ -62,6 +62,12 @@ internal sealed class HistorySearch(
         else if (since == 0) Volatile.Write(ref since, Math.Max(1, clock.Now));
     }
 
+    /// <summary>Starts the time of <see cref="IsTooLong"/> again, because the watch has waited for its client.</summary>
+    public void ForgetWait()
+    {
+        if (IsNeeded) Volatile.Write(ref since, Math.Max(1, clock.Now));
+    }
+
     /// <summary>Finds a history for each slot without reading changes. Repeats an unsure search for a while before it returns that result.</summary>
     public async Task<SearchEnd> ProbeAsync()
     {

@@ -44,7 +44,10 @@ public interface IWatchSink
     /// <summary>Sends the last event of the watch. The cursor is as in <see cref="ProgressAsync"/>.</summary>
     ValueTask CloseAsync(WatchEnd why, string cursor);
 
-    /// <summary>Cuts the client off, even in the middle of an event. Any thread may call this.</summary>
+    /// <summary>Returns the time since bytes last left for the client; null if it is unknown. Any thread may call this.</summary>
+    TimeSpan? SinceProgress() => null;
+
+    /// <summary>Cuts the client off because others need its memory, even in the middle of an event. Any thread may call this.</summary>
     void Abort();
 }
 
@@ -108,14 +111,25 @@ public sealed class WatchBatch
     public bool TryTake(out WatchedChange change)
     {
         if (!WatchedChange.TryTake(ref left, out change)) return false;
-        if (Filter?.Shows(change.Key) is true) OpenSlot = change.HasMore ? change.Slot : null;
+        OpenSlot = OpenAfter(change, OpenSlot);
         return true;
+    }
+
+    /// <summary>Returns the <see cref="OpenSlot"/> that follows the last change.</summary>
+    internal int? FindOpenSlotAtEnd()
+    {
+        int? open = OpenSlot;
+        for (ReadOnlyMemory<byte> rest = left; WatchedChange.TryTake(ref rest, out WatchedChange change);) open = OpenAfter(change, open);
+        return open;
     }
 
     /// <summary>Notes that the client has taken another piece. A client that does so is slow, but not stuck.</summary>
     public void NoteTaken() => taken?.Invoke();
 
     private static bool Fits(string cursor) => cursor.Length <= WatchCursor.MaxChars;
+
+    private int? OpenAfter(in WatchedChange change, int? before) =>
+        Filter?.Shows(change.Key) is not true ? before : change.HasMore ? change.Slot : null;
 
     private string CursorAt(ulong revision)
     {

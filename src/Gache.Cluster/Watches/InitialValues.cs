@@ -12,6 +12,9 @@ public sealed class InitialValues(WatchFilter filter, Func<ScanMerge, int, Value
     /// <summary>Where the next page begins.</summary>
     internal ScanPosition Next { get; set; } = new(filter.FirstSlot, default);
 
+    /// <summary>The first tick at which the next page comes before waiting changes.</summary>
+    internal long PageDueAt { get; set; }
+
     /// <summary>True if all pages were sent.</summary>
     internal bool IsListed => Next.Slot > filter.LastSlot;
 

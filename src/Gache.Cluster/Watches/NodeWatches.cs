@@ -133,13 +133,17 @@ public sealed class NodeWatches
         if (Index.Count == 0) return;
         bool looks = Clock.Now / WatchBounds.LookEveryTicks != (Clock.Now - passed) / WatchBounds.LookEveryTicks;
         Watcher[] watchers = Index.All();
+        long? leastEndangered = null;
         foreach (Watcher watcher in watchers)
         {
             watcher.Tick();
-            if (looks) watcher.Look(Clock.Now);
+            if (looks && watcher.Look(Clock.Now)) leastEndangered = Math.Min(leastEndangered ?? long.MaxValue, watcher.HeldBytes);
         }
 
-        if (Room.WaitingSince is { } since && Clock.Now - since > WatchBounds.InTicks(WatchBounds.InTheWay)) CutOffTheSlowest(watchers);
+        // An endangered watcher cannot read ahead, and will soon lose its history. Only a much larger backlog gives way to it. Otherwise
+        // watchers with the same backlog would end each other, although the history may last for all of them.
+        if (Clock.Now - Room.WaitingSince > WatchBounds.InTicks(WatchBounds.WaitForMemory)) CutOffTheSlowest(watchers, moreThanBytes: 0);
+        else if (leastEndangered is { } held) CutOffTheSlowest(watchers, Math.Max(2 * held, Options.MaxInFlightBytes / 16));
     }
 
     /// <summary>Lets the watches cover a cluster that the shard has become a part of. Running watches go on.</summary>
@@ -182,12 +186,15 @@ public sealed class NodeWatches
     /// Cuts off the client that has read nothing for the longest time. Only one at a time, because others may then find memory. The client
     /// can continue from the last event that it took.
     /// </summary>
-    private void CutOffTheSlowest(Watcher[] watchers)
+    private void CutOffTheSlowest(Watcher[] watchers, long moreThanBytes)
     {
-        (Watcher? slowest, long since) = (null, Clock.Now - WatchBounds.InTicks(WatchBounds.InTheWay));
+        long latest = Clock.Now - WatchBounds.InTicks(WatchBounds.InTheWay);
+        (Watcher? slowest, long since) = (null, latest);
         foreach (Watcher watcher in watchers)
         {
-            if (watcher.InTheWaySince is > 0 and long began && began < since) (slowest, since) = (watcher, began);
+            if (watcher.HeldBytes <= moreThanBytes || watcher.StalledSince is not (> 0 and long began) || began >= since) continue;
+            began = watcher.CheckProgress(); // costs a system call, so only candidates are asked
+            if (began > 0 && began < since) (slowest, since) = (watcher, began);
         }
 
         slowest?.CutOff();

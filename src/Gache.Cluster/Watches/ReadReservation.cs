@@ -41,6 +41,16 @@ internal sealed class ReadReservation(WatchRoom room, Action granted)
         return true;
     }
 
+    /// <summary>Returns true if memory is reserved for a read ahead of the client. The watch never joins the queue for that.</summary>
+    public bool TryTakeSpare(ShardId reader)
+    {
+        if (Bytes > 0) return true;
+        long wanted = larger.GetValueOrDefault(reader, WatchBounds.MaxInFlightBytes);
+        if (!room.TryTakeSpare(wanted)) return false;
+        lock (gate) (Reader, bytes) = (reader, wanted);
+        return true;
+    }
+
     /// <summary>Changes the reservation to the size of an answer. If there is not enough memory, releases all of it and reserves the full size the next time.</summary>
     public bool TryFit(long answerBytes)
     {
@@ -60,11 +70,14 @@ internal sealed class ReadReservation(WatchRoom room, Action granted)
     }
 
     /// <summary>Releases the memory after a read.</summary>
-    public void Release()
+    public void Release() => room.Release(HandOver());
+
+    /// <summary>Ends the reservation, and returns its bytes. The caller must release them.</summary>
+    public long HandOver()
     {
         long left;
         lock (gate) (left, bytes) = (bytes, 0);
-        room.Release(left);
+        return left;
     }
 
     /// <summary>Takes the memory that the watch waits for. Called by the thread that released some.</summary>

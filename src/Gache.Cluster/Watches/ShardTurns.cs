@@ -65,6 +65,15 @@ internal sealed class ShardTurns(Action wake)
         }
     }
 
+    /// <summary>Forgets the reads without an answer. The watch has waited for its client, and has not repeated them.</summary>
+    public void ForgetUnanswered()
+    {
+        lock (gate)
+        {
+            foreach (Turn turn in turns.Values) turn.UnansweredSince = 0;
+        }
+    }
+
     /// <summary>Ends a shard's turn. The others come first now.</summary>
     /// <param name="feed">The shard.</param>
     /// <param name="notBefore">The shard is not read again before this tick.</param>

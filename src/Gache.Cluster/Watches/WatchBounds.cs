@@ -35,11 +35,11 @@ public static class WatchBounds
     /// <summary>How often a client gets the place of its watch if nothing else is sent.</summary>
     public static readonly TimeSpan Progress = TimeSpan.FromSeconds(10);
 
-    /// <summary>A client that reads nothing for this long, although data waits for it, is cut off.</summary>
-    public static readonly TimeSpan Stalled = TimeSpan.FromSeconds(10);
+    /// <summary>A client that holds memory and takes nothing for this long may be cut off, if others need that memory.</summary>
+    public static readonly TimeSpan InTheWay = TimeSpan.FromSeconds(2);
 
-    /// <summary>The same for a client that holds memory while others wait for some. A client that takes a piece within this time is slow, and stays.</summary>
-    public static readonly TimeSpan InTheWay = TimeSpan.FromSeconds(1);
+    /// <summary>How long a watcher waits for memory before others are cut off for it.</summary>
+    public static readonly TimeSpan WaitForMemory = TimeSpan.FromSeconds(1);
 
     /// <summary>How long to search for a place where a watch can start. Slots may be between two shards, and shards between two leaders.</summary>
     public static readonly TimeSpan Begin = TimeSpan.FromSeconds(5);
@@ -63,6 +63,8 @@ public static class WatchBounds
     internal static readonly TimeSpan LongPollCall = TimeSpan.FromSeconds(7);
 
     internal static readonly TimeSpan Call = TimeSpan.FromSeconds(2);
+
+    internal const int SlowAfterTicks = 2; // a watcher reads ahead once its client has been behind for so long
 
     internal const int PollsATick = 4; // at a busy shard, one answer then has several changes
 

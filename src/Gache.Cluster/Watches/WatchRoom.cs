@@ -57,6 +57,18 @@ internal sealed class WatchRoom(long most)
         }
     }
 
+    /// <summary>Returns true if a watcher may read so many bytes ahead of its client. Half of the memory stays for the others.</summary>
+    public bool HasSpare(long bytes)
+    {
+        lock (gate) return waiting.Count == 0 && held + bytes <= most / 2;
+    }
+
+    /// <summary>Reserves memory if <see cref="HasSpare"/> allows it. Never waits.</summary>
+    public bool TryTakeSpare(long bytes)
+    {
+        lock (gate) return HasSpare(bytes) && TryAdd(bytes);
+    }
+
     /// <summary>Releases memory, and gives it to watchers that wait.</summary>
     public void Release(long bytes)
     {

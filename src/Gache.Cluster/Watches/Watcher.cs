@@ -7,8 +7,13 @@ namespace Gache.Cluster.Watches;
 /// <summary>One watch. Reads the changes after its places from the shards' histories and sends them to its client.</summary>
 public sealed class Watcher : IDisposable
 {
+    // The memory of a queued batch beside its changes.
+    private const int BytesOfBatch = 768;
+    private const int BytesOfPlace = 96;
+
     private readonly NodeWatches owner;
     private readonly Lock gate = new(); // guards what other threads tell the watch
+    private readonly WatchBacklog backlog;
     private readonly WatchedPlaces places;
     private readonly ReadReservation memory;
     private readonly HistorySearch search;
@@ -22,7 +27,7 @@ public sealed class Watcher : IDisposable
     private bool isGone;
     private WatchEnd? closing;
     private CancellationTokenRegistration ending; // with the right to the keys
-    private long sendingSince;
+    private bool lacksSpare; // the watch would read ahead of its client, but has found no memory
     private long toldAt;
     private int wantsTick;
 
@@ -32,6 +37,7 @@ public sealed class Watcher : IDisposable
         (this.owner, Filter, this.openSlot) = (owner, filter, openSlot);
         places = new WatchedPlaces(from);
         memory = new ReadReservation(owner.Room, Signal);
+        backlog = new WatchBacklog(owner, Drained, GiveUp);
         search = new HistorySearch(owner.Clock, owner.Shards, owner.Reader, filter, places, TakeFoundAsync);
         Turns = new ShardTurns(Signal);
         Turns.Follow(places, owner.FeedOf);
@@ -42,16 +48,16 @@ public sealed class Watcher : IDisposable
     public WatchFilter Filter { get; }
 
     /// <summary>As <see cref="WatchBatch.HasMore"/>, for the events between two batches. Only the sink may read it.</summary>
-    public bool HasMore => initial is not null || openSlot is not null;
+    public bool HasMore => initial is not null || openSlot is not null || backlog.HasDropped;
 
     /// <summary>The shards that the watch reads.</summary>
     internal ShardTurns Turns { get; }
 
-    /// <summary>
-    /// The tick since which the client has read nothing, although memory is reserved for it. 0 if nothing is reserved or being sent, or if
-    /// the client has gone.
-    /// </summary>
-    internal long InTheWaySince => Volatile.Read(ref isGone) || memory.Bytes == 0 ? 0 : Volatile.Read(ref sendingSince);
+    /// <summary>The memory that the watch holds, in bytes.</summary>
+    internal long HeldBytes => memory.Bytes + backlog.Bytes;
+
+    /// <summary>The tick since which the client has taken nothing. 0 if nothing waits for it, or if it has gone.</summary>
+    internal long StalledSince => Volatile.Read(ref isGone) ? 0 : backlog.StalledSince;
 
     /// <summary>Sends changes to the client until the watch ends. Returns why it ended.</summary>
     /// <param name="to">The client.</param>
@@ -70,6 +76,7 @@ public sealed class Watcher : IDisposable
             lock (gate) isGone = true;
             EndWaits();
             Dispose();
+            await backlog.EndAsync().ConfigureAwait(false);
         }
     }
 
@@ -92,6 +99,7 @@ public sealed class Watcher : IDisposable
     public void GiveUp()
     {
         lock (gate) isGone = true;
+        backlog.Close();
         Signal();
     }
 
@@ -113,14 +121,23 @@ public sealed class Watcher : IDisposable
             isGone = true;
         }
 
+        backlog.Close();
         sink?.Abort();
         Signal();
+    }
+
+    /// <summary>Asks the sink for progress within an event, and returns <see cref="StalledSince"/>.</summary>
+    internal long CheckProgress()
+    {
+        if (sink?.SinceProgress() is { } since) backlog.NoteTaken(Math.Max(StalledSince, owner.Clock.Now - WatchBounds.InTicks(since)));
+        return StalledSince;
     }
 
     /// <summary>Ends the watch for a reason of this node, for example because the node stops. Only the first reason counts.</summary>
     internal void Close(WatchEnd why)
     {
         lock (gate) closing ??= why;
+        if (why is WatchEnd.ShuttingDown or WatchEnd.AccessChanged) backlog.Close(); // these cannot wait for a slow client
         Signal();
     }
 
@@ -134,78 +151,103 @@ public sealed class Watcher : IDisposable
         if (Interlocked.Exchange(ref wantsTick, 0) != 0) Signal();
     }
 
-    /// <summary>
-    /// Checks whether the client must get a progress event, does not read any more, or has a slot whose shard is silent. Called every few
-    /// ticks.
-    /// </summary>
-    internal void Look(long tick)
+    /// <summary>Checks whether the client must get a progress event, or has a slot whose shard is silent. Called every few ticks.</summary>
+    /// <returns>True if the watch is endangered: its changes will soon leave the history, and it has no memory to save them.</returns>
+    internal bool Look(long tick)
     {
-        long since = Volatile.Read(ref sendingSince);
-        if (since != 0 && tick - since > WatchBounds.InTicks(WatchBounds.Stalled))
+        (bool isAnyAged, bool isAnyUnheard) = Turns.Look(tick);
+        if (backlog.IsBusy)
         {
-            CutOff();
-            return;
+            Turns.ForgetUnanswered();
+            search.ForgetWait();
+            bool lacksMemory = Volatile.Read(ref lacksSpare);
+            if (lacksMemory && owner.Room.HasSpare(WatchBounds.MaxInFlightBytes)) Signal();
+            return lacksMemory && isAnyAged;
         }
 
-        (bool isAnyAged, bool isAnyUnheard) = Turns.Look(tick);
         if (isAnyUnheard || search.IsTooLong(tick))
         {
             Close(WatchEnd.Unheard);
-            return;
+        }
+        else if (isAnyAged || tick - Volatile.Read(ref toldAt) >= WatchBounds.InTicks(WatchBounds.Progress))
+        {
+            lock (gate) isProgressDue = true;
+            Signal();
         }
 
-        bool isDue = isAnyAged || tick - Volatile.Read(ref toldAt) >= WatchBounds.InTicks(WatchBounds.Progress);
-        if (!isDue || since != 0) return;
-        lock (gate) isProgressDue = true;
-        Signal();
+        return false;
     }
 
     /// <summary>Finds a history for each slot without reading changes.</summary>
     internal Task<SearchEnd> ProbeAsync() => search.ProbeAsync();
 
-    /// <summary>Returns the cursor of the watch. It is empty before the watch is ready, or if it is too long to be accepted.</summary>
+    /// <summary>Returns the cursor of the watch. It is empty if the client is not at that place, or if it is too long.</summary>
     internal string Cursor()
     {
-        string cursor = initial is null ? WatchCursor.Encode(owner.Shards.Cluster, places.All, openSlot) : "";
+        string cursor = initial is null && !backlog.HasDropped ? WatchCursor.Encode(owner.Shards.Cluster, places.All, openSlot) : "";
         return cursor.Length <= WatchCursor.MaxChars ? cursor : "";
     }
 
     private async Task<WatchEnd> TellAsync(IWatchSink to)
     {
-        bool isTaken = await TellsAsync(initial is null ? to.ReadyAsync(Cursor()) : to.ResetAsync()).ConfigureAwait(false);
-        while (isTaken)
+        Tell(initial is null ? to.ReadyAsync(Cursor()) : to.ResetAsync());
+        while (true)
         {
+            // Only this loop makes the backlog busy. So the sink is free in all branches but the first.
+            bool isBusy = backlog.IsBusy;
             WatchEnd? end;
             bool tellsProgress;
-            if (Volatile.Read(ref awaited) is not null) EndWaits();
+            if (!isBusy && Volatile.Read(ref awaited) is not null) EndWaits();
             lock (gate)
             {
-                if (isGone) break;
+                if (isGone) return WatchEnd.Gone;
                 (end, tellsProgress, isProgressDue) = (closing, isProgressDue, false);
             }
 
-            if (end is { } why)
+            if (isBusy)
+            {
+                await (end is null && ChooseAhead() is { } ahead ? ReadAsync(ahead) : WaitAsync(wantsTicks: false)).ConfigureAwait(false);
+            }
+            else if (end is { } why)
             {
                 Turns.BringForward(places);
                 await to.CloseAsync(why, Cursor()).ConfigureAwait(false);
                 return why;
             }
-
-            if (tellsProgress)
+            else if (tellsProgress)
             {
                 Turns.BringForward(places);
-                isTaken = await TellsAsync(to.ProgressAsync(Cursor())).ConfigureAwait(false);
+                Tell(to.ProgressAsync(Cursor()));
             }
+            else if (initial is { IsListed: true, End: null }) await FindEndAsync(initial).ConfigureAwait(false);
+            else if (TryBecomeReady()) Tell(to.ReadyAsync(Cursor()));
+            else if (!IsPageDue() && TryChoose(out ShardFeed? feed))
+                await (feed is null ? SearchAsync() : ReadAsync(feed)).ConfigureAwait(false);
             else if (initial is { IsListed: false }) await SendPageAsync(initial).ConfigureAwait(false);
-            else if (initial is { End: null }) await FindEndAsync(initial).ConfigureAwait(false);
-            else if (TryBecomeReady()) isTaken = await TellsAsync(to.ReadyAsync(Cursor())).ConfigureAwait(false);
-            else if (!TryChoose(out ShardFeed? feed)) await WaitAsync().ConfigureAwait(false);
-            else if (feed is not null) await ReadAsync(feed).ConfigureAwait(false);
-            else await SearchAsync().ConfigureAwait(false);
+            else await WaitAsync().ConfigureAwait(false);
+        }
+    }
+
+    /// <summary>Chooses a shard to read while the client is behind, and reserves memory. Returns null if the watch must wait.</summary>
+    private ShardFeed? ChooseAhead()
+    {
+        Volatile.Write(ref lacksSpare, false);
+        if (owner.Clock.Now - backlog.BusySince < WatchBounds.SlowAfterTicks)
+        {
+            Volatile.Write(ref wantsTick, 1);
+            return null;
         }
 
-        return WatchEnd.Gone;
+        // The search for a moved slot needs a free sink. So the backlog must drain first.
+        if (places.IsAnyHomeless || !TryChoose(out ShardFeed? feed)) return null;
+        if (memory.TryTakeSpare(feed!.Shard)) return feed;
+        Volatile.Write(ref lacksSpare, true);
+        return null;
     }
+
+    /// <summary>Returns true if a page must come before waiting changes. Pages and changes take turns, so that neither starves.</summary>
+    private bool IsPageDue() => initial is { IsListed: false }
+        && (memory.IsQueued || memory.Bytes > 0 ? memory.Reader.IsNone : owner.Clock.Now >= initial.PageDueAt);
 
     private async Task SendPageAsync(InitialValues values)
     {
@@ -218,9 +260,12 @@ public sealed class Watcher : IDisposable
         if (await values.ReadAsync().ConfigureAwait(false) is not { } page) Close(WatchEnd.Unheard);
         else if (memory.TryFit(page.Puts.Length))
         {
-            values.Next = page.Next;
-            WatchBatch batch = BatchOf(page.Puts, before: [], shard: default);
-            if (!page.Puts.IsEmpty && !await TellsAsync(sink!.SendAsync(batch)).ConfigureAwait(false)) GiveUp();
+            (values.Next, values.PageDueAt) = (page.Next, owner.Clock.Now + 2);
+            if (!page.Puts.IsEmpty)
+            {
+                backlog.Add(sink!, BatchOf(page.Puts, before: [], shard: default), memory.HandOver());
+                NoteTold();
+            }
         }
 
         memory.Release();
@@ -284,15 +329,19 @@ public sealed class Watcher : IDisposable
     private async Task ReadAsync(ShardFeed feed)
     {
         if (!memory.TryTake(feed.Shard, owner.Clock.Now)) return;
+        bool isAhead = backlog.IsBusy;
         Turns.TakeSkips(feed, places);
         HistoryAnswer? answer = await owner.Reader.ReadAsync(feed.Shard, Filter, places.Homeless(andOf: feed.Shard), WatchBounds.MaxInFlightBytes).ConfigureAwait(false);
         if (answer is { IsHeldBack: true }) answer = await ReadWithAllPlacesAsync(feed, answer).ConfigureAwait(false);
         Turns.NoteAnswered(feed, answer is { IsHeldBack: false }, owner.Clock.Now);
-        Taking taking = answer is null ? Taking.NotNow : await TakeAsync(feed, feed.Shard, answer).ConfigureAwait(false);
+        Taking taking = answer is null ? Taking.NotNow : Take(feed, feed.Shard, answer);
         if (taking == Taking.Stopped) return;
         memory.Release();
         bool waits = taking == Taking.NotNow || answer!.IsHeldBack
             || (answer.IsAtEnd && feed.TryRest(Turns, answer.Id, answer.Offset) == RestAnswer.OtherHistory);
+
+        // A client that has other events to take is in no hurry. One read a tick makes larger batches, and leaves time for pages.
+        waits = waits || (answer!.IsAtEnd && (isAhead || initial is { IsListed: false }));
         Turns.End(feed, notBefore: waits ? owner.Clock.Now + 1 : 0);
     }
 
@@ -316,39 +365,42 @@ public sealed class Watcher : IDisposable
         // A found slot must not overtake the shard's other slots. Their older changes could then come inside one of its entries.
         bool needsAll = isHeldBack || (answer is { Changes.IsEmpty: false } && places.Shards.Contains(shard));
         if (needsAll) answer = await ReadWithAllPlacesAsync(feed, answer!).ConfigureAwait(false);
-        return answer is null ? Taking.NotNow : await TakeAsync(feed, asked: needsAll ? shard : default, answer).ConfigureAwait(false);
+        Taking taking = answer is null ? Taking.NotNow : Take(feed, asked: needsAll ? shard : default, answer);
+        await backlog.Sent.ConfigureAwait(false); // the search has one reservation for all its reads
+        return taking;
     }
 
     /// <summary>Repeats a read that did not name all the places that its shard needs.</summary>
     private Task<HistoryAnswer?> ReadWithAllPlacesAsync(ShardFeed feed, HistoryAnswer held) =>
         owner.Reader.ReadAgainAsync(held, feed.Shard, Filter, [.. places.All]);
 
-    /// <summary>Sends the changes of an answer to the client, and moves the places on.</summary>
+    /// <summary>Gives the changes of an answer to the backlog, and moves the places on.</summary>
     /// <param name="feed">The shard that answered.</param>
     /// <param name="asked">The shard whose places were asked about, besides those without a shard. None in a search.</param>
     /// <param name="answer">The answer.</param>
-    private async Task<Taking> TakeAsync(ShardFeed feed, ShardId asked, HistoryAnswer answer)
+    private Taking Take(ShardFeed feed, ShardId asked, HistoryAnswer answer)
     {
         MatchedAnswer matched = places.Match(feed.Shard, asked, answer.Pieces);
         HistoryPiece open = openSlot is { } slot ? PieceOf(answer, slot) : default;
         if (answer.Changes.Length > 0)
         {
             if (openSlot is not null && !open.IsRead) return Taking.NotNow; // no other shard's changes come inside an entry
-            if (!memory.TryFit(answer.Changes.Length)) return Taking.Stopped;
-            WatchBatch batch = BatchOf(answer.Changes, places.Before(matched), feed.Shard);
+            (SlotPlace, bool)[] before = [.. places.Before(matched)];
+            bool isQueued = backlog.IsBusy;
+            if (!memory.TryFit(answer.Changes.Length + (isQueued ? BytesOfBatch + (before.Length * BytesOfPlace) : 0)))
+                return Taking.Stopped;
+
+            // The buffer of a small answer may be twice as large as its changes.
+            bool isCopied = isQueued && answer.Changes.Length <= WatchBounds.MaxInFlightBytes;
+            WatchBatch batch = BatchOf(isCopied ? answer.Changes.ToArray() : answer.Changes, before, feed.Shard);
             if (!batch.CanSay(answer.Pieces.Max(piece => piece.RevisionAfter)))
             {
                 Close(WatchEnd.Scattered); // without its own cursor, the change would be sent again after a reconnect
                 return Taking.NotNow;
             }
 
-            if (!await TellsAsync(sink!.SendAsync(batch)).ConfigureAwait(false))
-            {
-                GiveUp();
-                return Taking.NotNow;
-            }
-
-            openSlot = batch.OpenSlot;
+            openSlot = batch.FindOpenSlotAtEnd();
+            backlog.Add(sink!, batch, memory.Reader.IsNone ? 0 : memory.HandOver()); // the search goes on with its reservation
         }
 
         // The rest of the entry may never come, if the cursor is of another prefix or an earlier version has sent the first part.
@@ -365,23 +417,22 @@ public sealed class Watcher : IDisposable
         answer.Pieces.FirstOrDefault(piece => piece.First <= slot && slot <= piece.Last);
 
     private WatchBatch BatchOf(ReadOnlyMemory<byte> changes, IEnumerable<(SlotPlace, bool)> before, ShardId shard) =>
-        new(owner.Shards.Cluster, before, changes, NoteSending)
+        new(owner.Shards.Cluster, before, changes, () => backlog.NoteTaken())
         {
             Shard = shard, Filter = Filter, IsInitial = initial is not null, OpenSlot = openSlot,
         };
 
-    private async ValueTask<bool> TellsAsync(ValueTask<bool> telling)
+    private void Tell(ValueTask<bool> telling)
     {
-        bool isTakenAtOnce = telling.IsCompleted;
-        NoteSending();
-        bool isTaken = await telling.ConfigureAwait(false);
-        Volatile.Write(ref sendingSince, 0);
-        if (!isTakenAtOnce) await owner.Options.ElsewhereAsync().ConfigureAwait(false); // the thread that completed this has other clients' bytes to send
+        backlog.Follow(sink!, telling);
         NoteTold();
-        return isTaken && !isGone;
     }
 
-    private void NoteSending() => Volatile.Write(ref sendingSince, Math.Max(1, owner.Clock.Now));
+    private void Drained()
+    {
+        Volatile.Write(ref toldAt, owner.Clock.Now);
+        Signal();
+    }
 
     private void NoteTold()
     {
@@ -389,9 +440,9 @@ public sealed class Watcher : IDisposable
         Turns.NoteTold(places);
     }
 
-    private Task WaitAsync()
+    private Task WaitAsync(bool wantsTicks = true)
     {
-        if (search.IsNeeded || initial is not null) Volatile.Write(ref wantsTick, 1);
+        if (wantsTicks && (search.IsNeeded || initial is not null)) Volatile.Write(ref wantsTick, 1);
         lock (gate)
         {
             if (isSignalled)

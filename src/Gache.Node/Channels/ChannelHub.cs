@@ -1,6 +1,7 @@
 using Gache.Cluster.Watches;
 using Gache.Commands;
 using Gache.Commands.Channels;
+using Gache.Node.Clients;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;
@@ -34,6 +35,7 @@ internal sealed partial class ChannelHub
     private readonly Router router;
     private readonly Func<NodeWatches?> watches = static () => null;
     private readonly ILogger log;
+    private readonly SlowClientLog slowLog;
     private readonly SubscriptionBudget subscriptionBytes;
     private readonly ByteBudget messageBytes;
     private readonly MessageQueues queues;
@@ -56,7 +58,7 @@ internal sealed partial class ChannelHub
     /// <summary>Creates a hub that <see cref="IsLocal"/>.</summary>
     public ChannelHub(Router router, ByteBudget memory, ILogger log, ByteBudget? spare = null)
     {
-        (this.router, this.log) = (router, log);
+        (this.router, this.log, slowLog) = (router, log, new SlowClientLog(log, router.Time));
         subscriptionBytes = new SubscriptionBudget(memory, spare);
         messageBytes = memory.Part(MaxBytes);
         queues = new MessageQueues(messageBytes, router.Time);
@@ -83,6 +85,9 @@ internal sealed partial class ChannelHub
 
     /// <summary>The numbers of channels and of patterns that have subscribers at this node.</summary>
     public (int Channels, int Patterns) TopicCounts => (queues.Channels, queues.Patterns);
+
+    /// <summary>Limits the memory of all messages that wait.</summary>
+    public ByteBudget MessageMemory => messageBytes;
 
     /// <summary>The alarm of a node whose memory cannot hold a raised buffer; else null.</summary>
     public Alarm? Alarm => queues.Buffer.HardBytes > Math.Max(messageBytes.LimitBytes, SubscriberBuffer.Default.HardBytes)
@@ -383,11 +388,15 @@ internal sealed partial class ChannelHub
     {
         foreach (Subscriber one in changed)
         {
+            if (one.UnloggedReason is { } reason)
+            {
+                one.UnloggedReason = null; // a subscriber may be listed twice
+                slowLog.Disconnected(one.Address, reason);
+            }
+
             if (one.IsCutOff) one.Disconnect();
             else one.Wake();
         }
-
-        if (changed.Where(static one => one.IsCutOff).Distinct().Count() is var slow and > 0) TooSlow(log, slow);
     }
 
     private Subscriber[] TakeChanged()
@@ -400,10 +409,6 @@ internal sealed partial class ChannelHub
     [LoggerMessage(EventId = 561, Level = LogLevel.Warning,
         Message = "{Count} subscribers were disconnected, because they could miss messages: {Why}. They can subscribe again")]
     private static partial void FeedEnded(ILogger log, int count, string why);
-
-    [LoggerMessage(EventId = 562, Level = LogLevel.Warning,
-        Message = "{Count} subscribers were disconnected, because they read their messages too slowly. They can subscribe again")]
-    private static partial void TooSlow(ILogger log, int count);
 
     /// <summary>A kind of changes, and the feed that reads them while subscriptions need it.</summary>
     private sealed class Source(WatchFilter filter)

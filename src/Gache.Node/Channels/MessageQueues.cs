@@ -1,5 +1,6 @@
 using Gache.Commands;
 using Gache.Commands.Channels;
+using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Store.Settings;
 
@@ -126,10 +127,10 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
     }
 
     /// <summary>Drops the messages of a subscriber, and queues no more. Its connection must end.</summary>
-    public void CutOff(Subscriber subscriber)
+    public void CutOff(Subscriber subscriber, SlowReason? reason = null)
     {
         if (subscriber.IsCutOff) return;
-        subscriber.IsCutOff = true;
+        (subscriber.IsCutOff, subscriber.UnloggedReason) = (true, reason);
         Changed.Add(subscriber);
         Drop(subscriber);
     }
@@ -152,7 +153,7 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
 
         // The slowest make space, before the first receiver gets a message. So one message always fits.
         while (message.Holders == 0 && budget.Taken + message.Bytes > budget.LimitBytes && behind.Count > 0)
-            CutOff(behind.MaxBy(static one => one.WaitingBytes)!);
+            CutOff(behind.MaxBy(static one => one.WaitingBytes)!, SlowReason.MemoryNeeded);
 
         if (subscriber.IsCutOff) return;
         budget.Take(Delivery.Bytes + (message.Holders++ == 0 ? message.Bytes : 0));
@@ -161,7 +162,7 @@ internal sealed class MessageQueues(ByteBudget budget, TimeProvider time)
         if (subscriber.Waiting.Count == 1) Changed.Add(subscriber);
         if (Buffer.SoftBytes == 0 || subscriber.WaitingBytes <= Buffer.SoftBytes) subscriber.AboveSoftLimitSince = null;
         subscriber.WaitingBytes += message.Bytes;
-        if (IsOverLimit(subscriber)) CutOff(subscriber);
+        if (IsOverLimit(subscriber)) CutOff(subscriber, SlowReason.SubscriberBuffer);
     }
 
     private bool IsOverLimit(Subscriber subscriber)

@@ -1,4 +1,5 @@
 using Gache.Commands.Channels;
+using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Replication.History;
 
@@ -31,6 +32,12 @@ internal sealed class Subscriber(Action disconnect, Action? close = null)
 
     /// <summary>True if the client was disconnected, because it would have missed a message.</summary>
     public bool IsCutOff { get; set; }
+
+    /// <summary>The reason why it was cut off as too slow; null if it was not, or if that is logged already.</summary>
+    public SlowReason? UnloggedReason { get; set; }
+
+    /// <summary>The client's address, for the log.</summary>
+    public string Address { get; init; } = "";
 
     /// <summary>True if the client is in cluster mode. It subscribes to notifications and shard channels at their own shards.</summary>
     public bool IsRedirected { get; set; }

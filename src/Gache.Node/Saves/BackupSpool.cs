@@ -28,7 +28,13 @@ internal sealed class BackupSpool(Func<IFile>? create, Func<ReplicaStatus> statu
     /// <remarks>The status lags by half a second, so the file also stays within the space that was spare at its begin.</remarks>
     public bool HasSpace => create is not null && SpareBytes > 0 && (file is null || written < maxBytes);
 
-    private long SpareBytes => status() is var now ? now.FreeDiskBytes - ReservedBytes - (now.StoreBytes / 8 * 9) : 0;
+    /// <summary>True if it takes disk space.</summary>
+    public bool HasFile => file is not null;
+
+    private long SpareBytes => SpareBytesOf(status());
+
+    /// <summary>Returns the disk space that a node's log and its next snapshot do not need, in bytes. It may be negative.</summary>
+    public static long SpareBytesOf(ReplicaStatus status) => status.FreeDiskBytes - ReservedBytes - (status.StoreBytes / 8 * 9);
 
     /// <summary>Appends a page. Call this only if <see cref="HasSpace"/> is true.</summary>
     /// <exception cref="FileFailedException">The disk failed or is full.</exception>

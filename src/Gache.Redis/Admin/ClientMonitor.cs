@@ -3,6 +3,7 @@ using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Commands.Acl;
 using Gache.Node.Access;
+using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
@@ -20,8 +21,8 @@ internal sealed class ClientMonitor
     /// <summary>How long a round waits for a node. A later round takes a later answer.</summary>
     private static readonly TimeSpan LongestRound = TimeSpan.FromMilliseconds(100);
 
-    /// <summary>How long the client may take for the lines of a round. No feed ends meanwhile.</summary>
-    private static readonly TimeSpan LongestSend = MonitorFeed.Lease / 2;
+    /// <summary>How often the feeds are renewed while the client takes long for a round.</summary>
+    private static readonly TimeSpan Renewal = MonitorFeed.Lease / 4;
 
     private readonly RedisSession session;
     private readonly TimeProvider time;
@@ -29,9 +30,13 @@ internal sealed class ClientMonitor
     private Dictionary<NodeId, Source> sources = []; // this node has no id here
     private byte[] roundStamp = [];
     private long roundAt;
+    private long renewedAt; // all feeds run for a lease from this timestamp on
 
-    private ClientMonitor(RedisSession session) =>
+    private ClientMonitor(RedisSession session)
+    {
         (this.session, time, isOfAllNodes) = (session, session.Host.Router.Time, session.TimeForOtherNodes() > TimeSpan.Zero);
+        renewedAt = time.GetTimestamp();
+    }
 
     /// <summary>The row of the table.</summary>
     public static RedisCommand Row => new("MONITOR", CommandGroup.Connection, "", 1, "streams the commands of all clients in real time")
@@ -42,12 +47,20 @@ internal sealed class ClientMonitor
     /// <summary>Completes when there may be lines to send.</summary>
     public Task Round { get; private set; } = Task.CompletedTask;
 
+    private bool AreFeedsOn => time.GetElapsedTime(Volatile.Read(ref renewedAt)) < MonitorFeed.Lease - AllNodes.Timeout;
+
     /// <summary>Sends the lines of the completed round, and begins the next. Disconnects a client that is slow or lacks a right.</summary>
     public async Task SendAsync()
     {
-        bool isInTime = time.GetElapsedTime(roundAt) < LongestSend && sources.Values.All(static one => one.TryTakePage());
+        bool hasAllLines = AreFeedsOn && sources.Values.All(static one => one.TryTakePage());
         long bytes = sources.Values.Sum(static one => (long)one.Lines.Length);
-        if (!isInTime || session.ReserveReply(bytes) is not null || !await TrySendLinesAsync().ConfigureAwait(false))
+        if (!hasAllLines || session.ReserveReply(bytes) is not null)
+        {
+            session.Connection.CutOff(hasAllLines ? SlowReason.MemoryNeeded : SlowReason.MonitorBuffer);
+            return;
+        }
+
+        if (!await TrySendLinesAsync().ConfigureAwait(false))
         {
             session.Connection.Abort();
             return;
@@ -71,6 +84,7 @@ internal sealed class ClientMonitor
             var monitor = new ClientMonitor(session);
             await monitor.ReadAsync(TimeSpan.Zero, AllNodes.Timeout).ConfigureAwait(false); // turns the feeds on before the OK
             session.Monitor = monitor;
+            _ = monitor.KeepFeedsAsync();
         }
 
         reply.Ok();
@@ -83,9 +97,36 @@ internal sealed class ClientMonitor
             ? "NOPERM MONITOR shows all keys, so it needs the permission --read '' or the ACL rule %R~*"
             : null);
 
+    /// <summary>Keeps the feeds on while the client is behind, until one of them has overwritten lines that it has not got (P10).</summary>
+    private async Task KeepFeedsAsync()
+    {
+        while (true)
+        {
+            await Task.Delay(Renewal, time).ConfigureAwait(false);
+            if (session.Monitor != this || !session.Host.Sessions.ContainsKey(session.Id) || session.IsEnding) return;
+            if (time.GetElapsedTime(Volatile.Read(ref renewedAt)) < Renewal) continue;
+            if (!TryRenew()) break;
+            NodeReply[] pages = await Task.WhenAll(sources.Values.Select(one =>
+                session.Host.AllNodes.AskAsync(one.Peer, NodeQuestion.ReadMonitor, one.Position, AllNodes.Timeout))).ConfigureAwait(false);
+            if (Array.Exists(pages, static page => page.Fault is null && page.Body.Length < MonitorPosition.Bytes)) break;
+        }
+
+        // A client that waits in a command first gets its reply. Its next round finds the loss.
+        if (session.Connection.WaitsForClient) session.Connection.CutOff(SlowReason.MonitorBuffer);
+    }
+
+    /// <summary>Notes that all feeds are asked now. Returns false if they may have ended before, so that lines are missing.</summary>
+    private bool TryRenew()
+    {
+        if (!AreFeedsOn) return false;
+        Volatile.Write(ref renewedAt, time.GetTimestamp());
+        return true;
+    }
+
     private async Task ReadAsync(TimeSpan pause, TimeSpan timeout)
     {
         await Task.Delay(pause, time).ConfigureAwait(false);
+        TryRenew();
         (roundAt, roundStamp) = (time.GetTimestamp(), Encoding.ASCII.GetBytes(MonitorFeed.StampOf(time.GetUtcNow())));
         AllNodes nodes = session.Host.AllNodes;
         IEnumerable<ClusterPeer?> others = isOfAllNodes ? nodes.Others() : [];
@@ -95,6 +136,7 @@ internal sealed class ClientMonitor
         {
             NodeId id = peer?.Node ?? default;
             Source source = present[id] = sources.GetValueOrDefault(id) ?? new Source();
+            source.Peer = peer;
             if (source.Reading is not null || (source.HasFailed && time.GetElapsedTime(source.AskedAt) < AllNodes.Timeout)) continue;
             (source.AskedAt, source.Reading) = (roundAt, nodes.AskAsync(peer, NodeQuestion.ReadMonitor, source.Position, AllNodes.Timeout));
             if (!source.HasFailed) begun.Add(source.Reading);
@@ -107,8 +149,6 @@ internal sealed class ClientMonitor
     /// <summary>Returns false if the client has lost a right (P13).</summary>
     private async Task<bool> TrySendLinesAsync()
     {
-        using var late = new CancellationTokenSource(LongestSend, time);
-        using CancellationTokenRegistration abort = late.Token.Register(session.Connection.Abort);
         while (!session.IsEnding)
         {
             if (session.Host.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
@@ -137,6 +177,9 @@ internal sealed class ClientMonitor
     /// <summary>The feed of one node.</summary>
     private sealed class Source
     {
+        /// <summary>The node; null for this one.</summary>
+        public ClusterPeer? Peer { get; set; }
+
         public Task<NodeReply>? Reading { get; set; }
 
         public long AskedAt { get; set; }

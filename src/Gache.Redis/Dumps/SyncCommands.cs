@@ -69,12 +69,13 @@ internal static class SyncCommands
 
     private static async Task<RespError?> SendAsync(RedisSession session, Permit permit, IShard own)
     {
-        if (!await session.Host.Dumps.WaitAsync(TimeSpan.Zero).ConfigureAwait(false))
+        if (!await session.Host.TakeDumpPlace(() => session.Host.Dumps.Wait(0)).ConfigureAwait(false))
             return new(ErrorKind.Overloaded, $"TRYAGAIN this node is already sending {MostAtOnce} dumps: ask another node");
 
         try
         {
             session.LogOperation("SYNC", "");
+            session.Details.IsDumping = true;
             session.HasKilledItself = true; // the reader changes the session's database and its view of the cluster
             using var file = new DumpFile(session, own);
             if (await new DumpReader(session, permit, own, file).ReadAsync().ConfigureAwait(false) is { } error) return error;
@@ -87,6 +88,7 @@ internal static class SyncCommands
         }
         finally
         {
+            session.Details.IsDumping = false;
             session.Host.Dumps.Release();
         }
     }

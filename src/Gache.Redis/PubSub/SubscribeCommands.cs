@@ -156,7 +156,10 @@ internal static class SubscribeCommands
     /// <summary>Subscribes, and writes the confirmations. Returns the error, or null.</summary>
     private static RespError? Subscribe(RedisSession session, RespArgs args, byte[][] topics, SubscriptionStart? start, RespWriter reply)
     {
-        Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Connection.Abort, session.Connection.Close);
+        Subscriber subscriber = session.Subscriber ??= new Subscriber(session.Connection.Abort, session.Connection.Close)
+        {
+            Address = session.Details.Address,
+        };
         subscriber.IsRedirected = session.IsRedirected;
         HashSet<byte[]> added = new(topics.Where(topic => !subscriber.Subscriptions.ContainsKey(topic)), ByteKeys.Instance);
         int count = CountOf(subscriber, Topics.KindOf(topics[0]));

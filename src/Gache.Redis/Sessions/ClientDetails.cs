@@ -23,6 +23,9 @@ internal sealed class ClientDetails(RedisSession session, EndPoint? remote, EndP
     /// <summary>The name of the last command, with its subcommand; null before the first.</summary>
     public string? LastCommand { get; set; }
 
+    /// <summary>True while the client gets a dump.</summary>
+    public bool IsDumping { get; set; }
+
     /// <summary>When the last command came.</summary>
     public long LastAt { get; set; } = session.Host.NowMilliseconds;
 

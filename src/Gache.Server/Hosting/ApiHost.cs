@@ -3,6 +3,7 @@ using System.Net;
 using System.Text;
 using Gache.Node.Access;
 using Gache.Node.Clients;
+using Gache.Node.Saves;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Hosting.Sockets;
@@ -140,6 +141,9 @@ internal sealed class ApiHost : IAsyncDisposable
         {
             Connections = clients,
         };
+        clients.Slow = parts.Clients;
+        clients.Sweep = new ClientSweep(
+            parts.Clients, TimeProvider.System, () => parts.Shard?.Status is { } status && BackupSpool.SpareBytesOf(status) <= 0);
         redis = new RedisPorts(settings, parts, meter);
         var commands = new RestEndpoint(redis.Api);
         var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page) { AnswerCommands = commands.AnswerAsync };

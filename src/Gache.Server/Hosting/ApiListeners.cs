@@ -24,7 +24,7 @@ internal static class ApiListeners
     /// <summary>The most bytes of an unread request that Kestrel keeps.</summary>
     public const int MaxRequestBufferBytes = 64 * 1024;
 
-    /// <summary>The lowest average rate at which a client must send a body and read an answer. It counts after <see cref="SlowGrace"/>.</summary>
+    /// <summary>The lowest average rate at which a client must send a body. It counts after <see cref="SlowGrace"/>.</summary>
     public const double MinBytesPerSecond = 1_024;
 
     /// <summary>How long a client may be slower than <see cref="MinBytesPerSecond"/>.</summary>
@@ -53,7 +53,7 @@ internal static class ApiListeners
         limits.MaxRequestBodySize = null; // the endpoints count the bytes, and answer 413 in our own words
         limits.RequestHeadersTimeout = HeadersTimeout;
         limits.MinRequestBodyDataRate = new MinDataRate(MinBytesPerSecond, SlowGrace);
-        limits.MinResponseDataRate = new MinDataRate(MinBytesPerSecond, SlowGrace);
+        limits.MinResponseDataRate = null; // see DESIGN.md, "Slow clients"
     }
 
     /// <summary>Listens on the given addresses, or on both loopback addresses if none are given.</summary>
@@ -86,7 +86,8 @@ internal static class ApiListeners
             listen.Use(next => async connection =>
             {
                 // An idle Redis client outlasts a short outage of the network. A loop's sockets inherit this from their listener.
-                if (connection is not LoopConnection) Keepalive.Set(connection, Keepalive.ManyProbes);
+                if (connection is LoopConnection own) own.Sweep = clients.Sweep;
+                else Keepalive.Set(connection, Keepalive.ManyProbes);
                 counters.ConnectionOpened();
                 try
                 {

@@ -3,9 +3,11 @@ using System.Diagnostics.Metrics;
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http;
 using Gache.Server.Http.Health;
 using Gache.Server.Http.Problems;
+using Gache.Server.Http.Watch;
 using Gache.Server.Metrics;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
@@ -25,6 +27,8 @@ internal sealed partial class ClientConnections : IDisposable
     /// <summary>The most clients that are refused at the same time. The next one takes the place of the oldest.</summary>
     public const int MostRefusedAtOnce = 16;
 
+    private const string FullDetail = "this node cannot accept more connections now; ask another node, or try again later";
+
     /// <summary>How long a refused client may take to send its request and to read the answer.</summary>
     public static readonly TimeSpan Patience = TimeSpan.FromSeconds(2);
 
@@ -34,8 +38,7 @@ internal sealed partial class ClientConnections : IDisposable
     /// <summary>A refusal is logged if the last one was longer ago than this.</summary>
     private static readonly TimeSpan BetweenBursts = TimeSpan.FromMinutes(1);
 
-    private static readonly ReadyProblem Full = new(
-        ProblemTable.NotServing, "this node cannot accept more connections now; ask another node, or try again later", TimeSpan.FromSeconds(1));
+    private static readonly ReadyProblem Full = new(ProblemTable.NotServing, FullDetail, TimeSpan.FromSeconds(1));
 
     private readonly SemaphoreSlim places = new(MostRefusedAtOnce);
     private readonly List<RefusedClient> waiting = []; // refused clients that may be disconnected for the next one; the oldest first
@@ -69,6 +72,12 @@ internal sealed partial class ClientConnections : IDisposable
     /// <summary>The bytes that a connection takes from <see cref="Memory"/>.</summary>
     public long BytesOfEach { get; init; }
 
+    /// <summary>The clients that may lose their connection to a new one; null for none.</summary>
+    public SlowClients? Slow { get; set; }
+
+    /// <summary>Polls the connections that wait for their clients; null if nobody does.</summary>
+    public ClientSweep? Sweep { get; set; }
+
     /// <summary>The connections that have sent no line yet, with the <see cref="Environment.TickCount64"/> of their start.</summary>
     public ConcurrentDictionary<ConnectionContext, long> SilentSince { get; } = new();
 
@@ -95,10 +104,11 @@ internal sealed partial class ClientConnections : IDisposable
     /// <returns>False if the connection must be closed at once. Otherwise call <see cref="Left"/> at its end.</returns>
     public async ValueTask<bool> AdmitAsync(ConnectionContext connection)
     {
-        bool isWithinLimits = Interlocked.Increment(ref open) <= Limit && !OpenFiles.IsReserved(connection);
-        if (isWithinLimits && Memory?.TryTake(BytesOfEach) is not false) return true;
+        if (OpenFiles.IsReserved(connection)) Slow?.MakeRoom(Scarce.Connections); // the next connection gets that client's file
+        else if (TryAdmit()) return true;
+        else if (Slow is not null && await Slow.TakePlaceAsync(Scarce.Connections, TryAdmit, EndOfOldest).ConfigureAwait(false))
+            return true;
 
-        Interlocked.Decrement(ref open);
         CountRefusal();
         if (!await TakePlaceAsync().ConfigureAwait(false)) return false;
         var client = new RefusedClient(connection, clock);
@@ -138,6 +148,13 @@ internal sealed partial class ClientConnections : IDisposable
         return HealthPages.IsProbe(context) || path is "/livez" or "/readyz" or "/metrics" or "/top" or "/join" or "/join/folder" or "/cluster" || path.StartsWith("/cluster/", StringComparison.Ordinal);
     }
 
+    private bool TryAdmit()
+    {
+        if (Interlocked.Increment(ref open) <= Limit && Memory?.TryTake(BytesOfEach) is not false) return true;
+        Interlocked.Decrement(ref open);
+        return false;
+    }
+
     private Task RefuseAsync(HttpContext context, RequestDelegate answer)
     {
         if (context.Features.Get<RefusedClient>() is not { } client) return answer(context);
@@ -154,7 +171,9 @@ internal sealed partial class ClientConnections : IDisposable
         headers.CacheControl = Headers.NoStore;
         headers.XContentTypeOptions = Headers.NoSniff;
         counters.Count(context.Request.Method, StatusCodes.Status503ServiceUnavailable);
-        return Full.SendAsync(context);
+        return RetryStream.IsAskedFor(context)
+            ? RetryStream.RefuseAsync(context, ProblemTable.NotServing, FullDetail)
+            : Full.SendAsync(context);
     }
 
     private async ValueTask<bool> TakePlaceAsync()

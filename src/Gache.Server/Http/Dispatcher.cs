@@ -83,7 +83,7 @@ internal sealed partial class Dispatcher
         join = new JoinEndpoint(new JoinHop(peers));
         init = new InitEndpoint(peers);
         restore = new RestoreEndpoint(settings);
-        backups = new BackupEndpoint(settings, new BackupRelay(peers, router), time => router.Cluster?.HoldMoves(time));
+        backups = new BackupEndpoint(settings, new BackupRelay(peers, router), node.Clients, time => router.Cluster?.HoldMoves(time));
         operators = new OperatorEndpoints(new OperatorForwarding(router), router.Leaders);
         many = new ManyEndpoints(settings, router, node);
         top = new TopPage(new ClusterTop(node.Top, node.ClusterAlarms, node.AllNodes, node.Router), collections, node.Clients);

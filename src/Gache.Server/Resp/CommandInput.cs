@@ -1,7 +1,12 @@
 using System.Buffers;
 using System.IO.Pipelines;
+using System.Net.Sockets;
+using System.Text;
 using Gache.Node.Batches;
+using Gache.Node.Clients;
 using Gache.Primitives;
+using Gache.Server.Hosting.Clients;
+using Gache.Server.Hosting.Sockets;
 
 namespace Gache.Server.Resp;
 
@@ -14,7 +19,10 @@ namespace Gache.Server.Resp;
 /// <param name="budget">Limits the memory of all commands that wait.</param>
 /// <param name="bufferBytes">The bytes that the pipe holds of every client anyway. They need no budget.</param>
 /// <param name="maxBytes">The most bytes of one client's commands that wait until it reads replies.</param>
-internal sealed class CommandInput(PipeReader input, ByteBudget budget, int bufferBytes, int maxBytes) : IDisposable
+/// <param name="clients">Frees that budget.</param>
+/// <param name="socket">The client's socket; null for none.</param>
+internal sealed class CommandInput(PipeReader input, ByteBudget budget, int bufferBytes, int maxBytes, SlowClients clients, Socket? socket)
+    : IDisposable
 {
     /// <summary>A client that reads while it sends rarely pauses for longer.</summary>
     private static readonly TimeSpan ShortPause = TimeSpan.FromMilliseconds(250);
@@ -24,6 +32,13 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
 
     private readonly BudgetShare share = new(budget);
     private ReadResult last;
+    private volatile bool hasQuit;
+
+    /// <summary>The bytes that count for the budget. Any thread may read it.</summary>
+    public long ReservedBytes => share.Bytes;
+
+    /// <summary>True if <c>QUIT</c> is the last command that has arrived. Any thread may read it during a wait.</summary>
+    public bool HasQuit => hasQuit;
 
     /// <summary>Returns the bytes to handle next. They stay valid until <see cref="End"/>.</summary>
     /// <param name="read">The result of a read of the pipe.</param>
@@ -47,6 +62,7 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
     /// <summary>Does <see cref="End"/>, and <see cref="Begin"/> with the bytes that have arrived since. Does not wait for any.</summary>
     public ReadOnlySequence<byte> Next(in ReadOnlySequence<byte> handled)
     {
+        LookForQuit(handled);
         End(handled);
         return Begin(ReadNow());
     }
@@ -57,15 +73,25 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
     public async Task<bool> ReceiveUntilAsync(Task end)
     {
         await end.WaitAsync(ShortPause).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        while (!end.IsCompleted && !last.IsCompleted)
+        for (TimeSpan stalled = TimeSpan.Zero; !end.IsCompleted;)
         {
-            long needed = last.Buffer.Length - bufferBytes;
-            if (last.Buffer.Length > maxBytes || (needed > share.Bytes && !share.TryGrow(needed - share.Bytes)))
+            LookForQuit(last.Buffer);
+            if (last.IsCompleted) break;
+            if (!TryReserve())
             {
-                await end.WaitAsync(LongestDeadlock).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-                return end.IsCompleted;
+                // A client that still reads only waits for the node. One that reads nothing would wait for ever.
+                if (stalled >= LongestDeadlock && !(TcpState.Of(socket)?.SinceSent < LongestDeadlock))
+                {
+                    clients.Report(socket, SlowReason.CommandBuffer);
+                    return false;
+                }
+
+                await end.WaitAsync(ShortPause).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+                stalled += ShortPause;
+                continue;
             }
 
+            stalled = TimeSpan.Zero;
             input.AdvanceTo(last.Buffer.Start, last.Buffer.End);
             Task<ReadResult> more = ReadAsync();
             if (await Task.WhenAny(more, end).ConfigureAwait(false) != more) input.CancelPendingRead();
@@ -77,6 +103,25 @@ internal sealed class CommandInput(PipeReader input, ByteBudget budget, int buff
 
     /// <inheritdoc/>
     public void Dispose() => share.Dispose();
+
+    private void LookForQuit(in ReadOnlySequence<byte> bytes)
+    {
+        const int TailBytes = 16;
+        if (bytes.IsEmpty) return;
+        string tail = Encoding.Latin1.GetString(bytes.Slice(Math.Max(0, bytes.Length - TailBytes))).TrimEnd();
+        hasQuit = tail.Split('\n', StringSplitOptions.TrimEntries) is [.. var before, var word]
+            && word.Equals("QUIT", StringComparison.OrdinalIgnoreCase)
+            && before is [.., "*1", "$4"] or not [.., "$4"]; // not the last argument of another command
+    }
+
+    private bool TryReserve()
+    {
+        if (last.Buffer.Length > maxBytes) return false;
+        long missing = last.Buffer.Length - bufferBytes - share.Bytes;
+        if (missing <= 0 || share.TryGrow(missing)) return true;
+        if (share.Bytes + missing <= budget.LimitBytes) clients.MakeRoom(budget);
+        return false;
+    }
 
     /// <summary>Takes a reset for the end of the bytes, so that the commands before it still run.</summary>
     private async Task<ReadResult> ReadAsync()

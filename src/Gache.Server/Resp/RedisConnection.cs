@@ -17,7 +17,6 @@ using Gache.Redis.PubSub;
 using Gache.Redis.Sentinel;
 using Gache.Redis.Sessions;
 using Gache.Replication;
-using Gache.Server.Hosting;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Hosting.Sockets;
 using Microsoft.AspNetCore.Connections;
@@ -83,7 +82,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         (this.connection, this.listener, server) = (connection, listener, listener.Host);
         (input, output) = (connection.Transport.Input, connection.Transport.Output);
         socket = connection.Features.Get<IConnectionSocketFeature>()?.Socket;
-        received = new CommandInput(input, listener.Unread, server.Settings.BufferBytes, server.Settings.MaxCommandBytes);
+        received = new CommandInput(input, listener.Unread, server.FlushAt, server.Settings.MaxCommandBytes, listener.Clients, socket);
         reply = new RespWriter(output) { MayLaterCommandsChange = MayLaterCommandsChange };
         reader = new RespReader(server.Settings.MaxCommandBytes, server.Settings.MaxArguments);
         share = new BudgetShare(listener.Arriving);
@@ -135,6 +134,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
 
     private TlsPipe? Tls => connection.Transport as TlsPipe;
 
+    private bool HasQuit => received.HasQuit || session.Details.LastCommand == "QUIT";
+
     private bool GetsMessages => session.Subscriber is { Count: > 0 } || session.Tracking is not null;
 
     /// <inheritdoc/>
@@ -153,6 +154,13 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     }
 
     /// <inheritdoc/>
+    public void CutOff(SlowReason reason)
+    {
+        listener.Clients.Report(socket, reason);
+        Abort();
+    }
+
+    /// <inheritdoc/>
     public void Close()
     {
         connection.Features.Get<IConnectionLifetimeNotificationFeature>()?.RequestClose();
@@ -166,7 +174,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     }
 
     /// <inheritdoc/>
-    public bool IsAway() => socket is not null && Keepalive.IsUnanswered(socket);
+    public bool IsAway() => TcpState.Of(socket) is { IsUnanswered: true };
 
     /// <summary>Answers commands until the client leaves, or until the node stops.</summary>
     /// <remarks>The loops are in one method, because each further method that waits costs every command an allocation.</remarks>
@@ -229,7 +237,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         }
     }
 
-    /// <summary>Waits until the last replies have left, or until the client is disconnected because it reads nothing.</summary>
+    /// <summary>Waits until the last replies have left, or until the client is disconnected.</summary>
     public async Task FinishSendingAsync()
     {
         if (Tls is { } tls)
@@ -260,7 +268,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     public bool Poll(long lateIfStartedBy, long stalledIfWaitingSince)
     {
         long flushing = Volatile.Read(ref flushingSince);
-        if (flushing != 0 && flushing < stalledIfWaitingSince) Abort();
+        if (flushing != 0 && flushing < stalledIfWaitingSince && HasQuit && !HasReadSince(stalledIfWaitingSince))
+            CutOff(SlowReason.Quit);
+
         return session.Deadline.Poll(lateIfStartedBy) | (flushing != 0);
     }
 
@@ -285,7 +295,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
 
     private async ValueTask<T> SendMessagesUntilAsync<T>(Task<T> reading)
     {
-        session.Subscriber ??= new Subscriber(Abort, Close);
+        session.Subscriber ??= new Subscriber(Abort, Close) { Address = session.Details.Address };
         awaitsInvalidations = session.Tracking is not null;
         (isReading, messages) = (true, messages ?? new MessageSender(session, reply, FlushAsync));
         (bool wasMuted, reply.IsMuted) = (reply.IsMuted, false);
@@ -426,7 +436,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private bool TryReserve(long needed)
     {
         long missing = needed - running.Bytes;
-        return missing <= 0 || running.TryGrow(missing + (2 * SmallBytes));
+        if (missing <= 0 || running.TryGrow(missing + (2 * SmallBytes))) return true;
+        listener.Clients.MakeRoom(server.Running);
+        return false;
     }
 
     /// <summary>Returns the kept bytes and the new ones in one piece. Most commands arrive in one, and need no copy.</summary>
@@ -486,7 +498,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
 
         if (isLarge)
         {
-            sender ??= listener.Clients.Receive(this, listener.Arriving);
+            sender ??= listener.Clients.Receive(this, socket, listener.Arriving);
             if (kept.Length < needed) Array.Resize(ref kept, needed);
             return;
         }
@@ -557,6 +569,18 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         dropped.ResetWrittenCount();
     }
 
+    private bool HasReadSince(long milliseconds) =>
+        Environment.TickCount64 - (long?)TcpState.Of(socket)?.SinceSent.TotalMilliseconds >= milliseconds;
+
+    /// <summary>Returns true if the end of this client would free some of a resource. Any thread may call it.</summary>
+    private bool Holds(object resource) =>
+        (session.ReplyMemory.Bytes > 0 && SlowClients.Frees(resource, server.Answers))
+        || (share.Bytes > 0 && SlowClients.Frees(resource, listener.Arriving))
+        || (running.Bytes > 0 && SlowClients.Frees(resource, server.Running))
+        || (received.ReservedBytes > 0 && SlowClients.Frees(resource, listener.Unread))
+        || (session.Subscriber?.WaitingBytes > server.FlushAt && SlowClients.Frees(resource, server.Channels.MessageMemory))
+        || (session.Details.IsDumping && (resource == Scarce.Dumps || resource == Scarce.DiskSpace));
+
     private void BeginWaitForClient()
     {
         Volatile.Write(ref flushingSince, Environment.TickCount64);
@@ -568,9 +592,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     {
         Waits++;
         BeginWaitForClient();
-        object? arriving = share.Bytes > 0 ? listener.Arriving : running.Bytes > 0 ? server.Running : null;
-        object? held = session.ReplyMemory.Bytes > 0 ? server.Answers : arriving;
-        Task<FlushResult> flushing = held is null ? flush.AsTask() : listener.Clients.WaitAsync(this, flush.AsTask(), held, arriving);
+        Task<FlushResult> flushing = listener.Clients.WaitAsync(this, socket, flush.AsTask(), Holds);
         if (!flushing.IsCompleted && !isReading && !await received.ReceiveUntilAsync(flushing).ConfigureAwait(false)) Abort();
         FlushResult flushed = await flushing.ConfigureAwait(false);
         Volatile.Write(ref flushingSince, 0);

@@ -15,6 +15,7 @@ internal sealed class RedisListener(RedisHost host, SlowClients clients) : IDisp
             new RedisHost(settings, node, node.Runtime.Random)
             {
                 MaxClients = () => node.Connections.Limit, DisconnectSlowClients = budget => node.Clients.MakeRoom(budget),
+                TakeDumpPlace = tryTake => node.Clients.TakePlaceAsync(Scarce.Dumps, tryTake),
             },
             node.Clients)
     {

@@ -7,7 +7,7 @@ using Gache.Node.Commands;
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Redis;
-using Gache.Server.Hosting;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http;
 using Gache.Server.Http.Bodies;
 using Gache.Server.Http.Many;
@@ -176,7 +176,7 @@ internal sealed class RestEndpoint(RedisListener listener)
         context.Response.ContentType = Headers.EventStream;
         context.Response.Headers[Headers.AccelBuffering] = Headers.Unbuffered;
         if (context.Request.Method == HttpMethods.Head) return;
-        Keepalive.LimitSilence(context.Features, 2 * WatchBounds.Stalled);
+        ClientSweep.AddStream(context);
 
         // Proxies and Node.js end a stream that stays silent.
         using ITimer beat = server.Router.Time.CreateTimer(

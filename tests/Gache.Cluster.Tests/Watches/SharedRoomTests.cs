@@ -44,6 +44,21 @@ public sealed class SharedRoomTests
         Assert.Equal(["k"], waits.Told);
     }
 
+    /// <summary>The kernel reports free space only in large steps, so one piece of a steady reader may take long.</summary>
+    [Fact]
+    public void A_client_whose_connection_still_sends_is_not_cut_off_when_others_need_memory()
+    {
+        WatchingNode leader = Leader(OneAtATime);
+        Listener steady = leader.Watch(new Listener { IsSlow = true, SinceSent = HalfASecond });
+        leader.Watch();
+        shard.Write("k", "v", leader);
+        shard.Pass(WatchBounds.InTheWay * 3);
+        Assert.False(steady.IsAborted);
+        steady.SinceSent = TimeSpan.FromMinutes(1);
+        shard.Pass(WatchBounds.InTheWay * 2);
+        Assert.True(steady.IsAborted);
+    }
+
     [Fact]
     public void No_client_is_cut_off_for_one_that_has_left_the_queue()
     {
@@ -81,7 +96,7 @@ public sealed class SharedRoomTests
         Listener stuck = leader.Watch(new Listener { IsSlow = true, KeepsSending = true });
         leader.Watch();
         shard.Write("k", "v", leader);
-        shard.Pass(WatchBounds.Stalled * 3);
+        shard.Pass(WatchBounds.InTheWay * 5);
         Assert.Equal(1, stuck.Aborts);
     }
 

@@ -249,6 +249,9 @@ internal sealed class Listener : IWatchSink
     /// <summary>Whether the sender does not notice that the client was given up.</summary>
     public bool KeepsSending { get; init; }
 
+    /// <summary>The time since its connection last sent something; null if it does not know.</summary>
+    public TimeSpan? SinceSent { get; set; }
+
     public int Aborts { get; private set; }
 
     public bool IsAborted => Aborts > 0;
@@ -312,6 +315,8 @@ internal sealed class Listener : IWatchSink
         (Why, Cursor) = (why, cursor);
         return default;
     }
+
+    public TimeSpan? SinceProgress() => SinceSent;
 
     public void Abort()
     {

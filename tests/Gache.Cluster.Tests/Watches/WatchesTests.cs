@@ -277,8 +277,9 @@ public sealed class WatchesTests
         Assert.All(fast, listener => Assert.Equal(Enumerable.Range(0, 40).Select(i => $"k{i}"), listener.Told));
         Assert.All(fast, listener => Assert.False(listener.IsAborted));
 
-        // A watcher that takes nothing at all is cut off, and its memory is freed.
-        shard.Until("the others are cut off", () => slow.All(listener => listener.End!.IsCompleted));
+        // The others stay until they leave. Then all memory is free.
+        foreach (Listener listener in slow) listener.Abort();
+        shard.Until("the others have ended", () => slow.All(listener => listener.End!.IsCompleted));
         Assert.Equal(0, leader.Watches.Room.Held);
         Assert.Equal(5, leader.Watches.Count);
     }
@@ -292,11 +293,9 @@ public sealed class WatchesTests
         Listener slow = leader.Watch(isSlow: true);
         Listener fast = leader.Watch();
         shard.Write("k", "v", leader);
-        shard.Pass(WatchBounds.Stalled - TimeSpan.FromSeconds(1));
+        shard.Pass(TimeSpan.FromMinutes(2));
         Assert.False(slow.IsAborted);
         Assert.Equal(["k"], fast.Told);
-        shard.Pass(TimeSpan.FromSeconds(2));
-        Assert.True(slow.IsAborted);
     }
 
     /// <summary>The last cursor is still valid for a client that gets the right again.</summary>

@@ -204,19 +204,22 @@ public sealed class WatchTests
     }
 
     [Fact]
-    public async Task A_watcher_that_reads_nothing_delays_no_write_and_is_cut_off()
+    public async Task A_watcher_that_reads_nothing_delays_no_write_and_learns_later_what_it_has_missed()
     {
-        await using Shard shard = await Shard.StartAsync(size: 1);
+        await using Shard shard = await Shard.StartAsync(1, "--max-memory", "32MiB");
         Node node = shard.First;
-        using var slow = new TcpClient { ReceiveBufferSize = 4_096 };
+        using var slow = new TcpClient { ReceiveBufferSize = 65_536 };
         await slow.ConnectAsync(IPAddress.Loopback, node.Port, TestContext.Current.CancellationToken);
-        await slow.GetStream().WriteAsync("GET /watch?prefix= HTTP/1.1\r\nHost: localhost\r\n\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
+        await slow.GetStream().WriteAsync(
+            "GET /watch?prefix= HTTP/1.0\r\nHost: localhost\r\n\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
         byte[] head = new byte[64];
         Assert.True(await slow.GetStream().ReadAsync(head, TestContext.Current.CancellationToken) > 0);
 
-        byte[] value = Encoding.ASCII.GetBytes(new string('v', 100_000));
+        byte[] value = Encoding.ASCII.GetBytes(new string('v', 500_000)); // all together exceed its backlog and the history
         for (int i = 0; i < 100; i++) Assert.Equal(200, (await node.Client.SendAsync(HttpMethod.Post, node.Key("k"), value)).Status);
-        await Wait.UntilAsync("the watcher that reads nothing is cut off", () => Task.FromResult(IsCut(slow)), LongWait);
+        using var events = new StreamReader(slow.GetStream());
+        string text = await events.ReadToEndAsync(TestContext.Current.CancellationToken);
+        Assert.Contains("\"code\":\"watch-compacted\"", text[^300..], StringComparison.Ordinal);
         Assert.Equal(200, (await node.Client.SendAsync(HttpMethod.Get, node.Key("k"))).Status);
         await Wait.UntilAsync("it is counted", async () =>
         {
@@ -259,20 +262,6 @@ public sealed class WatchTests
         counting.Verify(changes);
         counting.Verify([.. one.Changes], "n1");
         await writers.VerifyThroughAsync(cluster);
-    }
-
-    private static bool IsCut(TcpClient client)
-    {
-        byte[] ping = [(byte)'x'];
-        try
-        {
-            client.Client.Send(ping); // a reset connection accepts no more data
-            return false;
-        }
-        catch (SocketException)
-        {
-            return true;
-        }
     }
 
     private static async Task SendAsync(Node node, HttpMethod method, string key, string? value)

@@ -4,6 +4,7 @@ using Gache.Commands;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Node.Commands;
+using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Server.Tests.Access;
 using Xunit;
@@ -83,6 +84,41 @@ public sealed partial class MonitorTests
         await client.AskLineAsync("RPUSH go 1");
         await monitor.ReadAsync();
         Assert.True(await monitor.IsClosedAsync());
+    }
+
+    [Fact]
+    public async Task A_slow_monitor_keeps_the_feed_on_until_its_lines_are_overwritten()
+    {
+        var clock = new HastyClock();
+        using var log = new KeptLog();
+        await using TestNode node = await TestNode.StartAsync(settings => settings with { Time = clock }, log: log);
+        using var server = new PipedServer(node);
+        await using PipedClient monitor = server.Connect();
+        await monitor.SendAsync(RespClient.Encode("MONITOR"));
+        Assert.Equal("+OK", await monitor.ReadAsync());
+        MonitorFeed feed = node.Host.Parts.Commands.Monitor;
+        RespArgs large = RespArgs.Of(new byte[20_000].AsMemory());
+        for (int i = 0; i < 20; i++) feed.Add(0, "test", large);
+        await Polling.UntilAsync(() => monitor.Connection.WaitsForClient);
+
+        int reads = 0;
+        server.Server.AllNodes.ReplyTo(NodeQuestion.ReadMonitor, position =>
+        {
+            ReadOnlyMemory<byte> page = feed.Read(position.Span, clock);
+            Interlocked.Increment(ref reads);
+            return page;
+        });
+        for (int passed = 1; passed <= 6; passed++)
+        {
+            clock.Now += MonitorFeed.Lease / 2;
+            await Polling.UntilAsync(() => Volatile.Read(ref reads) >= passed || monitor.IsCutOff);
+        }
+
+        Assert.Equal((false, true), (monitor.IsCutOff, feed.IsOn));
+        for (int i = 0; i < 1_100; i++) feed.Add(0, "test", large);
+        clock.Now += MonitorFeed.Lease / 2;
+        await Polling.UntilAsync(() => monitor.IsCutOff);
+        Assert.Contains("MONITOR", Assert.Single(log.Of(562)), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -482,7 +482,7 @@ public sealed class RedisBoundsTests
 
     /// <summary>The errors for late commands are sent while the commands are still running. Afterwards the connection waits until they were read.</summary>
     [Fact]
-    public async Task A_client_that_does_not_read_the_errors_for_late_commands_is_disconnected()
+    public async Task A_client_that_quits_and_does_not_read_the_errors_for_late_commands_is_disconnected()
     {
         await using TestNode node = await TestNode.StartAsync();
         using var server = new RedisListener(new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3" }, node.Host.Parts);
@@ -493,7 +493,7 @@ public sealed class RedisBoundsTests
         var gate = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         node.Shard.Gate = gate.Task;
         Task serving = server.ServeAsync(connection);
-        await toNode.Writer.WriteAsync(RespClient.Encode("SET", "k", "v"), TestContext.Current.CancellationToken);
+        await toNode.Writer.WriteAsync("SET k v\r\nQUIT\r\n"u8.ToArray(), TestContext.Current.CancellationToken);
         await UntilAsync(() => server.Host.Sessions.Values.Single().Connection.Poll(long.MaxValue, 0)); // all commands are late
         gate.SetResult();
         await UntilAsync(() =>

@@ -1,4 +1,5 @@
 using System.Diagnostics;
+using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Clients;
 using Gache.Tests;
@@ -9,32 +10,68 @@ namespace Gache.Server.Tests.Redis;
 /// <summary>Large replies for a client that reads slowly, but steadily (P10).</summary>
 public sealed class SteadyReaderTests
 {
-    private const int Parts = 20;
-
     private static readonly string Part = new('x', 100_000);
 
-    /// <summary>The node disconnects clients that have read nothing for a minute. Over a slow line a large reply takes longer than that.</summary>
+    private static readonly string Pings = string.Concat(Enumerable.Repeat("PING\r\n", 20_000));
+
+    /// <summary>QUIT may wait behind the replies that its client does not read.</summary>
     [Theory]
-    [InlineData("HGETALL h", 2 * Parts)]
-    [InlineData("MGET k k k k k k k k k k k k k k k k k k k k", Parts)]
-    public async Task It_is_not_disconnected_while_it_reads(string line, int items)
+    [InlineData("GET k\r\n", false)]
+    [InlineData("GET k\r\nECHO quit\r\n", false)]
+    [InlineData("GET k\r\n*2\r\n$3\r\nGET\r\n$4\r\nquit\r\n", false)]
+    [InlineData("GET k\r\nquit\n", true)]
+    [InlineData("GET k\r\n*1\r\n$4\r\nQUIT\r\n", true)]
+    public async Task Time_ends_only_a_client_that_has_sent_QUIT(string commands, bool isCutOff)
     {
-        await using TestNode node = await TestNode.StartAsync(settings => settings with { MaxValueBytes = 4 * 1024 * 1024 });
+        using var log = new KeptLog();
+        await using TestNode node = await TestNode.StartAsync(log: log);
         using var server = new PipedServer(node);
         await using PipedClient client = server.Connect();
-        await client.SendAsync(RespClient.Encode("SET", "k", Part));
+        await client.SendAsync(RespClient.Encode("SET", "k", Part + Part));
         Assert.Equal("+OK", await client.ReadAsync());
-        await client.SendAsync(RespClient.Encode(["HSET", "h", .. Enumerable.Range(0, Parts).SelectMany(static i => new[] { $"{i}", Part })]));
-        Assert.Equal($":{Parts}", await client.ReadAsync());
 
-        await client.SendAsync(RespClient.Encode(line.Split(' ')));
-        Assert.Equal($"*{items}", await client.ReadAsync());
-        long began = Environment.TickCount64, before = began;
-        while (before == began) before = Environment.TickCount64;
-        for (int i = 0; i < items / 2; i++) await client.ReadAsync();
-        client.Connection.Poll(0, before);
-        Assert.False(client.IsCutOff);
-        for (int i = items / 2; i < items; i++) await client.ReadAsync();
+        // The connection reserves memory for these commands after it has looked for QUIT.
+        await client.SendAsync(RespClient.Encode("GET", "k"));
+        await Polling.UntilAsync(() => client.Connection.WaitsForClient);
+        await client.SendAsync(Encoding.ASCII.GetBytes(Pings + commands));
+        await Polling.UntilAsync(() => server.Listener.Unread.Taken > 0);
+        client.Connection.Poll(0, stalledIfWaitingSince: long.MaxValue);
+        Assert.Equal(isCutOff, client.IsCutOff);
+        Assert.Equal(isCutOff, log.Of(562).Any(static line => line.Contains("QUIT", StringComparison.Ordinal)));
+    }
+
+    [Fact]
+    public async Task QUIT_is_found_at_the_end_of_a_long_pipeline_that_arrives_at_once()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using var server = new PipedServer(node);
+        await using PipedClient client = server.Connect();
+        await client.SendAsync(Encoding.ASCII.GetBytes($"{Pings}{Pings}QUIT\r\n"));
+        await Polling.UntilAsync(() =>
+        {
+            client.Connection.Poll(0, stalledIfWaitingSince: long.MaxValue);
+            return client.IsCutOff;
+        });
+    }
+
+    [Fact]
+    public async Task A_client_that_reads_nothing_gives_way_to_the_pipeline_of_another()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        using var server = new PipedServer(node);
+        await using PipedClient stuck = server.Connect(), other = server.Connect();
+        await stuck.SendAsync(RespClient.Encode("SET", "k", Part + Part));
+        Assert.Equal("+OK", await stuck.ReadAsync());
+        await stuck.SendAsync(RespClient.Encode("GET", "k"));
+        await Polling.UntilAsync(() => stuck.Connection.WaitsForClient);
+        await stuck.SendAsync(Encoding.ASCII.GetBytes(Pings));
+        await Polling.UntilAsync(() => server.Listener.Unread.Taken > 0);
+        server.Listener.Unread.LimitBytes = server.Listener.Unread.Taken;
+        await other.SendAsync(RespClient.Encode("GET", "k"));
+        await Polling.UntilAsync(() => other.Connection.WaitsForClient);
+        await other.SendAsync(Encoding.ASCII.GetBytes(Pings));
+        await Polling.UntilAsync(() => stuck.IsCutOff || other.IsCutOff);
+        Assert.True(stuck.IsCutOff);
     }
 
     [Fact]

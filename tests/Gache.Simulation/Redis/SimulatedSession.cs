@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Gache.Commands;
+using Gache.Node.Clients;
 using Gache.Node.Commands.Blocked;
 using Gache.Redis;
 using Gache.Redis.PubSub;
@@ -164,6 +165,8 @@ internal sealed class SimulatedSession : IClientConnection
     }
 
     void IClientConnection.Close() => Abort();
+
+    void IClientConnection.CutOff(SlowReason reason) => Abort();
 
     void IClientConnection.CloseIfIdleSince(long milliseconds)
     {

@@ -12,8 +12,8 @@ internal sealed class ServerParts(ApiSettings settings, RequestTimer timer, ILog
     /// <summary>Limits the connections of clients.</summary>
     public required ClientConnections Connections { get; init; }
 
-    /// <summary>The slow clients that hold a part of a budget.</summary>
-    public SlowClients Clients { get; } = new(TimeProvider.System, settings.BufferBytes);
+    /// <summary>The slow clients that hold a limited resource.</summary>
+    public SlowClients Clients { get; } = new(TimeProvider.System, settings.BufferBytes, new SlowClientLog(log, settings.Time));
 
     /// <inheritdoc/>
     protected override IEnumerable<Alarm> OtherAlarms() => base.OtherAlarms().Concat(Connections.Alarm is { } alarm ? [alarm] : []);

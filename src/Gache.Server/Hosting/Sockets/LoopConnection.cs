@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
+using Gache.Server.Hosting.Clients;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 
@@ -10,11 +11,8 @@ namespace Gache.Server.Hosting.Sockets;
 /// <summary>A client's socket, as HTTP, TLS and the Redis protocol see it.</summary>
 internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSocketFeature, IDuplexPipe, ILoopSocket
 {
-    /// <summary>How often a connection that ends checks, within its timeout, whether the client still reads.</summary>
-    private const int ChecksOfProgress = 12;
-
-    /// <summary>How long a connection that ends waits for a client that reads nothing.</summary>
-    private static readonly TimeSpan LongestStandstill = TimeSpan.FromMinutes(1);
+    /// <summary>How long a connection that no limit counts any more waits until the kernel takes its last bytes.</summary>
+    private static readonly TimeSpan LongestDisposal = TimeSpan.FromMinutes(1);
 
     /// <summary>How long a client may go on sending after this node has ended its own side.</summary>
     private static readonly TimeSpan LongestLinger = TimeSpan.FromMilliseconds(500);
@@ -41,7 +39,8 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     {
         (Socket, this.loop, this.spreadLoop, file) = (socket, loop, spreadLoop, (int)socket.Handle);
         (LocalEndPoint, RemoteEndPoint, ConnectionClosed) = (Unmapped(socket.LocalEndPoint), Unmapped(socket.RemoteEndPoint), closed.Token);
-        (input, output, Transport) = (new(socket, (int)pipes.PauseWriterThreshold), new(socket, pipes), this);
+        (input, Transport) = (new(socket, (int)pipes.PauseWriterThreshold), this);
+        output = new SocketOutput(socket, pipes, () => Sweep?.BeginWait(this));
         Features.Set(this);
         Features.Set<IConnectionSocketFeature>(this);
         Features.Set<IMemoryPoolFeature>(new PoolFeature(pipes.Pool));
@@ -51,6 +50,9 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
 
     /// <inheritdoc/>
     public Socket Socket { get; }
+
+    /// <summary>Learns when the connection waits for its client; null if nobody does.</summary>
+    public ClientSweep? Sweep { get; set; }
 
     /// <inheritdoc/>
     public PipeReader Input => input;
@@ -78,9 +80,13 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         return connection;
     }
 
-    /// <summary>Waits until a connection has sent its last bytes. Resets it if the client reads nothing for a minute (P10).</summary>
+    /// <summary>Waits until the kernel has all flushed bytes of a connection, or until the connection is closed.</summary>
     public static Task FinishSendingAsync(ConnectionContext connection) =>
-        connection.Features.Get<LoopConnection>()?.FinishSendingAsync(LongestStandstill) ?? Task.CompletedTask;
+        connection.Features.Get<LoopConnection>() is { } own ? Task.WhenAny(own.output.WhenSent(), own.sending) : Task.CompletedTask;
+
+    /// <summary>A listener on <c>::</c> reports IPv4 clients as <c>::ffff:a.b.c.d</c>. Returns the usual form.</summary>
+    public static EndPoint? Unmapped(EndPoint? endPoint) =>
+        endPoint is IPEndPoint { Address.IsIPv4MappedToIPv6: true } ip ? new IPEndPoint(ip.Address.MapToIPv4(), ip.Port) : endPoint;
 
     /// <summary>Returns the exception for an error of the socket.</summary>
     public static ConnectionResetException Broken(SocketError error)
@@ -94,20 +100,6 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     {
         if ((events & (SocketEvents.Readable | SocketEvents.Ended)) != 0) input.Receive(mayEnd: (events & SocketEvents.Ended) != 0);
         if ((events & (SocketEvents.Writable | SocketEvents.Ended)) != 0) output.Continue();
-    }
-
-    /// <summary>Waits until the kernel has all flushed bytes. Resets the connection if it takes none for the given time.</summary>
-    public async Task FinishSendingAsync(TimeSpan timeout)
-    {
-        Task sent = Task.WhenAny(output.WhenSent(), sending);
-        for (int idleChecks = 0; !sent.IsCompleted;)
-        {
-            long before = output.SentBytes;
-            await sent.WaitAsync(timeout / ChecksOfProgress).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-            output.Continue(); // the kernel reports free space only when it has much
-            idleChecks = output.SentBytes == before ? idleChecks + 1 : 0;
-            if (idleChecks == ChecksOfProgress && !sent.IsCompleted) Abort();
-        }
     }
 
     /// <summary>Ends the sending side, and drops the client's bytes until it closes, too. No other read may be under way.</summary>
@@ -134,9 +126,9 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     public override async ValueTask DisposeAsync()
     {
         await output.CompleteAsync().ConfigureAwait(false);
-        await FinishSendingAsync(LongestStandstill).ConfigureAwait(false);
-        await sending.ConfigureAwait(false);
+        await sending.WaitAsync(LongestDisposal).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         Close(null);
+        await sending.ConfigureAwait(false);
         await ended.ConfigureAwait(false);
         closed.Dispose();
         await base.DisposeAsync().ConfigureAwait(false);
@@ -199,10 +191,6 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         output.Stop();
         input.Fail(closedBecause!);
     }
-
-    /// <summary>A listener on <c>::</c> reports IPv4 clients as <c>::ffff:a.b.c.d</c>. Logs and CLIENT KILL need the usual form.</summary>
-    private static EndPoint? Unmapped(EndPoint? endPoint) =>
-        endPoint is IPEndPoint { Address.IsIPv4MappedToIPv6: true } ip ? new IPEndPoint(ip.Address.MapToIPv4(), ip.Port) : endPoint;
 
     private sealed record PoolFeature(MemoryPool<byte> MemoryPool) : IMemoryPoolFeature;
 }

@@ -9,7 +9,8 @@ namespace Gache.Server.Hosting.Sockets;
 /// <remarks>A flush that waits continues on the thread that ends its wait, so its caller must never block.</remarks>
 /// <param name="socket">A socket that does not block.</param>
 /// <param name="options">The memory and the bounds of the pipe.</param>
-internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWriter
+/// <param name="beginWait">Called when the kernel takes no more bytes. Its result is disposed when the kernel takes some again.</param>
+internal sealed class SocketOutput(Socket socket, PipeOptions options, Func<IDisposable?> beginWait) : PipeWriter
 {
     private const int OwnBytes = 512;
     private const int HeldBytes = 4 * 1024; // a longer answer is sent at once, while the processor's cache still has it
@@ -21,7 +22,6 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     private readonly Pipe pipe = new(options);
     private byte[]? rented; // for a small answer that does not fit into the own array
     private TaskCompletionSource? emptied; // set while somebody waits until the pipe is empty
-    private long sentBytes;
     private int smallBytes;
     private bool isInPipe; // the bytes since the last flush are in the pipe
     private long waitingBytes; // 0 only while the pipe is empty, and has met no fault
@@ -34,9 +34,6 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     /// <inheritdoc/>
     public override long UnflushedBytes => isFlushed ? 0 : isInPipe ? pipe.Writer.UnflushedBytes : smallBytes;
 
-    /// <summary>The number of bytes that the kernel has taken from the pipe.</summary>
-    public long SentBytes => Volatile.Read(ref sentBytes);
-
     private byte[] Small => rented ?? own;
 
     /// <summary>Sends the bytes of the pipe until the writer has completed, or until <see cref="Stop"/>.</summary>
@@ -44,19 +41,27 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
     public async Task RunAsync(Action<Exception?> close)
     {
         Exception? fault = null;
+        IDisposable? wait = null;
         try
         {
             while (fault is null)
             {
                 ReadResult read = await pipe.Reader.ReadAsync().ConfigureAwait(false);
                 if (read.IsCanceled) break;
-                for (ReadOnlySequence<byte> left = read.Buffer; !left.IsEmpty && fault is null;)
+                for (ReadOnlySequence<byte> left = read.Buffer; !left.IsEmpty;)
                 {
                     int sent = Send(left, out SocketError error);
                     left = left.Slice(sent);
-                    Volatile.Write(ref sentBytes, sentBytes + sent);
+                    if (sent > 0 && wait is not null)
+                    {
+                        wait.Dispose();
+                        wait = null;
+                    }
+
                     if (error is not (SocketError.Success or SocketError.WouldBlock)) fault = LoopConnection.Broken(error);
-                    else if (!left.IsEmpty) await writable;
+                    if (fault is not null || left.IsEmpty) break;
+                    wait ??= beginWait();
+                    await writable;
                 }
 
                 long taken = read.Buffer.Length;
@@ -71,6 +76,7 @@ internal sealed class SocketOutput(Socket socket, PipeOptions options) : PipeWri
         }
 
         close(fault);
+        wait?.Dispose();
         await pipe.Reader.CompleteAsync().ConfigureAwait(false);
     }
 

@@ -6,6 +6,7 @@ using Gache.Redis.Acl;
 using Gache.Replication.Node;
 using Gache.Server.Http.Docs;
 using Gache.Server.Http.Problems;
+using Gache.Server.Http.Watch;
 
 namespace Gache.Server.Http.Access;
 
@@ -162,6 +163,7 @@ internal sealed class AccessGate(Authenticator logins, Func<AccessLog?> log, Req
         if (login.Failures >= ConnectionTrust.MaxFailedLogins || login.Certified is { HasEnded: true })
             context.Response.Headers.Connection = "close";
 
-        return why.SendAsync(context);
+        bool isTransient = why == Unknown || why == Refused.Busy;
+        return isTransient ? RetryStream.RefuseAsync(context, why.Problem, why.Detail, why.RetryAfter) : why.SendAsync(context);
     }
 }

@@ -9,6 +9,7 @@ using Gache.Replication.Archives;
 using Gache.Replication.Node;
 using Gache.Replication.Past;
 using Gache.Replication.Reads;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Access;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
@@ -20,7 +21,7 @@ namespace Gache.Server.Http.Backups;
 
 /// <summary><c>GET /backup</c>: sends the slots that this node's shard serves, all at one index, while they are in use.</summary>
 /// <remarks>A member copies from its own state. The leader is asked only for the index that the others must have reached.</remarks>
-internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Action<TimeSpan> holdMoves)
+internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, SlowClients clients, Action<TimeSpan> holdMoves)
 {
     private const int MostAtOnce = 2;
 
@@ -105,7 +106,7 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
         {
             Func<Task> pass = () => relay.SendAsync(context, permit, query);
             bool isHead = context.Request.Method == HttpMethods.Head;
-            await (isHead ? pass() : RunAsync(context, permit, query.Follows, pass)).ConfigureAwait(false);
+            await (isHead ? pass() : RunAsync(context, permit, query, pass)).ConfigureAwait(false);
             return;
         }
 
@@ -137,17 +138,17 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
         context.Response.Headers.ContentType = Headers.OctetStream;
         if (context.Request.Method == HttpMethods.Head) return;
         Func<Task> send = query.AsOf is { } moment
-            ? () => SendPastAsync(context, permit, shard.OpenPast(permit, moment, reached.Seen.Index))
+            ? () => SendPastAsync(context, permit, query.Place, shard.OpenPast(permit, moment, reached.Seen.Index))
             : () => SendAsync(context, permit, shard, query);
-        await RunAsync(context, permit, query.Follows, send).ConfigureAwait(false);
+        await RunAsync(context, permit, query, send).ConfigureAwait(false);
     }
 
     /// <summary>Sends a backup if there is capacity. Cuts it off when the right to it ends, or when the node stops.</summary>
-    private async Task RunAsync(HttpContext context, Permit permit, bool follows, Func<Task> send)
+    private async Task RunAsync(HttpContext context, Permit permit, BackupQuery query, Func<Task> send)
     {
-        if (!TryBegin(context, follows))
+        if (!await clients.TakePlaceAsync(query.Place, () => TryBegin(context, query.Follows)).ConfigureAwait(false))
         {
-            string detail = $"this node is already serving {(follows ? MostForArchives : MostAtOnce)} backups. "
+            string detail = $"this node is already serving {(query.Follows ? MostForArchives : MostAtOnce)} backups. "
                 + "Use another member of the shard";
             await ProblemAnswer.SendAsync(context, ProblemTable.Overloaded, detail, TimeSpan.FromSeconds(1)).ConfigureAwait(false);
             return;
@@ -233,21 +234,24 @@ internal sealed class BackupEndpoint(ApiSettings settings, BackupRelay relay, Ac
     {
         NodeId node = shard.Status.Node;
         using var spool = new BackupSpool(settings.CreateSpoolFile is { } create ? () => create(node) : null, () => shard.Status);
-        await new BackupTransfer(context, permit, shard, query.Slots, spool).RunAsync().ConfigureAwait(false);
+        var transfer = new BackupTransfer(context, permit, shard, query.Slots, spool, clients) { Place = query.Place };
+        await transfer.RunAsync().ConfigureAwait(false);
     }
 
-    private static async Task SendPastAsync(HttpContext context, Permit permit, PastReader? past)
+    private async Task SendPastAsync(HttpContext context, Permit permit, Scarce place, PastReader? past)
     {
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the thread that ran the step must not read files
         foreach (ReadOnlyMemory<byte> piece in past?.Read() ?? [])
         {
-            if (context.RequestAborted.IsCancellationRequested || !await permit.HoldsAsync().ConfigureAwait(false))
+            // The open files keep their disk space, even if the node deletes them meanwhile.
+            bool isSent = !context.RequestAborted.IsCancellationRequested && await permit.HoldsAsync().ConfigureAwait(false)
+                && await clients.SendAsync(context, piece, place, Scarce.DiskSpace).ConfigureAwait(false);
+            if (!isSent)
             {
                 context.Abort();
                 return;
             }
 
-            await context.Response.BodyWriter.WriteAsync(piece, CancellationToken.None).ConfigureAwait(false);
             await Task.Delay(BetweenPieces, CancellationToken.None).ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
         }
     }

@@ -1,6 +1,7 @@
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication.Past;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Parameters;
 using Gache.Store.Slots;
 
@@ -17,6 +18,9 @@ internal readonly record struct BackupQuery(SlotSet Slots, ShardId Shard, ulong?
 
     /// <summary>For how many seconds the node hands no slot over; null to change nothing.</summary>
     public int? HoldSeconds { get; init; }
+
+    /// <summary>The kind of place that the request takes while it is answered.</summary>
+    public Scarce Place => Follows ? Scarce.Archives : Scarce.Backups;
 
     /// <summary>The moment whose snapshot and log are wanted; null for the present slots.</summary>
     public PastMoment? AsOf { get; init; }

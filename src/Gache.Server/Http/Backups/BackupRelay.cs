@@ -1,6 +1,7 @@
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication.Node;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
 using Gache.Server.Http.Routing;
 
@@ -33,7 +34,7 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
             using var request = new HttpRequestMessage(HttpMethod.Parse(context.Request.Method), address);
             using HttpResponseMessage answer = await peers
                 .SendAsync(request, HttpCompletionOption.ResponseHeadersRead, context.RequestAborted).ConfigureAwait(false);
-            await PassBackAsync(context, permit, node, answer).ConfigureAwait(false);
+            await PassBackAsync(context, permit, query.Place, node, answer).ConfigureAwait(false);
         }
         catch (Exception failure) when (failure is HttpRequestException or IOException or OperationCanceledException)
         {
@@ -44,7 +45,7 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
         }
     }
 
-    private static async Task PassBackAsync(HttpContext context, Permit permit, string node, HttpResponseMessage answer)
+    private async Task PassBackAsync(HttpContext context, Permit permit, Scarce place, string node, HttpResponseMessage answer)
     {
         string? index = answer.Headers.TryGetValues(Headers.Index, out IEnumerable<string>? values) ? values.First() : null;
         if (index is null && answer.Content.Headers.ContentType?.MediaType != ProblemAnswer.ContentType)
@@ -62,13 +63,11 @@ internal sealed class BackupRelay(HttpClient peers, RequestRouter router)
         byte[] piece = new byte[PieceBytes];
         for (int count; (count = await body.ReadAsync(piece, context.RequestAborted).ConfigureAwait(false)) > 0;)
         {
-            if (!await permit.HoldsAsync().ConfigureAwait(false))
-            {
-                context.Abort();
-                return;
-            }
-
-            await context.Response.Body.WriteAsync(piece.AsMemory(0, count), context.RequestAborted).ConfigureAwait(false);
+            bool isSent = await permit.HoldsAsync().ConfigureAwait(false)
+                && await router.Clients.SendAsync(context, piece.AsMemory(0, count), place).ConfigureAwait(false);
+            if (isSent) continue;
+            context.Abort();
+            return;
         }
     }
 }

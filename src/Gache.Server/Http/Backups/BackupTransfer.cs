@@ -5,6 +5,7 @@ using Gache.Node.Saves;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
 using Gache.Store.Backups;
 using Gache.Store.Settings;
@@ -31,6 +32,7 @@ internal sealed class BackupTransfer
     private readonly Permit permit;
     private readonly IShard shard;
     private readonly BackupSpool spool;
+    private readonly SlowClients clients;
     private readonly SlotCopier copier;
     private readonly BackupWriter backup;
     private CopyState state;
@@ -39,9 +41,9 @@ internal sealed class BackupTransfer
     private double writes; // between the last two pages
 
     /// <summary>Prepares the answer to a request for slots.</summary>
-    public BackupTransfer(HttpContext context, Permit permit, IShard shard, SlotSet slots, BackupSpool spool)
+    public BackupTransfer(HttpContext context, Permit permit, IShard shard, SlotSet slots, BackupSpool spool, SlowClients clients)
     {
-        (this.context, this.permit, this.shard, this.spool) = (context, permit, shard, spool);
+        (this.context, this.permit, this.shard, this.spool, this.clients) = (context, permit, shard, spool, clients);
         ReplicaStatus status = shard.Status;
         copier = new SlotCopier(slots, status.Shard, Math.Min(status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax));
         backup = new BackupWriter(status.Cluster, TimeProvider.System.GetUtcNow());
@@ -50,6 +52,9 @@ internal sealed class BackupTransfer
         if (context.Request.QueryString.HasValue) return;
         backup.WriteSettings(ClusterSettings.FromBase64(context.Response.Headers[Headers.Settings]).Only(id => id == SettingId.Json));
     }
+
+    /// <summary>The kind of place that the backup has.</summary>
+    public required Scarce Place { get; init; }
 
     /// <summary>Sends the backup. If the node cannot continue, cuts the answer off: a backup without its end does not count.</summary>
     public async Task RunAsync()
@@ -133,13 +138,16 @@ internal sealed class BackupTransfer
         return FlushAsync(TimeSpan.FromSeconds(isPaced ? Math.Min(bytes.Length / LeastBytesASecond, writes * PauseSecondsAWrite) : 0));
     }
 
+    private bool Holds(object resource) => resource == Place || (resource == Scarce.DiskSpace && spool.HasFile);
+
     /// <summary>Waits for the client, and then pauses.</summary>
     private async Task<bool> FlushAsync(TimeSpan pause)
     {
         TimeProvider time = TimeProvider.System;
         try
         {
-            FlushResult taken = await context.Response.BodyWriter.FlushAsync(context.RequestAborted).ConfigureAwait(false);
+            FlushResult taken = await clients
+                .WaitAsync(context, context.Response.BodyWriter.FlushAsync(context.RequestAborted), Holds).ConfigureAwait(false);
             if (taken.IsCompleted || taken.IsCanceled) return false;
             owedPause += pause;
             if (owedPause < ShortestPause) return true;

@@ -22,6 +22,9 @@ internal sealed class PackedAnswer(ApiSettings settings, ByteBudget answers, Slo
     private static readonly Refusal NoRoom = new(RefusalCode.Overloaded,
         "this node is sending too many collections at once. Try again later");
 
+    /// <summary>Sends the large values that need no packing.</summary>
+    public PinnedValues Pinned { get; } = new(answers, clients);
+
     /// <summary>Returns the problem for a key whose items cannot be sent as one value.</summary>
     public static Problem ProblemOf(CollectionSize size) => size.IsString ? ProblemTable.AnswerTooLarge : ProblemTable.KeyIsCollection;
 

@@ -112,7 +112,7 @@ internal sealed class ReadKey(ApiSettings settings, RequestRouter router, Packed
                 "the key is not a string. To read it, the user needs the ACL permissions +hgetall and +lrange");
         }
 
-        if (answer.Collection is not { } size) return ValueAnswer.SendAsync(context, answer, settings.BufferBytes);
+        if (answer.Collection is not { } size) return ValueAnswer.SendAsync(context, answer, settings.BufferBytes, packed.Pinned);
         if (!answer.Value.IsEmpty && read.DocumentPath is { } path) return packed.SendPartAsync(context, answer, path);
 
         // The size of a document is known, so its read reserves less memory. It reads once more if the document has doubled since.

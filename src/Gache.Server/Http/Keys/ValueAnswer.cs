@@ -17,7 +17,7 @@ internal static class ValueAnswer
 
     /// <summary>Sends the headers and the value, or only the headers for HEAD. Disposes the answer.</summary>
     /// <remarks>A large value is sent in slices, so that a slow reader does not make the server hold a second copy.</remarks>
-    public static Task SendAsync(HttpContext context, ReadAnswer answer, int sliceBytes)
+    public static Task SendAsync(HttpContext context, ReadAnswer answer, int sliceBytes, PinnedValues pinned)
     {
         HttpResponse response = context.Response;
         Describe(response.Headers, answer);
@@ -29,7 +29,7 @@ internal static class ValueAnswer
             return Task.CompletedTask;
         }
 
-        if (answer.Value.Length > sliceBytes) return SendSlicesAsync(context, answer, sliceBytes);
+        if (answer.Value.Length > sliceBytes) return SendSlicesAsync(context, answer, pinned);
 
         // The pipe has copied the bytes when WriteAsync returns, so the memory can go back to the store.
         ValueTask<FlushResult> flush = response.BodyWriter.WriteAsync(answer.Value);
@@ -39,21 +39,10 @@ internal static class ValueAnswer
         return Task.CompletedTask;
     }
 
-    private static async Task SendSlicesAsync(HttpContext context, ReadAnswer answer, int sliceBytes)
+    private static async Task SendSlicesAsync(HttpContext context, ReadAnswer answer, PinnedValues pinned)
     {
-        PipeWriter writer = context.Response.BodyWriter;
         long began = RequestTime.Now;
-        using (answer)
-        {
-            for (ReadOnlyMemory<byte> rest = answer.Value; !rest.IsEmpty;)
-            {
-                int count = Math.Min(rest.Length, sliceBytes);
-                FlushResult flush = await writer.WriteAsync(rest[..count]).ConfigureAwait(false);
-                if (flush.IsCompleted) break; // the client has gone
-                rest = rest[count..];
-            }
-
-            RequestTime.Note(context, RequestTime.Spent.ByClient, began);
-        }
+        using (answer) await pinned.SendAsync(context, answer).ConfigureAwait(false);
+        RequestTime.Note(context, RequestTime.Spent.ByClient, began);
     }
 }

@@ -233,7 +233,8 @@ internal sealed class WriteKey(ApiSettings settings, ByteBudget bodies, RequestR
         bool isHidden = DocumentRight.Hides(context, answer.Collection);
         if (answer.IsFound && !isHidden && await permit.HoldsAsync().ConfigureAwait(false))
         {
-            if (answer.Collection is null) await ValueAnswer.SendAsync(context, answer, settings.BufferBytes).ConfigureAwait(false);
+            if (answer.Collection is null)
+                await ValueAnswer.SendAsync(context, answer, settings.BufferBytes, packed.Pinned).ConfigureAwait(false);
             else await packed.SendAsync(context, answer, isAfterTouch: true).ConfigureAwait(false);
             return;
         }

@@ -1,11 +1,15 @@
 using System.IO.Pipelines;
+using System.Net.Sockets;
 using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Gache.Cluster.Watches;
+using Gache.Node.Clients;
 using Gache.Node.Json;
 using Gache.Replication.History;
+using Gache.Server.Hosting.Clients;
+using Gache.Server.Hosting.Sockets;
 using Gache.Server.Http.Access;
 using Gache.Server.Metrics;
 using Gache.Store;
@@ -18,11 +22,12 @@ namespace Gache.Server.Http.Watch;
 /// <remarks>It holds no buffer of its own between two events, because ten thousand watches may be waiting at once.</remarks>
 /// <param name="context">The request.</param>
 /// <param name="counters">Counts the events.</param>
+/// <param name="clients">Knows the slow clients.</param>
 /// <param name="read">Reads a large hash or list for the event with a revision; see <see cref="WatchedValues.TakeAsync"/>.</param>
 /// <param name="isHidden">Returns true for a key whose changes are left out; null if there is none.</param>
 /// <param name="holds">Returns true if the client still has the right to the keys; null if rights never end.</param>
 internal sealed class EventSink(
-    HttpContext context, WatchCounters counters, Func<byte[], ulong, Task<WatchedValues.Content?>> read,
+    HttpContext context, WatchCounters counters, SlowClients clients, Func<byte[], ulong, Task<WatchedValues.Content?>> read,
     Predicate<ReadOnlySpan<byte>>? isHidden = null, Func<ValueTask<bool>>? holds = null)
     : IWatchSink
 {
@@ -41,6 +46,8 @@ internal sealed class EventSink(
     private const int PieceBytes = 1024;
 
     private readonly PipeWriter writer = context.Response.BodyWriter;
+    private readonly Socket? socket = SlowClients.SocketOf(context);
+    private WatchedValues.Content? sentContent; // the read value of the event that is being sent
 
     /// <summary>False if events have no values.</summary>
     public bool WithValues { get; init; } = true;
@@ -75,6 +82,7 @@ internal sealed class EventSink(
         {
             told++;
             if (large is not null) isTaken = await AppendLargeAsync(batch, json, large).ConfigureAwait(false);
+            sentContent = null;
 
             // Flush between small changes, too: their ids are long if a cluster's slots are scattered.
             if (isTaken) isTaken = await FlushIfEnoughAsync(batch).ConfigureAwait(false);
@@ -135,6 +143,7 @@ internal sealed class EventSink(
             }
         }
 
+        sentContent = content;
         ReadOnlyMemory<byte> value = content?.ValueOf(change.Size!.Value.Kind) ?? (change.HasValue ? batch.Value : default);
         AppendBeginning(json, change.Cursor, change.Kind);
         if (!await AppendPiecesAsync(batch, json, change.Key.AsMemory(^NameOf(change.Key).Length..)).ConfigureAwait(false)) return false;
@@ -218,7 +227,12 @@ internal sealed class EventSink(
 
     private async ValueTask CloseAsync(WatchEnd why, string cursor, bool hasMore)
     {
-        if (why == WatchEnd.Compacted) counters.CutOffOne();
+        if (why == WatchEnd.Compacted)
+        {
+            counters.CutOffOne();
+            clients.Report(socket, SlowReason.WatchHistory);
+        }
+
         (string code, string detail) = why switch
         {
             WatchEnd.Compacted => ("watch-compacted",
@@ -250,11 +264,17 @@ internal sealed class EventSink(
     }
 
     /// <inheritdoc/>
+    public TimeSpan? SinceProgress() => TcpState.Of(socket)?.SinceSent;
+
+    /// <inheritdoc/>
     public void Abort()
     {
         counters.CutOffOne();
+        clients.Report(socket, SlowReason.MemoryNeeded);
         context.Abort();
     }
+
+    private bool Holds(object resource) => resource == Scarce.Watches || SlowClients.Frees(resource, sentContent?.Share.Budget);
 
     private void Head(string cursor, ReadOnlySpan<byte> name)
     {
@@ -287,7 +307,8 @@ internal sealed class EventSink(
     {
         try
         {
-            FlushResult flush = await writer.FlushAsync().ConfigureAwait(false);
+            ValueTask<FlushResult> pending = writer.FlushAsync();
+            FlushResult flush = await (pending.IsCompleted ? pending : clients.WaitAsync(context, pending, Holds)).ConfigureAwait(false);
             return flush is { IsCompleted: false, IsCanceled: false };
         }
         catch (Exception gone) when (gone is OperationCanceledException or IOException)

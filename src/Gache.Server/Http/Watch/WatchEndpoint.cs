@@ -9,7 +9,7 @@ using Gache.Node.Scans;
 using Gache.Replication;
 using Gache.Replication.History;
 using Gache.Replication.Node;
-using Gache.Server.Hosting;
+using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Access;
 using Gache.Server.Http.Parameters;
 using Gache.Server.Http.Problems;
@@ -69,6 +69,8 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
 
         HalfClose.EndsRequest(context);
 
+        await router.Clients.TakePlaceAsync(Scarce.Watches, () => source().Count < WatchBounds.MaxWatchers).ConfigureAwait(false);
+
         // A client that reconnects by itself keeps its URL. The header has the last id that it has received since.
         string? last = request.Headers.TryGetValue(Headers.LastEventId, out Microsoft.Extensions.Primitives.StringValues given) && given.Count > 0 ? given.ToString() : asked.From;
         WatchStart start = await source().BeginAsync(permit, asked.Filter, last, context.RequestAborted).ConfigureAwait(false);
@@ -87,7 +89,7 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
         {
             context.Response.Headers.ContentType = Headers.EventStream;
             context.Response.Headers[Headers.AccelBuffering] = Headers.Unbuffered;
-            Keepalive.LimitSilence(context.Features, 2 * WatchBounds.Stalled); // longer than the watcher waits, because only the watcher counts the clients that it cuts off
+            ClientSweep.AddStream(context);
             using CancellationTokenRegistration gone = context.RequestAborted.UnsafeRegister(static watcher => ((Watcher)watcher!).GiveUp(), watcher);
             long began = RequestTime.Now;
             counters.Opened();
@@ -95,7 +97,7 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
             {
                 Predicate<ReadOnlySpan<byte>>? isHidden = asked.Filter.IsPrefix ? name => HiddenKeys.Contains(name, permit, shard) : null;
                 var sink = new EventSink(
-                    context, counters, (key, revision) => values.TakeAsync(shard, key, revision), isHidden,
+                    context, counters, router.Clients, (key, revision) => values.TakeAsync(shard, key, revision), isHidden,
                     permit.Ended.CanBeCanceled ? permit.HoldsAsync : null)
                 {
                     WithValues = asked.WithValues, Database = asked.Database, HasMore = () => watcher.HasMore, HasStaleId = startsOver,
@@ -118,7 +120,7 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
     private string? LeaderToAsk(HttpContext context, IShard shard) =>
         router.Cluster is null && MayBeSentOn(context) ? Router.OtherLeaderOf(shard) : null;
 
-    /// <summary>Returns true if the client can be redirected. A browser cannot: another node may not know its page, and the browser would give up there.</summary>
+    /// <summary>Returns true if the client can be redirected. An <c>EventSource</c> cannot: another node may refuse it.</summary>
     private bool MayBeSentOn(HttpContext context) => !router.MustPassOn(context) && !RetryStream.IsAskedFor(context);
 
     private Task RefuseAsync(HttpContext context, WatchStart start) => start.Why switch
@@ -198,15 +200,25 @@ internal readonly record struct WatchQuery(WatchFilter Filter, string? From, boo
 
 /// <summary>Refuses a watch that may begin later, so that the client comes back.</summary>
 /// <remarks>
-/// A browser's <c>EventSource</c> gives up for good at any status but 200. So it gets a stream that ends at once, and asks again with its last id. Other clients get the problem.
+/// An <c>EventSource</c> gives up for good at any status but 200. So it gets a stream that ends at once, and asks again with its last id.
+/// Other clients get the problem.
 /// </remarks>
 internal static class RetryStream
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(1);
 
-    /// <summary>Returns true if a browser asks for a stream of events, as its <c>EventSource</c> does.</summary>
-    public static bool IsAskedFor(HttpContext context) => BrowserSigns.AreIn(context.Request.Headers)
-        && context.Request.Headers.Accept.ToString().Contains(Headers.EventStreamType, StringComparison.OrdinalIgnoreCase);
+    /// <summary>Returns true if an <c>EventSource</c> asks for a stream of events.</summary>
+    /// <remarks>
+    /// The standard makes it bypass caches. Outside a browser, only that header distinguishes it from a program that asks for events, and
+    /// expects an error's status.
+    /// </remarks>
+    public static bool IsAskedFor(HttpContext context)
+    {
+        IHeaderDictionary headers = context.Request.Headers;
+        return context.Request.Method == HttpMethods.Get
+            && headers.Accept.ToString().Contains(Headers.EventStreamType, StringComparison.OrdinalIgnoreCase)
+            && (BrowserSigns.AreIn(headers) || headers.CacheControl.ToString().Contains("no-cache", StringComparison.OrdinalIgnoreCase));
+    }
 
     /// <summary>Answers with the stream, or with the problem if the client did not ask for a stream.</summary>
     /// <param name="context">The request.</param>

@@ -21,7 +21,7 @@ internal sealed class WatchedValues(Router router, ByteBudget memory, SlowClient
     /// <summary>How long a value waits for further watchers of its event.</summary>
     private static readonly TimeSpan Kept = TimeSpan.FromSeconds(1);
 
-    /// <summary>How long a leader may take. With the waits for memory and for a leader, a watch must not look stalled.</summary>
+    /// <summary>How long a leader may take.</summary>
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(3);
 
     private readonly Lock gate = new();

@@ -1,0 +1,64 @@
+using System.Net;
+using System.Net.Sockets;
+using System.Runtime.InteropServices;
+
+namespace Gache.Server.Hosting.Sockets;
+
+/// <summary>The kernel's view of a TCP connection.</summary>
+/// <param name="Retransmits">How often the oldest data was sent again without an acknowledgement.</param>
+/// <param name="Probes">The unanswered probes in a row: those of keepalive, or those that ask a full receiver for space.</param>
+/// <param name="SinceSent">The time since data last left. A full receiver gets data only after its program has read some.</param>
+/// <param name="SinceAcknowledged">The time since the other machine last acknowledged something, even a probe.</param>
+internal readonly record struct TcpState(int Retransmits, int Probes, TimeSpan SinceSent, TimeSpan SinceAcknowledged)
+{
+    // From Linux's struct tcp_info. .NET has no names for these.
+    private const int TcpLevel = 6;
+    private const int TcpInfo = 11;
+    private const int RetransmitsAt = 2;
+    private const int ProbesAt = 3;
+    private const int LastDataSentAt = 44;
+    private const int LastAckReceivedAt = 56;
+
+    /// <summary>Probes to a full receiver are up to two minutes apart. So one lost packet must not count as silence.</summary>
+    private const int LeastUnanswered = 3;
+
+    /// <summary>True while the other machine owes the answer to a probe or to repeated data.</summary>
+    public bool IsUnanswered => Retransmits > 0 || Probes > 0;
+
+    /// <summary>Returns the state of a socket. Returns null if it is closed or not of TCP, and on other systems than Linux.</summary>
+    public static TcpState? Of(Socket? socket)
+    {
+        if (!OperatingSystem.IsLinux() || socket is null || socket.AddressFamily == AddressFamily.Unix) return null;
+        Span<byte> info = stackalloc byte[LastAckReceivedAt + sizeof(uint)];
+        try
+        {
+            if (socket.GetRawSocketOption(TcpLevel, TcpInfo, info) < info.Length) return null;
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            return null; // the connection is closed, and its reader learns that
+        }
+
+        return new TcpState(info[RetransmitsAt], info[ProbesAt], TimeAt(info[LastDataSentAt..]), TimeAt(info[LastAckReceivedAt..]));
+
+        static TimeSpan TimeAt(ReadOnlySpan<byte> field) => TimeSpan.FromMilliseconds(MemoryMarshal.Read<uint>(field));
+    }
+
+    /// <summary>Returns the address of a socket's client, for the log.</summary>
+    public static string ClientOf(Socket? socket)
+    {
+        try
+        {
+            if (LoopConnection.Unmapped(socket?.RemoteEndPoint) is IPEndPoint address) return address.ToString();
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // The connection is closed already.
+        }
+
+        return socket?.AddressFamily == AddressFamily.Unix ? "at the Unix socket" : "of an unknown address";
+    }
+
+    /// <summary>Returns true if the other machine has answered nothing for this long, although it was asked several times.</summary>
+    public bool IsSilentFor(TimeSpan time) => SinceAcknowledged >= time && Math.Max(Retransmits, Probes) >= LeastUnanswered;
+}

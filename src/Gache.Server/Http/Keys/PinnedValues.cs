@@ -1,0 +1,41 @@
+using System.Runtime.InteropServices;
+using Gache.Primitives;
+using Gache.Replication.Reads;
+using Gache.Server.Hosting.Clients;
+
+namespace Gache.Server.Http.Keys;
+
+/// <summary>Sends large values from the store's own memory. A write cannot free such a value until its last client has it (P10).</summary>
+/// <param name="answers">The values may take as much as this budget before slow clients are cut off. They are not taken from it.</param>
+/// <param name="clients">Cuts them off.</param>
+internal sealed class PinnedValues(ByteBudget answers, SlowClients clients)
+{
+    private readonly Dictionary<(ulong Revision, int Length), int> readers = []; // also the lock
+    private long bytes;
+
+    /// <summary>Sends the value as the body of an answer.</summary>
+    public async Task SendAsync(HttpContext context, ReadAnswer answer)
+    {
+        (ulong, int) value = (answer.Revision, answer.Value.Length);
+        try
+        {
+            if (Count(value, 1) > answers.LimitBytes) clients.MakeRoom(this);
+            await clients.SendAsync(context, answer.Value, this).ConfigureAwait(false);
+        }
+        finally
+        {
+            Count(value, -1);
+        }
+    }
+
+    /// <summary>Changes the number of a value's readers. Returns the bytes of all values, of which each counts once.</summary>
+    private long Count((ulong Revision, int Length) value, int change)
+    {
+        lock (readers)
+        {
+            int count = CollectionsMarshal.GetValueRefOrAddDefault(readers, value, out bool isKnown) += change;
+            if (count == 0) readers.Remove(value);
+            return bytes += !isKnown ? value.Length : count == 0 ? -value.Length : 0;
+        }
+    }
+}
