@@ -133,6 +133,12 @@ public sealed class TextTests
         Assert.Contains("requires RETURN", index.Run("FT.SEARCH i hat HIGHLIGHT"), StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData("NOHL")]
+    [InlineData("NOOFFSETS")]
+    public void An_index_can_turn_highlights_off(string option) =>
+        Assert.Contains(option, new TestIndex(option + " SCHEMA t TEXT").Run("FT.SEARCH i hat SUMMARIZE"), StringComparison.Ordinal);
+
     [Fact]
     public void Fuzzy_words_and_tags_have_limits()
     {

@@ -44,9 +44,14 @@ internal sealed class Markup(IndexDefinition index)
         foreach (byte[] name in names) summaries[name] = summary;
     }
 
-    /// <summary>Refuses a reply that has only JSON, because tags and fragments would break it.</summary>
+    /// <summary>Refuses a reply that has only JSON, because tags would break it, and an index that has turned highlights off.</summary>
     public Markup CheckedFor(Plan plan, bool hasReturn)
     {
+        if (Array.Find(index.Options, option => option is "NOHL" or "NOOFFSETS") is { } off)
+        {
+            throw new RefusedException($"Cannot use HIGHLIGHT/SUMMARIZE because {off} was specified at index level");
+        }
+
         if (index.IsOnJson && (!hasReturn || plan.ShowsAllMatches))
         {
             throw new RefusedException("HIGHLIGHT/SUMMARIZE on JSON indexes requires RETURN with explicit field names, and DIALECT 1 or 2");
