@@ -96,6 +96,11 @@ public sealed class TextTests
     }
 
     [Fact]
+    public void TfIdf_counts_a_star_as_one_word() => Assert.Equal(
+        "[2 a 0.2 b 0]",
+        new TestIndex("SCHEMA t TEXT WEIGHT 5").Hash("a", "t x").Hash("b", "u x").Run("FT.SEARCH i * NOCONTENT WITHSCORES SCORER TFIDF"));
+
+    [Fact]
     public void Bm25_is_the_standard_one_while_a_shard_may_be_older()
     {
         TestIndex index = new TestIndex("SCHEMA t TEXT").Hash("a", "t cat");

@@ -29,13 +29,15 @@ internal sealed class Scoring(Plan plan, MatchContext context, Matcher filter)
         {
             Formula.DisMax => words,
             Formula.Bm25Tanh => Math.Tanh(score / plan.Scorer.TanhFactor),
-            _ when !plan.Query.HasText || score == 0 => score,
+            _ when score == 0 => 0,
             Formula.LegacyBm25 => score / Slop(record),
-            Formula.TfIdf => score / HighestFrequency(record) / Slop(record),
-            Formula.TfIdfByLength => score / WeightedLength(record) / Slop(record),
+            Formula.TfIdf => Share(score, HighestFrequency(record)) / Slop(record),
+            Formula.TfIdfByLength => Share(score, WeightedLength(record)) / Slop(record),
             _ => score,
         };
     }
+
+    private static double Share(double score, double words) => words == 0 ? 0 : score / words;
 
     private static ReadOnlySpan<int> TermsIn(Record record, Field field) => TermIndex.SequenceIn(record.Section(field.Number));
 
