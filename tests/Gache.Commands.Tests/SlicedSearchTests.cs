@@ -65,6 +65,13 @@ public sealed class SlicedSearchTests : IDisposable
         Assert.True(search.IsOutdated);
     }
 
+    [Fact]
+    public void Abandoned_searches_do_not_pile_up_in_a_store_without_writes()
+    {
+        for (int i = 0; i < 100; i++) Begin("FT.SEARCH i *").Dispose();
+        Assert.Single(keys.Store.KeyChanging!.GetInvocationList());
+    }
+
     private static byte[][] Split(string line) => [.. line.Split(' ').Select(Encoding.ASCII.GetBytes)];
 
     private static string Finish(PendingSearch search)

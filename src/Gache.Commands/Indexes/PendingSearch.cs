@@ -61,7 +61,7 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
         static byte[] HeadOf(byte[] bulk) => Encoding.ASCII.GetBytes(string.Create(CultureInfo.InvariantCulture, $"${bulk.Length}\r\n"));
     }
 
-    /// <summary>Ends the search. Any thread may call it. The store forgets the search at its next change.</summary>
+    /// <summary>Ends the search. Any thread may call it. The store forgets the search at its next change or search.</summary>
     public void Dispose() => search?.Dispose();
 
     /// <summary>Forgets the last run of the command. Returns its query, which owns the prepared distances and terms.</summary>
@@ -85,12 +85,21 @@ public sealed class PendingSearch(int firstUnits) : IDisposable
         var documents = new StoredDocuments(store, isOfSearch: true) { Visible = hidesOthers ? wanted : null };
         search.Begin(documents, isOnlyPart: wanted.Count == Slot.Count, firstUnits);
         if (search is { Next: SearchStep.Finish, HeldBytes: <= MaxBytesInStep, Fault: null }) return Finish();
-        if (search.IsReading) (followed = store).KeyChanging += BeforeChange;
+        if (search.IsReading) Follow(store);
         Open = search;
         return null;
     }
 
     private bool IsReadable() => !(IsOutdated |= followed is not null && followed.UntoldChanges != untoldChanges);
+
+    private void Follow(KeyValueStore store)
+    {
+        // A search may end on any thread, so it cannot leave the store then. In a shard without writes, ended ones would pile up.
+        foreach (Action<ReadOnlySpan<byte>> follower in Delegate.EnumerateInvocationList(store.KeyChanging))
+            if (follower.Target is PendingSearch { search.IsReading: false } ended) ended.StopFollowing();
+
+        (followed = store).KeyChanging += BeforeChange;
+    }
 
     private void BeforeChange(ReadOnlySpan<byte> key)
     {
