@@ -243,8 +243,8 @@ internal sealed class ShardSeeker
                 request = request with { SeenMembers = 0 };
             }
 
-            // A dialler that refuses this node's login is of another cluster.
-            foreach (ListedEntry entry in others.Where(static one => PlannedCluster.ReportsOf([one]).Any(static said => said.IsRefusal)))
+            // A dialler that refuses this node's password is of another cluster. Its own shard may refuse for a passing reason.
+            foreach (ListedEntry entry in others.Where(static one => PlannedCluster.ReportsOf([one]).Contains(FolderReport.NeedsPassword)))
                 claim.TryMark(entry.Address, isForeign: true);
 
             string words = decision.Text;
