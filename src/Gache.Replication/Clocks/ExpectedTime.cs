@@ -12,6 +12,7 @@ internal sealed class ExpectedTime(TimeProvider time)
 {
     private const long SampleMilliseconds = 200;
     private const long JitterMilliseconds = 50;
+    private const ulong WallErrorMilliseconds = 1_000;
 
     private readonly long origin = time.GetTimestamp();
     private (ulong Milliseconds, long Reading)? anchor; // a store time, and what the clock of Source showed then
@@ -37,7 +38,11 @@ internal sealed class ExpectedTime(TimeProvider time)
     public bool Receive(ulong milliseconds)
     {
         bool isOnTime = IsOnTime(milliseconds) || Planted.Is(PlantedFault.LateHeartbeatTrusted);
-        Set(isOnTime ? milliseconds : Math.Max(milliseconds, Milliseconds));
+
+        // If the wall clock contradicts a message, either may be wrong. It stays the source then, so that it is trusted least.
+        bool restsOnWallClock = Source == ClockSource.Wall && Milliseconds > milliseconds + WallErrorMilliseconds;
+        if (isOnTime) Set(milliseconds);
+        else if (!restsOnWallClock) Set(Math.Max(milliseconds, Milliseconds));
         return isOnTime;
     }
 

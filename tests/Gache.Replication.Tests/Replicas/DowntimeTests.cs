@@ -92,7 +92,7 @@ public sealed class DowntimeTests
         clock.Restore(new ClockNote(Term: 2, Milliseconds: 1_000, clock.MachineDate), lastLogTerm: 2);
         room.Time.Advance(Minute);
         HearHeartbeats(room, clock, term: 3, first: 1_050, last: 1_400, pace: 0);
-        Assert.Equal(new ClockReport(ClockSource.Monotonic, Term: 3, Milliseconds: 61_000), clock.Report);
+        Assert.Equal(new ClockReport(ClockSource.Wall, Term: 3, Milliseconds: 61_000), clock.Report);
     }
 
     [Theory]
