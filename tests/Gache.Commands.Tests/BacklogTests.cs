@@ -25,6 +25,8 @@ public sealed class BacklogTests : IDisposable
     [InlineData("LPUSH {q}:wait small", 86)]
     [InlineData("HSET {q}:1 data LARGE | LPUSH {q}:wait 1 | XADD {q}:events MAXLEN 1 * e added", 86)] // a producer of BullMQ
     [InlineData("SET {q}:job LARGE EX 60", 87)]
+    [InlineData("HSET {q}:1 data LARGE | HEXPIRE {q}:1 60 FIELDS 1 data | LPUSH {q}:wait 1", 85)]
+    [InlineData("XADD {q}:events * e LARGE | XDEL {q}:events 1-0", 86)]
     [InlineData("ZADD {q}:started 1 a | HSET {q}:worker job a | EXPIRE {q}:worker 60", 88)] // a worker of RQ begins a job
     [InlineData("HSET {q}:meta version 5", 90)] // a worker of BullMQ starts
     [InlineData("SET {q}:lock token PX 30000", 92)]
@@ -45,6 +47,8 @@ public sealed class BacklogTests : IDisposable
 
     [Theory]
     [InlineData("LPUSH {q}:wait small", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
+    [InlineData("LPUSH {q}:wait small | EXPIRE {q}:wait 60", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
+    [InlineData("SET {q}:job MEDIUM", CommandEnd.NoBacklogDisk, CommandEnd.NoBacklogDisk)]
     [InlineData("SET session cart", CommandEnd.Done, CommandEnd.NoSpace)]
     [InlineData("HSET {q}:meta version 5", CommandEnd.Done, CommandEnd.Done)]
     [InlineData("RPOPLPUSH {q}:wait {q}:active | SET {q}:lock token PX 30000", CommandEnd.Done, CommandEnd.Done)]
@@ -93,7 +97,10 @@ public sealed class BacklogTests : IDisposable
     private CommandEnd Run(string commands, int percent, bool isDiskShort = false)
     {
         keys.Backlog = new BacklogLimits(Listed, LimitBytes / 100 * percent, LimitBytes, isDiskShort, HasDiskReserve: !keys.HasSpace);
-        string[] lines = commands.Replace("LARGE", new string('j', 20_000), StringComparison.Ordinal).Split(" | ");
+        string[] lines = commands
+            .Replace("LARGE", new string('j', 20_000), StringComparison.Ordinal)
+            .Replace("MEDIUM", new string('j', 1_000), StringComparison.Ordinal)
+            .Split(" | ");
         return keys.Run([.. lines.Select(static line => RandomLines.ArgsOf(line.Split(' ')))]).End;
     }
 }

@@ -14,6 +14,10 @@ public readonly record struct BacklogChange(long GrowthBytes, bool AddsItems, bo
     private const int WorkerPercent = 88;
 
     private const int SmallBytes = 4_096;
+    private const int TinyBytes = 256;
+
+    /// <summary>True if their lists have more items afterwards, taken together. A worker only moves or removes such items.</summary>
+    public bool Pushes { get; init; }
 
     /// <summary>The share of the memory limit up to which the command may run, in percent.</summary>
     /// <remarks>
@@ -24,5 +28,6 @@ public readonly record struct BacklogChange(long GrowthBytes, bool AddsItems, bo
         ProducerPercent + (Removes ? 1 : 0) + (HasExpiry ? 2 : 0) + (GrowthBytes > SmallBytes ? 0 : AddsItems ? 1 : 5);
 
     /// <summary>True if the command shows enough signs of a worker.</summary>
-    public bool IsOfWorker => LimitPercent >= WorkerPercent;
+    /// <remarks>This is stricter than the limit of the memory, because a disk has no further limit for such commands.</remarks>
+    public bool IsOfWorker => LimitPercent >= WorkerPercent && !Pushes && (HasExpiry || Removes || GrowthBytes <= TinyBytes);
 }

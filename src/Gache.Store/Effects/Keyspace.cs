@@ -153,7 +153,8 @@ public abstract class Keyspace
 
     /// <summary>Lets the present command use the reserve above the memory's limit, because workers need it to empty a queue.</summary>
     /// <remarks>A command that removes a record may use half of it anyway.</remarks>
-    public virtual void AllowReserve()
+    /// <param name="takesJobs">False if producers send the command, too. Otherwise the limit of <c>--overflow</c> does not apply.</param>
+    public virtual void AllowReserve(bool takesJobs = true)
     {
     }
 

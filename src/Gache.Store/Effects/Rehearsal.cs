@@ -120,11 +120,11 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
         (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
-        (listedBefore, takesJobs, removes) = (default, false, false);
+        (listed, isOfWorker, removes) = (default, false, false);
     }
 
     /// <inheritdoc/>
-    public override void AllowReserve() => (reserveShare, takesJobs) = (1, true);
+    public override void AllowReserve(bool takesJobs = true) => (reserveShare, isOfWorker) = (1, isOfWorker || takesJobs);
 
     /// <inheritdoc/>
     public override void Put(ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value, Expiry expiry)
@@ -322,7 +322,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
             {
                 (stores, growth) = (true, growth + SizeOf(now));
                 EffectKind kind = change.ValueBytes is null ? EffectKind.SetDue : now.IsHead ? EffectKind.PutHead : EffectKind.Put;
-                if (kind == EffectKind.SetDue) reserveShare = 1; // an expiry will free the memory
+                if (kind == EffectKind.SetDue) AllowReserve(takesJobs: false); // an expiry will free the memory
                 if (NamesSource(key, change)) continue;
                 if (change.Edited is { Edits: { IsEmpty: false } edits })
                 {

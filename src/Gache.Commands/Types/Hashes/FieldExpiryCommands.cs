@@ -52,7 +52,7 @@ internal static class FieldExpiryCommands
         if (!context.Passes(FieldArgs.CheckFields(args, first - 2, "ERR Parameter `numFields` should be greater than 0"))) return;
         if (!context.Passes(FieldArgs.CheckLevel(context, expiry))) return;
         context.Reply.Array(args.Count - first);
-        context.Stored.AllowReserve(); // the expiry will free the memory
+        context.Stored.AllowReserve(takesJobs: false); // the expiry will free the memory
         ulong? wanted = expiry.RemainingAt(context.Keys.Date);
         bool hasChanged = false;
         for (int i = first; TryOpenFor(context, args, i, out Hash hash); i++)

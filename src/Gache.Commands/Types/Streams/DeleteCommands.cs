@@ -26,7 +26,7 @@ internal static class DeleteCommands
         bool exists = acknowledges ? group is not null : stream.Exists;
         if (!context.Passes(!exists || StreamIds.AreAll(ids, 0) ? null : StreamIds.Invalid)) return;
 
-        context.Stored.AllowReserve();
+        context.Stored.AllowReserve(takesJobs: false);
         EntryReferences? references = mode is null or RemovalMode.KeepReferences ? null : new(stream);
         long length = stream.Length;
         context.Reply.Array(ids.Count);
