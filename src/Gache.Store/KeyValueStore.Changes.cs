@@ -21,7 +21,7 @@ public sealed partial class KeyValueStore
         set => table.KeyChanging = value;
     }
 
-    /// <summary>Counts the changes that <see cref="KeyChanging"/> may miss: items in a group of entries, and losses of the whole state.</summary>
+    /// <summary>Counts the changes that <see cref="KeyChanging"/> may miss: items in a group of entries, and losses of the state.</summary>
     public long UntoldChanges { get; private set; }
 
     /// <summary>Adds an observer. It is called for every change that later entries make to keys and slots. Call this only on the thread that owns the store.</summary>

@@ -8,7 +8,7 @@ namespace Gache.Search.Tests;
 /// <summary>The index "i" with its documents, on one shard or several.</summary>
 internal sealed partial class TestIndex
 {
-    private PartSearch? running;
+    private Action<byte[]>? beforeChange; // of the last search
     private ulong revision;
 
     public TestIndex(string definition, int shards = 1)
@@ -73,7 +73,8 @@ internal sealed partial class TestIndex
 
     public byte[] Search(IndexQuery query, SearchIndex shard)
     {
-        using PartSearch search = running = new PartSearch(query, shard);
+        using var search = new PartSearch(query, shard);
+        beforeChange = key => search.BeforeChange(key);
         while (search.Next != SearchStep.Finish)
         {
             if (search.Next == SearchStep.Begin || search is { Next: SearchStep.CompareVectors, Vectors.IsDone: true })
@@ -107,7 +108,7 @@ internal sealed partial class TestIndex
 
     private TestIndex Put(string key, object? value)
     {
-        running?.BeforeChange(Encoding.UTF8.GetBytes(key));
+        beforeChange?.Invoke(Encoding.UTF8.GetBytes(key));
         Documents.Revisions[key] = ++revision;
         if (value is null) Documents.Keys.Remove(key);
         else Documents.Keys[key] = value;

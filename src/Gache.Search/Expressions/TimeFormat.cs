@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Gache.Search.Text;
@@ -11,6 +12,7 @@ internal static class TimeFormat
     private const int SecondsPerDay = 24 * 60 * 60;
 
     private static readonly DateTimeFormatInfo Names = DateTimeFormatInfo.InvariantInfo;
+    private static readonly SearchValues<byte> Blanks = SearchValues.Create(Characters.Blanks);
 
     public static long SecondsOf(DateTime time) => (time - DateTime.UnixEpoch).Ticks / TimeSpan.TicksPerSecond;
 
@@ -140,7 +142,7 @@ internal static class TimeFormat
                     return true;
                 case 'z' or 'Z':
                     rest = rest.TrimStart(Characters.Blanks);
-                    rest = rest.IndexOfAny(Characters.Blanks) is >= 0 and int end ? rest[end..] : default;
+                    rest = rest.IndexOfAny(Blanks) is >= 0 and int end ? rest[end..] : default;
                     return true;
             }
 
