@@ -83,9 +83,10 @@ internal sealed class WatchBacklog(NodeWatches node, Action drained, Action left
             (isClosed, dropped) = (true, queued.Sum(static one => one.Bytes));
             hasDropped |= queued.Count > 0;
             queued.Clear();
+            bytes -= dropped; // under this lock, or the end of the watch could release them, too
         }
 
-        Release(dropped);
+        node.Room.Release(dropped);
     }
 
     /// <summary>Waits until the sink is no longer in use, and releases all memory.</summary>
