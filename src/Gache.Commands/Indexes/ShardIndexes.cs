@@ -213,12 +213,18 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         (allowedHashes, mayListDiffer) = (store.Settings.AllowedIndexes, true);
         HashSet<ulong> hashes = [.. allowedHashes ?? []];
         foreach (LiveIndex index in indexes) index.IsAllowed = hashes.Contains(index.Hash);
-        foreach (FailedIndex one in failed.FindAll(one => one.TrialHash is { } hash && hashes.Contains(hash))) Retry(one);
+        foreach (FailedIndex one in failed.FindAll(one => one.WasOnTrial && hashes.Contains(one.Hash))) Retry(one);
     }
 
     private void CompareWithList()
     {
-        ulong[] wanted = [.. indexes.Where(static index => index.IsAllowed || index.WasBuilt).Select(static index => index.Hash).Order()];
+        // An allowed index that has failed here may still work at the other members. Without its hash they would give it up, too.
+        ulong[] wanted =
+        [
+            .. indexes.Where(static index => index.IsAllowed || index.WasBuilt).Select(static index => index.Hash)
+                .Concat(failed.Select(static one => one.Hash).Intersect(allowedHashes ?? []))
+                .Order(),
+        ];
         bool isLogged = allowedHashes?.SequenceEqual(wanted) ?? Catalog.Indexes.Count == 0;
         (ToAllow, mayListDiffer) = (isLogged || Version == StoredCatalog.NoCopy ? null : wanted, false);
         Measure();
@@ -288,8 +294,8 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
             ? $"the index '{name}' does not fit into memory. Delete keys, drop an index, or {cure}. It is then built again"
             : $"the index '{name}' hit a bug in gache. See the log";
         long retryAboveBytes = bug is null ? Math.Max(FreeBytes, index.Bytes) / 4 * 5 : long.MaxValue;
-        ulong? trialHash = bug is null && !index.IsAllowed ? index.Hash : null;
-        failed.Add(new FailedIndex(index.Definition, reason, retryAboveBytes, store.ContentBytes / 5 * 4, trialHash));
+        bool wasOnTrial = bug is null && !index.IsAllowed;
+        failed.Add(new FailedIndex(index.Definition, reason, retryAboveBytes, store.ContentBytes / 5 * 4, index.Hash, wasOnTrial));
         if (bug is not null) options.Failed(bug);
     }
 
@@ -314,5 +320,5 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
 
     /// <summary>An index that was given up. It is built again with so much free memory, so little data, or once it is allowed.</summary>
     private sealed record FailedIndex(
-        IndexDefinition Definition, string Reason, long RetryAboveBytes, long RetryBelowBytes, ulong? TrialHash);
+        IndexDefinition Definition, string Reason, long RetryAboveBytes, long RetryBelowBytes, ulong Hash, bool WasOnTrial);
 }
