@@ -55,7 +55,7 @@ internal sealed class ProposalTurns(
         Source.Eviction => state.Evictor is { IsDue: true },
         Source.LongRequest => rehearser.IsLongDue,
         Source.Rehearsal => rehearser.IsWaiting,
-        Source.PlainWrites => proposer.HasWork,
+        Source.PlainWrites => proposer.TryTakeTurn(),
         _ => expiry.IsDue,
     };
 

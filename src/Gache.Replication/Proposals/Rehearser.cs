@@ -45,7 +45,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     private long acrossSlots; // before the present rehearsal
 
     /// <summary>True if requests wait for a rehearsal.</summary>
-    public bool IsWaiting => waiting.Count > 0 || (behindIndexes.Count > 0 && space.Indexes.Admit() is not { BatchBytes: 0 });
+    public bool IsWaiting => waiting.Count > 0 || (behindIndexes.Count > 0 && space.Indexes.AdmitRehearsal() is not { BatchBytes: 0 });
 
     /// <summary>True if a long request may take its turn.</summary>
     public bool IsLongDue => waitingLong.Count > 0 && state.NowTick >= restsUntilTick && !space.Indexes.AreBehind
@@ -298,7 +298,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         (rehearsal.HasSpace, rehearsal.HasDiskSpace, rehearsal.IsLong) = (noSpace is null, !space.IsLow, isLong);
         (rehearsal.UsedReserve, acrossSlots) = (space.UsedReserve, rehearsal.CommandsAcrossSlots);
         rehearsal.Backlog = space.Backlog.Limits;
-        rehearsal.Indexed = space.Indexes.Admit();
+        rehearsal.Indexed = space.Indexes.AdmitRehearsal();
         rehearsal.Begin(state.Now);
         return noSpace;
     }

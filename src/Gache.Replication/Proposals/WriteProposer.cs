@@ -23,9 +23,16 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     /// <summary>True if writes of an earlier leadership wait for their outcome.</summary>
     public bool HasInherited => inherited.Count > 0;
 
-    /// <summary>True if a write can be proposed. None passes one that waits for the indexes: both may be of one connection (P14).</summary>
-    public bool HasWork => writes.First is { } first
-        && (space.Indexes.Admit() is not { BatchBytes: 0 } || space.Indexes.GrowthOf(first.Command) is null);
+    /// <summary>Returns true if a write can be proposed. Call this when plain writes have their turn.</summary>
+    public bool TryTakeTurn()
+    {
+        // No write passes one that waits for the indexes, because both may be of one connection (P14). So that one gets the next space
+        // in the indexes. Otherwise rehearsals, which come first in a round, could keep all plain writes waiting.
+        bool isHeld = writes.First is { } first
+            && space.Indexes.Admit() is { BatchBytes: 0 } && space.Indexes.GrowthOf(first.Command) is not null;
+        space.Indexes.IsPlainWriteHeld = isHeld;
+        return writes.First is not null && !isHeld;
+    }
 
     /// <summary>Proposes the waiting writes, as many as a batch may have.</summary>
     /// <returns>Their number and size.</returns>

@@ -17,6 +17,9 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
     private (long Bytes, ulong Term, ulong Index) pending; // growth of indexed keys that is proposed, up to an entry
     private bool wasBusy; // at the last TryRelease
 
+    /// <summary>True if the first plain write had to wait for the indexes at its last turn.</summary>
+    public bool IsPlainWriteHeld { get; set; }
+
     /// <summary>True while applied writes are not indexed.</summary>
     public bool AreBehind => indexes is { AreBehind: true };
 
@@ -65,6 +68,9 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
         long maxGrowthBytes = freeBytes <= 0 ? 0 : (long)((freeBytes + (space.MemoryBoundBytes / 20.0)) / factor);
         return new IndexedWrites(Math.Max(0, batchBytes), maxGrowthBytes);
     }
+
+    /// <summary>Returns the limits of the next rehearsal. It leaves the indexes to a plain write that has waited for them.</summary>
+    public IndexedWrites? AdmitRehearsal() => Admit() is { } limits ? IsPlainWriteHeld ? limits with { BatchBytes = 0 } : limits : null;
 
     /// <summary>Returns true once when writes that have waited may go on. Call this after the indexes have had their slice.</summary>
     public bool TryRelease()
