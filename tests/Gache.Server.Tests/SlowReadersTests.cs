@@ -21,12 +21,12 @@ public sealed class SlowReadersTests : IDisposable
     private readonly KeptLog log = new();
     private readonly SlowClients clients;
     private readonly ClientSweep sweep;
-    private volatile bool isDiskShort;
+    private volatile bool isShort;
 
     public SlowReadersTests()
     {
         clients = new SlowClients(clock, log: new SlowClientLog(log, clock));
-        sweep = new ClientSweep(clients, clock, () => isDiskShort);
+        sweep = new ClientSweep(clients, clock, _ => isShort);
     }
 
     private static CancellationToken Cancel => TestContext.Current.CancellationToken;
@@ -92,22 +92,25 @@ public sealed class SlowReadersTests : IDisposable
         toFull.Abort();
     }
 
-    [Fact]
-    public async Task A_stalled_backup_loses_its_disk_space_when_the_node_needs_it()
+    [Theory]
+    [InlineData("disk space")]
+    [InlineData("memory")]
+    public async Task A_stalled_client_loses_its_space_when_the_store_needs_it(string space)
     {
+        Scarce held = space == "memory" ? Scarce.StoreMemory : Scarce.DiskSpace;
         using var client = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await using LoopConnection connection = await ConnectAsync(client, new IPEndPoint(IPAddress.Loopback, 0));
         var aborted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
         using IDisposable polled = sweep.Add(connection, ClientSweep.LongestSilence);
-        using IDisposable backup = clients.Begin(aborted.SetResult, socket: null, static resource => resource == Scarce.DiskSpace);
-        clock.Pass(Scarce.DiskSpace.LongestStandstill);
+        using IDisposable backup = clients.Begin(aborted.SetResult, socket: null, resource => resource == held);
+        clock.Pass(held.LongestStandstill);
         int polls = clock.Timers;
         await Polling.UntilAsync(() => clock.Timers > polls + 1);
         Assert.False(aborted.Task.IsCompleted);
 
-        isDiskShort = true;
+        isShort = true;
         await aborted.Task.WaitAsync(TimeSpan.FromMinutes(1), Cancel);
-        Assert.Contains("disk space", Assert.Single(log.Of(Disconnected)), StringComparison.Ordinal);
+        Assert.Contains(space, Assert.Single(log.Of(Disconnected)), StringComparison.Ordinal);
     }
 
     [Fact]

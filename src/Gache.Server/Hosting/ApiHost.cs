@@ -4,6 +4,7 @@ using System.Text;
 using Gache.Node.Access;
 using Gache.Node.Clients;
 using Gache.Node.Saves;
+using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Hosting.Sockets;
@@ -142,8 +143,10 @@ internal sealed class ApiHost : IAsyncDisposable
             Connections = clients,
         };
         clients.Slow = parts.Clients;
-        clients.Sweep = new ClientSweep(
-            parts.Clients, TimeProvider.System, () => parts.Shard?.Status is { } status && BackupSpool.SpareBytesOf(status) <= 0);
+        clients.Sweep = new ClientSweep(parts.Clients, TimeProvider.System, resource => parts.Shard?.Status is { } status
+            && (resource == Scarce.DiskSpace
+                ? BackupSpool.SpareBytesOf(status) <= 0
+                : status.Has(AlarmCode.MemoryLow) || status.Has(AlarmCode.MemoryFull)));
         redis = new RedisPorts(settings, parts, meter);
         var commands = new RestEndpoint(redis.Api);
         var dispatcher = new Dispatcher(settings, parts, joinClient, counters, page) { AnswerCommands = commands.AnswerAsync };

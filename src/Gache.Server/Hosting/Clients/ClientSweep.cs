@@ -3,15 +3,15 @@ using Gache.Server.Hosting.Sockets;
 
 namespace Gache.Server.Hosting.Clients;
 
-/// <summary>Polls for two things that no request reports: a client's machine is gone, or the node needs a client's disk space.</summary>
+/// <summary>Polls for what no request reports: a client's machine is gone, or the store needs the space that a client holds.</summary>
 /// <remarks>
 /// The kernel sends no keepalive probes while data is on its way, and repeats that data for a quarter of an hour. Its
 /// <c>TCP_USER_TIMEOUT</c> would also end a client that only reads slowly. So the node asks for the state of these connections.
 /// </remarks>
 /// <param name="clients">Disconnects slow clients.</param>
 /// <param name="time">The clock.</param>
-/// <param name="isDiskShort">Returns true if the node has no spare disk space.</param>
-internal sealed class ClientSweep(SlowClients clients, TimeProvider time, Func<bool> isDiskShort)
+/// <param name="isShort">Returns true if the node has too little of <see cref="Scarce.DiskSpace"/> or of the store's memory.</param>
+internal sealed class ClientSweep(SlowClients clients, TimeProvider time, Predicate<Scarce> isShort)
 {
     /// <summary>How long the machine of a client may answer nothing while replies wait for it.</summary>
     public static readonly TimeSpan LongestSilence = TimeSpan.FromMinutes(1);
@@ -67,7 +67,8 @@ internal sealed class ClientSweep(SlowClients clients, TimeProvider time, Func<b
             }
 
             foreach (Entry one in all) Check(one);
-            if (isDiskShort()) clients.MakeRoom(Scarce.DiskSpace);
+            if (isShort(Scarce.DiskSpace)) clients.MakeRoom(Scarce.DiskSpace);
+            if (isShort(Scarce.StoreMemory)) clients.MakeRoom(Scarce.StoreMemory);
         }
     }
 

@@ -2,7 +2,7 @@ using Gache.Node.Clients;
 
 namespace Gache.Server.Hosting.Clients;
 
-/// <summary>A limited resource other than memory that a slow client may hold (P10). <see cref="SlowClients"/> frees it.</summary>
+/// <summary>A limited resource without a budget that a slow client may hold (P10). <see cref="SlowClients"/> frees it.</summary>
 /// <param name="reason">The reason in the log.</param>
 /// <param name="seconds">How long a client must have read nothing before it may lose the resource.</param>
 internal sealed class Scarce(SlowReason reason, int seconds)
@@ -11,6 +11,7 @@ internal sealed class Scarce(SlowReason reason, int seconds)
     private const int BackupSeconds = 30;
 
     private const int ConnectionSeconds = 10;
+    private const int MemorySeconds = 2;
 
     /// <summary>The connections of the API port.</summary>
     public static Scarce Connections { get; } = new(SlowReason.ConnectionNeeded, ConnectionSeconds);
@@ -29,6 +30,9 @@ internal sealed class Scarce(SlowReason reason, int seconds)
 
     /// <summary>The disk space of files that stay open for a client.</summary>
     public static Scarce DiskSpace { get; } = new(SlowReason.DiskNeeded, BackupSeconds);
+
+    /// <summary>The memory of the store, which keeps a removed value until its last client has it.</summary>
+    public static Scarce StoreMemory { get; } = new(SlowReason.MemoryNeeded, MemorySeconds);
 
     /// <summary>The reason in the log.</summary>
     public SlowReason Reason => reason;

@@ -20,7 +20,7 @@ internal sealed class PinnedValues(ByteBudget answers, SlowClients clients)
         try
         {
             if (Count(value, 1) > answers.LimitBytes) clients.MakeRoom(this);
-            await clients.SendAsync(context, answer.Value, this).ConfigureAwait(false);
+            await clients.SendAsync(context, answer.Value, this, Scarce.StoreMemory).ConfigureAwait(false);
         }
         finally
         {
