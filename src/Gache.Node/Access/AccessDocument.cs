@@ -62,6 +62,9 @@ internal sealed class AccessDocument
     /// <summary>True if a user has rules that a version before feature level 7 would lose when it writes the document.</summary>
     public bool NeedsSeventhLevel => Users.Values.Any(static user => user.Rules is { NeedsSeventhLevel: true });
 
+    /// <summary>True if a version before feature level 9 would lose some rules in that way.</summary>
+    public bool NeedsNinthLevel => Users.Values.Any(static user => user.Rules is { Commands.NeedsNinthLevel: true });
+
     /// <summary>Returns true if a user may have this name.</summary>
     public static bool IsName(string name) =>
         name.Length is > 0 and <= MaxNameLength && !name.Any(static c => char.IsWhiteSpace(c) || char.IsControl(c) || c == '\uFFFD');

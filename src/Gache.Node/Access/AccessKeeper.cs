@@ -48,6 +48,9 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
     private const string NeedsSeventhLevel = "ACL rules with glob patterns, first arguments or Sentinel commands need this version of "
         + "gache on all nodes. Upgrade the nodes, then run 'gache cluster upgrade'";
 
+    private const string NeedsNinthLevel = "ACL rules for subcommands of FT.CURSOR or FT.CONFIG need this version of "
+        + "gache on all nodes. Upgrade the nodes, then run 'gache cluster upgrade'";
+
     private const string NeedsKey =
         "the users are signed with the cluster key, but this node does not have that key: start the node with --cluster-key";
 
@@ -263,12 +266,15 @@ internal sealed partial class AccessKeeper : IAsyncDisposable
                         + "Upgrade the nodes, then run 'gache cluster upgrade'"));
             }
 
-            bool raisesLevel = next.NeedsSeventhLevel && !present.NeedsSeventhLevel;
+            (uint level, string needsLevel) = next.NeedsNinthLevel && !present.NeedsNinthLevel ? (FeatureLevels.Ninth, NeedsNinthLevel)
+                : next.NeedsSeventhLevel && !present.NeedsSeventhLevel ? (FeatureLevels.Seventh, NeedsSeventhLevel)
+                : (0u, "");
+            bool raisesLevel = level > 0;
             if (raisesLevel && !KnowsLevels())
                 return (0, new Declined(ProblemTable.NotServing, "this node does not know the cluster's feature level yet: try again"));
 
-            if (raisesLevel && IsBelowLevel(FeatureLevels.Seventh))
-                return (0, new Declined(ProblemTable.MemberTooOld with { IsRetryable = false }, NeedsSeventhLevel));
+            if (raisesLevel && IsBelowLevel(level))
+                return (0, new Declined(ProblemTable.MemberTooOld with { IsRetryable = false }, needsLevel));
 
             // A recovered shard may lack changes that another node still has. That node's copy must not replace this change.
             byte[] bytes = next.WithLeastNumber((ulong)time.GetUtcNow().ToUnixTimeSeconds()).Write(signer);

@@ -169,12 +169,16 @@ public sealed class AclGlobTests
     [InlineData("&a?", false)]
     [InlineData("+select|0", false)]
     [InlineData("-sentinel", false)]
-    public async Task Rules_that_a_released_node_would_lose_need_level_seven(string rules, bool isStored)
+    [InlineData("+@all -ft.cursor", true, FeatureLevels.Eighth)]
+    [InlineData("+@all -FT.CURSOR|DEL", false, FeatureLevels.Eighth)]
+    [InlineData("+ft.config|get", false, FeatureLevels.Eighth)]
+    public async Task Rules_that_a_released_node_would_lose_need_a_later_level(
+        string rules, bool isStored, uint shardLevel = FeatureLevels.Sixth)
     {
         var shard = new ConfiguredUsers(AccessDocument.Empty, TimeProvider.System);
         await using var keeper = new AccessKeeper(null, TimeProvider.System, NullLogger.Instance)
         {
-            IsBelowLevel = static level => level > FeatureLevels.Sixth,
+            IsBelowLevel = level => level > shardLevel,
         };
         keeper.Start(shard.AskAsync, shard);
         AccessUser user = UserRules.Apply(UserRules.New, rules.Split(' '), default).User!;
