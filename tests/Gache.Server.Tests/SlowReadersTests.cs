@@ -142,7 +142,7 @@ public sealed class SlowReadersTests : IDisposable
         await using IConnectionListener listener = await transport.BindAsync(address, Cancel);
         await client.ConnectAsync(listener.EndPoint, Cancel);
         var connection = (LoopConnection)(await listener.AcceptAsync(Cancel))!;
-        connection.Sweep = sweep;
+        sweep.Attach(connection);
         return connection;
     }
 

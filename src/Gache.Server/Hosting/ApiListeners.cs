@@ -86,7 +86,7 @@ internal static class ApiListeners
             listen.Use(next => async connection =>
             {
                 // An idle Redis client outlasts a short outage of the network. A loop's sockets inherit this from their listener.
-                if (connection is LoopConnection own) own.Sweep = clients.Sweep;
+                if (connection is LoopConnection own) clients.Sweep?.Attach(own);
                 else Keepalive.Set(connection, Keepalive.ManyProbes);
                 counters.ConnectionOpened();
                 try

@@ -27,8 +27,15 @@ internal sealed class ClientSweep(SlowClients clients, TimeProvider time, Predic
     /// <summary>Polls the connection of a stream of events until the request ends.</summary>
     public static void AddStream(HttpContext context)
     {
-        if (context.Features.Get<LoopConnection>() is { Sweep: { } sweep } connection)
+        if (context.Features.Get<LoopConnection>() is { } connection && connection.Features.Get<ClientSweep>() is { } sweep)
             context.Response.RegisterForDispose(sweep.Add(connection, LongestSilenceOfStream));
+    }
+
+    /// <summary>Polls a connection whenever it waits for its client.</summary>
+    public void Attach(LoopConnection connection)
+    {
+        connection.BeginWait = BeginWait;
+        connection.Features.Set(this);
     }
 
     /// <summary>Ends a connection if its client's machine is silent for this long, until the result is disposed.</summary>
@@ -85,7 +92,7 @@ internal sealed class ClientSweep(SlowClients clients, TimeProvider time, Predic
 
         public TimeSpan Limit => limit;
 
-        public IDisposable? Standstill { get; init; }
+        public SlowClients.Standstill? Standstill { get; init; }
 
         public void Dispose()
         {

@@ -2,7 +2,6 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net;
 using System.Net.Sockets;
-using Gache.Server.Hosting.Clients;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Connections.Features;
 
@@ -40,7 +39,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         (Socket, this.loop, this.spreadLoop, file) = (socket, loop, spreadLoop, (int)socket.Handle);
         (LocalEndPoint, RemoteEndPoint, ConnectionClosed) = (Unmapped(socket.LocalEndPoint), Unmapped(socket.RemoteEndPoint), closed.Token);
         (input, Transport) = (new(socket, (int)pipes.PauseWriterThreshold), this);
-        output = new SocketOutput(socket, pipes, () => Sweep?.BeginWait(this));
+        output = new SocketOutput(socket, pipes, () => BeginWait?.Invoke(this));
         Features.Set(this);
         Features.Set<IConnectionSocketFeature>(this);
         Features.Set<IMemoryPoolFeature>(new PoolFeature(pipes.Pool));
@@ -51,8 +50,8 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     /// <inheritdoc/>
     public Socket Socket { get; }
 
-    /// <summary>Learns when the connection waits for its client; null if nobody does.</summary>
-    public ClientSweep? Sweep { get; set; }
+    /// <summary>Called when the connection waits for its client. Its result is disposed when that wait ends.</summary>
+    public Func<LoopConnection, IDisposable>? BeginWait { get; set; }
 
     /// <inheritdoc/>
     public PipeReader Input => input;

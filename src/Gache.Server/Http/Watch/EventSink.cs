@@ -308,7 +308,9 @@ internal sealed class EventSink(
         try
         {
             ValueTask<FlushResult> pending = writer.FlushAsync();
-            FlushResult flush = await (pending.IsCompleted ? pending : clients.WaitAsync(context, pending, Holds)).ConfigureAwait(false);
+            FlushResult flush = pending.IsCompleted
+                ? await pending.ConfigureAwait(false)
+                : await clients.WaitAsync(context, pending, Holds).ConfigureAwait(false);
             return flush is { IsCompleted: false, IsCanceled: false };
         }
         catch (Exception gone) when (gone is OperationCanceledException or IOException)
