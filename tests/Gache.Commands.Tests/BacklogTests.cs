@@ -28,8 +28,9 @@ public sealed class BacklogTests : IDisposable
     [InlineData("HSET {q}:1 data LARGE | HEXPIRE {q}:1 60 FIELDS 1 data | LPUSH {q}:wait 1", 85)]
     [InlineData("XADD {q}:events * e LARGE | XDEL {q}:events 1-0", 86)]
     [InlineData("ZADD {q}:started 1 a | HSET {q}:worker job a | EXPIRE {q}:worker 60", 88)] // a worker of RQ begins a job
-    [InlineData("HSET {q}:meta version 5", 90)] // a worker of BullMQ starts
-    [InlineData("SET {q}:lock token PX 30000", 92)]
+    [InlineData("SET {q}:result MEDIUM EX 900", 90)]
+    [InlineData("HSET {q}:meta version 5", 92)] // a worker of BullMQ starts
+    [InlineData("SET {q}:lock token PX 30000", 94)]
     public void A_command_is_refused_from_the_share_that_its_effects_deserve(string commands, int percent)
     {
         Assert.Equal(CommandEnd.NoBacklogMemory, Run(commands, percent));
@@ -79,7 +80,10 @@ public sealed class BacklogTests : IDisposable
     [InlineData("bull:,Volatile_LRU")]
     [InlineData("on")]
     [InlineData("*")]
-    public void A_policy_is_no_list_of_queues(string list)
+    [InlineData("[bull:,queue:]")]
+    [InlineData("“bull:”")]
+    [InlineData("85%")]
+    public void A_policy_or_a_stray_sign_is_no_list_of_queues(string list)
     {
         Assert.Null(CacheKeys.ParseOverflow(list, out string? error));
         Assert.StartsWith("list the prefixes or databases of your queues", error, StringComparison.Ordinal);

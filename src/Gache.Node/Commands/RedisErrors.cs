@@ -9,6 +9,9 @@ namespace Gache.Node.Commands;
 /// <summary>The errors that a node gives to Redis clients, beside those of the commands themselves (<see cref="CommandErrors"/>).</summary>
 internal static class RedisErrors
 {
+    /// <summary>Redis's text, which libraries look for. A refusal below the limit adds its cause.</summary>
+    private const string OutOfMemory = "OOM command not allowed when used memory > 'maxmemory'.";
+
     public const string LateDetail = "the command timed out before the node started it; nothing was changed";
     public const string NoLogin = "NOAUTH Authentication required. Log in with AUTH PASSWORD or AUTH NAME TOKEN";
     public const string Loading = "LOADING this node cannot serve commands yet. See its /readyz for the reason";
@@ -122,7 +125,8 @@ internal static class RedisErrors
         _ when problem.Outcome == Outcomes.Unknown =>
             UnknownBecause(detail.Replace($". {Refusal.AdviceIfUnknown}", "", StringComparison.Ordinal)),
         "overloaded" or "queue-timeout" => new RespError(ErrorKind.Overloaded, $"TRYAGAIN {detail}"),
-        "memory-full" => "OOM command not allowed when used memory > 'maxmemory'.",
+        "memory-full" when detail == Refusal.BacklogMemoryFull.Detail || detail == Refusal.IndexesFull.Detail => $"{OutOfMemory} {detail}",
+        "memory-full" => OutOfMemory,
         "disk-full" => $"MISCONF {detail}",
         "login-required" or "login-unknown" => $"NOAUTH {detail}",
         "forbidden" or "clear-text" => $"NOPERM {detail}",

@@ -24,10 +24,11 @@ public readonly record struct BacklogChange(long GrowthBytes, bool AddsItems, bo
     /// Workers write, too: they register, take locks and store results. No sign is proof, because a producer may trim a stream of
     /// events, or give its job a TTL. So each sign opens a further part of the reserve, and producers stop before workers do.
     /// </remarks>
-    public int LimitPercent =>
-        ProducerPercent + (Removes ? 1 : 0) + (HasExpiry ? 2 : 0) + (GrowthBytes > SmallBytes ? 0 : AddsItems ? 1 : 5);
+    public int LimitPercent => ProducerPercent + (Removes ? 1 : 0) + (HasExpiry ? 2 : 0) + PercentOfSize;
 
     /// <summary>True if the command shows enough signs of a worker.</summary>
     /// <remarks>This is stricter than the limit of the memory, because a disk has no further limit for such commands.</remarks>
     public bool IsOfWorker => LimitPercent >= WorkerPercent && !Pushes && (HasExpiry || Removes || GrowthBytes <= TinyBytes);
+
+    private int PercentOfSize => GrowthBytes > SmallBytes ? 0 : AddsItems ? 1 : GrowthBytes > TinyBytes ? 3 : 7;
 }

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Globalization;
 using System.Text;
 using Gache.Primitives;
@@ -24,6 +25,8 @@ public sealed class CacheKeys
     private const string VolatileError = $"use {VolatileLru}, which evicts keys that have an expiry, least recently used first";
     private const string SettingError =
         "list the prefixes or databases to evict, as in cache:,db2. To turn eviction off, use the value none by itself";
+
+    private static readonly SearchValues<char> StraySigns = SearchValues.Create("[]\"'“”‘’%");
 
     private readonly string text;
 
@@ -86,9 +89,11 @@ public sealed class CacheKeys
     public static CacheKeys? ParseOverflow(string list, out string? error)
     {
         CacheKeys? keys = ParseTyped(list, out error);
-        if (keys is not { NeedExpiry: true } && error is not (AllKeysError or VolatileError or SettingError)) return keys;
+        bool isPolicy = keys is { NeedExpiry: true } || error is AllKeysError or VolatileError or SettingError;
+        bool hasStraySigns = keys?.text.AsSpan().ContainsAny(StraySigns) is true;
+        if (!isPolicy && !hasStraySigns) return keys;
         error = "list the prefixes or databases of your queues, as in bull:,queue:,db2, or use the value none by itself. "
-            + $"Policies such as {VolatileLru} apply only to eviction";
+            + (isPolicy ? $"Policies such as {VolatileLru} apply only to eviction" : "Leave out brackets, quotes and percent signs");
         return null;
     }
 
