@@ -264,14 +264,15 @@ public sealed partial class UpgradeTests
 
     private static Task RollBackAsync(Node node, ReleasedProgram released)
     {
-        node.More = [];
+        // A version that knows the value keeps it on its command line. To remove it there would revoke the option.
+        if (released.FeatureLevel < FeatureLevels.Eighth) node.More = [];
         return released.StartReadyAsync(node);
     }
 
     private static Task StoresLeaseAsync(Node node) => Wait.UntilAsync("the lease is the cluster's option", () =>
         File.ReadAllText(Path.Combine(node.Folder, "options")).Contains("--redis-reads", StringComparison.Ordinal));
 
-    /// <summary>Checks that released nodes without the option take it from the cluster. For 0.5.0 it means <c>lease</c>.</summary>
+    /// <summary>Checks that released nodes use the lease. Those of 0.5.0 take it from the cluster, as <c>lease</c>.</summary>
     private static Task InheritsLeaseAsync(Shard shard, UpgradeLoad load) => load.Fresh!.UsesLeaseAsync([.. shard.Nodes]);
 
     /// <summary>Changes all nodes to the present version again, and raises the feature level while the clients go on.</summary>
