@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 424dc173ca602dd1
+# Written by ./render from ../helm. Checksum: 571791420a4f0e77
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.

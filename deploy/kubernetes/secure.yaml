@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 611343ea31ac6504
+# Written by ./render from ../helm. Checksum: 5a204d34344f6c80
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.
