@@ -1,7 +1,6 @@
 using System.Collections.Concurrent;
 using System.Runtime.InteropServices;
 using System.Text;
-using Gache.Cluster.Calls;
 using Gache.Commands;
 using Gache.Commands.Scripts;
 using Gache.Node.Commands;
@@ -97,12 +96,10 @@ public sealed class SharedRequestTests
         ConcurrentQueue<Action> ready = new();
         var router = new Router(TimeProvider.System, ready.Enqueue, TimeSpan.FromMinutes(1));
         CommandRunner runner = RunnerOf(node, router);
-        var waits = new CountedWaits(new WaitHandler(() => node.Shards[0], router, node.Leader!.Parts!));
-        node.Leader.Waits = waits;
+        node.Leader!.Waits = new WaitHandler(() => node.Shards[0], router, node.Leader.Parts!);
         List<CommandOperation> pops = Pipeline([.. Enumerable.Repeat("BLPOP jobs 0", jobs)]);
         Task workers = Task.WhenAll(pops.Select(pop => new BlockedCommand(runner.Blocking, node.Node.Shard, pop, 0).RunAsync()));
-        await RunUntilAsync(() => waits.Count == jobs);
-        Assert.Equal(1 + jobs, node.Leader.Count); // their first tries, and a wait for each
+        await RunUntilAsync(() => node.Leader.Count == 1 + jobs); // their first tries, and a wait for each
 
         CommandOperation push = OperationOf($"RPUSH jobs {string.Join(' ', Enumerable.Range(1, jobs))}");
         push.MakeCall();
@@ -164,19 +161,4 @@ public sealed class SharedRequestTests
     /// <summary>Returns the first word of each reply.</summary>
     private static string RepliesOf(List<CommandOperation> pipeline) => string.Join(' ', pipeline.Select(static operation =>
         operation.IsDone ? Encoding.UTF8.GetString(operation.Result.Value.Span).Split(' ', '\r')[0] : "open"));
-
-    /// <summary>Counts a wait only when it is in the replica's queue. A push must not overtake the last one.</summary>
-    private sealed class CountedWaits(WaitHandler handler) : ICallHandler
-    {
-        private int count;
-
-        public int Count => Volatile.Read(ref count);
-
-        public void Handle(
-            Caller from, CallKind kind, ReadOnlyMemory<byte> body, Action<ReadOnlyMemory<byte>> answer, CancellationToken abandoned)
-        {
-            handler.Handle(from, kind, body, answer, abandoned);
-            Interlocked.Increment(ref count);
-        }
-    }
 }
