@@ -9,6 +9,7 @@ namespace Gache.Repository.Tests;
 public sealed partial class ManualTests
 {
     private const int MostLinesOfPage = 400;
+    private const int MostWordsOfReadme = 900;
 
     private static readonly string[] Pages =
     [
@@ -19,6 +20,9 @@ public sealed partial class ManualTests
     [Fact]
     public void Each_page_of_the_manual_is_short() =>
         Assert.All(Repository.Files("*.md", "docs"), page => Assert.InRange(LinesOf(page), 1, MostLinesOfPage));
+
+    [Fact]
+    public void The_readme_is_short() => Assert.InRange(WordsOf("README.md"), 1, MostWordsOfReadme);
 
     [Fact]
     public void The_readme_leads_to_an_index_of_all_pages_of_the_manual()
@@ -45,31 +49,29 @@ public sealed partial class ManualTests
     public void The_readmes_in_both_languages_have_the_same_commands() =>
         Assert.Equal(MarkdownCode.Commands(Repository.Read("README.md")), MarkdownCode.Commands(Repository.Read("README.zh.md")));
 
-    /// <summary><c>bench/compare</c> updates only the page. Its first table is that of three nodes.</summary>
+    [Fact]
+    public void The_readmes_in_both_languages_have_the_same_sections_and_links()
+    {
+        Assert.Equal(Heading().Count(Repository.Read("README.md")), Heading().Count(Repository.Read("README.zh.md")));
+        Assert.Equal(LinksButToTheOther("README.md"), LinksButToTheOther("README.zh.md"));
+
+        static IEnumerable<(string, string)> LinksButToTheOther(string readme) =>
+            Links(readme).Where(link => link.Target is not ("README.md" or "README.zh.md"));
+    }
+
+    /// <summary><c>bench/compare</c> updates only the page of measurements.</summary>
     [Theory]
     [InlineData("README.md")]
     [InlineData("README.zh.md")]
     public void The_readmes_rates_and_versions_are_the_measured_ones(string readme)
     {
-        string[] works =
-        [
-            "`SET`", "`GET`", "`ZRANGE`[^|]*", "`GET` of 50[^|]*", "`SET` of 50[^|]*", "a sliding[^|]*",
-            "`GET` over TLS", "`SET` over TLS", "jobs of BullMQ", "jobs of Sidekiq",
-        ];
-        foreach (string work in works)
-            AssertHas(readme, $"| {Cell(work, 0)} | {Ratio(work, 1)} | {Ratio(work, 2)} |");
-
-        string[] webRows = [@"Valkey [\d.]+", "gache, `follower-lease`[^|]*", "gache, `lease`, at the leader", "gache, `quorum`[^|]*"];
-        foreach (string row in webRows) AssertHas(readme, Measured($@"(?m)^\| {row} (\|[^|]*\|[^|]*\|[^|]*\|)"));
-        AssertHas(readme, $"[{Cell(webRows[2], 2)} ");
-        AssertHas(readme, Measured(@"\| work \| (\w+ [\d.]+)"));
+        AssertHas(readme, $" {Cell("gache, `lease`, at the leader", 2)} ");
+        AssertHas(readme, $" {Cell("gache, `quorum`, at the leader", 2)} ");
+        AssertHas(readme, Measured(@"(?m)^\| (Valkey [\d.]+) \|"));
+        AssertHas(readme, $" {Cell(@"POST \| 64 \| gache3", 1)} ");
         AssertHas(readme, Measured(@"`etcd3-grpc`: (etcd [\d.]+)"));
-        foreach (string method in (string[])["GET", "POST"]) AssertHas(readme, $" {Ratio($@"{method} \| 64 \| gache3", 1)} ");
 
         static string Cell(string firstCells, int skipped) => Measured($@"(?m)^\| {firstCells} \|(?:[^|]*\|){{{skipped}}} ([\d,.]+) ");
-
-        static string Ratio(string firstCells, int skipped) =>
-            Measured($@"(?m)^\| {firstCells} \|(?:[^|]*\|){{{skipped}}} ([\d.]+ \[[\d.-]+\]) ");
     }
 
     [Fact]
@@ -106,6 +108,9 @@ public sealed partial class ManualTests
     }
 
     private static int LinesOf(string page) => Repository.Read(page).TrimEnd('\n').Split('\n').Length;
+
+    /// <summary>Counts as <c>wc -w</c> does.</summary>
+    private static int WordsOf(string page) => Repository.Read(page).Split([' ', '\n'], StringSplitOptions.RemoveEmptyEntries).Length;
 
     private static bool Exists(string target, string anchor)
     {

@@ -20,14 +20,14 @@ internal static class SearchCommands
     /// <summary>The rows of the table.</summary>
     public static IEnumerable<RedisCommand> All =>
     [
-        Change("FT.CREATE", "index [option…] SCHEMA field…", -2, "creates an [index](json-and-search.md#indexes)"),
+        Change("FT.CREATE", "index [option…] SCHEMA field…", -2, "creates an [index](search.md#indexes)"),
         Change("FT.ALTER", "index SCHEMA ADD field…", -2, "adds fields"),
         Change("FT.DROPINDEX", "index [DD]", -2, "drops an index; `DD` deletes its documents"),
         Change("FT.DROP", "index [KEEPDOCS]", -2, "drops an index with its documents"),
         Change("FT.ALIASADD", "alias index", 3, "adds an alias"),
         Change("FT.ALIASUPDATE", "alias index", 3, "adds or moves an alias"),
         Change("FT.ALIASDEL", "alias", 2, "removes an alias"),
-        Query("FT.SEARCH", "index query [option…]", -3, "[finds documents](json-and-search.md#queries)"),
+        Query("FT.SEARCH", "index query [option…]", -3, "[finds documents](search.md#queries)"),
         Query("FT.AGGREGATE", "index query [step…]", -3, "groups and sums documents"),
         Query("FT.CURSOR", "READ index id [COUNT count] \\| DEL index id \\| GC index id", -2, "reads an aggregation in pages") with
         {
