@@ -3,9 +3,11 @@ using Gache.Cli.Terminals;
 
 namespace Gache.Server.Tests;
 
-/// <summary>Runs a command of <c>gache</c> in this process, as a script does.</summary>
+/// <summary>Runs a command of <c>gache</c> in this process, as a script does, or as a person who types an answer.</summary>
 internal static class TypedCommand
 {
-    public static Task<int> RunAsync(string[] line, TextWriter output, TextWriter errors) => GacheCommand.RunAsync(
-        line, new Terminal(TextReader.Null, output, errors, IsScreen: false, CanAsk: false, HasColour: false), TimeProvider.System);
+    public static Task<int> RunAsync(string[] line, TextWriter output, TextWriter errors, string? answer = null) => GacheCommand.RunAsync(
+        line,
+        new Terminal(new StringReader(answer ?? ""), output, errors, IsScreen: false, CanAsk: answer is not null, HasColour: false),
+        TimeProvider.System);
 }

@@ -3,6 +3,7 @@ using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Cli.Archives;
 using Gache.Cli.Archives.Stores;
+using Gache.Cli.Backups.Restores;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Past;
@@ -106,12 +107,13 @@ internal static class BackupCommand
         };
         Option<string?> retired = CreateRetiredKeyOption("--cluster-key");
         Option<bool> downtime = CreateDowntimeOption();
+        Option<bool> yes = ShardCountQuestion.CreateOption();
         var command = new Command("restore",
             "Creates a new cluster from a backup or an archive.\n"
             + "The new cluster and the old one are separate, so the old one can keep running.\n"
             + "Keys with a TTL, such as locks, get the TTL that they had left when the backup was taken.")
         {
-            file, folder, past.AsOf, shards, downtime, key, retired,
+            file, folder, past.AsOf, shards, downtime, key, retired, yes,
         };
         command.WithExamples(
             "gache restore nightly.gache --raft-dir ./restored", "gache restore s3://bucket/shop --raft-dir ./restored --as-of 14:02");
@@ -128,7 +130,7 @@ internal static class BackupCommand
             var progress = BackupProgress.Of(terminal.Errors);
             return await RestoreRun.RunAsync(
                 parse.GetRequiredValue(file), Open, parse.GetRequiredValue(folder), count, parse.GetValue(downtime), users,
-                terminal.Output, terminal.Errors, stop).ConfigureAwait(false);
+                new ShardCountQuestion(terminal, parse.GetValue(yes)), terminal.Output, terminal.Errors, stop).ConfigureAwait(false);
 
             Task<(Stream, ClusterSettings)> Open() =>
                 past.OpenAsync(parse, parse.GetRequiredValue(file), progress.Say, text => progress.Tell(() => text), stop);

@@ -1,3 +1,4 @@
+using Gache.Cli.Backups.Restores;
 using Gache.Log.Files;
 using Gache.Node.Life;
 using Gache.Node.Life.Recovery;
@@ -29,6 +30,7 @@ internal static class RestoreRun
     /// <param name="shards">The number of shards.</param>
     /// <param name="countsDowntime">True if the time since the backup counts against each time to live.</param>
     /// <param name="users">Carries the users over.</param>
+    /// <param name="question">Asks before the number of shards changes.</param>
     /// <param name="output">Gets what to type next.</param>
     /// <param name="errors">Gets the progress.</param>
     /// <param name="stop">Stops it. Nothing is left then.</param>
@@ -36,7 +38,7 @@ internal static class RestoreRun
     /// <exception cref="BackupFailedException">The backup or the folder cannot be used.</exception>
     public static async Task<int> RunAsync(
         string file, Func<Task<(Stream, ClusterSettings)>> open, string folder, int shards, bool countsDowntime, RestoredUsers users,
-        TextWriter output, TextWriter errors, CancellationToken stop)
+        ShardCountQuestion question, TextWriter output, TextWriter errors, CancellationToken stop)
     {
         string root = Path.GetFullPath(folder);
         var restore = new ClusterRestore(shards, TimeProvider.System.GetUtcNow(), Random.Shared)
@@ -72,6 +74,10 @@ internal static class RestoreRun
                 IReadOnlyList<long> written = await restore.WriteAsync(
                     backup, targets, RealFileSystem.Instance, read => progress.Tell(() => $"restoring: {BackupProgress.Size(read)} read{which}"), stop).ConfigureAwait(false);
                 (keys, formerShards) = (keys + written.Sum(), backup.SlotsByOwner.Count);
+
+                // Only a whole backup tells its number of shards. After a refusal, the directories are removed.
+                string howToKeep = $"restore with --shards {formerShards}";
+                if (first == 0) await question.AskAsync(formerShards, shards, howToKeep, progress, stop).ConfigureAwait(false);
             }
 
             isDone = true;

@@ -73,6 +73,43 @@ public sealed class InitFromTests : IAsyncDisposable
         Assert.Equal(2, said.Split("warning").Length);
     }
 
+    [Theory]
+    [InlineData("", "", 1, true)]
+    [InlineData(" Yes\n", "", 0, true)]
+    [InlineData("n\n", "--shards 3", 1, true)]
+    [InlineData("n\n", "--shards 2", 0, false)]
+    [InlineData("n\n", "--yes", 0, false)]
+    [InlineData(null, "", 0, false)]
+    public async Task Restore_asks_a_person_before_it_changes_the_number_of_shards(string? answer, string more, int exitCode, bool isAsked)
+    {
+        WriteBackup(FormerSlots);
+        string folder = $"{group.FolderOf(0)}.restored";
+        string[] line = ["restore", Backup, "--raft-dir", folder, .. more.Split(' ', StringSplitOptions.RemoveEmptyEntries)];
+        using var said = new StringWriter();
+
+        Assert.Equal(exitCode, await TypedCommand.RunAsync(line, said, said, answer));
+
+        Assert.Equal(isAsked, said.ToString().Contains("restore with --shards 2.\ncontinue?", StringComparison.Ordinal));
+        Assert.Equal(exitCode == 0, Directory.Exists(folder));
+    }
+
+    [Fact]
+    public async Task A_person_is_asked_before_shards_are_merged_and_a_missing_node_of_the_list_is_explained()
+    {
+        WriteBackup(FormerSlots);
+        Start(0, "--raft-join", $"{group.Api(0)},{group.Api(1)}");
+        using var said = new StringWriter();
+        await Polling.UntilAsync(async () => // the first node may still be starting
+            await TypedCommand.RunAsync([.. Init(group.Api(0)), "--timeout", "1s"], said, said) == 69
+            && said.ToString().Contains($"It is in the --raft-join of {group.Api(0)}", StringComparison.Ordinal));
+        Start(1, "--raft-join", $"{group.Api(0)},{group.Api(1)}");
+
+        Assert.Equal(1, await TypedCommand.RunAsync([.. Init(group.Api(0)), "--timeout", "3m"], said, said, answer: "n\n"));
+
+        Assert.Contains("has 2 shards, but the new cluster would have 1 shard", said.ToString(), StringComparison.Ordinal);
+        Assert.DoesNotContain("uploading", said.ToString(), StringComparison.Ordinal);
+    }
+
     /// <summary>The requests of the tool to the second shard end at one point, and then both nodes restart.</summary>
     [Theory]
     [InlineData("PUT /cluster/restore?", false, false)]

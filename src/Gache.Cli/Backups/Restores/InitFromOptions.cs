@@ -11,6 +11,7 @@ internal sealed class InitFromOptions(TimeProvider clock)
     private readonly PastOptions past = new(clock);
     private readonly Option<bool> downtime = BackupCommand.CreateDowntimeOption();
     private readonly Option<string?> retired = BackupCommand.CreateRetiredKeyOption("--as");
+    private readonly Option<bool> yes = ShardCountQuestion.CreateOption();
 
     private readonly Option<string?> from = new("--from")
     {
@@ -20,10 +21,10 @@ internal sealed class InitFromOptions(TimeProvider clock)
     };
 
     /// <summary>The options, in the order of the help.</summary>
-    public Option[] All => [from, past.AsOf, downtime, retired];
+    public Option[] All => [from, past.AsOf, downtime, retired, yes];
 
-    /// <summary>Returns true if any of the options was given.</summary>
-    public bool AreGiven(ParseResult parse) => Array.Exists(All, option => parse.GetResult(option) is { Implicit: false });
+    /// <summary>Returns true if an option asks for a restore. <c>--yes</c> alone does not.</summary>
+    public bool AreGiven(ParseResult parse) => Array.Exists(All, option => option != yes && parse.GetResult(option) is { Implicit: false });
 
     /// <summary>Restores, and returns the exit code.</summary>
     /// <param name="parse">The command line.</param>
@@ -48,6 +49,7 @@ internal sealed class InitFromOptions(TimeProvider clock)
                 File = source,
                 Source = Printable.Line(source + moment),
                 Users = users,
+                Question = new ShardCountQuestion(terminal, parse.GetValue(yes)),
                 Print = line => terminal.Output.WriteLine(Printable.Line(line)),
                 CountsDowntime = parse.GetValue(downtime),
                 Open = () => past.OpenAsync(parse, source, progress.Say, text => progress.Tell(() => text), stop),

@@ -37,6 +37,9 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
     /// <summary>Carries the users over.</summary>
     public required RestoredUsers Users { get; init; }
 
+    /// <summary>Asks before the number of shards changes.</summary>
+    public required ShardCountQuestion Question { get; init; }
+
     /// <summary>True if the time since the backup counts against each time to live.</summary>
     public required bool CountsDowntime { get; init; }
 
@@ -183,6 +186,8 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
             using FileStream? copy = source.CanSeek ? null : NamelessFile.CreateStream();
             BackupReader whole = await CheckAsync(source, copy, stop).ConfigureAwait(false);
             (IReadOnlyList<SlotSet> owners, string backup) = (whole.SlotsByOwner, NameBackup(whole.Cluster, whole.Begun));
+            string howToKeep = $"start the nodes of {SlotPlan.Shards(owners.Count)}. List one node of each shard in --at";
+            await Question.AskAsync(owners.Count, shards.Count, howToKeep, progress, stop).ConfigureAwait(false);
             string? misfit = null;
             foreach (SlotPlan plan in SlotPlan.List(owners, [.. shards.Select(static shard => shard.Slots)]))
             {

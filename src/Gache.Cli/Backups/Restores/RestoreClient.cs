@@ -54,8 +54,19 @@ internal sealed class RestoreClient(ClusterTarget target, TimeSpan timeout, Back
             }
 
             check(nodes);
-            return nodes.FindUnasked(target.Addresses).Select(address => silent[address]).FirstOrDefault();
+            return nodes.FindUnasked(target.Addresses).Select(address => Explain(silent[address])).FirstOrDefault();
         }
+
+        // The operator has not typed this address, and may not know why it matters. It is often that of a replaced node.
+        Reply Explain(Reply reply) =>
+            reply.Status == 0 && nodes.All.FirstOrDefault(node => node.Listed.Contains(reply.From)) is { } lister
+                ? reply with
+                {
+                    Fault = $"{reply.Fault.TrimEnd('.')}. It is in the --raft-join of {lister.Api}, and a restore needs each listed node. "
+                        + "Start it with an empty data directory and --bootstrap manual. "
+                        + "If it is gone for good, restart the other nodes with a --raft-join that lists only the nodes of the new cluster",
+                }
+                : reply;
     }
 
     /// <summary>Sends a step without a body. A node may get each step twice, so a lost answer or a short outage does no harm.</summary>

@@ -62,5 +62,6 @@ internal sealed record SlotPlan(IReadOnlyList<SlotSet> Slots, string? Warning)
             (set.Count - set.Except(planned[shard]).Count) / (double)Math.Max(1, planned[shard].Count);
     }
 
-    private static string Shards(int count) => count == 1 ? "1 shard" : $"{BackupProgress.Number(count)} shards";
+    /// <summary>Returns a number of shards as text.</summary>
+    public static string Shards(int count) => count == 1 ? "1 shard" : $"{BackupProgress.Number(count)} shards";
 }

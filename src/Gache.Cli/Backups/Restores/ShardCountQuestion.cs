@@ -1,0 +1,37 @@
+using System.CommandLine;
+using Gache.Cli.Terminals;
+
+namespace Gache.Cli.Backups.Restores;
+
+/// <summary>Asks before a restore changes the number of shards. A script without a terminal is not asked.</summary>
+/// <param name="terminal">Gets the question, and gives the answer.</param>
+/// <param name="isConfirmed">True if <c>--yes</c> was given.</param>
+internal sealed class ShardCountQuestion(Terminal terminal, bool isConfirmed)
+{
+    /// <summary>Creates the option that answers the question.</summary>
+    public static Option<bool> CreateOption() => new("--yes", "-y")
+    {
+        Description = "Does not ask before a restore changes the number of shards",
+    };
+
+    /// <summary>Returns if the number stays, if nobody can be asked, or if the answer is yes.</summary>
+    /// <param name="former">The number of shards in the backup.</param>
+    /// <param name="restored">The number of shards in the new cluster.</param>
+    /// <param name="howToKeep">What the operator must do to keep the number.</param>
+    /// <param name="progress">The line of progress, which is cleared before the question.</param>
+    /// <param name="stop">Stops the wait for the answer.</param>
+    /// <exception cref="BackupFailedException">The answer is no.</exception>
+    public async Task AskAsync(int former, int restored, string howToKeep, BackupProgress progress, CancellationToken stop)
+    {
+        if (former == restored || isConfirmed || !terminal.CanAsk) return;
+        progress.Clear();
+        await terminal.Output.WriteAsync(
+            $"The backup has {SlotPlan.Shards(former)}, but the new cluster would have {SlotPlan.Shards(restored)}.\n"
+            + $"To keep {SlotPlan.Shards(former)}, answer no, and {howToKeep}.\ncontinue? [y/N] ").ConfigureAwait(false);
+
+        // A read of the terminal cannot be cancelled, and Ctrl+C must end the wait.
+        string? answer = await Task.Run(terminal.Input.ReadLine, stop).WaitAsync(stop).ConfigureAwait(false);
+        if (answer?.Trim().ToLowerInvariant() is not ("y" or "yes"))
+            throw new BackupFailedException(ToolExitCode.Failed, "nothing was restored");
+    }
+}
