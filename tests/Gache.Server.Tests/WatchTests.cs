@@ -18,6 +18,7 @@ public sealed class WatchTests
     [InlineData("/watch?key=a&key=b", 400, "parameter-unknown")]
     [InlineData("/watch?key=a&since=5", 400, "parameter-unknown")]
     [InlineData("/watch?prefix=a+b", 400, "parameter-ambiguous")]
+    [InlineData("/watch?prefix=&format=xml", 400, "parameter-malformed")]
     [InlineData("/watch?prefix=%zz", 400, "parameter-malformed")]
     [InlineData("/watch?prefix=&from=AAAA", 400, "parameter-malformed")]
     [InlineData("/watch?prefix=&from=", 400, "parameter-malformed")]

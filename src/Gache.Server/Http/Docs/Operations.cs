@@ -350,7 +350,8 @@ internal static class Operations
                 + "The events 'put', 'delete' and 'expire' report the changes of each key in order. "
                 + "A 'progress' event is sent periodically. A 'close' event says why the stream ends. "
                 + "For a collection, a 'put' event has the fields 'type' and 'count'. "
-                + "It includes 'value' only for a document, or for a hash or list that is small enough to be sent as one value.",
+                + "It includes 'value' only for a document, or for a hash or list that is small enough to be sent as one value. "
+                + "With format=json, such a hash or list has 'items' instead, as in a read of the key.",
             Parameters = [.. QueryParameters.OfWatch, LastEventId],
             Answers = [new(200, "the event stream. A later watch can resume from any event id", new Content(Events, "events")), Elsewhere],
             Problems =

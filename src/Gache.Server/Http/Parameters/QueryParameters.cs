@@ -196,6 +196,12 @@ internal static class QueryParameters
         Example = "true", Needs = (WatchedPrefix, ""),
     };
 
+    public static readonly Parameter WatchedFormat = Format with
+    {
+        Words = "'json' sends a hash or a list as \"items\", instead of packed bytes in \"value\"",
+        Needs = (WatchedPrefix, ""),
+    };
+
     public static readonly Parameter WatchedDatabase = Database with { Needs = (WatchedPrefix, "") };
 
     public static readonly Parameter BackedUpSlots = new("slots", Place.Query, "string",
@@ -316,7 +322,8 @@ internal static class QueryParameters
     public static IReadOnlyList<Parameter> OfDeletion { get; } = [RequiredPrefix, Cursor, DryRun];
 
     /// <summary>The parameters of <c>/watch</c>.</summary>
-    public static IReadOnlyList<Parameter> OfWatch { get; } = [WatchedKey, WatchedPrefix, From, WatchedValues, Initial, WatchedDatabase];
+    public static IReadOnlyList<Parameter> OfWatch { get; } =
+        [WatchedKey, WatchedPrefix, From, WatchedValues, WatchedFormat, Initial, WatchedDatabase];
 
     /// <summary>The parameters of <c>/backup</c>.</summary>
     public static IReadOnlyList<Parameter> OfBackup { get; } =

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.IO.Pipelines;
 using System.Net.Sockets;
 using System.Text;
@@ -5,6 +6,7 @@ using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Unicode;
 using Gache.Cluster.Watches;
+using Gache.Commands.Types;
 using Gache.Node.Clients;
 using Gache.Node.Json;
 using Gache.Replication.History;
@@ -52,6 +54,9 @@ internal sealed class EventSink(
     /// <summary>False if events have no values.</summary>
     public bool WithValues { get; init; } = true;
 
+    /// <summary>True if a hash or a list is sent as items, and not as packed bytes.</summary>
+    public bool WithItems { get; init; }
+
     /// <summary>The database of all keys. Events name them without its prefix.</summary>
     public int Database { get; init; }
 
@@ -92,7 +97,7 @@ internal sealed class EventSink(
         return isTaken && await FlushAsync().ConfigureAwait(false);
     }
 
-    /// <summary>Writes a change, unless its key or value is large or must be read. Returns false if there is none.</summary>
+    /// <summary>Writes a change, unless it is large, must be read, or has items. Returns false if there is none.</summary>
     private bool Append(WatchBatch batch, Utf8JsonWriter json, out LargeChange? large)
     {
         large = null;
@@ -108,7 +113,8 @@ internal sealed class EventSink(
         bool showsValue = WithValues && !DocumentRight.Hides(context, size);
         bool hasValue = showsValue && change.Kind == KeyChangeKind.Put && (change.Collection is null || !change.Value.IsEmpty);
         bool isUnread = showsValue && !hasValue && change.Collection is { HasPackedForm: true };
-        if (isUnread || change.Key.Length > StoreLimits.MaxKeyBytes || (hasValue && change.Value.Length > PieceBytes))
+        bool needsPieces = hasValue && (change.Value.Length > PieceBytes || HasItems(size));
+        if (isUnread || needsPieces || change.Key.Length > StoreLimits.MaxKeyBytes)
         {
             large = new LargeChange(cursor, change.Kind, change.Key.ToArray(), size, change.Revision, change.Slot, hasValue, isUnread);
             return true;
@@ -148,13 +154,43 @@ internal sealed class EventSink(
         AppendBeginning(json, change.Cursor, change.Kind);
         if (!await AppendPiecesAsync(batch, json, change.Key.AsMemory(^NameOf(change.Key).Length..)).ConfigureAwait(false)) return false;
         if (change.Size is { } size && (!size.IsString || (change.IsUnread && value.IsEmpty))) JsonSize.Write(json, size);
-        if (change.HasValue || !value.IsEmpty)
+        if (HasItems(change.Size) && !value.IsEmpty)
+        {
+            if (!await AppendItemsAsync(batch, json, DataType.Of(change.Size!.Value.Kind), value).ConfigureAwait(false)) return false;
+        }
+        else if (change.HasValue || !value.IsEmpty)
         {
             json.WritePropertyName(ValueName);
             if (!await AppendPiecesAsync(batch, json, value).ConfigureAwait(false)) return false;
         }
 
         AppendEnd(json, change.Revision, change.Slot, batch.HasMore);
+        return true;
+    }
+
+    private bool HasItems(CollectionSize? size) => WithItems && size is { Kind: ValueKind.Hash or ValueKind.List };
+
+    /// <summary>Writes the items of a <see cref="PackedValue"/> as fast as the client takes them, and as a read of the key does.</summary>
+    private async ValueTask<bool> AppendItemsAsync(WatchBatch batch, Utf8JsonWriter json, DataType type, ReadOnlyMemory<byte> packed)
+    {
+        json.WriteStartArray("items"u8);
+        for (ReadOnlyMemory<byte> left = packed[PackedValue.HeadBytes..]; !left.IsEmpty;)
+        {
+            json.WriteStartObject();
+            for (int part = 0; part < type.PartNames.Count; part++)
+            {
+                ReadOnlyMemory<byte> bytes = left.Slice(PackedValue.ItemHeadBytes, BinaryPrimitives.ReadInt32LittleEndian(left.Span));
+                left = left[(PackedValue.ItemHeadBytes + bytes.Length)..];
+                json.WritePropertyName(type.PartNames[part]);
+                if (!await AppendPiecesAsync(batch, json, bytes).ConfigureAwait(false)) return false;
+                json.Flush();
+                if (!await FlushIfEnoughAsync(batch).ConfigureAwait(false)) return false;
+            }
+
+            json.WriteEndObject();
+        }
+
+        json.WriteEndArray();
         return true;
     }
 

@@ -101,6 +101,7 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
                     permit.Ended.CanBeCanceled ? permit.HoldsAsync : null)
                 {
                     WithValues = asked.WithValues, Database = asked.Database, HasMore = () => watcher.HasMore, HasStaleId = startsOver,
+                    WithItems = asked.WithItems,
                 };
                 InitialValues? initial = startsOver || (asked.IsInitial && last is null)
                     ? listing.For(permit, shard, asked.Filter, asked.WithValues, context.RequestAborted)
@@ -157,7 +158,8 @@ internal sealed class WatchEndpoint(RequestRouter router, WatchCounters counters
 /// <param name="WithValues">False if events have no values.</param>
 /// <param name="Database">The database. The filter has its prefix.</param>
 /// <param name="IsInitial">True if a watch that does not resume begins with the current values.</param>
-internal readonly record struct WatchQuery(WatchFilter Filter, string? From, bool WithValues, int Database, bool IsInitial)
+/// <param name="WithItems">True if hashes and lists are sent as items, and not as packed bytes.</param>
+internal readonly record struct WatchQuery(WatchFilter Filter, string? From, bool WithValues, int Database, bool IsInitial, bool WithItems)
 {
     /// <summary>Reads a query.</summary>
     /// <returns>Null if the query is valid, else the problem, with its text in <paramref name="detail"/>.</returns>
@@ -166,7 +168,7 @@ internal readonly record struct WatchQuery(WatchFilter Filter, string? From, boo
         byte[]? key = null;
         byte[]? prefix = null;
         string? from = null;
-        bool withValues = true, isInitial = false;
+        bool withValues = true, isInitial = false, withItems = false;
         int database = 0;
         var parameters = new QueryReader(raw, HttpMethods.Get, "/watch", QueryParameters.OfWatch);
         while (parameters.Read())
@@ -176,13 +178,15 @@ internal readonly record struct WatchQuery(WatchFilter Filter, string? From, boo
             else if (parameters.Parameter == QueryParameters.WatchedValues) withValues = parameters.IsTrue;
             else if (parameters.Parameter == QueryParameters.WatchedDatabase) database = (int)parameters.Number;
             else if (parameters.Parameter == QueryParameters.Initial) isInitial = parameters.IsTrue;
+            else if (parameters.Parameter == QueryParameters.WatchedFormat) withItems = true;
             else from = parameters.Text.ToString();
         }
 
         if (parameters.Wrong is null) Check(ref parameters, key, prefix, Databases.MaxNameBytes(database));
         byte[] stored = [.. Databases.PrefixOf(database), .. key ?? prefix ?? []];
         query = parameters.Wrong is not null ? default
-            : new(key is not null ? WatchFilter.OfKey(stored) : WatchFilter.OfPrefix(stored), from, withValues, database, isInitial);
+            : new(key is not null ? WatchFilter.OfKey(stored) : WatchFilter.OfPrefix(stored),
+                from, withValues, database, isInitial, withItems);
         detail = parameters.Detail;
         return parameters.Wrong;
     }
