@@ -10,6 +10,7 @@ public sealed partial class ManualTests
 {
     private const int MostLinesOfPage = 400;
     private const int MostWordsOfReadme = 900;
+    private const int MostWordsOfManual = 64_000;
 
     private static readonly string[] Pages =
     [
@@ -20,6 +21,15 @@ public sealed partial class ManualTests
     [Fact]
     public void Each_page_of_the_manual_is_short() =>
         Assert.All(Repository.Files("*.md", "docs"), page => Assert.InRange(LinesOf(page), 1, MostLinesOfPage));
+
+    [Fact]
+    public void The_whole_manual_is_short() => Assert.InRange(Repository.Files("*.md", "docs").Sum(WordsOf), 1, MostWordsOfManual);
+
+    /// <summary>The present version's number may stand in the name of an image.</summary>
+    [Fact]
+    public void Only_the_page_about_upgrades_names_earlier_versions_and_feature_levels() => Assert.All(
+        Repository.Files("*.md", "docs").Except(["docs/upgrading.md"]),
+        page => Assert.DoesNotMatch(@"(?<![\w.:""])0\.[1-9]\.0\b|\blevel \d", Repository.Read(page)));
 
     [Fact]
     public void The_readme_is_short() => Assert.InRange(WordsOf("README.md"), 1, MostWordsOfReadme);

@@ -33,7 +33,7 @@ internal static class MemoryMode
         }
 
         string circumstances = $"{DateTime.UtcNow:yyyy-MM-dd}; one run, {options.Duration.TotalSeconds} s after each load.";
-        PerformancePage.Write(bench, options, "memory", $"{circumstances}\n\n{table}", "docs/collections.md");
+        PerformancePage.Write(bench, options, "memory", $"{circumstances}\n\n{table}", PerformancePage.Methods);
 
         // The next server is loaded while this one rests.
         async Task<Task<double>> LoadAsync(MeasuredServer process, string address, MemoryShape shape)

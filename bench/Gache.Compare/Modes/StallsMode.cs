@@ -30,7 +30,7 @@ internal static class StallsMode
             if (options.Other is { } other) await MeasureAsync("other", other, round).ConfigureAwait(false);
         }
 
-        PerformancePage.Write(bench, options, "stalls", $"{circumstances}\n\n{table}");
+        PerformancePage.Write(bench, options, "stalls", $"{circumstances}\n\n{table}", PerformancePage.Methods);
 
         // Returns the bytes that reached the disk.
         async Task<long> MeasureAsync(string name, string program, int round)
