@@ -69,6 +69,10 @@ public sealed class SnapshotFolder
             + "which does not match its name or directory");
     }
 
+    /// <summary>Opens the file of a snapshot, for a caller that knows where its parts are.</summary>
+    /// <exception cref="FileFailedException">The disk failed.</exception>
+    public IFile Open(SnapshotFile snapshot) => Files.Open(snapshot.Path);
+
     /// <summary>Returns all snapshots, the newest first. Does not check their content.</summary>
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public IReadOnlyList<SnapshotFile> List() => Among(Files.List(folder).Select(name => Path.Combine(folder, name)));

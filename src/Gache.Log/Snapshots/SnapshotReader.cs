@@ -8,13 +8,15 @@ namespace Gache.Log.Snapshots;
 /// <summary>Reads a snapshot: its head, then chunk after chunk, or its raw bytes for a transfer.</summary>
 public sealed class SnapshotReader : IDisposable
 {
+    private readonly IFileSystem files;
     private readonly IFile file;
     private byte[] buffer = [];
     private long offset;
     private ulong chunks;
     private bool isAtEnd;
 
-    private SnapshotReader(IFile file, SnapshotFileHead head, long offset) => (this.file, Head, this.offset) = (file, head, offset);
+    private SnapshotReader(IFileSystem files, IFile file, SnapshotFileHead head, long offset) =>
+        (this.files, this.file, Head, this.offset) = (files, file, head, offset);
 
     /// <summary>The head of the snapshot.</summary>
     public SnapshotFileHead Head { get; }
@@ -24,6 +26,9 @@ public sealed class SnapshotReader : IDisposable
 
     /// <summary>The length of the file in bytes. A transfer sends all of them.</summary>
     public long Length => file.Length;
+
+    /// <summary>The offset of the next chunk's frame in the file; see <see cref="SnapshotWriter.FrameBytes"/>.</summary>
+    public long Offset => offset;
 
     /// <summary>Opens a snapshot and checks its head.</summary>
     /// <exception cref="SnapshotFileDamagedException">The head is not what was written.</exception>
@@ -35,7 +40,7 @@ public sealed class SnapshotReader : IDisposable
         try
         {
             SnapshotFileHead head = ReadHead(file, out long end);
-            return new SnapshotReader(file, head, end);
+            return new SnapshotReader(files, file, head, end);
         }
         catch
         {
@@ -84,6 +89,10 @@ public sealed class SnapshotReader : IDisposable
     /// <returns>How many bytes were read. Fewer than requested only at the end of the file.</returns>
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public int ReadRaw(long from, Span<byte> into) => file.Read(from, into);
+
+    /// <summary>Opens the file a second time, for a caller that reads parts of it later.</summary>
+    /// <exception cref="FileFailedException">The disk failed.</exception>
+    public IFile OpenAgain() => files.Open(Path);
 
     /// <inheritdoc/>
     public void Dispose()
