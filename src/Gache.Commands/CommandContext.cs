@@ -199,8 +199,9 @@ public sealed class CommandContext(Keyspace stored, ReplyBuffer replies)
     internal CollectionSize SizeOf(StoredKey key)
     {
         if (key.Head is { } head) return head.Size;
-        PackedValue packed = Unpack(key);
-        return new CollectionSize(packed.Kind, packed.Kind == ValueKind.Hash ? packed.Count / 2 : packed.Count);
+        CollectionSize size = key.Bytes.Size(out int checkedItems);
+        Keys.Spend((long)checkedItems * WorkOfItem);
+        return size;
     }
 
     /// <summary>Opens the value of a key as a hash or a list.</summary>

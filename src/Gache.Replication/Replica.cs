@@ -13,6 +13,7 @@ using Gache.Replication.Health;
 using Gache.Replication.History;
 using Gache.Replication.Membership;
 using Gache.Replication.Node;
+using Gache.Replication.Overflow;
 using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
@@ -23,6 +24,7 @@ using Gache.Replication.Transport;
 using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Commands;
+using Gache.Store.Overflow;
 using Gache.Store.Slots;
 using Gache.Store.Time;
 
@@ -83,6 +85,7 @@ public sealed class Replica : ITransportEvents
     private readonly IndexUpkeep indexes;
     private readonly StateComparison comparison;
     private readonly SpaceWatch space;
+    private readonly ColdWatch cold;
     private readonly MissingFiles missing;
     private readonly KeptFiles files;
     private readonly PastKeeper past;
@@ -138,6 +141,7 @@ public sealed class Replica : ITransportEvents
             LastSizeBytes = parts.SnapshotBytes, MaxPreimageBytes = parts.Options.MaxPreimageBytes,
         };
         space = new SpaceWatch(state, taker, History, parts.FreeDiskBytes);
+        cold = new ColdWatch(state, space, parts.Time);
         members = new MemberKeeper(state, space, () => levels!.OfLog());
         loan = new StoreLoan(parts.HandOver, () => guard.Signal());
         var freshness = new Freshness();
@@ -184,7 +188,8 @@ public sealed class Replica : ITransportEvents
         indexes = new IndexUpkeep(state, space, loan, parts.HandOver);
         quiet = new QuietTime(state, expiry);
         status = new StatusSource(
-            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads, past, indexes);
+            state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads, past, indexes,
+            cold);
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);
@@ -195,6 +200,7 @@ public sealed class Replica : ITransportEvents
         observed = (core.Role, core.Term, core.Leader);
         state.Settings.NoteStored(store.Settings.Cluster);
         space.FollowLimit(); // the snapshot may be larger than the option allows
+        cold.Look();
         Status = status.Describe();
     }
 
@@ -613,6 +619,25 @@ public sealed class Replica : ITransportEvents
         return null;
     }
 
+    /// <summary>Runs work that waits for the disk on another thread. Its caller continues there.</summary>
+    internal Task WaitForDiskAsync(Action work)
+    {
+        var done = new TaskCompletionSource();
+        parts.HandOver(() =>
+        {
+            try
+            {
+                work();
+                done.SetResult();
+            }
+            catch (IOException failure)
+            {
+                done.SetException(failure);
+            }
+        });
+        return done.Task;
+    }
+
     /// <summary>Runs an action in the step.</summary>
     internal void Post(Action action)
     {
@@ -756,6 +781,7 @@ public sealed class Replica : ITransportEvents
                 more |= rehearser.ReleaseTries(ItemWaits); // if a turn has ended, they go before requests of the next step
                 while (inspections.TryDequeue(out Action<bool>? look)) look(!state.IsLoading);
                 Observe();
+                cold.Look();
                 isLent = !state.HasEnded
                     && (applier.TryLend() || (proposal == NextProposal.LongRequest && rehearser.TryLend()) || indexes.TryLend());
                 NoteStop(isLent || applier.AwaitsGroup || rehearser.IsLongPending);
@@ -1239,6 +1265,7 @@ public sealed class Replica : ITransportEvents
             LogDamagedException damage when state.HasOtherVoters => new NodeEnd(NodeEndReason.DiskFailed,
                 $"{damage.File} cannot be read at offset {damage.Offset}. "
                 + "Start the node again: it then copies the data from the other members"),
+            ColdValueException lost => ColdWatch.EndOf(lost),
             LogDamagedException => new NodeEnd(NodeEndReason.Damaged, failure.Message),
             _ => new NodeEnd(NodeEndReason.Broken, $"{failure.GetType().Name}: {failure.Message}"),
         });

@@ -92,6 +92,9 @@ public sealed record ReplicaOptions
     /// <summary>The bytes of entries that are kept before a snapshot, for slow followers; with a large state, an eighth of its size.</summary>
     public long KeptBeforeSnapshotBytes { get; init; } = 16 << 20;
 
+    /// <summary>The most memory for the large values of the keys in <c>--overflow</c>, in bytes, however much is free.</summary>
+    public long MaxCachedValueBytes { get; init; } = long.MaxValue;
+
     /// <summary>How exact that limit is: the log is cut at multiples of this many entries.</summary>
     public ulong KeptSampleEvery { get; init; } = 1_024;
 

@@ -187,6 +187,15 @@ public sealed record ReplicaStatus
     /// <summary>The memory of the search indexes, in bytes; 0 only if there are none.</summary>
     public long IndexBytes { get; init; }
 
+    /// <summary>The large values of the keys in <c>--overflow</c>, in bytes. They are no part of <see cref="StoreBytes"/>.</summary>
+    public long OverflowBytes { get; init; }
+
+    /// <summary>The values that are only on disk, in bytes.</summary>
+    public long ColdBytes { get; init; }
+
+    /// <summary>The number of such values that requests have waited for.</summary>
+    public long ColdReads { get; init; }
+
     /// <summary>The present limit of the search indexes, in bytes. It falls when other data grows.</summary>
     public long MaxIndexBytes { get; init; }
 

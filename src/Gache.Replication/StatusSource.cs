@@ -5,6 +5,7 @@ using Gache.Replication.Apply;
 using Gache.Replication.Checksums;
 using Gache.Replication.Health;
 using Gache.Replication.Membership;
+using Gache.Replication.Overflow;
 using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
@@ -24,7 +25,7 @@ namespace Gache.Replication;
 internal sealed class StatusSource(
     StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
     StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan,
-    FollowerReads followerReads, PastKeeper past, IndexUpkeep indexes)
+    FollowerReads followerReads, PastKeeper past, IndexUpkeep indexes, ColdWatch cold)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
     private const int LeaderlessTicks = 100; // a second
@@ -50,6 +51,7 @@ internal sealed class StatusSource(
     private (long Version, ulong Highest) slotEpochs = (-1, 1);
     private bool isMemoryFull;
     private (Alarm? Alarm, string Prefixes) backlog = (null, "");
+    private (long ListedBytes, long ColdBytes, long Reads) overflow;
     private (Alarm? Alarm, long LimitBytes) indexSpace;
     private long? leaderLostTick; // when this replica noticed the loss, so a pause of its process does not count
     private (ulong Term, ShardSpace Space) heard;
@@ -81,6 +83,7 @@ internal sealed class StatusSource(
             isMemoryFull = space.IsFull && state.Evictor?.Holds(commandBytes: 0) is not true; // writes that wait for it are not refused
             backlog = (space.Backlog.Alarm, IsMemoryLow(store.Bytes, SpaceOfShard) ? space.Backlog.DescribePrefixes() : "");
             indexSpace = (space.Indexes.Alarm, Math.Min(space.Indexes.LimitBytes, space.MemoryBoundBytes));
+            overflow = (store.Cold.ListedBytes, store.Cold.Bytes, store.Cold.BlockingReads);
             databases = store.DatabaseSizes();
             if (slotEpochs.Version != store.SlotsVersion) slotEpochs = (store.SlotsVersion, HighestEpoch());
         }
@@ -141,6 +144,9 @@ internal sealed class StatusSource(
             ExpiredKeys = totals.ExpiredKeys,
             PeakStoreBytes = totals.PeakBytes,
             StoreBytes = figures.Bytes,
+            OverflowBytes = overflow.ListedBytes,
+            ColdBytes = overflow.ColdBytes,
+            ColdReads = overflow.Reads,
             MaxStoreBytes = space.MemoryBoundBytes,
             KeptAnswers = space.Answers.Count,
             MaxKeptAnswers = space.Answers.Limit,
@@ -253,6 +259,7 @@ internal sealed class StatusSource(
         }
 
         foreach (Alarm damage in files.Alarms) yield return damage;
+        if (cold.Alarm is { } unreadable) yield return unreadable;
         ShardSpace shard = SpaceOfShard;
         if (shard.IsDiskLow || space.IsLow) yield return DiskFull;
         if (comparison.IsUndecided) yield return ChecksumsDiffer;

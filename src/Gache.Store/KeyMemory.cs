@@ -32,7 +32,7 @@ public static class KeyMemory
     /// <summary>Returns the memory of a stored key with its items.</summary>
     internal static long Of(SlotTable table, int slot, BlockRecord record)
     {
-        long bytes = OfKey(record.Key.Length, record.Value.Length, record.Expires);
+        long bytes = OfKey(record.Key.Length, record.ValueLength, record.Expires);
         if (!record.IsHead) return bytes;
         var head = CollectionHead.Parse(record.Value);
         if (head.HasExpiringFields) bytes += OfDueKey(record.Key.Length) + table.DueFields.EstimateBytes(Trees.ItemsOf(slot), head.Id);

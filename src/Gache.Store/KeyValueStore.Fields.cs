@@ -89,7 +89,7 @@ public sealed partial class KeyValueStore
         {
             Span<byte> field = table.DueFields.KeyAt(tree, expired.RankAt(i), buffer);
             table.Blocks.TryFind(tree, field, out BlockRecord item);
-            bytes += CollectionHead.BytesOfItem(field.Length, item.Value.Length);
+            bytes += CollectionHead.BytesOfItem(field.Length, item.ValueLength);
             table.Remove(tree, field);
             NoteChange(tree, field);
         }

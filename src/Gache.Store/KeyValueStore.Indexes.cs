@@ -38,7 +38,7 @@ public sealed partial class KeyValueStore
 
     /// <summary>Returns the type of a key's value.</summary>
     internal static ValueKind KindOf(BlockRecord record) =>
-        record.IsHead ? CollectionHead.KindOf(record.Value) : new PackedValue(record.Value).Kind;
+        record.IsHead ? CollectionHead.KindOf(record.Value) : new StoredBytes(record).Size(out _).Kind;
 
     /// <summary>Visits the keys that are due. A leader deletes them every 50 ms, so they are few. If they are many, it says true.</summary>
     private bool MayBeDue(Moment now, IReadOnlyList<byte[]> prefixes, ValueKind kind)

@@ -24,8 +24,12 @@ public sealed partial class KeyValueStore
     private readonly SortedSet<int> sweeping = []; // the served slots that have marks of removed collections
     private long sweptItemBytes; // of keys and values; only its differences are equal on all replicas
 
-    /// <summary>A counter that rises with the work of <see cref="Pack"/>, by about one for each item. It is not replicated.</summary>
-    public long PackingWork { get; private set; }
+    /// <summary>A counter that rises by about one for each item of <see cref="Pack"/>, and with reads from disk. Not replicated.</summary>
+    public long PackingWork
+    {
+        get => field + ColdWork;
+        private set => field = value - ColdWork;
+    }
 
     /// <summary>A counter that rises by the bytes of each deleted item of a removed collection. It is not replicated.</summary>
     public long SweptBytes { get; private set; }
@@ -188,8 +192,8 @@ public sealed partial class KeyValueStore
                 BlockRecord item = cursor.Path.Leaf[cursor.Path.IndexAt(0) + i];
                 NoteChange(tree, item.Key);
                 if (!isDropped) continue;
-                SweptBytes += KeyMemory.OfItem(item.Key.Length, item.Value.Length);
-                sweptItemBytes += item.Key.Length + item.Value.Length;
+                SweptBytes += KeyMemory.OfItem(item.Key.Length, item.ValueLength);
+                sweptItemBytes += item.Key.Length + item.ValueLength;
             }
 
             table.RemoveRange(ref cursor.Path, range, mayReturn: false);

@@ -82,7 +82,8 @@ public sealed partial class KeyValueStore
     private ApplyResult Add(int slot, ReadOnlySpan<byte> key, bool exists, BlockRecord present, CounterTerms terms, ulong newDue)
     {
         long number = 0;
-        if (exists && !DecimalText.TryParse(present.Value, out number)) return new ApplyResult(ApplyStatus.NotANumber, present.Revision, true);
+        if (exists && !DecimalText.TryParse(present.NumberText, out number))
+            return new ApplyResult(ApplyStatus.NotANumber, present.Revision, true);
         if (!terms.TryAdd(number, out long sum) && !Planted.Is(PlantedFault.BoundIgnored))
             return new ApplyResult(ApplyStatus.OutOfRange, exists ? present.Revision : 0, exists);
 

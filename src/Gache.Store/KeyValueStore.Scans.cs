@@ -100,9 +100,9 @@ public sealed partial class KeyValueStore
             {
                 BlockRecord record = cursor.Record;
                 CollectionHead? head = record.IsHead ? CollectionHead.Parse(record.Value) : null;
-                var packed = new PackedValue(record.IsHead ? default : record.Value);
-                slice.Add(record.Key, KeyMemory.Of(table, slot, record), head?.Size ?? CollectionSize.Of(packed) ?? default);
-                packedItems += packed.CheckedItems;
+                int checkedItems = 0;
+                slice.Add(record.Key, KeyMemory.Of(table, slot, record), head?.Size ?? new StoredBytes(record).Size(out checkedItems));
+                packedItems += checkedItems;
                 if (!slice.IsFull && packedItems < SizeSlice.MaxKeys * CountedItemsOfWork) continue;
                 slice.Next = new ScanPosition(slot, record.Key.ToArray());
                 return false;
@@ -179,9 +179,9 @@ public sealed partial class KeyValueStore
         }
         else
         {
-            var packed = new PackedValue(record.Value);
-            PackingWork += packed.CheckedItems / CountedItemsOfWork;
-            (value, size) = (details.WithValues ? record.Value.ToArray() : null, CollectionSize.Of(packed));
+            CollectionSize packed = new StoredBytes(record).Size(out int checkedItems);
+            if (checkedItems > 0) PackingWork += checkedItems / CountedItemsOfWork;
+            (value, size) = (details.WithValues ? record.Value.ToArray() : null, packed.IsString ? null : packed);
         }
 
         ulong? left = record.Expires && details.ExpiryFrom is { } now ? Remaining(slot, record.Due, now) : null;

@@ -29,6 +29,9 @@ public sealed partial class KeyValueStore
         ? ShardSettings.None
         : ShardSettings.Parse(encoded) ?? throw new SnapshotDamagedException("the snapshot's settings cannot be read"));
 
-    private void UseSettings(ShardSettings next) =>
+    private void UseSettings(ShardSettings next)
+    {
         (Settings, Events, encodedSettings) = (next, next.Events, ShardSettings.None.Includes(next) ? default : next.Encode());
+        FollowOverflow(FeatureLevel, next.Cluster);
+    }
 }

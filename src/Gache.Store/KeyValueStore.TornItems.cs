@@ -22,7 +22,7 @@ public sealed partial class KeyValueStore
             BlockRecord item = cursor.Record;
             ref (long Items, long Bytes, long Values) sum =
                 ref CollectionsMarshal.GetValueRefOrAddDefault(unclaimed, ItemKeys.IdOf(item.Key), out _);
-            sum = (sum.Items + 1, sum.Bytes + CollectionHead.BytesOfItem(item.Key.Length, item.Value.Length), sum.Values + item.Elements);
+            sum = (sum.Items + 1, sum.Bytes + CollectionHead.BytesOfItem(item.Key.Length, item.ValueLength), sum.Values + item.Elements);
         }
 
         List<byte[]> torn = [];

@@ -135,7 +135,7 @@ public sealed partial class KeyValueStore
     {
         number = 0;
         int before = ChangeBefore(txn, branch, i);
-        if (before < 0) return !TryFind(txn, branch[i], out BlockRecord present) || DecimalText.TryParse(present.Value, out number);
+        if (before < 0) return !TryFind(txn, branch[i], out BlockRecord present) || DecimalText.TryParse(present.NumberText, out number);
         if (branch[before].Kind == TxnOperationKind.Set) return DecimalText.TryParse(txn.ValueOf(branch[before]), out number);
         if (branch[before].Kind == TxnOperationKind.Add) number = sums[before];
         return true;
@@ -147,7 +147,7 @@ public sealed partial class KeyValueStore
         if (before < 0)
         {
             if (!TryFind(txn, branch[i], out BlockRecord present)) return 0;
-            if (!present.IsHead) return present.Value.Length;
+            if (!present.IsHead) return present.ValueLength;
             var head = CollectionHead.Parse(present.Value);
             if (!head.Size.HasPackedForm) return CollectionSize.Bytes;
             byte[]? bytes = (packed ??= new byte[branch.Length][])[i] = Pack(branch[i].Slot, new ValueRef(present, ledger), (int)free);

@@ -6,6 +6,8 @@ using Gache.Store.Blocks;
 using Gache.Store.Commands;
 using Gache.Store.Eviction;
 using Gache.Store.Memory;
+using Gache.Store.Overflow;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 using Gache.Store.Time;
@@ -57,11 +59,11 @@ public sealed partial class KeyValueStore : IDisposable
 
     /// <summary>
     /// The memory that the store uses, in bytes: blocks, large values (also those that only a reader still pins), the old records that a snapshot keeps, and tables.
-    /// Search indexes count, too.
+    /// Search indexes count, too. The large values of the keys in <c>--overflow</c> do not, because each replica can drop them.
     /// </summary>
     public long Bytes =>
         SlotTable.EmptyBytes + table.Blocks.UsedBytes + table.Dues.UsedBytes + table.DueFields.UsedBytes + ledger.ValueBytes
-        + table.PreimageBlockBytes + (Indexes?.Bytes ?? 0);
+        + table.PreimageBlockBytes + (Indexes?.Bytes ?? 0) + Cold.UncachedBytes;
 
     /// <summary>The part of <see cref="Bytes"/> in the old records that a snapshot and backups keep for a while.</summary>
     public long PreimageBytes => (table.Capture?.PreimageBytes ?? 0) + table.Backups.Sum(static backup => backup.KeptBytes);
@@ -70,10 +72,13 @@ public sealed partial class KeyValueStore : IDisposable
     public long SnapshotPreimageBytes => table.Capture?.PreimageBytes ?? 0;
 
     /// <summary>The part of <see cref="Bytes"/> that keys, values and stored answers use.</summary>
-    public long ContentBytes => table.Blocks.UsedBytes + ledger.ValueBytes;
+    public long ContentBytes => ResidentBytes + Cold.UncachedBytes;
+
+    /// <summary>The size of keys, values and stored answers, in memory or on disk.</summary>
+    public long DataBytes => ResidentBytes + Cold.Bytes;
 
     /// <summary>About the length of a snapshot. Unlike the store, it has a revision in each item.</summary>
-    public long SnapshotBytes => ContentBytes + (table.ItemCount * sizeof(ulong));
+    public long SnapshotBytes => DataBytes + (table.ItemCount * sizeof(ulong));
 
     /// <summary>The checksum of the replicated state: records, revision, feature level, settings, links, calendar and slots.</summary>
     public UInt128 Checksum
@@ -97,6 +102,9 @@ public sealed partial class KeyValueStore : IDisposable
 
     /// <summary>Gets the reads of keys; null if no key may be evicted.</summary>
     public RecentReads? Reads { get; set; }
+
+    /// <summary>The part of <see cref="DataBytes"/> that is in memory now.</summary>
+    internal long ResidentBytes => table.Blocks.UsedBytes + ledger.ValueBytes;
 
     /// <summary>The native memory that is allocated and not yet freed, in bytes.</summary>
     internal long NativeBytes => ledger.SlabBytes + ledger.Values.Bytes;
@@ -128,7 +136,7 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>Returns the memory of each slot in bytes. Free space in blocks, and the order of expiry, are shared out by size.</summary>
     public long[] EstimateSlotBytes()
     {
-        long[] bytes = [.. Enumerable.Range(0, Slot.Count).Select(RecordBytesOf)];
+        long[] bytes = [.. Enumerable.Range(0, Slot.Count).Select(slot => Math.Max(0, RecordBytesOf(slot) - Cold.ListedBytesOf(slot)))];
         double factor = Math.Max(1, (double)(Bytes - SlotTable.EmptyBytes - PreimageBytes) / Math.Max(1, bytes.Sum()));
         return Array.ConvertAll(bytes, one => (long)(one * factor));
     }
@@ -141,6 +149,7 @@ public sealed partial class KeyValueStore : IDisposable
     {
         ApplyResult result = ApplyCommand(index, command);
         if (!isInsideGroup) TellApplied();
+        TrimColdValues();
         return result;
     }
 
@@ -189,6 +198,7 @@ public sealed partial class KeyValueStore : IDisposable
         uint level = FeatureLevels.Parse(view.Value);
         Invariant.Holds(level is > 0 and <= FeatureLevels.Latest, $"entry {AppliedIndex} switches to level {level}, which this version does not know: start the newer one that wrote it");
         FeatureLevel = Math.Max(FeatureLevel, level);
+        FollowOverflow(FeatureLevel, Settings.Cluster);
         NoteLevel();
         return new ApplyResult(ApplyStatus.Done, Revision, false);
     }
@@ -238,8 +248,9 @@ public sealed partial class KeyValueStore : IDisposable
 
     /// <summary>Starts a snapshot of the current state. The store can change while the snapshot is taken.</summary>
     /// <param name="preimageBytesMax">The limit for kept old records, in bytes; <see cref="SnapshotCapture.IsFull"/> is true from there on.</param>
+    /// <param name="file">The file of the chunks. When it is complete, cold values are read from there. Null keeps their places.</param>
     /// <returns>The capture. Complete or abandon it before the next one starts.</returns>
-    public SnapshotCapture BeginSnapshot(long preimageBytesMax = SnapshotCapture.DefaultPreimageBytesMax)
+    public SnapshotCapture BeginSnapshot(long preimageBytesMax = SnapshotCapture.DefaultPreimageBytesMax, ValueFile? file = null)
     {
         if (table.Capture is { IsAbandoned: true } abandoned) abandoned.Abandon();
         Invariant.Holds(table.Capture is null && restore is null, "a snapshot begins while another one is taken or restored");
@@ -250,6 +261,7 @@ public sealed partial class KeyValueStore : IDisposable
             Links = Links.Logged.Encoded,
             Calendar = Calendar,
         };
+        Cold.BeginSnapshot(Cold.IsOn ? file : null);
         table.Capture = new SnapshotCapture(head, table, ledger, preimageBytesMax);
         return table.Capture;
     }
@@ -261,12 +273,15 @@ public sealed partial class KeyValueStore : IDisposable
     }
 
     /// <summary>Starts to restore a snapshot. The store must be empty (<see cref="Clear"/>), and nobody may read it before the restore is finished.</summary>
+    /// <param name="head">The description of the state.</param>
+    /// <param name="file">The file of the chunks, from which cold values can be read; null if there is none.</param>
     /// <exception cref="InvariantBrokenException">The store is not empty, or this version does not know the snapshot's feature level.</exception>
-    public void BeginRestore(SnapshotHead head)
+    public void BeginRestore(SnapshotHead head, ValueFile? file = null)
     {
         Invariant.Holds(KeyCount == 0 && AppliedIndex == 0 && restore is null, "a snapshot is restored over a state that is there");
         Invariant.Holds(head.FeatureLevel <= FeatureLevels.Latest, $"the snapshot is of level {head.FeatureLevel}, which this version does not know: start the newer one that wrote it");
-        restore = new SnapshotRestore(head, table, ledger);
+        FollowOverflow(head.FeatureLevel, ShardSettings.Parse(head.Settings.Span)?.Cluster ?? ClusterSettings.None);
+        restore = new SnapshotRestore(head, table, ledger, file);
     }
 
     /// <summary>Restores the next chunk. Chunks must come in the order in which they were captured.</summary>
@@ -275,6 +290,7 @@ public sealed partial class KeyValueStore : IDisposable
     {
         Invariant.Holds(restore is not null, "a chunk came without a snapshot");
         restore.Take(chunk);
+        TrimColdValues();
     }
 
     /// <summary>Ends the restore and checks that the state equals the captured one.</summary>
@@ -309,19 +325,22 @@ public sealed partial class KeyValueStore : IDisposable
     /// <summary>Removes the whole state, also a partly restored one, and abandons a running snapshot. The latest received time stays.</summary>
     public void Clear()
     {
-        table.Capture?.Abandon();
-        restore?.Dispose();
-        restore = null;
-        EndFill();
+        Cold.Clear(() =>
+        {
+            table.Capture?.Abandon();
+            restore?.Dispose();
+            restore = null;
+            EndFill();
+            table.Clear();
+        });
         UntoldChanges++;
-        table.Clear();
         ResetSlots();
+        FeatureLevel = FeatureLevels.First;
         RestoreSettings(default);
         Links.Logged.Restore(default);
         ForgetCalendar();
         (AppliedIndex, isInsideGroup) = (0, false);
         Revision = 0;
-        FeatureLevel = FeatureLevels.First;
         time.Restore(0);
     }
 
@@ -335,6 +354,7 @@ public sealed partial class KeyValueStore : IDisposable
         Invariant.Holds(table is { Capture: null, Backups: [] }, "a backup is loaded into a store that is being copied");
         if (PhaseOf(slot) != SlotPhase.Importing || (filler ??= new(table, ledger)).Add(slot, records) is not { } revision) return false;
         Revision = Math.Max(Revision, revision);
+        TrimColdValues();
         return true;
     }
 

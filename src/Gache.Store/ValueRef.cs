@@ -10,7 +10,7 @@ public readonly ref struct ValueRef
 {
     private readonly nint large;
     private readonly NativeLedger ledger;
-    private readonly ReadOnlySpan<byte> stored;
+    private readonly StoredBytes stored;
 
     internal ValueRef(BlockRecord record, NativeLedger ledger)
     {
@@ -18,14 +18,14 @@ public readonly ref struct ValueRef
         Revision = record.Revision;
         if (record.Flags == 0)
         {
-            stored = record.PlainValue;
+            stored = new StoredBytes(record.PlainValue);
             return;
         }
 
         IsHead = record.IsHead;
         large = record.IsLarge && !IsHead ? record.Large.Address : 0;
         Due = record.Due;
-        stored = record.Value;
+        stored = new StoredBytes(record);
     }
 
     /// <summary>The revision of the key's last change.</summary>
@@ -37,23 +37,26 @@ public readonly ref struct ValueRef
     /// <summary>The time at which the key expires, in its slot's time, or 0 if it never does.</summary>
     internal ulong Due { get; }
 
-    /// <summary>The value's bytes: 0 to 14 MiB. They are empty for a collection.</summary>
-    public ReadOnlySpan<byte> Bytes => IsHead ? default : stored;
+    /// <summary>The value's bytes: 0 to 14 MiB. They are empty for a collection. A cold value is read from disk.</summary>
+    public ReadOnlySpan<byte> Bytes => Value.Span;
+
+    /// <summary>The same bytes, without a read from disk.</summary>
+    public StoredBytes Value => IsHead ? default : stored;
 
     /// <summary>True if the key holds a collection whose items are records of their own.</summary>
     public bool IsHead { get; }
 
     /// <summary>The head of the key's collection; null if it has an ordinary value.</summary>
-    public CollectionHead? Head => IsHead ? CollectionHead.Parse(stored) : null;
+    public CollectionHead? Head => IsHead ? CollectionHead.Parse(Stored) : null;
 
     /// <summary>The canonical text of a JSON document; empty if the key holds none.</summary>
-    public ReadOnlySpan<byte> Document => IsHead ? DocumentRecord.TextOf(stored) : default;
+    public ReadOnlySpan<byte> Document => IsHead ? DocumentRecord.TextOf(Stored) : default;
 
     /// <summary>The bytes that the record holds, also those of a head.</summary>
-    internal ReadOnlySpan<byte> Stored => stored;
+    internal ReadOnlySpan<byte> Stored => stored.Span;
 
     /// <summary>The type of the value. For a <see cref="PackedValue"/> this passes all its items.</summary>
-    public ValueKind Kind => Head?.Kind ?? new PackedValue(stored).Kind;
+    public ValueKind Kind => Head?.Kind ?? stored.Size(out _).Kind;
 
     /// <summary>True if key and value together are longer than 2 KiB. The value then has memory of its own and can be pinned instead of copied.</summary>
     public bool IsLarge => large != 0;
@@ -63,6 +66,6 @@ public readonly ref struct ValueRef
     public LargeValue Pin()
     {
         Invariant.Holds(IsLarge, "only a large value can be pinned; a small one is copied");
-        return new LargeValue(new LargeBytes(large), ledger);
+        return new LargeValue(new LargeBytes(large).Body, ledger);
     }
 }

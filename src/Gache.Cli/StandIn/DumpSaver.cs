@@ -38,7 +38,8 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
         var dump = new StoreDump(shard.Status.Shard, OpenSpool, cancel);
         if (request.Kind == SaveKind.WhileServing)
         {
-            long storeBytes = shard.Status.StoreBytes, freeBytes = new DriveInfo(folder.Dir).AvailableFreeSpace - ReservedDiskBytes;
+            long storeBytes = shard.Status.StoreBytes + shard.Status.OverflowBytes;
+            long freeBytes = new DriveInfo(folder.Dir).AvailableFreeSpace - ReservedDiskBytes;
             if (turn is not null && freeBytes < storeBytes) throw new IOException($"the disk of {folder.Dir} has too little free space");
             using FileStream spool = OpenSpool();
             if (freeBytes > 3 * storeBytes && await CopyAsync(shard, spool, request, cancel).ConfigureAwait(false) is { } revision)
@@ -92,7 +93,7 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
     {
         long maxKeptBytes = Math.Min(shard.Status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax);
         var copier = new SlotCopier(SlotSet.All, shard.Status.Shard, maxKeptBytes) { NeedsOneIndex = true };
-        var backup = new BackupWriter(shard.Status.Cluster, clock.GetUtcNow());
+        var backup = new BackupWriter(shard.Status.Cluster, clock.GetUtcNow()) { DefersColdValues = true };
         ulong? revision = null;
         (int? Slot, long Start) present = default;
         try
@@ -105,6 +106,7 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
                     return copier.CopyNext(store, now, backup);
                 }).ConfigureAwait(false);
                 request.OnBegun?.Invoke();
+                backup.ReadColdValues();
 
                 // Each slot will be loaded once more, and a single key may be most of the store.
                 if (copier.NextSlot != present.Slot) present = (copier.NextSlot, backup.Length);

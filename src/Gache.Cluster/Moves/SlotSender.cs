@@ -4,6 +4,7 @@ using Gache.Primitives;
 using Gache.Replication;
 using Gache.Store.Commands;
 using Gache.Store.Moves;
+using Gache.Store.Overflow;
 using Gache.Store.Slots;
 using Microsoft.Extensions.Logging;
 
@@ -63,7 +64,8 @@ internal sealed class SlotSender(
 
         // A slot that was handed over before this shard rose has no new records. But a recovered target may have an earlier level.
         bool isChecked = !isHanded || shards.LeaderOf(target) is null;
-        uint level = await own.InspectAsync(static store => store.FeatureLevel).ConfigureAwait(false);
+        (uint level, long backlogBytes) =
+            await own.InspectAsync(store => (store.FeatureLevel, store.Cold.ListedBytesOf(slot))).ConfigureAwait(false);
         if (isChecked && !FeatureLevels.AllowsMove(level, peer.FeatureLevel))
         {
             return $"the target shard's feature level is lower than this shard's ({level}). "
@@ -71,6 +73,7 @@ internal sealed class SlotSender(
         }
 
         var begin = new SlotCommand(CommandKind.BeginImport, slot, epoch, own.Status.Shard, stream, Checksum: isHanded ? SlotCommand.Handed : 0);
+        begin = begin with { Number = (ulong)backlogBytes };
         MoveAnswer answer = await AskAsync(convoy, peer, CallKind.ImportBegin, target, begin.Encode(), options.LongCall).ConfigureAwait(false);
         if (isHanded && copies.Take(own.Status.Shard, slot, epoch, target, answer)) return CopyWords(own);
         if (answer == MoveAnswer.Owned)
@@ -101,7 +104,7 @@ internal sealed class SlotSender(
             while (true)
             {
                 // Hand the slot over when little is left. From then on writes are refused, and the rest is sent while nobody serves the slot.
-                (byte[] records, bool isNearlyDone, bool hasFailed) = await own.InspectAsync(_ => (export.Next(options.ChunkBytes), export.IsNearlyCaughtUp, export.HasFailed)).ConfigureAwait(false);
+                (byte[] records, bool isNearlyDone, bool hasFailed) = await ReadAsync(own, export, isLast: false).ConfigureAwait(false);
                 if (hasFailed) return "the slot's keys change faster than they can be sent";
                 if (records.Length > 0 && await SendAsync(convoy, target, begin, chunk++, isHanded, records).ConfigureAwait(false) is not MoveAnswer.Done and var not) return Words(not);
                 if (isNearlyDone) break;
@@ -116,7 +119,7 @@ internal sealed class SlotSender(
 
             while (!Planted.Is(PlantedFault.TakenWithoutChecksum))
             {
-                (byte[] records, bool isAll, bool hasFailed) = await own.InspectAsync(_ => (export.Next(options.ChunkBytes), export.IsCaughtUp, export.HasFailed)).ConfigureAwait(false);
+                (byte[] records, bool isAll, bool hasFailed) = await ReadAsync(own, export, isLast: true).ConfigureAwait(false);
                 if (hasFailed) return "this node's data was replaced while the slot was being sent";
                 if (records.Length > 0 && await SendAsync(convoy, target, begin, chunk++, isHanded: true, records).ConfigureAwait(false) is not MoveAnswer.Done and var not) return Words(not);
                 if (isAll) break;
@@ -127,12 +130,27 @@ internal sealed class SlotSender(
             answer = await InsistAsync(convoy, stream, CallKind.ImportOwn, target, takeOver.Encode()).ConfigureAwait(false);
             if (answer != MoveAnswer.Owned) return Words(answer);
         }
+        catch (ColdValueException failure)
+        {
+            return failure.Message;
+        }
         finally
         {
             await EndAsync(own, export).ConfigureAwait(false);
         }
 
         return await ConfirmAsync(convoy, slot, target, epoch, begun).ConfigureAwait(false);
+    }
+
+    /// <summary>Reads the next records. Their cold values are read outside the step.</summary>
+    private async Task<(byte[] Records, bool IsDone, bool HasFailed)> ReadAsync(Replica own, SlotExport export, bool isLast)
+    {
+        using var gaps = new ColdReads();
+        (byte[] Records, bool, bool) read = await own.InspectAsync(_ =>
+            (export.Next(options.ChunkBytes, gaps), isLast ? export.IsCaughtUp : export.IsNearlyCaughtUp, export.HasFailed))
+            .ConfigureAwait(false);
+        if (!gaps.IsEmpty) await own.WaitForDiskAsync(() => gaps.Fill(read.Records)).ConfigureAwait(false);
+        return read;
     }
 
     private string? WhyHeld() => IsHeld ? "a backup is being taken; the move continues after it" : null;
@@ -250,7 +268,7 @@ internal sealed class SlotSender(
     private static string Words(MoveAnswer answer) => answer switch
     {
         MoveAnswer.Later => "the target shard cannot accept the slot now. Its leader is changing, "
-            + "its memory or disk is nearly full, or it still has an old copy of the slot. See /readyz on that shard",
+            + "its memory or disk is too full for the slot, or it still has an old copy of the slot. See /readyz on that shard",
         MoveAnswer.BeginAnew => "the target shard asks to restart the slot's transfer",
         MoveAnswer.None => "the leader of the target shard does not answer",
         MoveAnswer.HasCopy => "the target shard still has an earlier copy of the slot. If this persists, see /readyz on that shard",

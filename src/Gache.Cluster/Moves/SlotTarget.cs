@@ -69,10 +69,17 @@ internal sealed class SlotTarget(Func<Replica?> replica, Func<IReadOnlyList<Shar
             ? "the source shard was declared lost"
             : null;
 
+    /// <summary>A backlog takes disk space in the log and in a snapshot. Then the next snapshot and the log of a drain must fit.</summary>
+    private static bool HasDiskFor(ReplicaStatus status, long backlogBytes) =>
+        backlogBytes == 0
+        || status.FreeDiskBytes + status.PastBytes > (4 * backlogBytes) + (2 * (status.StoreBytes + status.OverflowBytes));
+
     private Task<MoveAnswer> CarryOutAsync(Convoy convoy, SlotCommand command, ReadOnlyMemory<byte> body) => command.Kind switch
     {
         CommandKind.BeginImport or CommandKind.Import
             when !convoy.Replica.Status.HasRoomForSlots && command.Checksum != SlotCommand.Handed => Task.FromResult(MoveAnswer.Later),
+        CommandKind.BeginImport when command.Checksum != SlotCommand.Handed && !HasDiskFor(convoy.Replica.Status, (long)command.Number) =>
+            Task.FromResult(MoveAnswer.Later),
         CommandKind.BeginImport => BeginAsync(convoy, command),
         CommandKind.Import => ProposeAsync(convoy, command, body[ShardId.Size..].ToArray(), otherwise: MoveAnswer.BeginAnew),
         CommandKind.TakeOver => ProposeAsync(convoy, command, command.Encode(), otherwise: MoveAnswer.BeginAnew),

@@ -54,7 +54,7 @@ internal sealed class StoredDocuments(KeyValueStore store, bool isOfSearch = fal
         (items, Expires) = (null, false);
         if (!TryFind(out ValueRef value)) return false;
         CollectionHead? head = value.Head;
-        if ((head?.Kind ?? new PackedValue(value.Bytes).Kind) != (asJson ? ValueKind.Json : ValueKind.Hash)) return false;
+        if ((head?.Kind ?? value.Kind) != (asJson ? ValueKind.Json : ValueKind.Hash)) return false;
         Expires = value.Expires || head is { HasExpiringFields: true };
         Revision = value.Revision;
         if (asJson || head is null) return true;

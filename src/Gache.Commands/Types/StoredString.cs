@@ -16,13 +16,13 @@ internal ref struct StoredString
 
     private readonly CommandContext context;
     private readonly ReadOnlyMemory<byte> key;
-    private readonly ReadOnlySpan<byte> value;
+    private readonly StoredBytes value;
     private Collection? items;
 
     private StoredString(CommandContext context, ReadOnlyMemory<byte> key, StoredKey found)
     {
         (this.context, this.key, Exists) = (context, key, found.Exists);
-        value = found.Value;
+        value = found.Bytes;
         if (found.Head is not null) items = context.Keys.Open(key, ValueKind.String);
     }
 
@@ -54,14 +54,14 @@ internal ref struct StoredString
     {
         if (items is not null) return new StringPieces(items, start, end);
         context.Keys.Spend(end - start);
-        return new StringPieces(value, start, end);
+        return new StringPieces(value.Span, start, end);
     }
 
     /// <summary>Returns the first bytes, or all. Those of items are copied; they are empty if the command is refused.</summary>
     public readonly ReadOnlySpan<byte> Read(int maxBytes = int.MaxValue)
     {
         int length = Math.Min(maxBytes, Length);
-        if (items is null) return value[..length];
+        if (items is null) return value.Span[..length];
         context.Keys.Spend(length);
         if (length > MaxSmallBytes && !context.Stored.MayAllocate(length)) return default;
         byte[] bytes = new byte[length];
@@ -83,7 +83,7 @@ internal ref struct StoredString
         int end = Math.Min(offset + buffer.Length, Length);
         if (items is null)
         {
-            if (offset < end) value[offset..end].CopyTo(buffer);
+            if (offset < end) value.Span[offset..end].CopyTo(buffer);
             return;
         }
 
@@ -99,7 +99,7 @@ internal ref struct StoredString
     /// <summary>Writes the bytes from a start up to, but without, an end as the reply.</summary>
     public readonly void Reply(int start, int end)
     {
-        if (items is null) context.Reply.Bulk(value[start..end]);
+        if (items is null) context.Reply.Bulk(value.Span[start..end]);
         else ReplyItems(start, end);
     }
 
@@ -134,7 +134,7 @@ internal ref struct StoredString
         if (!takesItems && context.Keys.TryPatch(key, (int)offset, part)) return true;
         if (items is null)
         {
-            if (!StringDraft.TryBegin(context, value, takesItems ? 0 : end, out StringDraft draft)) return false;
+            if (!StringDraft.TryBegin(context, value.Span, takesItems ? 0 : end, out StringDraft draft)) return false;
             if (!takesItems)
             {
                 part.CopyTo(draft.Bytes[(int)offset..]);

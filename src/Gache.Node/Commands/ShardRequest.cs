@@ -8,11 +8,13 @@ using Gache.Node.Tracking;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;
+using Gache.Replication.Overflow;
 using Gache.Replication.Reads;
 using Gache.Replication.Requests;
 using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Effects;
+using Gache.Store.Overflow;
 using Gache.Store.Slots;
 
 namespace Gache.Node.Commands;
@@ -48,6 +50,7 @@ internal sealed class ShardRequest : StoreRequest
     private ItemWaits? waits;
     private PendingSearch? search;
     private ScriptTrace? trace; // only while somebody monitors
+    private Refusal? unreadable;
     private bool hasRenamed; // the last call, across slots
 
     /// <summary>Creates the request.</summary>
@@ -245,6 +248,11 @@ internal sealed class ShardRequest : StoreRequest
             for (int i = 0; i < due?.Count; i++) mustYield |= due[i].AreMissingIn(keys) && !keys.IsRefused;
             if (mustYield) keys.Refuse(CommandEnd.Failed);
         }
+        catch (ColdValueException failure)
+        {
+            unreadable = ColdWatch.RefusalOf(failure);
+            keys.Refuse(CommandEnd.Unreadable);
+        }
         catch (Exception fault) when (fault is not InvariantBrokenException)
         {
             if (!keys.IsRefused) Parts.Failed(fault); // after a refusal, a function misses its own changes
@@ -334,6 +342,7 @@ internal sealed class ShardRequest : StoreRequest
             CommandEnd.NoSpace => (ShardResult.Refused(noSpace ?? WouldFillMemory), null),
             CommandEnd.NoBacklogMemory => (ShardResult.Refused(Refusal.BacklogMemoryFull), null),
             CommandEnd.NoBacklogDisk => (ShardResult.Refused(Refusal.BacklogDiskFull), null),
+            CommandEnd.Unreadable => (ShardResult.Refused(unreadable!), null),
             CommandEnd.NoIndexSpace => (ShardResult.Refused(Refusal.IndexesFull), null),
             _ when reply == ReplyState.TooLarge => (default, RedisErrors.ReplyTooLarge(call.Options.MaxReplyBytes)),
             _ when reply == ReplyState.NoMemory => (WithoutMemory(from), null),

@@ -7,6 +7,8 @@ using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
+using Gache.Replication;
+using Gache.Replication.Overflow;
 using Gache.Replication.Snapshots;
 using Gache.Store;
 using Gache.Store.Commands;
@@ -33,7 +35,8 @@ public sealed record ReplicaStart(
     /// <exception cref="LogForeignException">The log belongs to another shard or node.</exception>
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public static ReplicaStart Open(
-        IFileSystem files, DataFolder folder, FolderIdentity identity, LogOptions logOptions, RaftOptions raftOptions, Random random)
+        IFileSystem files, DataFolder folder, FolderIdentity identity, LogOptions logOptions, RaftOptions raftOptions, Random random,
+        ReplicaOptions? replica = null)
     {
         folder.CreateNodeFolders(identity.Node);
         var snapshots = new SnapshotFolder(files, folder.SnapshotsOf(identity.Node), identity.Shard);
@@ -48,6 +51,7 @@ public sealed record ReplicaStart(
 
             // Without its last vote, it could vote twice in one term.
             if (recovered.MayLackHardState && !IsAlone(core)) throw recovered.Passed!;
+            if (replica is not null) ColdWatch.Follow(store, replica.MaxStoreBytes, replica.Settings, core);
             long snapshotBytes = LoadSnapshot(store, snapshots, recovered, folder.SnapshotsOf(identity.Node), damages);
             snapshots.DeleteLater(recovered.Snapshot?.Index ?? 0);
             return new ReplicaStart(core, log, store, snapshots, snapshotBytes, recovered) { Damages = damages };
@@ -69,7 +73,8 @@ public sealed record ReplicaStart(
     /// </exception>
     /// <exception cref="FileFailedException">The disk failed.</exception>
     public static ReplicaStart OpenOrStaySilent(
-        IFileSystem files, DataFolder folder, FolderIdentity identity, LogOptions logOptions, RaftOptions raftOptions, Random random)
+        IFileSystem files, DataFolder folder, FolderIdentity identity, LogOptions logOptions, RaftOptions raftOptions, Random random,
+        ReplicaOptions? replica = null)
     {
         try
         {
@@ -77,7 +82,7 @@ public sealed record ReplicaStart(
                 throw new LogDamagedException(
                     folder.LogOf(identity.Node), 0,
                     $"{folder.Location} says that this is node {identity.Node} of shard {identity.Shard}, but its log is missing");
-            return Open(files, folder, identity, logOptions, raftOptions, random);
+            return Open(files, folder, identity, logOptions, raftOptions, random, replica);
         }
         catch (LogDamagedException damage) when (MembersFile.Read(folder, identity.Node) is { } known
             && known.HasOtherVoters(identity.Node))

@@ -33,6 +33,9 @@ internal enum NodeQuestion : byte
     /// <summary>Lets the counters of INFO begin at zero.</summary>
     ResetStatistics = 18,
 
+    /// <summary>Asks whether the node could hold the values of <c>--overflow</c> in memory.</summary>
+    OverflowFits = 19,
+
     /// <summary>Returns hot and large keys, commands and clients, and keeps the node sampling.</summary>
     Top = 20,
 

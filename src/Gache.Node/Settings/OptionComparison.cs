@@ -51,13 +51,15 @@ internal sealed class OptionComparison(LiveSettings live, Router router, Func<IS
     }
 
     /// <summary>Makes a value the cluster's if the members of its first shard agree on it, and no other shard holds another one.</summary>
-    public void PublishAgreed()
+    /// <param name="kept">An option whose value must stay as it is; null for none.</param>
+    public void PublishAgreed(ClusterOption? kept = null)
     {
         if (shard()?.Status is not { IsLeaderHeard: true, HasCaughtUp: true, FeatureLevel: >= FeatureLevels.Fifth } status) return;
         if (router.Cluster?.View.Founders.Contains(status.Shard) is false) return;
         ClusterSettings known = live.Known.Cluster;
         SettingValues own = live.Own.In(known);
-        IEnumerable<ClusterOption> changed = ClusterOption.All.Where(option => option.Write(own) != option.ValueIn(known));
+        IEnumerable<ClusterOption> changed =
+            ClusterOption.All.Where(option => option != kept && option.Write(own) != option.ValueIn(known));
         live.Publish(changed.Where(option => IsAgreed(option) && IsUnopposed(option)), router.Time.GetUtcNow());
 
         // A shard that is not heard may run with another value. Its next new member would take this one, and might evict its keys.
@@ -83,7 +85,8 @@ internal sealed class OptionComparison(LiveSettings live, Router router, Func<IS
         {
             if (own.Traits.HasFlag(NodeTraits.DemandsPassword) && node.Traits.HasFlag(NodeTraits.IsOpen))
                 return $"its node at {node.ApiAddress} has no password. Restart that node with --requirepass or --requirepass-file";
-            if (OptionTexts.Differences(own.Options, node.Options, ClusterOption.Mode, ClusterOption.Evict) is { Length: > 0 } text)
+            if (OptionTexts.Differences(own.Options, node.Options, ClusterOption.Mode, ClusterOption.Evict, ClusterOption.Overflow)
+                is { Length: > 0 } text)
                 return $"its node at {node.ApiAddress} has different options than this node ({own.ApiAddress}): {text}. "
                     + "Give all nodes the same values";
         }

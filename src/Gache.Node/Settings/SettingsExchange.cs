@@ -41,6 +41,7 @@ internal sealed class SettingsExchange : IDisposable
         (this.live, this.router, this.nodes, this.shard) = (live, router, nodes, shard);
         Options = new OptionComparison(live, router, shard);
         Capacity = new StoreCapacity(live, nodes);
+        Overflow = new OverflowChange(live, router, nodes, shard);
         nodes.ReplyLaterTo(NodeQuestion.MergeSettings, ReplyAsync);
     }
 
@@ -49,6 +50,9 @@ internal sealed class SettingsExchange : IDisposable
 
     /// <summary>Finds the nodes that cannot hold a limit of the store.</summary>
     public StoreCapacity Capacity { get; }
+
+    /// <summary>Keeps the list of <c>--overflow</c> from becoming shorter while values need it.</summary>
+    public OverflowChange Overflow { get; }
 
     /// <summary>True if some shard is known to be below feature level 4. Its log cannot hold settings.</summary>
     public bool HasEarlierLevels => Shards().Any(IsOfEarlierLevel);
@@ -156,7 +160,7 @@ internal sealed class SettingsExchange : IDisposable
 
     private async Task CompareAsync()
     {
-        Options.PublishAgreed();
+        Options.PublishAgreed(kept: await Overflow.MustKeepOptionAsync().ConfigureAwait(false) ? ClusterOption.Overflow : null);
         if (FindPartner() is { } peer && IsDue(peer))
         {
             ClusterSettings sent = live.Known.Cluster;

@@ -186,7 +186,7 @@ internal class NodeParts
     /// <summary>Returns the alarms that neither the shard nor the cluster raises.</summary>
     protected virtual IEnumerable<Alarm> OtherAlarms()
     {
-        Alarm?[] single = [Access?.Alarm, SettingsExchange.Capacity.Alarm, Channels.Alarm];
+        Alarm?[] single = [Access?.Alarm, SettingsExchange.Capacity.Alarm, SettingsExchange.Overflow.Alarm, Channels.Alarm];
         IEnumerable<Alarm?> ofArchives = Live.Archives.Select(archive => archive.AlarmAt(Router.Time.GetUtcNow()));
         return SettingsExchange.Options.Alarms().Concat(SettingsExchange.Options.Inherited())
             .Concat(Settings.Alarms()).Concat(single.Concat(ofArchives).OfType<Alarm>());

@@ -144,6 +144,12 @@ internal sealed class ConfigChange(RedisSession session)
             return;
         }
 
+        if (await exchange.Overflow.WhyNotAsync(changes).ConfigureAwait(false) is { } needed)
+        {
+            reply.Error(Failed("overflow", $"{needed}. Let the workers drain the queues before you shorten the list"));
+            return;
+        }
+
         var jsonSwitch = new JsonSwitch(session);
         long? json = changes.ValueOf(SettingId.Json);
         if (json is not null && await jsonSwitch.CheckAsync(turnsOn: json == 1).ConfigureAwait(false) is { } obstacle)

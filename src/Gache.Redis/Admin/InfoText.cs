@@ -148,6 +148,9 @@ internal sealed class InfoText
         Size("used_memory_rss", Environment.WorkingSet);
         Size("used_memory_peak", status?.PeakStoreBytes ?? 0);
         Line("used_memory_dataset", status?.StoreBytes ?? 0);
+        Line("overflow_bytes", status?.OverflowBytes ?? 0);
+        Line("overflow_disk_bytes", status?.ColdBytes ?? 0);
+        Line("overflow_disk_reads", status?.ColdReads ?? 0);
         Size("used_memory_lua", server.Scripts.Bytes); // between runs the interpreter keeps only compiled scripts
         Size("maxmemory", status?.MaxStoreBytes ?? 0);
         Size("used_memory_scripts", server.Scripts.Bytes);

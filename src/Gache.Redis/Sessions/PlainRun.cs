@@ -239,8 +239,8 @@ internal sealed class PlainRun(RedisHost host)
         int ended = 0;
         for (long held = 0; ended < operations.Count && held <= host.Settings.MaxHeldBytes; held += operations[ended++].Result.Value.Length)
         {
-            bool lacksMemory = ended > 0 && reads[ended].Refusal is { } refusal && refusal == reads.NoRoom; // they are read again later
-            if (lacksMemory || NeedsFunction(reads[ended]) || !TryEnd(operations[ended], reads[ended])) break;
+            bool isReadLater = ended > 0 && reads[ended].Refusal is { } why && (why == reads.NoRoom || why == KeyReads.PackedEnough);
+            if (isReadLater || NeedsFunction(reads[ended]) || !TryEnd(operations[ended], reads[ended])) break;
         }
 
         for (int i = ended; i < operations.Count; i++) reads[i].Dispose();

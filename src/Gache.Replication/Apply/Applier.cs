@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Log;
 using Gache.Replication.Checksums;
+using Gache.Replication.Overflow;
 using Gache.Replication.Past;
 using Gache.Replication.Proposals;
 using Gache.Replication.Requests;
@@ -147,14 +148,14 @@ internal sealed class Applier(
         {
             Entry entry = index == first.Index ? first : cached.Remove(index, out Entry known) ? known : backlog.Take(index, last);
             Invariant.Holds(entry.Term == first.Term, $"entry {index} of term {entry.Term} is in a group of term {first.Term}");
-            longRun = (entry, longRun.Bytes + entry.Weight, store.Apply(index, entry.Payload.Span));
+            longRun = (entry, longRun.Bytes + entry.Weight, SegmentValues.Apply(store, state.Log, entry));
         }
     }
 
     private void Apply(in Entry entry)
     {
         ApplyResult result = default;
-        if (entry.Kind == EntryKind.Command) result = store.Apply(entry.Index, entry.Payload.Span);
+        if (entry.Kind == EntryKind.Command) result = SegmentValues.Apply(store, state.Log, entry);
         else store.ApplyNothing(entry.Index);
         Applied(entry, result, entry.Weight);
     }

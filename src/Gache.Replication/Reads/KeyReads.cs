@@ -31,7 +31,7 @@ public sealed class KeyReads
     /// <summary>Creates an empty object.</summary>
     public KeyReads() => Operation = new KeyReadsOperation(this);
 
-    /// <summary>The answer for a key that was not read, because the keys before it took long to pack (P10). Ask for it again.</summary>
+    /// <summary>The answer for a key that was not read, because those before it took long to pack or to load (P10). Ask again.</summary>
     public static Refusal PackedEnough { get; } = new(RefusalCode.Overloaded, "too many collections are being read at the same time");
 
     /// <summary>See <see cref="ReadTerms.MaxPackedBytes"/>.</summary>

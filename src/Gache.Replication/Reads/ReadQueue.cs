@@ -1,10 +1,12 @@
 using Gache.Primitives;
 using Gache.Raft;
+using Gache.Replication.Overflow;
 using Gache.Replication.Requests;
 using Gache.Replication.Transport;
 using Gache.Replication.Waiting;
 using Gache.Store;
 using Gache.Store.Effects;
+using Gache.Store.Overflow;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
 using Gache.Store.Time;
@@ -229,6 +231,20 @@ internal sealed class ReadQueue(
     /// <param name="now">Returns the present.</param>
     /// <param name="checksExpiry">False for a stale read, and after a time entry that was proposed later than the read arrived.</param>
     private void Serve(RoundOperation read, Func<Moment> now, bool checksExpiry)
+    {
+        try
+        {
+            ServeOrThrow(read, now, checksExpiry);
+        }
+        catch (ColdValueException failure) // a read changes nothing, so the replica can go on
+        {
+            running = null;
+            read.DropAnswer();
+            answers.Refuse(read, ColdWatch.RefusalOf(failure));
+        }
+    }
+
+    private void ServeOrThrow(RoundOperation read, Func<Moment> now, bool checksExpiry)
     {
         store.BeginRead();
         keys.Unapplied?.BeginRead();

@@ -8,7 +8,7 @@ internal sealed class Shrinkage(StepState state)
     /// <summary>A leader waits so long before each snapshot. By then its followers wait for the same fixed index.</summary>
     private const long LeaderWaitTicks = 300;
 
-    private long peakBytes = state.Store.ContentBytes;
+    private long peakBytes = state.Store.DataBytes;
     private int snapshots; // since the state is small
     private long sinceTick;
 

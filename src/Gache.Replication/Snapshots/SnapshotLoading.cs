@@ -1,5 +1,6 @@
 using Gache.Log.Snapshots;
 using Gache.Primitives;
+using Gache.Replication.Overflow;
 using Gache.Store;
 using Gache.Store.Snapshots;
 
@@ -14,18 +15,18 @@ internal static class SnapshotLoading
     public static void Into(KeyValueStore store, SnapshotReader reader)
     {
         store.Clear();
-        store.BeginRestore(ReadHead(reader));
-        if (reader.Length < LeastToReadAhead)
+        var values = new SnapshotValues();
+        try
         {
-            while (reader.TryReadChunk(out ReadOnlyMemory<byte> chunk)) store.RestoreChunk(chunk.Span);
+            store.BeginRestore(ReadHead(reader), values);
+            if (store.Cold.IsOn) values.Complete(reader.OpenAgain());
+            ReadChunks(store, reader, values);
+            store.FinishRestore(reader.Head.Checksum);
         }
-        else
+        finally
         {
-            using var ahead = new ChunksAhead(reader);
-            while (ahead.TryTake(out ReadOnlySpan<byte> chunk)) store.RestoreChunk(chunk);
+            values.Release();
         }
-
-        store.FinishRestore(reader.Head.Checksum);
     }
 
     /// <summary>Reads the first chunks, which describe the state.</summary>
@@ -42,5 +43,26 @@ internal static class SnapshotLoading
         Invariant.Holds(headReader.IsValid, $"the state's head in {reader.Path} cannot be read");
         Invariant.Holds(head.AppliedIndex == reader.Head.Mark.Index, $"{reader.Path} holds the state at {head.AppliedIndex}");
         return head;
+    }
+
+    private static void ReadChunks(KeyValueStore store, SnapshotReader reader, SnapshotValues values)
+    {
+        long offset = reader.Offset;
+        if (reader.Length < LeastToReadAhead)
+        {
+            while (reader.TryReadChunk(out ReadOnlyMemory<byte> chunk)) Restore(chunk.Span);
+        }
+        else
+        {
+            using var ahead = new ChunksAhead(reader);
+            while (ahead.TryTake(out ReadOnlySpan<byte> chunk)) Restore(chunk);
+        }
+
+        void Restore(ReadOnlySpan<byte> chunk)
+        {
+            values.AddChunk(offset + SnapshotWriter.FrameBytes);
+            offset += SnapshotWriter.FrameBytes + chunk.Length;
+            store.RestoreChunk(chunk);
+        }
     }
 }

@@ -87,8 +87,9 @@ internal sealed class SnapshotSchedule
     /// <summary>Records that everything up to a fixed index is applied, and begins a snapshot there if one is due.</summary>
     public void AtFixedIndex(ulong index)
     {
-        lastFixed = (state.NowTick, store.Bytes, 0);
+        lastFixed = (state.NowTick, StateBytes, 0);
         isFixedIndexDue = false;
+        isDue |= store.Cold.WantsSnapshot && MayTry; // the leader comes here once after a new list, perhaps before the next look
         BeginAt(index);
     }
 
@@ -121,9 +122,8 @@ internal sealed class SnapshotSchedule
 
         // On a nearly full disk a snapshot makes room, if the log is long enough or the state became smaller.
         bool makesRoom = space.IsOwnLow && (log.BytesSinceSnapshot > WorthwhileLogBytes || space.ExpectedSnapshotBytes < taker.LastSizeBytes / 8 * 7);
-        makesRoom |= shrinkage.WantsSnapshot(store.ContentBytes);
-        bool mayTry = isWritable && state.Since(lastFailure.Tick) >= lastFailure.PauseTicks && !HadNoRoomForLess();
-        isDue = mayTry && (files.WantsSnapshot || makesRoom || BytesToReplay > AfterBytes());
+        makesRoom |= shrinkage.WantsSnapshot(store.DataBytes);
+        isDue = MayTry && (IsWanted || makesRoom || BytesToReplay > AfterBytes());
         if (isNeededNow)
         {
             isDue = true;
@@ -141,7 +141,7 @@ internal sealed class SnapshotSchedule
     public void LeadToFixedIndex()
     {
         ulong beyond = core.LastIndex % options.ChecksumEvery;
-        bool needsLaterIndex = (shrinkage.NeedsSecond || files.WantsSnapshot) && core.LastIndex == core.SnapshotIndex;
+        bool needsLaterIndex = (shrinkage.NeedsSecond || IsWanted) && core.LastIndex == core.SnapshotIndex;
         if (!core.TakesProposals || (beyond == 0 && !needsLaterIndex)) return;
         if (core.LastIndex / options.ChecksumEvery != state.AppliedIndex / options.ChecksumEvery) return; // one is on its way already
         ulong count = Math.Min(options.ChecksumEvery - beyond, (ulong)options.MaxBatchEntries);
@@ -190,7 +190,7 @@ internal sealed class SnapshotSchedule
 
     /// <summary>Returns true if a snapshot was given up on a nearly full disk, and since then neither more space became free nor the state shrank by
     /// an eighth.</summary>
-    private bool HadNoRoomForLess() => space.IsOwnLow && givenUpForRoom is { } tried && space.FreeBytes <= tried.Free && store.ContentBytes > tried.Content / 8 * 7;
+    private bool HadNoRoomForLess() => space.IsOwnLow && givenUpForRoom is { } tried && space.FreeBytes <= tried.Free && store.DataBytes > tried.Content / 8 * 7;
 
     /// <summary>Returns true if other members may be waiting for a fixed index. The leader does not know when their snapshots are due. So a fixed
     /// index comes at least as often as the lengths differ at which the members take theirs.</summary>
@@ -208,8 +208,15 @@ internal sealed class SnapshotSchedule
     {
         long lowForTicks = state.Since(space.LowSinceTick);
         if (lowForTicks < LowForTicks) return false;
-        return lastFixed.Tick - space.LowSinceTick < lowForTicks / 2 || store.Bytes < lastFixed.StoreBytes - (lastFixed.StoreBytes / LengthParts);
+        return lastFixed.Tick - space.LowSinceTick < lowForTicks / 2 || StateBytes < lastFixed.StoreBytes - (lastFixed.StoreBytes / LengthParts);
     }
+
+    private long StateBytes => store.Bytes + store.Cold.ListedBytes;
+
+    /// <summary>True if a snapshot is needed although no entry may have come since the last one.</summary>
+    private bool IsWanted => files.WantsSnapshot || store.Cold.WantsSnapshot;
+
+    private bool MayTry => state.ReadOnlyBecause is null && state.Since(lastFailure.Tick) >= lastFailure.PauseTicks && !HadNoRoomForLess();
 
     // A splice has few bytes in the log, but a start must make its whole value again. Without this share, a busy queue would slow starts.
     private long BytesToReplay => log.BytesSinceSnapshot + ((store.DerivedBytes - derivedBeforeSnapshot) / DerivedBytesPerLogByte);
@@ -244,8 +251,8 @@ internal sealed class SnapshotSchedule
     {
         if (!isDue || taker.IsBusy || index <= core.SnapshotIndex || core.TermAt(index) is not { } term) return;
         isDue = false;
-        begunWith = (space.FreeBytes, store.ContentBytes);
-        taker.Begin(store, new SnapshotMark(index, term, core.ConfigurationAt(index)), durableMark, Math.Max(store.Bytes, taker.LastSizeBytes));
+        begunWith = (space.FreeBytes, store.DataBytes);
+        taker.Begin(store, new SnapshotMark(index, term, core.ConfigurationAt(index)), durableMark, Math.Max(StateBytes, taker.LastSizeBytes));
     }
 
     private void Taken(SnapshotMark mark, long bytes)

@@ -1,7 +1,9 @@
 using Gache.Log.Snapshots;
 using Gache.Primitives;
 using Gache.Raft.Log;
+using Gache.Replication.Overflow;
 using Gache.Store;
+using Gache.Store.Overflow;
 using Gache.Store.Snapshots;
 
 namespace Gache.Replication.Snapshots;
@@ -30,6 +32,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
     private SnapshotCapture? capture;
     private SnapshotMark? mark;
     private SnapshotWriter? writer; // used only by the background thread
+    private SnapshotValues? values; // null unless values may be cold. Until it is complete it has no file to close
     private int queuedChunks;
     private bool isFinishing;
     private bool wasOvertaken; // the last snapshot was given up, because too much changed before it was written
@@ -68,7 +71,8 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
         isFinishing = false;
         bytesATick = Math.Max(LeastBytesATick, expectedBytes / MostTicks);
         allowed = 0;
-        SnapshotCapture begun = capture = store.BeginSnapshot(MaxPreimageBytes);
+        values = store.Cold.IsOn ? new SnapshotValues() : null;
+        SnapshotCapture begun = capture = store.BeginSnapshot(MaxPreimageBytes, values);
         var head = new SnapshotFileHead(folder.Shard, at, begun.Head.FeatureLevel, begun.Head.Checksum, begun.Head.StoreTimeMilliseconds);
         var stateHead = new ByteWriter();
         begun.Head.WriteTo(stateHead);
@@ -117,7 +121,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
             while (queuedChunks < MaxQueuedChunks && !unfinished.IsComplete && (allowed > 0 || isUrgent || wasOvertaken || unfinished.IsFilling))
             {
                 byte[] buffer = buffers.TryPop(out byte[]? free) ? free : new byte[SnapshotCapture.ChunkBytes];
-                int length = unfinished.Fill(buffer);
+                int length = unfinished.Fill(buffer, out ColdReads? cold);
                 if (length == 0)
                 {
                     buffers.Push(buffer);
@@ -126,7 +130,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
 
                 FilledBytes += length;
                 if (allowed > 0) allowed -= length; // chunks that could not wait leave no debt, for which the snapshot would pause later
-                QueueChunk(buffer, length);
+                QueueChunk(buffer, length, cold, values);
             }
         }
 
@@ -141,7 +145,14 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
         if (mark is not null && !isFinishing) GiveUp(why);
     }
 
-    private void QueueChunk(byte[] buffer, int length) => Queue(() => writer!.Append(buffer.AsSpan(0, length)), buffer);
+    private void QueueChunk(byte[] buffer, int length, ColdReads? cold, SnapshotValues? places) => Queue(
+        () =>
+        {
+            SnapshotCapture.Complete(buffer.AsSpan(0, length), cold);
+            places?.AddChunk(writer!.Length + SnapshotWriter.FrameBytes);
+            writer!.Append(buffer.AsSpan(0, length));
+        },
+        buffer);
 
     private void Queue(Action work, byte[]? buffer = null)
     {
@@ -162,16 +173,18 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
     private void Finish()
     {
         isFinishing = true;
-        SnapshotMark finished = mark!;
+        (SnapshotMark finished, SnapshotValues? places) = (mark!, values);
         background.Run(() =>
         {
             long length = 0;
             Exception? failure = Try(() =>
             {
-                writer!.Finish();
+                SnapshotFile durable = writer!.Finish();
                 length = writer.Length;
                 writer = null;
+                places?.Complete(folder.Open(durable));
             });
+            places?.Release();
             post(() =>
             {
                 isFinishing = false;

@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Backlogs;
 using Gache.Store.Effects;
+using Gache.Store.Eviction;
 
 namespace Gache.Replication.Space;
 
@@ -14,8 +15,11 @@ internal sealed class BacklogSpace(StepState state, SpaceWatch space)
     private readonly KeyValueStore store = state.Store;
     private (long Tick, string Text)? prefixes;
 
+    /// <summary>The keys that may pile up. The list in the log goes first: it stays in force while their values need it.</summary>
+    public CacheKeys? Keys => store.Cold.Keys ?? state.Settings.Values.Overflow;
+
     /// <summary>The limits of the next batch; null without <c>--overflow</c>.</summary>
-    public BacklogLimits? Limits => state.Settings.Values.Overflow is { } keys
+    public BacklogLimits? Limits => Keys is { } keys
         ? new BacklogLimits(keys, UsedBytes, space.MemoryBoundBytes, space.IsBacklogDiskShort, HasDiskReserve)
         : null;
 

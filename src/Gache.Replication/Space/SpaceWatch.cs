@@ -86,7 +86,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
     /// <summary>True if the shard can take slots of other shards.</summary>
     public bool HasRoomForSlots => !IsLow && store.Bytes * 10 < MemoryBoundBytes * 9 && store.IdempotencyCount * 10 < Answers.Limit * 9
-        && (store.Indexes is not { } indexes || Indexes.UsedBytes < indexes.MaxBytes / 10 * 9);
+        && !IsBacklogDiskShort && (store.Indexes is not { } indexes || Indexes.UsedBytes < indexes.MaxBytes / 10 * 9);
 
     /// <summary>True if some commands that need space cannot be proposed now. Nothing changes this while a batch is proposed.</summary>
     public bool IsShort => IsLow || IsFull;
@@ -217,7 +217,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
 
         // A drain may log each job once more, as when it moves to another list. Other keys get a second reserve of the log meanwhile.
         long drainBytes = (state.IsLoading ? 0 : store.SnapshotBytes) + options.ReservedDiskBytes;
-        IsBacklogDiskShort = IsOwnBacklogDiskShort = state.Settings.Values.Overflow is not null && SpareBytes + PastBytes < drainBytes;
+        IsBacklogDiskShort = IsOwnBacklogDiskShort = Backlog.Keys is not null && SpareBytes + PastBytes < drainBytes;
 
         // A group is in the log, and then in a snapshot. It may take a quarter of the reserve, so that a removal can free a full disk.
         long ofReserve = Math.Min(FreeBytes, options.ReservedDiskBytes) - (options.ReservedDiskBytes / 4 * 3);

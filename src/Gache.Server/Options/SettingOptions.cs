@@ -23,8 +23,8 @@ internal static class SettingOptions
             OptionValues.Evict)
         { MayRepeat = true }),
         (SettingId.Overflow, new("overflow", "LIST", "none",
-            "keys that may pile up, such as job queues: bull:,queue:,db2. Their producers are refused from 85 % of the memory on, "
-                + "so that workers and other keys keep the rest",
+            "keys that may pile up, such as job queues: bull:,queue:,db2. Their values above 2 KiB may leave memory. "
+                + "Their producers are refused from 85 % of the memory on, so that workers and other keys keep the rest",
             GiveOverflow)
         { MayRepeat = true }),
         (SettingId.MaxCommandTime, new("max-command-time", "TIME", "5s",

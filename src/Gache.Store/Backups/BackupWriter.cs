@@ -1,4 +1,7 @@
+using System.Buffers.Binary;
+using System.Runtime.InteropServices;
 using Gache.Primitives;
+using Gache.Store.Overflow;
 using Gache.Store.Settings;
 
 namespace Gache.Store.Backups;
@@ -11,6 +14,8 @@ public sealed class BackupWriter
 
     private readonly ByteWriter buffer = new(1 << 16);
     private uint checksum;
+    private ColdReads? gaps; // null unless a frame lacks values. That frame and the later ones have no checksum yet
+    private int firstUnsealed;
     private long sent;
     private int slots;
     private long keys;
@@ -29,7 +34,17 @@ public sealed class BackupWriter
     }
 
     /// <summary>The bytes that were written and not cleared. They are valid until the next write.</summary>
-    public ReadOnlyMemory<byte> Pending => buffer.WrittenMemory;
+    public ReadOnlyMemory<byte> Pending
+    {
+        get
+        {
+            Invariant.Holds(gaps is null, "a page of a backup is used before its cold values are read");
+            return buffer.WrittenMemory;
+        }
+    }
+
+    /// <summary>True if the store's owner must not wait for cold values. Call <see cref="ReadColdValues"/> after each page then.</summary>
+    public bool DefersColdValues { get; init; }
 
     /// <summary>The length of the whole backup so far, in bytes.</summary>
     public long Length => sent + buffer.Length;
@@ -41,18 +56,21 @@ public sealed class BackupWriter
         buffer.ClearAndTrim(MostKeptBytes);
     }
 
+    /// <summary>Reads the values that the pending bytes lack. It waits for the disk, and needs no store.</summary>
+    /// <exception cref="ColdValueException">A value cannot be read. The backup cannot go on.</exception>
+    public void ReadColdValues()
+    {
+        if (gaps is null) return;
+        gaps.Fill(MemoryMarshal.AsMemory(buffer.WrittenMemory).Span);
+        gaps = null;
+        for (int at = firstUnsealed; at < buffer.Length;) at = Seal(at);
+    }
+
     /// <summary>Writes records of a slot.</summary>
     /// <param name="slot">0 to 16,383.</param>
     /// <param name="isFirst">True if the slot begins here. Its earlier records do not count.</param>
     /// <param name="records">The records that <see cref="Moves.SlotExport"/> returned.</param>
-    public void WriteRecords(int slot, bool isFirst, ReadOnlySpan<byte> records)
-    {
-        int at = Begin(BackupFrameKind.Records);
-        buffer.WriteUInt16((ushort)slot);
-        buffer.WriteBoolean(isFirst);
-        buffer.WriteBytes(records);
-        End(at);
-    }
+    public void WriteRecords(int slot, bool isFirst, ReadOnlySpan<byte> records) => WriteRecords(slot, isFirst, records, cold: null);
 
     /// <summary>Writes that slots are complete.</summary>
     public void WriteSlots(in CopiedSlots copied)
@@ -98,6 +116,23 @@ public sealed class BackupWriter
         End(at);
     }
 
+    /// <summary>Writes records of a slot, and takes over their gaps.</summary>
+    internal void WriteRecords(int slot, bool isFirst, ReadOnlySpan<byte> records, ColdReads? cold)
+    {
+        int at = Begin(BackupFrameKind.Records);
+        buffer.WriteUInt16((ushort)slot);
+        buffer.WriteBoolean(isFirst);
+        if (cold is { IsEmpty: false })
+        {
+            if (gaps is null) (gaps, firstUnsealed) = (new ColdReads(), at);
+            gaps.TakeFrom(cold, buffer.Length);
+        }
+
+        buffer.WriteBytes(records);
+        End(at);
+        if (!DefersColdValues) ReadColdValues();
+    }
+
     private int Begin(BackupFrameKind kind)
     {
         int at = buffer.Length;
@@ -108,9 +143,16 @@ public sealed class BackupWriter
 
     private void End(int at)
     {
-        ReadOnlySpan<byte> body = buffer.Written[(at + BackupFormat.FrameHeadBytes)..];
-        checksum = BackupFormat.Checksum(checksum, body);
-        buffer.PatchUInt32(at, (uint)body.Length);
+        buffer.PatchUInt32(at, (uint)(buffer.Length - at - BackupFormat.FrameHeadBytes));
+        if (gaps is null) Seal(at);
+    }
+
+    /// <summary>Writes the checksum of a frame, which continues that of the frame before. Returns the end of the frame.</summary>
+    private int Seal(int at)
+    {
+        int length = BinaryPrimitives.ReadInt32LittleEndian(buffer.Written[at..]);
+        checksum = BackupFormat.Checksum(checksum, buffer.Written.Slice(at + BackupFormat.FrameHeadBytes, length));
         buffer.PatchUInt32(at + sizeof(uint), checksum);
+        return at + BackupFormat.FrameHeadBytes + length;
     }
 }

@@ -2,6 +2,7 @@ using Gache.Primitives;
 using Gache.Store.Blocks;
 using Gache.Store.Memory;
 using Gache.Store.Moves;
+using Gache.Store.Overflow;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
 
@@ -108,7 +109,8 @@ internal sealed class SlotsCapture
     {
         if (tree < 0) (tree, isFirst) = (slot, true);
         records.ClearAndTrim(PageBytes);
-        for (; tree < Trees.Count && TryWalkTree(maxBytes, ref recordsLeft); tree += Slot.Count)
+        using var gaps = new ColdReads();
+        for (; tree < Trees.Count && TryWalkTree(maxBytes, gaps, ref recordsLeft); tree += Slot.Count)
         {
             preimages.ForgetUpTo(tree, default);
             lastKeyLength = 0;
@@ -116,7 +118,7 @@ internal sealed class SlotsCapture
 
         if (records.Length > 0)
         {
-            target.WriteRecords(slot, isFirst, records.Written);
+            target.WriteRecords(slot, isFirst, records.Written, gaps);
             isFirst = false;
         }
 
@@ -132,7 +134,7 @@ internal sealed class SlotsCapture
     }
 
     /// <summary>Merges the present records of the tree with the old ones, which go first. Returns true at the end of the tree.</summary>
-    private bool TryWalkTree(int maxBytes, ref int recordsLeft)
+    private bool TryWalkTree(int maxBytes, ColdReads gaps, ref int recordsLeft)
     {
         if (table.Blocks.IsEmpty(tree) && preimages.Records.IsEmpty(tree)) return true;
         var present = default(BlockCursor);
@@ -144,7 +146,7 @@ internal sealed class SlotsCapture
             if (recordsLeft-- <= 0) return false;
             int order = present.IsAtEnd ? 1 : old.IsAtEnd ? -1 : present.Record.Key.SequenceCompareTo(old.Record.Key);
             BlockRecord record = order < 0 ? present.Record : old.Record;
-            if (!record.IsAbsent && !MovedRecords.TryAppend(records, new MovedRecord(tree, record), maxBytes)) return false;
+            if (!record.IsAbsent && !MovedRecords.TryAppend(records, tree, record, maxBytes, gaps)) return false;
             record.Key.CopyTo(lastKey);
             lastKeyLength = record.Key.Length;
             if (order <= 0) present.MoveNext();

@@ -129,8 +129,20 @@ internal readonly unsafe struct BlockRecord(byte* at, int length, int headBytes)
         }
     }
 
-    /// <summary>The value, inside or outside the block.</summary>
+    /// <summary>The value, inside or outside the block. A cold one is read from disk.</summary>
     public ReadOnlySpan<byte> Value => IsLarge ? Large.Bytes : Tail;
+
+    /// <summary>The value if it is in memory; empty for a cold one.</summary>
+    public ReadOnlySpan<byte> ResidentValue => !IsLarge ? Tail : Large.IsCold ? default : Large.Resident.Bytes;
+
+    /// <summary>The value if it may be a number; else empty. So apply reads no cold value to find that it is none.</summary>
+    public ReadOnlySpan<byte> NumberText => ValueLength <= DecimalText.MaxBytes ? Value : default;
+
+    /// <summary>The length of the value. It needs no read from disk.</summary>
+    public int ValueLength => IsLarge ? Large.Length : Tail.Length;
+
+    /// <summary>True if the value is only on disk.</summary>
+    public bool IsCold => IsLarge && Large.IsCold;
 
     /// <summary>The value of a record without flags. Most records have none.</summary>
     public ReadOnlySpan<byte> PlainValue => new(at + headBytes + KeyLength, length - headBytes - KeyLength);

@@ -9,7 +9,10 @@ namespace Gache.Store.Commands;
 /// <param name="Epoch">Hand and Keep: the epoch of the source's ownership. All others: the epoch of the new ownership.</param>
 /// <param name="Peer">The other shard.</param>
 /// <param name="Stream">The number of the stream. Each new attempt of a source has a higher number.</param>
-/// <param name="Number">Import: the number of the chunk, from 0. Release: the maximum number of records to delete. TakeOver: the source's revision counter.</param>
+/// <param name="Number">
+/// Import: the number of the chunk, from 0. Release: the maximum number of records to delete. TakeOver: the source's revision counter.
+/// BeginImport: the bytes of the slot's values that may leave memory; apply ignores them.
+/// </param>
 /// <param name="Checksum">
 /// TakeOver: the slot's checksum at the source. BeginImport and Import: <see cref="Handed"/> if the source has handed the slot over, else 0.
 /// </param>

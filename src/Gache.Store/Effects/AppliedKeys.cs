@@ -48,6 +48,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     private long work;
     private long maxWork = MaxCommandWork;
     private long workBefore; // of earlier commands
+    private (long Work, long Bytes) coldBefore; // the reads from disk before the series
 
     /// <inheritdoc/>
     public override ulong Date => ShowsHeldDate ? Now.Date : Now.RealDate;
@@ -74,7 +75,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public override bool HasScriptList => store.FeatureLevel >= FeatureLevels.Ninth;
 
     /// <summary>True if no further command may begin now, because the store's owner has other work.</summary>
-    public virtual bool IsFull => work >= MaxWork || meter.IsFull;
+    public virtual bool IsFull => work >= MaxWork || meter.IsFull || store.ColdWork - coldBefore.Work >= KeyValueStore.MaxPackingWork;
 
     /// <summary>The work of all commands since <see cref="Begin"/>.</summary>
     public long Work => work;
@@ -118,6 +119,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     public virtual void Begin(Moment now)
     {
         (Now, work, nextCheck) = (now, 0, WorkBetweenChecks);
+        coldBefore = (store.ColdWork, store.Cold.BlockingBytes);
         meter.Begin();
     }
 
@@ -388,8 +390,10 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
         if (Limits is not null) Measure(Limits, comingBytes: 0);
     }
 
-    private void Measure(CommandLimits limits, long comingBytes) =>
-        Refuse(IsLarge ? meter.CheckLarge(limits, store.ContentBytes, comingBytes) : meter.Check(limits, IsLong, comingBytes));
+    /// <summary>Values that were read from disk stay in memory until the step ends, so they count as allocations do.</summary>
+    private void Measure(CommandLimits limits, long comingBytes) => Refuse(IsLarge
+        ? meter.CheckLarge(limits, store.ResidentBytes, comingBytes)
+        : meter.Check(limits, IsLong, comingBytes + store.Cold.BlockingBytes - coldBefore.Bytes));
 
     private StoredKey StateOf(int slot, ValueRef value)
     {
@@ -398,7 +402,7 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
             (version, head) = (version.After(expired), hash with { Count = hash.Count - expired });
 
         ulong? expiresIn = value.Expires ? store.Remaining(slot, value.Due, Shown) : null;
-        return new(version, value.Bytes, expiresIn) { Head = head, Document = value.Document };
+        return new(version, default, expiresIn) { Bytes = value.Value, Head = head, Document = value.Document };
     }
 
     private void RefuseFor(int slot) =>
@@ -451,6 +455,9 @@ public enum CommandEnd
 
     /// <summary>The command makes indexed keys larger, and the search indexes are at their limit.</summary>
     NoIndexSpace,
+
+    /// <summary>The command needs a value that is only on disk, and that cannot be read.</summary>
+    Unreadable,
 
     /// <summary>The caller of the command's function has a reason of its own, or the function has a fault.</summary>
     Failed,

@@ -91,7 +91,7 @@ public abstract class Keyspace
 
     /// <summary>Returns the memory of a key and its items, in bytes; null if the key is missing.</summary>
     public virtual long? MemoryOf(ReadOnlyMemory<byte> key) =>
-        Find(key) is { Exists: true } found ? KeyMemory.OfKey(key.Length, found.Value.Length, found.ExpiresIn is not null) : null;
+        Find(key) is { Exists: true } found ? KeyMemory.OfKey(key.Length, found.Bytes.Length, found.ExpiresIn is not null) : null;
 
     /// <summary>Sets a key.</summary>
     /// <param name="key">The key.</param>
@@ -220,8 +220,11 @@ public readonly ref struct StoredKey(KeyVersion version, ReadOnlySpan<byte> valu
     /// <summary>The version of the key.</summary>
     public KeyVersion Version { get; } = version;
 
-    /// <summary>The value; empty if the key does not exist, or has a <see cref="Head"/>.</summary>
-    public ReadOnlySpan<byte> Value { get; } = value;
+    /// <summary>The value; empty if the key does not exist, or has a <see cref="Head"/>. A cold one is read from disk.</summary>
+    public ReadOnlySpan<byte> Value => Bytes.Span;
+
+    /// <summary>The same bytes, without a read from disk.</summary>
+    public StoredBytes Bytes { get; init; } = new(value);
 
     /// <summary>The head of the key's collection; null if it has an ordinary value.</summary>
     public CollectionHead? Head { get; init; }

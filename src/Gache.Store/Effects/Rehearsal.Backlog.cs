@@ -14,6 +14,9 @@ public sealed partial class Rehearsal
     /// <summary>The limits; null without that option.</summary>
     public BacklogLimits? Backlog { get; set; }
 
+    /// <summary>Returns true if the large values of a key may leave memory. The log must then have each of them whole.</summary>
+    private bool MayBeCold(ReadOnlyMemory<byte> key) => Store.Cold.Keys?.Contains(key.Span) is true;
+
     /// <summary>Notes the record that a key has before the present command changes it.</summary>
     private void NoteListed(int slot, ReadOnlySpan<byte> key)
     {
@@ -23,7 +26,7 @@ public sealed partial class Rehearsal
 
     private void CountListed(int slot, BlockRecord record, int sign)
     {
-        CollectionSize? size = record.IsHead ? CollectionHead.Parse(record.Value).Size : CollectionSize.Of(new PackedValue(record.Value));
+        CollectionSize size = record.IsHead ? CollectionHead.Parse(record.Value).Size : new StoredBytes(record).Size(out _);
         listed.Bytes += sign * KeyMemory.Of(table, slot, record);
         if (size is { Kind: ValueKind.List or ValueKind.SortedSet or ValueKind.Stream } jobs) listed.Items += sign * jobs.Count;
         if (size is { Kind: ValueKind.List } list) listed.ListItems += sign * list.Count;

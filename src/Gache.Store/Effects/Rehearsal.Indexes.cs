@@ -31,7 +31,7 @@ public sealed partial class Rehearsal
     /// <summary>Returns the memory of a key with its items, but without its expiry; 0 if no index takes it.</summary>
     private long IndexedBytesOf(ReadOnlySpan<byte> key, BlockRecord record) =>
         Indexed is null || !Store.Indexes!.Cover(key, KeyValueStore.KindOf(record)) ? 0
-        : key.Length + record.Value.Length + (record.IsHead ? CollectionHead.Parse(record.Value).ItemBytes : 0);
+        : key.Length + record.ValueLength + (record.IsHead ? CollectionHead.Parse(record.Value).ItemBytes : 0);
 
     /// <summary>Refuses the present command if it changes indexed values that it may not change now. An expiry is no such change.</summary>
     private void AdmitToIndexes(IndexedWrites limits)

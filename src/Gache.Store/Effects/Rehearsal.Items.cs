@@ -75,7 +75,10 @@ public sealed partial class Rehearsal
 
         if (Open(source, head.Kind) is not { } from || !TryReach(target, out int slot)) return;
         ulong due = DueOf(slot, target, expiry); // before the source goes, which may be the target
-        bool isSame = source.Span.SequenceEqual(target.Span), takesItems = isSame || (removesSource && slot == from.Slot);
+
+        // Items that enter or leave the list of --overflow are written anew. So they count for the memory at once.
+        bool isSame = source.Span.SequenceEqual(target.Span);
+        bool takesItems = isSame || (removesSource && slot == from.Slot && MayBeCold(source) == MayBeCold(target));
         if (takesItems && !Planted.Is(PlantedFault.RenamedHeadDropped))
         {
             Close(source);
@@ -89,7 +92,7 @@ public sealed partial class Rehearsal
         else if (takesItems) (to.Id, to.Items, to.Bytes, to.MayExpire) = (from.Id, from.Items, from.Bytes, from.MayExpire);
         else
         {
-            HasRenamedAcrossSlots |= removesSource;
+            HasRenamedAcrossSlots |= removesSource && slot != from.Slot;
             if (!TryCopyItems(from, to)) to.PutAll(from, 0, from.Items);
         }
 
@@ -135,7 +138,7 @@ public sealed partial class Rehearsal
         table.Blocks.Seek(collection.Tree, key, ref path);
         BlockRecord? old = undo.Keep(collection.Tree, key, path.IsFound ? path.Record : null);
         Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
-        long added = old is { } replaced ? value.Length - replaced.Value.Length : CollectionHead.BytesOfItem(key.Length, value.Length);
+        long added = old is { } replaced ? value.Length - replaced.ValueLength : CollectionHead.BytesOfItem(key.Length, value.Length);
         if (old is { Expires: true }) growth -= DueFields.BytesOf(key.Length);
         table.Set(ref path, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
         Note(collection, old is null ? 1 : 0, added);
@@ -197,7 +200,7 @@ public sealed partial class Rehearsal
             {
                 BlockRecord old = cursor.Path.Leaf[cursor.Path.IndexAt(0) + i];
                 Spend(WorkOfKeptByte * old.LengthWithKey);
-                Note(collection, -1, -CollectionHead.BytesOfItem(old.Key.Length, old.Value.Length));
+                Note(collection, -1, -CollectionHead.BytesOfItem(old.Key.Length, old.ValueLength));
             }
 
             undo.KeepRange(in cursor.Path, range);

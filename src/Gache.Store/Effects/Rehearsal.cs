@@ -164,7 +164,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     public override StoredKey Find(ReadOnlyMemory<byte> key)
     {
         StoredKey found = base.Find(key);
-        return hasPadding && changed.GetValueOrDefault(key).ValueBytes is { } length && length < found.Value.Length
+        return hasPadding && changed.GetValueOrDefault(key).ValueBytes is { } length && length < found.Bytes.Length
             ? new StoredKey(found.Version, found.Value[..length], found.ExpiresIn)
             : found;
     }
@@ -272,7 +272,9 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private ValueSplice? SpliceOf(int slot, ReadOnlyMemory<byte> key, ReadOnlySpan<byte> value)
     {
         if (Store.FeatureLevel < FeatureLevels.Sixth || !PackedValue.HasMagic(value)) return null;
-        return TryFind(slot, key, out BlockRecord old) && !old.IsHead ? ValueSplice.Between(old.Value, value) : null;
+        if (!TryFind(slot, key, out BlockRecord old) || old.IsHead) return null;
+        bool isLarge = Math.Max(old.ValueLength, value.Length) > BlockRecord.InlineBytesMax;
+        return isLarge && MayBeCold(key) ? null : ValueSplice.Between(old.Value, value);
     }
 
     /// <summary>Keeps the old record if the command changes it for the first time. Returns false if the command is refused.</summary>
@@ -314,7 +316,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         foreach ((ReadOnlyMemory<byte> key, ChangedKey change) in changed)
         {
             if (EntryBytes > MaxEntryBytes || IsRefused) break;
-            if (hasPadding && table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord wide) && change.ValueBytes < wide.Value.Length)
+            if (hasPadding && table.Blocks.TryFind(change.Slot, key.Span, out BlockRecord wide) && change.ValueBytes < wide.ValueLength)
                 table.Set(change.Slot, key.Span, wide.Revision, wide.Value[..change.ValueBytes.Value], wide.Due);
 
             growth -= change.OldBytes;
@@ -335,7 +337,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
                     changes += now.Value.Length / BytesOfOneChange;
                 }
                 else if (change.Kept is { Count: > 0 } kept) WriteDocumentSplice(key.Span, now, kept);
-                else Write(new KeyEffect(kind, key.Span) { Due = now.Due, Value = now.Value });
+                else Write(new KeyEffect(kind, key.Span) { Due = now.Due, Value = kind == EffectKind.SetDue ? default : now.Value });
             }
             else if (change.OldBytes > 0)
             {

@@ -102,10 +102,10 @@ public sealed class CacheKeys
     {
         ArgumentNullException.ThrowIfNull(other);
         return Prefixes.Any(own => other.Prefixes.Any(theirs => Covers(own, theirs) || Covers(theirs, own)));
-
-        static bool Covers(byte[] prefix, byte[] key) =>
-            prefix.Length == 0 ? !ReservedKeys.IsReserved(key) : key.AsSpan().StartsWith(prefix);
     }
+
+    /// <summary>Returns true if each key of this list is in another one, too. Null is the empty list.</summary>
+    public bool IsWithin(CacheKeys? other) => other is not null && Prefixes.All(own => other.Prefixes.Any(theirs => Covers(theirs, own)));
 
     /// <summary>Returns true if a stored key may be evicted, as far as its name tells.</summary>
     public bool Contains(ReadOnlySpan<byte> key)
@@ -118,6 +118,9 @@ public sealed class CacheKeys
 
     /// <summary>Returns the list in a form that is the same for all its spellings.</summary>
     public override string ToString() => text;
+
+    private static bool Covers(byte[] prefix, byte[] key) =>
+        prefix.Length == 0 ? !ReservedKeys.IsReserved(key) : key.AsSpan().StartsWith(prefix);
 
     private static (int Database, string Prefix) Split(string item)
     {

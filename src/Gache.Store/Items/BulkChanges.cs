@@ -79,7 +79,7 @@ public static class BulkChanges
         foreach ((long first, long count) in ranges)
         {
             foreach (Item item in items.Read(first, count))
-                if (isLeftOut?.Invoke(item) is not true) bytes += CollectionHead.BytesOfItem(item.Key.Length, item.Value.Length);
+                if (isLeftOut?.Invoke(item) is not true) bytes += CollectionHead.BytesOfItem(item.Key.Length, item.Bytes.Length);
         }
 
         if (items.Renew(removed, bytes) is not { } old) return false;

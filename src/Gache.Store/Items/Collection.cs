@@ -143,6 +143,9 @@ public sealed partial class Collection
         return isFound;
     }
 
+    /// <summary>Returns true if there is an item with this key. It reads no cold value.</summary>
+    public bool Contains(ReadOnlySpan<byte> key) => TryFind(key, out _);
+
     /// <summary>Returns the expiry of an item; null if there is no such item.</summary>
     public Expiry? ExpiryOf(ReadOnlySpan<byte> key) => TryFind(key, out BlockRecord record) ? keys.ExpiryOf(Slot, record.Due) : null;
 

@@ -51,7 +51,7 @@ internal static unsafe class ItemCopy
             // Each change may move the blocks of the source, so the cursor is placed again.
             next = Copy(cursor.IsAtEnd ? default : cursor.Record.Key, nextBuffer);
             long copied = leaf.Count == 0
-                ? CollectionHead.BytesOfItem(effect.Key.Length + first.Key.Length - source.Length, first.Value.Length)
+                ? CollectionHead.BytesOfItem(effect.Key.Length + first.Key.Length - source.Length, first.ValueLength)
                 : leaf.ItemBytes;
             keys?.Spend(copied);
             (items, bytes) = (items + (leaf.Count == 0 ? 1 : 0), bytes + copied);

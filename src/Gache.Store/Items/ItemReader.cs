@@ -59,7 +59,7 @@ public ref struct ItemReader
         version = table.Version;
         BlockRecord record = cursor.Record;
         Current = new Item(record, rank);
-        keys.Spend(WorkOfItem + (record.IsLarge ? cursor.Record.LengthWithKey + (Current.Value.Length / BytesOfWork) : record.Length));
+        keys.Spend(WorkOfItem + (record.IsLarge ? cursor.Record.LengthWithKey + (Current.Bytes.Length / BytesOfWork) : record.Length));
         return true;
     }
 }
@@ -75,19 +75,19 @@ public readonly ref struct Item
         Rank = rank;
         if (record.Flags == 0)
         {
-            Value = record.PlainValue;
+            Bytes = new StoredBytes(record.PlainValue);
             return;
         }
 
         BlockRecord flagged = record; // the calls below need its address, and the record of a usual item should stay in registers
-        Value = flagged.Value;
+        Bytes = new StoredBytes(flagged);
         (Due, IsRun) = (flagged.Due, flagged.IsHead);
     }
 
     internal Item(ReadOnlySpan<byte> name, ReadOnlySpan<byte> value, long rank)
     {
         Key = name;
-        Value = value;
+        Bytes = new StoredBytes(value);
         (Rank, IsCompact) = (rank, true);
     }
 
@@ -103,8 +103,11 @@ public readonly ref struct Item
     /// <summary>The item's key.</summary>
     public ReadOnlySpan<byte> Key { get; }
 
-    /// <summary>The item's value.</summary>
-    public ReadOnlySpan<byte> Value { get; }
+    /// <summary>The item's value. A cold one is read from disk.</summary>
+    public ReadOnlySpan<byte> Value => Bytes.Span;
+
+    /// <summary>The same bytes, without a read from disk.</summary>
+    public StoredBytes Bytes { get; }
 
     /// <summary>The number of items before it.</summary>
     public long Rank { get; }

@@ -43,7 +43,7 @@ internal static unsafe class ItemThinning
             {
                 BlockRecord item = records[first + i];
                 if (IsMarked(effect.Value, done + i))
-                    (items, bytes) = (items + 1, bytes + CollectionHead.BytesOfItem(item.Key.Length, item.Value.Length));
+                    (items, bytes) = (items + 1, bytes + CollectionHead.BytesOfItem(item.Key.Length, item.ValueLength));
                 else if (range > 1) Invariant.Holds(kept.TryAdd(item, prefix.Length), "the items of a leaf do not fit into a leaf");
             }
 

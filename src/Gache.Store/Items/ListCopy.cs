@@ -46,7 +46,7 @@ public static class ListCopy
         for (cursor.SeekFrom(blocks, Trees.ItemsOf(slot), prefix); cursor.IsAtPrefix(prefix); cursor.MoveNext())
         {
             BlockRecord item = cursor.Record;
-            if (copy.Length + SingleHeadBytes + item.Value.Length > PackedValue.MaxSmallBytes) return false;
+            if (copy.Length + SingleHeadBytes + item.ValueLength > PackedValue.MaxSmallBytes) return false;
             if (!item.IsHead)
             {
                 copy.WriteByte(SingleMark);

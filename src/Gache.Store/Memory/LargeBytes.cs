@@ -1,12 +1,17 @@
 using System.IO.Hashing;
+using System.Runtime.InteropServices;
+using Gache.Store.Overflow;
 
 namespace Gache.Store.Memory;
 
 /// <summary>A large value in native memory of its own: head, key, bytes. A record holds its address.</summary>
-/// <remarks>The key leads back to the record when <see cref="ValueHeap"/> moves the value.</remarks>
+/// <remarks>
+/// The key leads back to the record when <see cref="ValueHeap"/> moves the value. A <see cref="ValueStub"/> has only head and key.
+/// </remarks>
 internal readonly unsafe struct LargeBytes(nint address)
 {
     private const int HeadBytes = 32;
+    private const int StubMark = -1; // in place of the offset in a slab
 
     public nint Address { get; } = address;
 
@@ -17,7 +22,28 @@ internal readonly unsafe struct LargeBytes(nint address)
     /// <summary>The checksum of the bytes. It is stored, because the checksum of the state needs it again when the record changes.</summary>
     public UInt128 Checksum => At->Checksum;
 
-    public Span<byte> Bytes => new((byte*)Address + HeadBytes + At->KeyLength, At->Length);
+    /// <summary>The bytes. Those of a stub may have to be read from disk.</summary>
+    public Span<byte> Bytes => new((byte*)Body.Address + HeadBytes + At->KeyLength, At->Length);
+
+    public bool IsStub => At->SlabOffset == StubMark;
+
+    /// <summary>True for a stub whose bytes are only on disk.</summary>
+    public bool IsCold => IsStub && Stub->Body == 0;
+
+    public ValueStub* Stub => (ValueStub*)Address - 1;
+
+    /// <summary>The values to which a stub belongs.</summary>
+    public ColdValues Owner => Stub->Owner.Target;
+
+    /// <summary>The value that has the bytes: this one, or that of a stub. It may have to be read from disk.</summary>
+    public LargeBytes Body => !IsStub ? this : Stub->Body != 0 && Stub->Expected == default ? new(Stub->Body) : Owner.Load(Stub);
+
+    /// <summary>The same for a value that is not cold, without the guess that a client reads its neighbours next.</summary>
+    public LargeBytes Resident => IsStub ? new(Stub->Body) : this;
+
+    /// <summary>The length as far as it counts against the store's limit.</summary>
+    public int CountedLength =>
+        IsStub && (Stub->State == StubState.New ? Owner.Listed.Contains(Tree, Key) : Stub->IsListed) ? StubBytes : Length;
 
     /// <summary>The tree of the value's record.</summary>
     public int Tree => At->Tree;
@@ -31,7 +57,7 @@ internal readonly unsafe struct LargeBytes(nint address)
     /// <summary>The memory of head, bytes and key together, in bytes.</summary>
     public int Size => HeadBytes + At->Length + At->KeyLength;
 
-    /// <summary>The distance from the beginning of the value's slab, in bytes. It is undefined for a value that is in no slab.</summary>
+    /// <summary>The distance from the beginning of the value's slab, in bytes; 0 for a value that is in no slab.</summary>
     public int SlabOffset
     {
         get => At->SlabOffset;
@@ -39,6 +65,8 @@ internal readonly unsafe struct LargeBytes(nint address)
     }
 
     public bool HasOneReference => Volatile.Read(ref At->References) == 1;
+
+    private int StubBytes => sizeof(ValueStub) + HeadBytes + At->KeyLength;
 
     /// <summary>Returns the memory that a value of this length needs without its key, in bytes.</summary>
     public static long SizeOf(int length) => HeadBytes + (long)length;
@@ -56,15 +84,41 @@ internal readonly unsafe struct LargeBytes(nint address)
         return made;
     }
 
+    /// <summary>Allocates a stub with the head and the key of this value. The caller has the only reference.</summary>
+    public LargeBytes AllocateStub(NativeLedger ledger)
+    {
+        LargeBytes made = ValueStub.ValueOf((ValueStub*)NativeMemory.AllocZeroed((nuint)StubBytes));
+        *made.At = *At with { References = 1, SlabOffset = StubMark };
+        Key.CopyTo(made.Key);
+        ledger.AddValue(StubBytes);
+        return made;
+    }
+
+    /// <summary>Allocates memory for the bytes of this stub. The caller has the only reference, and reads them into it.</summary>
+    public LargeBytes AllocateBody(NativeLedger ledger)
+    {
+        LargeBytes made = Allocate(Tree, Key, Length, ledger);
+        made.At->Checksum = Checksum;
+        return made;
+    }
+
     /// <summary>Computes the checksum. Call this once, after all bytes are written.</summary>
     public void Seal() => At->Checksum = XxHash128.HashToUInt128(Bytes);
 
     public void AddReference() => Interlocked.Increment(ref At->References);
 
-    /// <summary>Releases one reference. The last one frees the memory. Any thread may call this.</summary>
+    /// <summary>Releases one reference. The last one frees the memory. Any thread may call this, except for a stub.</summary>
     public void Release(NativeLedger ledger)
     {
         if (Interlocked.Decrement(ref At->References) != 0) return;
+        if (IsStub)
+        {
+            ledger.AddValue(-StubBytes);
+            Owner.Free(this);
+            NativeMemory.Free(Stub);
+            return;
+        }
+
         ledger.AddValue(-Size);
         ledger.Values.Free(this);
     }

@@ -55,7 +55,7 @@ internal sealed unsafe class ValueHeap
         (int index, int placeBytes) = SizeOf(bytes);
         lock (gate)
         {
-            if (placeBytes > LargestInSlabBytes) return new LargeBytes((nint)chunks.Take(placeBytes));
+            if (placeBytes > LargestInSlabBytes) return new LargeBytes((nint)chunks.Take(placeBytes)) { SlabOffset = 0 };
 
             ref SizeClass size = ref classes[index];
             if (size.First == null) AddSlab(ref size, placeBytes);

@@ -80,6 +80,9 @@ public sealed record ClusterOption(
     /// <summary>Returns true if a setting holds the value of any option.</summary>
     public static bool IsOption(SettingId id) => All.Any(option => option.IsStoredIn(id));
 
+    /// <summary>Returns the cluster's list of <c>--overflow</c>: the one that a client has set, or else the option.</summary>
+    public static CacheKeys? OverflowIn(ClusterSettings cluster) => Take(new(), [Overflow], cluster).With(cluster).Overflow;
+
     /// <summary>Returns the values with some options taken from the cluster.</summary>
     public static SettingValues Take(SettingValues own, IEnumerable<ClusterOption> options, ClusterSettings cluster) =>
         options.Aggregate(own, (values, option) => option.Read(values, option.ValueIn(cluster)));

@@ -8,6 +8,7 @@ using Gache.Store.Effects;
 using Gache.Store.Idempotency;
 using Gache.Store.Items;
 using Gache.Store.Memory;
+using Gache.Store.Overflow;
 using Gache.Store.Snapshots;
 using Gache.Store.Time;
 
@@ -31,6 +32,9 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
 
     /// <summary>The blocks. Change them only through this table.</summary>
     public BlockForest Blocks { get; } = blocks;
+
+    /// <summary>The large values that may be on disk.</summary>
+    public ColdValues Cold { get; } = new(ledger);
 
     /// <summary>The expiry times of the keys.</summary>
     public DueKeys Dues { get; } = new(ledger, blocks);
@@ -152,6 +156,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         LargeBytes large = LargeBytes.Allocate(path.Slot, key, value.Length, ledger);
         value.CopyTo(large.Bytes);
         if (!IsRehearsing) large.Seal();
+        if (Cold.IsOn && !IsRehearsing && !isHead) large = Cold.Wrap(large, Cold.PlaceOf(value));
         return Set(ref path, key, revision, large, due, isHead);
     }
 
@@ -304,14 +309,16 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
     }
 
     /// <inheritdoc/>
-    public bool Holds(LargeBytes value) =>
-        Blocks.TryFind(value.Tree, value.Key, out BlockRecord record) && record.IsLarge && record.Large.Address == value.Address;
+    public unsafe bool Holds(LargeBytes value) =>
+        Blocks.TryFind(value.Tree, value.Key, out BlockRecord record) && record.IsLarge
+        && (record.Large.IsStub ? record.Large.Stub->Body : record.Large.Address) == value.Address;
 
     /// <inheritdoc/>
-    public void Repoint(LargeBytes copy)
+    public unsafe void Repoint(LargeBytes copy)
     {
         Blocks.TryFind(copy.Tree, copy.Key, out BlockRecord record);
-        record.Large = copy;
+        if (record.Large.IsStub) record.Large.Stub->Body = copy.Address;
+        else record.Large = copy;
     }
 
     /// <summary>Removes all records and frees their memory.</summary>
@@ -420,7 +427,9 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         else AddChecksum(slot, record.ChecksumIn(slot));
         slotBytes[(uint)slot % Slot.Count] += BytesOf(record);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes += record.Value.Length;
-        if (record.MayExpire) AddDues(slot, record);
+        if (!record.MayExpire) return;
+        AddDues(slot, record);
+        if (Cold.IsOn && !IsRehearsing) Cold.Listed.Note(slot, record, exists: true);
     }
 
     /// <summary>Returns the record's large value, if any. It may hold the key, so the caller releases it after the change.</summary>
@@ -431,6 +440,7 @@ internal sealed partial class SlotTable(NativeLedger ledger, BlockForest blocks)
         slotBytes[(uint)slot % Slot.Count] -= BytesOf(record);
         if (Trees.IsOfIdempotency(slot)) IdempotencyValueBytes -= record.Value.Length;
         if (record.Flags == 0) return default;
+        if (Cold.IsOn && !IsRehearsing) Cold.Listed.Note(slot, record, exists: false);
         (ulong firstTime, ulong firstDate, _, _) = FieldDues.Of(record);
         if (firstTime != 0) Dues.Remove(DueKeys.HashesOf(slot), firstTime, key);
         if (firstDate != 0) Dues.Remove(DueKeys.HashesOf(slot), firstDate, key);

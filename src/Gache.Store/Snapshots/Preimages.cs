@@ -14,7 +14,8 @@ internal sealed class Preimages(NativeLedger ledger)
 {
     private const int RecordOverheadBytes = 16;
 
-    private long largeBytes;
+    private long largeValues;
+    private long largeBytes; // it may drift if the list of --overflow changes meanwhile
     private long keptWeight; // of the old records
     private long copiedWeight; // of the records that have taken their places in the store
 
@@ -22,7 +23,7 @@ internal sealed class Preimages(NativeLedger ledger)
     public BlockForest Records { get; } = new(ledger);
 
     /// <summary>The size of the kept records, in bytes. It includes large values that perhaps only the snapshot still needs.</summary>
-    public long Bytes => Records.UsedBytes + largeBytes;
+    public long Bytes => Records.UsedBytes + Math.Max(0, largeBytes);
 
     /// <summary>The part of <see cref="Bytes"/> that is new memory. A removed record only keeps the memory that it had.</summary>
     public long CopyBytes => copiedWeight >= keptWeight ? Bytes : (long)(Bytes * ((double)copiedWeight / keptWeight));
@@ -32,7 +33,8 @@ internal sealed class Preimages(NativeLedger ledger)
         WeightOf(draft.Key, (draft.Flags & BlockRecord.LargeFlag) == 0 ? draft.Tail.Length : LargeBytesOf(draft));
 
     /// <inheritdoc cref="WeightOf(in RecordDraft)"/>
-    public static long WeightOf(BlockRecord record) => WeightOf(record.Key, record.IsLarge ? record.Large.Length : record.Tail.Length);
+    public static long WeightOf(BlockRecord record) =>
+        WeightOf(record.Key, record.IsLarge ? record.Large.CountedLength : record.Tail.Length);
 
     /// <summary>Keeps the record at <paramref name="present"/>, unless an old record of the key is already kept.</summary>
     /// <param name="slot">The tree of the record.</param>
@@ -60,7 +62,7 @@ internal sealed class Preimages(NativeLedger ledger)
             if (old.IsLarge)
             {
                 old.Large.AddReference();
-                largeBytes += LargeBytes.SizeOf(old.OutsideBytes);
+                (largeValues, largeBytes) = (largeValues + 1, largeBytes + OutsideBytesOf(old));
             }
 
             Records.Put(ref path, new RecordDraft(key, old.Flags, old.Revision, old.Tail, old.Due));
@@ -86,7 +88,7 @@ internal sealed class Preimages(NativeLedger ledger)
             (keptWeight, copiedWeight) = (keptWeight - weight, Math.Max(0, Math.Min(copiedWeight, keptWeight) - weight));
             if (first.IsLarge)
             {
-                largeBytes -= LargeBytes.SizeOf(first.OutsideBytes);
+                (largeValues, largeBytes) = (largeValues - 1, largeBytes - OutsideBytesOf(first));
                 first.Large.Release(ledger); // it may hold the key, which the removal does not read
             }
 
@@ -97,12 +99,15 @@ internal sealed class Preimages(NativeLedger ledger)
 
     public void Clear()
     {
-        if (largeBytes > 0) Records.ReleaseLargeValues(ledger);
+        if (largeValues > 0) Records.ReleaseLargeValues(ledger);
         Records.Clear();
-        (largeBytes, keptWeight, copiedWeight) = (0, 0, 0);
+        (largeValues, largeBytes, keptWeight, copiedWeight) = (0, 0, 0, 0);
     }
 
     private static long WeightOf(ReadOnlySpan<byte> key, int valueBytes) => (long)RecordOverheadBytes + key.Length + valueBytes;
+
+    private static long OutsideBytesOf(BlockRecord large) =>
+        LargeBytes.SizeOf(large.OutsideBytes - large.Large.Length + large.Large.CountedLength);
 
     private static int LargeBytesOf(in RecordDraft draft) => new LargeBytes(MemoryMarshal.Read<nint>(draft.Tail)).Length;
 }

@@ -49,6 +49,10 @@ internal readonly ref struct Hash
     public bool TryGet(scoped ReadOnlySpan<byte> field, out ReadOnlySpan<byte> value) =>
         items is null ? PackedHash.TryGet(packed, field, out value) : HashItems.TryGet(items, field, out value);
 
+    /// <summary>Returns true if a field exists. It reads no cold item.</summary>
+    public bool Contains(scoped ReadOnlySpan<byte> field) =>
+        items is { Compact: null } ? HashItems.ExpiryOf(items, field) is not null : TryGet(field, out _);
+
     /// <summary>Sets the fields and values that follow a command's key. If one is too large, writes the error and returns false.</summary>
     public bool TrySet(in RespArgs args, out int added, bool keepsExpiry = false)
     {

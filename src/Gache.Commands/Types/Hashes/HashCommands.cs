@@ -46,7 +46,7 @@ internal static class HashCommands
 
         if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
         int added = 0;
-        bool isKept = args.Is(0, "HSETNX"u8) && hash.TryGet(args.Span(2), out _);
+        bool isKept = args.Is(0, "HSETNX"u8) && hash.Contains(args.Span(2));
         if (!isKept && !hash.TrySet(args, out added)) return;
         if (!isKept) context.Keys.Notify(KeyEvents.Hashes, "hset"u8, args[1]);
         if (args.Is(0, "HMSET"u8)) context.Reply.Ok();
@@ -85,7 +85,7 @@ internal static class HashCommands
 
     private static void Exists(CommandContext context, in RespArgs args)
     {
-        if (Hash.TryOpen(context, args[1], out Hash hash)) context.Reply.Number(hash.TryGet(args.Span(2), out _) ? 1 : 0);
+        if (Hash.TryOpen(context, args[1], out Hash hash)) context.Reply.Number(hash.Contains(args.Span(2)) ? 1 : 0);
     }
 
     private static void Count(CommandContext context, in RespArgs args)

@@ -44,7 +44,10 @@ internal ref struct ElementReader
     }
 
     /// <summary>The present element. It is valid until the next move.</summary>
-    public ReadOnlySpan<byte> Current { get; private set; }
+    public readonly ReadOnlySpan<byte> Current => Bytes.Span;
+
+    /// <summary>The same bytes, without a read from disk.</summary>
+    public StoredBytes Bytes { get; private set; }
 
     /// <summary>Returns this reader.</summary>
     public readonly ElementReader GetEnumerator() => this;
@@ -56,7 +59,7 @@ internal ref struct ElementReader
         left--;
         if (!isPacked) return MoveInItems();
         if (positions is not null) packed.Position = positions[left];
-        Current = packed.Next();
+        Bytes = new StoredBytes(packed.Next());
         keys.Spend(Current.Length);
         return true;
     }
@@ -77,14 +80,14 @@ internal ref struct ElementReader
         {
             if (!items.MoveNext()) return false;
             (int? offset, firstOffset) = (firstOffset, null);
-            Current = items.Current.Value;
+            Bytes = items.Current.Bytes;
             if (!items.Current.IsRun) return true;
             digits ??= new byte[DecimalText.MaxBytes];
             run = new ListRun(Current, isBackwards ? offset + 1 ?? items.Current.Elements : offset ?? 0, digits);
             keys.Spend(Math.Min(left + 1, items.Current.Elements) * 2 * WorkOfPacked);
         }
 
-        Current = isBackwards ? run.Previous() : run.Next();
+        Bytes = new StoredBytes(isBackwards ? run.Previous() : run.Next());
         return true;
     }
 }

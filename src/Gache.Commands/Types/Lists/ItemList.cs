@@ -96,7 +96,7 @@ internal readonly struct ItemList(DatabaseKeys keys, Collection items)
         items.Count -= count;
     }
 
-    private static ItemFilter EqualTo(ReadOnlyMemory<byte> element) => item => !item.IsRun && item.Value.SequenceEqual(element.Span);
+    private static ItemFilter EqualTo(ReadOnlyMemory<byte> element) => item => !item.IsRun && item.Bytes.Is(element.Span);
 
     /// <summary>Returns the rank behind the item of the element before an index, and makes that element its last one.</summary>
     private long CutItemFrom(long index)

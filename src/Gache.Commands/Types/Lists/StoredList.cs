@@ -96,10 +96,10 @@ internal readonly ref struct StoredList
     {
         ChunkedList<long> indexes = new();
         long passed = 0;
-        foreach (ReadOnlySpan<byte> one in Read(from, 0, Math.Min(Count, maxCompared)))
+        for (ElementReader reader = Read(from, 0, Math.Min(Count, maxCompared)); reader.MoveNext();)
         {
             passed++;
-            if (!one.SequenceEqual(element) || skipped-- > 0) continue;
+            if (!reader.Bytes.Is(element) || skipped-- > 0) continue;
             context.Keys.Spend(WorkOfMatch);
             indexes.Add(from == ListEnd.Left ? passed - 1 : Count - passed);
             if (indexes.Count == most) break;
@@ -176,10 +176,10 @@ internal readonly ref struct StoredList
     public long RemoveEqual(ReadOnlyMemory<byte> element, ListEnd from, long most)
     {
         (long passed, long count, long first, long end) = (0, 0, Count, 0);
-        foreach (ReadOnlySpan<byte> one in Read(from, 0, Count))
+        for (ElementReader reader = Read(from, 0, Count); reader.MoveNext();)
         {
             long index = from == ListEnd.Left ? passed++ : Count - ++passed;
-            if (!one.SequenceEqual(element.Span)) continue;
+            if (!reader.Bytes.Is(element.Span)) continue;
             (first, end) = (Math.Min(first, index), Math.Max(end, index + 1));
             if (++count == most) break;
         }

@@ -116,7 +116,7 @@ internal struct AddOptions
         long taken = 0, bytes = 0, bytesBeforeStep = 0, read = 0;
         foreach (Item entry in stream.Read(0, count))
         {
-            (read, bytes) = (read + 1, bytes + entry.Value.Length);
+            (read, bytes) = (read + 1, bytes + entry.Bytes.Length);
             if (read - taken < step && bytes - bytesBeforeStep < StepBytes && read < stream.Length) continue;
             (taken, bytesBeforeStep) = (read, bytes);
             if (limit is null && bytes >= DefaultLimitBytes) break;

@@ -122,7 +122,7 @@ internal readonly record struct StoredStream(Collection Items, DatabaseKeys Keys
     }
 
     /// <summary>Returns true if an entry exists.</summary>
-    public bool Has(UInt128 id) => TryGet(id, out _);
+    public bool Has(UInt128 id) => Items.Contains(KeyOf(id, stackalloc byte[StreamEntry.KeyBytes]));
 
     /// <summary>Finds the stored form of an entry.</summary>
     public bool TryGet(UInt128 id, out ReadOnlySpan<byte> packed) =>

@@ -7,6 +7,7 @@ using Gache.Raft.Log;
 using Gache.Raft.Membership;
 using Gache.Replication.Apply;
 using Gache.Replication.Node.Recovery;
+using Gache.Replication.Overflow;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
@@ -61,7 +62,7 @@ public sealed class ShardRecovery : IDisposable
     /// <summary>The content of the old member's folder.</summary>
     public RecoveryView View { get; }
 
-    /// <summary>Reads a folder and loads everything into memory, as a start does. The caller must hold the folder's lock.</summary>
+    /// <summary>Reads a folder and loads its state, as a start does. The caller must hold the folder's lock.</summary>
     /// <remarks>Like a start, this repairs what it reads. Pass an <see cref="OverlayFileSystem"/> if the folder must not change.</remarks>
     /// <exception cref="ForeignFolderException">The folder has no data that a shard could continue with. The message says why.</exception>
     /// <exception cref="LogDamagedException">
@@ -225,7 +226,7 @@ public sealed class ShardRecovery : IDisposable
             foreach (Entry entry in read)
             {
                 bool isWhole = EntryGroups.FateOf(entry, start.Core, start.Core.LastIndex) == GroupFate.Whole;
-                if (entry.Kind == EntryKind.Command && isWhole) start.Store.Apply(entry.Index, entry.Payload.Span);
+                if (entry.Kind == EntryKind.Command && isWhole) SegmentValues.Apply(start.Store, start.Log, entry);
                 else start.Store.ApplyNothing(entry.Index);
             }
         }

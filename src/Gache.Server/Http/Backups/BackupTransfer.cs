@@ -8,6 +8,7 @@ using Gache.Replication.Reads;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Http.Problems;
 using Gache.Store.Backups;
+using Gache.Store.Overflow;
 using Gache.Store.Settings;
 using Gache.Store.Slots;
 using Gache.Store.Snapshots;
@@ -46,7 +47,7 @@ internal sealed class BackupTransfer
         (this.context, this.permit, this.shard, this.spool, this.clients) = (context, permit, shard, spool, clients);
         ReplicaStatus status = shard.Status;
         copier = new SlotCopier(slots, status.Shard, Math.Min(status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax));
-        backup = new BackupWriter(status.Cluster, TimeProvider.System.GetUtcNow());
+        backup = new BackupWriter(status.Cluster, TimeProvider.System.GetUtcNow()) { DefersColdValues = true };
 
         // The tools always send a query, and take the settings from the header. A plain download has only the body.
         if (context.Request.QueryString.HasValue) return;
@@ -91,7 +92,7 @@ internal sealed class BackupTransfer
 
             context.Abort();
         }
-        catch (FileFailedException)
+        catch (IOException failure) when (failure is FileFailedException or ColdValueException)
         {
             context.Abort(); // the client asks another member, and the next write to the log reports the disk
         }
@@ -112,6 +113,7 @@ internal sealed class BackupTransfer
         Inspected<(CopyState State, ulong Revision)> page = await shard
             .InspectOwnAsync(permit, (store, now) => (copier.CopyNext(store, now, backup), store.Revision)).ConfigureAwait(false);
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the thread that ran the step has other work
+        backup.ReadColdValues();
         if (page.Refusal is { } refusal && !context.Response.HasStarted)
         {
             await RefusalAnswer.SendAsync(context, refusal).ConfigureAwait(false);

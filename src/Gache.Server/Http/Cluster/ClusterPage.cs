@@ -168,6 +168,8 @@ internal sealed class ClusterPage(ApiSettings settings, AccessKeeper? access, Li
         json.WriteNumber("keys", fill.Keys);
         json.WriteNumber("storeBytes", fill.StoreBytes);
         if (fill.MaxStoreBytes is { } max) json.WriteNumber("maxStoreBytes", max);
+        if (fill.OverflowBytes > 0) json.WriteNumber("overflowBytes", fill.OverflowBytes);
+        if (fill.ColdBytes > 0) json.WriteNumber("coldBytes", fill.ColdBytes);
         if (fill.FreeDiskBytes is { } free) json.WriteNumber("freeDiskBytes", free);
         if (fill.EarliestDate != 0) json.WriteString("earliestMoment", PastMoment.NameDate(fill.EarliestDate));
         if (fill.IsLate is { } late) json.WriteBoolean("late", late);

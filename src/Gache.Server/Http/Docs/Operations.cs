@@ -187,6 +187,8 @@ internal static class Operations
         new("storeBytes", "integer", "the memory that the member's data uses, if known"),
         new("maxStoreBytes", "integer",
             "the memory limit for the member's data. Only the responding node reports this field and the fields after it"),
+        new("overflowBytes", "integer", "the large values of the keys in --overflow, if any; they are no part of 'storeBytes'"),
+        new("coldBytes", "integer", "the values that are only on the member's disk, if any"),
         new("freeDiskBytes", "integer", "the free space on the disk of the member's data directory"),
         new("earliestMoment", "string", "the member's oldest restore point for --as-of, if it has one"),
         new("importing", "boolean", "true while the member's shard has an unfinished import; otherwise absent"),
