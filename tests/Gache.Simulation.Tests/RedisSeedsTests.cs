@@ -46,6 +46,10 @@ public class RedisSeedsTests
         PlayedSeeds.Play(options, 1).HaveEach(5, RedisCounts.RefusedJobs);
     }
 
+    [Fact]
+    public void Jobs_that_have_left_memory_are_read_as_they_were_written() =>
+        PlayedSeeds.Play(MixedWorld.Of(Features.ColdValues | Features.Shards, seconds: 20), 1).HaveEach(20, RedisCounts.ColdJobs);
+
     internal static WorldOptions OfLastItems { get; } =
         MixedWorld.Of(Features.Shards, seconds: 5) with { Faults = [], MovesSlots = false, Plot = RedisPlot.LastItems };
 

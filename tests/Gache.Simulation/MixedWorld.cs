@@ -18,7 +18,8 @@ public static class MixedWorld
     public static WorldOptions Draw(ulong seed)
     {
         var random = new SeededRandom(~seed);
-        Features drawn = Enum.GetValues<Features>().Except([Features.ManualBootstrap, Features.FollowerLeases, Features.NodeCommands])
+        Features[] bySeed = [Features.ManualBootstrap, Features.FollowerLeases, Features.NodeCommands, Features.ColdValues];
+        Features drawn = Enum.GetValues<Features>().Except(bySeed)
             .Where(_ => random.Chance(0.4)).Aggregate(Features.Tallies, (all, one) => all | one);
         drawn &= ~(Layouts | Features.DefaultTimes | Features.Contenders);
         Features[] layouts = [Features.None, Features.Growth, Features.Shards, Features.None, Features.Growth, Features.PlannedShards];
@@ -30,6 +31,7 @@ public static class MixedWorld
         KeepApart(Features.Eviction, MuchData);
         KeepApart(Features.TakenOptions, Features.Notifications | Features.Eviction); // they need their option from the first moment
         if (drawn.HasFlag(Features.DefaultTimes) && random.Chance(0.5)) drawn &= ~Features.Deaths; // such a world lasts for minutes
+        if (seed % 7 < 3 && (drawn & (Features.Eviction | Features.TakenOptions)) == 0) drawn |= Features.ColdValues;
         return Of(drawn, seconds: 30) with { HasForeigners = random.Chance(0.2) };
 
         void KeepApart(Features one, Features others)
@@ -46,6 +48,7 @@ public static class MixedWorld
         if (features.HasFlag(Features.DefaultTimes)) replica = replica with { CheckFilesEvery = defaults.CheckFilesEvery };
         else if (hasDeaths) replica = replica with { ReplaceAfter = TimeSpan.FromSeconds(3) };
         if (features.HasFlag(Features.DefaultTimes)) replica = replica with { ReadRoundSpacing = defaults.ReadRoundSpacing };
+        if (features.HasFlag(Features.ColdValues)) replica = replica with { MaxCachedValueBytes = 64 << 10 };
         if (features.HasFlag(Features.Past))
             replica = replica with { Past = new PastRetention(TimeSpan.FromSeconds(30), 512 << 10), KeptSampleEvery = 16 };
 
@@ -160,6 +163,9 @@ public enum Features
 
     /// <summary>Nodes have <c>--bootstrap manual</c>. At the end all machines lose their disks.</summary>
     ManualBootstrap = 1 << 28,
+
+    /// <summary>Nodes have <c>--overflow db0</c>, and little memory for its large values. Clients keep a backlog of jobs.</summary>
+    ColdValues = 1 << 29,
 
     /// <summary>Redis clients send the commands that their node answers: SCAN, SUBSCRIBE, CONFIG, CLUSTER, and with logins ACL.</summary>
     NodeCommands = 1 << 30,

@@ -14,7 +14,7 @@ public sealed class BacklogTests
     [Fact]
     public void Listed_keys_are_refused_at_85_percent_and_the_alarms_name_their_prefix()
     {
-        using Room room = Start(voters: 1, "queue:");
+        using Room room = Start(voters: 2, "queue:"); // their log has no list, so no value leaves memory
         Assert.Equal(Refusal.BacklogMemoryFull, Fill(room));
         Assert.InRange(100 * room.Leader.Store.Bytes / LimitBytes, 84, 85);
         for (int i = 0; i < 20; i++) room.Write($"session:{i}", 6_000);

@@ -239,6 +239,10 @@ internal sealed class Nemesis
                 return true;
             case FaultKind.OldCopy:
                 return TryOldCopy(victim);
+            case FaultKind.Rot when isRunning && world.Has(Features.ColdValues) && victim.Shard.MayLoseFolder(victim) && random.Chance(0.5):
+                (victim.IsSpoilt, victim.MayDiskFail) = (true, true); // a file that cannot be read counts as damaged
+                victim.Disk.Faults.FailNth(FileOperation.Read, 1 + random.Next(10), ErrorNumbers.InputOutput);
+                return true;
             case FaultKind.Rot when isRunning && victim.Shard.MayLoseFolder(victim):
                 return victim.Spoil(random);
             case FaultKind.Join when victim.Shard.Machines.Count < MostMachines:

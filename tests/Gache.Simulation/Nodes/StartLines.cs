@@ -34,7 +34,7 @@ internal sealed class StartLines(World world)
                 : world.Has(Features.Leases) ? RedisReads.Lease
                 : RedisReads.Quorum,
             CountsDowntime = world.Has(Features.Downtime),
-            Overflow = world.HasBacklog ? Redis.Backlogs.Keys : null,
+            Overflow = world.HasBacklog ? Redis.Backlogs.Keys : world.Has(Features.ColdValues) ? Redis.ColdJobs.Keys : null,
         });
     }
 

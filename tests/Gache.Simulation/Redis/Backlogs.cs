@@ -8,7 +8,7 @@ namespace Gache.Simulation.Redis;
 /// <summary>Producers fill a queue of <c>--overflow</c>. Only they may be refused for memory (P10).</summary>
 internal sealed class Backlogs(RedisWorld redis, SeededRandom random) : IRedisWorkload
 {
-    private static readonly string Job = new('j', 3_000);
+    private static readonly string Job = new('j', 2_000); // a larger one would leave memory
 
     /// <summary>The list of <c>--overflow</c>.</summary>
     public static CacheKeys Keys { get; } = CacheKeys.ParseOverflow("{q}", out _)!;

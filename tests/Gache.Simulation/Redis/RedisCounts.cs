@@ -44,6 +44,9 @@ internal static class RedisCounts
     public const string Cursors = "pages of cursors that another node has read";
     public const string DroppedIndexes = "indexes that were dropped with their documents";
     public const string RefusedJobs = "jobs that a full backlog refused";
+
+    /// <summary>See <see cref="Redis.ColdJobs"/>.</summary>
+    public const string ColdJobs = "jobs that were read while values were on disk";
     public const string Coups = "leaders deposed with a lease";
     public const string Interruptions = "workers that left or were unblocked";
     public const string SlowReads = "pipelines that were read slowly";

@@ -56,6 +56,8 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (plot == RedisPlot.Patches) workloads.Add(new DocumentPatches(this, random.Fork()));
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
         if (plot == RedisPlot.Backlog) workloads.Add(new Backlogs(this, random.Fork()));
+        if (world.Has(Features.ColdValues)) workloads.Add(new ColdJobs(this, random.Fork()));
+        if (world.Has(Features.ColdValues)) Keys = [.. Keys, ColdJobs.Tag];
         if (plot == RedisPlot.Outages) workloads.Add(new Outages(this, random.Fork()));
         if (world.Has(Features.NodeCommands))
         {
