@@ -53,8 +53,8 @@ public sealed class Cursor
     /// <summary>Gets the definition of the index at the time of the query.</summary>
     public IndexDefinition Index => shown.Index;
 
-    /// <summary>Gets whether all rows were read.</summary>
-    public bool IsDone => chunks.Count == 0;
+    /// <summary>Gets whether the last page was taken. As in RediSearch, a full page is never the last one.</summary>
+    public bool IsDone { get; private set; }
 
     /// <summary>Takes the next rows, and returns the function that writes them with the id for the next read.</summary>
     /// <param name="count">The number of rows of this page and of later ones; 0 keeps the present number.</param>
@@ -62,12 +62,13 @@ public sealed class Cursor
     {
         if (count > 0) pageRows = count;
         List<Row> rows = [];
-        for (long bytes = 0; !IsDone && rows.Count < pageRows && bytes < PageBytes; bytes += ReplyBytesOf(rows[^1]))
+        for (long bytes = 0; chunks.Count > 0 && rows.Count < pageRows && bytes < PageBytes; bytes += ReplyBytesOf(rows[^1]))
         {
             rows.Add(Row.Read(chunks.Peek(), shown.First));
             if (!chunks.Peek().HasMore) chunks.Dequeue();
         }
 
+        IsDone = chunks.Count == 0 && rows.Count < pageRows;
         return (writer, id) =>
         {
             writer.Array(2);

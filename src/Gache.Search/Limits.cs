@@ -21,6 +21,7 @@ internal static class Limits
     public const int GroupedValues = 20_000;
     public const int MergeWork = 50_000_000;
     public const int CursorIdleMilliseconds = 300_000;
+    public const int MatchedTerms = 100;
     public const int SampleSize = 1000;
     public const int Rows = 1_000_000;
     public const int PartBytes = 64 * 1024 * 1024;

@@ -20,6 +20,7 @@ public sealed partial class FuzzTests
             "FT.SEARCH i `(@v:[VECTOR_RANGE 5 $x])=>[KNN 2 @v $x AS d]` RETURN 3 d n p PARAMS 2 x #1,2 DIALECT 2",
             "FT.AGGREGATE i * LOAD 1 @t GROUPBY 1 @g REDUCE SUM 1 @n AS x SORTBY 2 @x DESC LIMIT 0 2",
             "FT.AGGREGATE i * GROUPBY 0 REDUCE FIRST_VALUE 3 @t BY @n REDUCE QUANTILE 2 @n 1 REDUCE RANDOM_SAMPLE 2 @g 0 DIALECT 3",
+            "FT.AGGREGATE i `red|sho*` ADDSCORES SCORER BM25STD.NORM APPLY matched_terms(2) AS w GROUPBY 1 @w REDUCE MAX 1 @__score",
             "FT.SEARCH i `%rad% | %%hot%% ~sho*` SCORER TFIDF HIGHLIGHT FIELDS 1 t TAGS < > SUMMARIZE FRAGS 2 LEN 3 SEPARATOR /",
             "FT.INFO i",
         ],

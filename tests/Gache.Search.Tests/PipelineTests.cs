@@ -28,8 +28,12 @@ public sealed class PipelineTests
     [InlineData("* SORTBY 1 @n GROUPBY 0 REDUCE FIRST_VALUE 1 @c AS first", "[1 [first blue]]")]
     [InlineData("-red GROUPBY 0 REDUCE TOLIST 1 @n AS l REDUCE FIRST_VALUE 1 @n AS f REDUCE QUANTILE 2 @n 1 AS q", "[1 [l [] f nil q 0]]")]
     [InlineData("red SORTBY 1 @n WITHCURSOR COUNT 2", "[[[2 [n -3] [n 1.5]] 1] [[1 [n 10]] 0]]")]
+    [InlineData("`shoe ru* shoes` APPLY matched_terms() AS w", "[1 [w [shoes running]]]")]
+    [InlineData("`red shoe` SORTBY 1 @n APPLY matched_terms(1) AS w", "[2 [n -3 w [red]] [n 1.5 w [red]]]")]
+    [InlineData("@n:[10] APPLY matched_terms(-1) AS w DIALECT 2", "[1 [w nil]]")]
+    [InlineData("hat GROUPBY 0 APPLY matched_terms() AS w", "[1 [w nil]]")]
     [InlineData("nothing WITHCURSOR MAXIDLE 5", "[[[0] 0]]")]
-    [InlineData(Nearest + " WITHCURSOR COUNT 1 APPLY split('x') AS l", "[[[1 [d 0 l [x]]] 1] [[1 [d 5 l [x]]] 0]]")]
+    [InlineData(Nearest + " WITHCURSOR COUNT 1 APPLY split('x') AS l", "[[[1 [d 0 l [x]]] 1] [[1 [d 5 l [x]]] 1] [[0] 0]]")]
     [InlineData("hat LOAD * APPLY 1 AS v WITHCURSOR", "[[[1 [v 1 t blue hat c red g hats n 10]] 0]]")]
     public void One_shard_and_three_give_this_reply(string steps, string reply)
     {
@@ -49,6 +53,34 @@ public sealed class PipelineTests
         reply,
         new TestIndex("ON JSON SCHEMA $.colors AS colors TAG SORTABLE $.sizes AS sizes NUMERIC SORTABLE $.n AS n NUMERIC", shards: 2)
             .Json("a", """{"colors":["red","blue"],"sizes":[38,40],"n":10}""").Json("b", """{"colors":[],"sizes":7,"n":9}""").Run(command));
+
+    [Theory]
+    [InlineData("", "1 @t", "first")]
+    [InlineData("LIMIT 0 9 FILTER 1", "1 @t", "first")]
+    [InlineData("", "4 @t BY @n DESC", "second")]
+    public void The_first_value_is_that_of_the_document_that_was_written_first(string steps, string arguments, string expected)
+    {
+        TestIndex index = new TestIndex("SCHEMA t TAG n NUMERIC", shards: 2)
+            .Hash("z", "t first n 1").Hash("m", "t second n 2").Hash("a", "t third n 2");
+        Assert.Equal($"[1 [f {expected}]]", index.Run($"FT.AGGREGATE i * {steps} GROUPBY 0 REDUCE FIRST_VALUE {arguments} AS f"));
+    }
+
+    [Theory]
+    [InlineData("FT.SEARCH i {0} NOCONTENT WITHSCORES", "[3 c 1 b 0.5 a 0.25]")]
+    [InlineData("FT.SEARCH i {0} WITHSCORES LIMIT 1 1 RETURN 1 t", "[3 b 0.5 [t bee]]")]
+    [InlineData("FT.SEARCH i {0} WITHSCORES SORTBY n LIMIT 0 1", "[3 a 0.25 [n 1 t ant]]")]
+    [InlineData("FT.AGGREGATE i {0} ADDSCORES FILTER @__score<1 GROUPBY 0 REDUCE SUM 1 @__score AS s", "[1 [s 0.75]]")]
+    [InlineData("FT.SEARCH i @n:[9] WITHSCORES", "[0]")]
+    public void Normalized_scores_are_shares_of_the_highest_one_of_all_matches(string command, string reply)
+    {
+        foreach (int shards in (int[])[1, 3])
+        {
+            TestIndex index = new TestIndex("SCHEMA t TEXT n NUMERIC", shards) { TiesByRevision = true }
+                .Hash("a", "t ant n 1").Hash("b", "t bee n 2").Hash("c", "t cat n 3");
+            string search = command.Replace("{0}", "ant|(bee=>{$weight:2})|(cat=>{$weight:4})", StringComparison.Ordinal);
+            Assert.Equal(reply, index.Run(search + " SCORER BM25STD.NORM DIALECT 2"));
+        }
+    }
 
     [Fact]
     public void A_page_of_a_cursor_ends_early_after_8_MiB()

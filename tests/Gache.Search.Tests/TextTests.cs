@@ -114,6 +114,7 @@ public sealed class TextTests
     [InlineData("henry SUMMARIZE HIGHLIGHT RETURN 1 u SORTBY u", "u <b>Henry</b> ... ")]
     [InlineData("runs SUMMARIZE LEN 1 SEPARATOR | RETURN 1 t", "t Running İZMİR, runs|")]
     [InlineData("henry SUMMARIZE LEN 2 FRAGS 1 RETURN 1 t", "t Running İZMİR,")]
+    [InlineData("henry HIGHLIGHT FIELDS 2 x unreturned RETURN 3 u AS x", "x <b>Henry</b> IV")]
     [InlineData("@g:{run} HIGHLIGHT RETURN 1 u", "u Henry IV")]
     public void Matches_are_marked_in_the_text_as_it_was_written(string query, string fields)
     {

@@ -102,18 +102,23 @@ internal sealed class OpenCursors : IDisposable
     private RespError? TryAdd(Cursor cursor, string user, out long id)
     {
         id = 0;
-        if (cursor.Bytes > memory.LimitBytes)
+        if (cursor.Bytes > memory.LimitBytes / 2)
         {
-            return $"ERR the rows of a cursor must not exceed {memory.LimitBytes} bytes with this node's memory. "
+            return $"ERR the rows of a cursor must not exceed {memory.LimitBytes / 2} bytes with this node's memory. "
                 + "Load fewer fields, or narrow the query";
         }
 
         lock (gate)
         {
-            if (open.Count == MaxCursors || !memory.TryTake(cursor.Bytes))
+            // A user gets at most half of what the other users leave, so that one user never takes all.
+            Entry[] own = [.. open.Values.Where(entry => entry.User == user)];
+            long freeBytes = memory.LimitBytes - open.Values.Sum(static entry => entry.Cursor.Bytes) - cursor.Bytes;
+            bool isWithinShare = own.Length < MaxCursors - open.Count - 1
+                && own.Sum(static entry => entry.Cursor.Bytes) + cursor.Bytes <= freeBytes;
+            if (!isWithinShare || !memory.TryTake(cursor.Bytes))
             {
-                return new(ErrorKind.Overloaded, $"TRYAGAIN this node has no space for another cursor beside its {open.Count}. "
-                    + "Read cursors to their end, or delete them with FT.CURSOR DEL");
+                return new(ErrorKind.Overloaded, "TRYAGAIN this node has no space for another cursor of this user, "
+                    + $"who has {own.Length} of its {open.Count}. Read cursors to their end, or delete them with FT.CURSOR DEL");
             }
 
             do id = (host.Random.Next(1, int.MaxValue / NodeClasses) * NodeClasses) + ClassOf(host.Settings.AdvertisedApi);

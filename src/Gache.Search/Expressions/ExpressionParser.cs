@@ -7,7 +7,8 @@ namespace Gache.Search.Expressions;
 /// <summary>Parses the expression of an APPLY or a FILTER, with the precedence of RediSearch 8.</summary>
 /// <param name="text">The expression.</param>
 /// <param name="columnOf">Returns the column of a property, or refuses its name.</param>
-internal sealed class ExpressionParser(byte[] text, Func<byte[], int> columnOf)
+/// <param name="termsColumn">Returns the column with the words that the query matches.</param>
+internal sealed class ExpressionParser(byte[] text, Func<byte[], int> columnOf, Func<int> termsColumn)
 {
     private const int NotLevel = 2;
     private const int TokensPerWorkUnit = 4;
@@ -35,6 +36,8 @@ internal sealed class ExpressionParser(byte[] text, Func<byte[], int> columnOf)
     }
 
     private static Expression Constant(Value value) => _ => value;
+
+    private static Expression ValueOf(int column) => evaluation => evaluation.Row[column];
 
     /// <summary>Returns a chain of "||" or of "&amp;&amp;". It ends at the first operand that decides it.</summary>
     private static Expression Logic(List<Expression> operands, bool deciding) => evaluation =>
@@ -161,10 +164,11 @@ internal sealed class ExpressionParser(byte[] text, Func<byte[], int> columnOf)
             arguments.Add(Nested(() => Binary(0)));
         }
 
+        if (name.Equals("matched_terms", StringComparison.OrdinalIgnoreCase)) arguments.Insert(0, ValueOf(termsColumn()));
+
         // A missing property is an error everywhere else.
         bool isExists = name.Equals("exists", StringComparison.OrdinalIgnoreCase);
-        int column = lastProperty.Column;
-        if (isExists && arguments is [{ } only] && only == lastProperty.Expression) arguments[0] = evaluation => evaluation.Row[column];
+        if (isExists && arguments is [{ } only] && only == lastProperty.Expression) arguments[0] = ValueOf(lastProperty.Column);
         return Functions.Call(name, [.. arguments]);
     }
 

@@ -47,12 +47,12 @@ internal static class Functions
         ["dayofyear"] = OfTime(static time => time.DayOfYear - 1),
         ["monthofyear"] = OfTime(static time => time.Month - 1),
         ["geodistance"] = new(2, 4, GeoDistance),
+        ["matched_terms"] = new(1, 2, MatchedTerms),
     };
 
     /// <summary>Returns the call of a function, or refuses its name or the number of its arguments.</summary>
     public static Expression Call(string name, Expression[] arguments)
     {
-        if (name.Equals("matched_terms", StringComparison.OrdinalIgnoreCase)) throw RefusedException.Unsupported("matched_terms()");
         bool isCase = name.Equals("case", StringComparison.OrdinalIgnoreCase);
         if (isCase && arguments is [{ } condition, { } whenTrue, { } whenFalse])
         {
@@ -189,6 +189,14 @@ internal static class Functions
             if (!first.TryGetNumber(out double longitude)) return GeoPoint.TryParse(first.ToText().Span, out GeoPoint point) ? point : null;
             return next < args.Length && args[next++].TryGetNumber(out double latitude) ? new GeoPoint(longitude, latitude) : null;
         }
+    }
+
+    /// <summary>The parser adds the list of all matched words as the first argument. As in RediSearch, a bad count means all.</summary>
+    private static Value MatchedTerms(Value[] args, Evaluation evaluation)
+    {
+        evaluation.Spend(args[0].Text.Length);
+        int count = args is [_, var given] && given.TryGetNumber(out double most) && most >= 1 ? (int)most : int.MaxValue;
+        return args[0].Text.IsEmpty ? Value.Null : Value.OfList(args[0].Items().Take(count));
     }
 
     private sealed record Function(int MinArguments, int MaxArguments, Func<Value[], Evaluation, Value> Run);

@@ -87,7 +87,7 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
             plan.Stages.Add(stage);
         }
 
-        var parser = new ExpressionParser(text, operand => Use(operand, ColumnFor));
+        var parser = new ExpressionParser(text, operand => Use(operand, ColumnFor), UseTerms);
         Expression expression = parser.Parse();
         Limits.Check(expressionTokens += parser.Tokens, Limits.ExpressionTokens, "tokens in expressions");
         int? target = name is null ? null : Use(name, static name => new Column(name, ColumnSource.Computed));
@@ -95,6 +95,15 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
         stage.Steps.Add(new Step(expression, target, parser.Work));
 
         Column ColumnFor(byte[] operand) => stage.Columns == plan.First.Columns ? plan.Operand(operand) : throw Plan.NotInPipeline(operand);
+
+        // A group has no words. Nothing fills the column of its stage, so the value is missing.
+        int UseTerms()
+        {
+            int used = stage.Columns.FindIndex(static column => column.Source == ColumnSource.MatchedTerms);
+            if (used < 0) used = stage.Add(new Column([], ColumnSource.MatchedTerms) { IsShown = false });
+            stage.StepColumns.Add(used);
+            return used;
+        }
 
         int Use(byte[] property, Func<byte[], Column> create)
         {

@@ -44,7 +44,7 @@ internal sealed class Markup(IndexDefinition index)
         foreach (byte[] name in names) summaries[name] = summary;
     }
 
-    /// <summary>Refuses a reply that has only JSON, because tags would break it, and an index that has turned highlights off.</summary>
+    /// <summary>Refuses unknown fields, a reply that has only JSON, which tags would break, and an index without highlights.</summary>
     public Markup CheckedFor(Plan plan, bool hasReturn)
     {
         if (Array.Find(index.Options, option => option is "NOHL" or "NOOFFSETS") is { } off)
@@ -57,9 +57,22 @@ internal sealed class Markup(IndexDefinition index)
             throw new RefusedException("HIGHLIGHT/SUMMARIZE on JSON indexes requires RETURN with explicit field names, and DIALECT 1 or 2");
         }
 
+        // A RETURN may leave out a named field, or give a field another name.
+        HashSet<byte[]> identifiers = index.Fields.Select(static field => field.Identifier).ToHashSet(BytesComparer.Instance);
+        foreach (byte[] name in highlights.Keys.Concat(summaries.Keys).Where(name => name.Length > 0 && !IsInSchema(name)))
+        {
+            if (!hasReturn) throw new RefusedException($"No such property `{RefusedException.Show(name)}`");
+            if (plan.First.Find(name) is >= 0 and int returned && !IsInSchema(plan.First.Columns[returned].Identifier))
+            {
+                throw new RefusedException($"Property `{RefusedException.Show(name)}` is not in schema");
+            }
+        }
+
         // As in RediSearch, the FIELDS of one option also restrict the other, unless there is a RETURN.
         changesOnlyNamedFields = !hasReturn && highlights.Keys.Concat(summaries.Keys).Any(name => name.Length > 0);
         return this;
+
+        bool IsInSchema(byte[] name) => index.FieldNamed(name) is not null || identifiers.Contains(name);
     }
 
     /// <summary>Returns the options for a field, which the reply shows under a name.</summary>

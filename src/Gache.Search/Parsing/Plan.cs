@@ -8,8 +8,14 @@ internal enum ColumnSource
 {
     Key,
     Revision,
+
+    /// <summary>The revision and the key, as a text that sorts in the order of writing.</summary>
+    WriteOrder,
     Score,
     Distance,
+
+    /// <summary>The list of the document's words that the query matches.</summary>
+    MatchedTerms,
 
     /// <summary>The number or the sort text in the index.</summary>
     Record,
@@ -87,8 +93,8 @@ internal sealed record Reducer(ReducerKind Kind, int Column)
 
     public bool IsDescending { get; init; }
 
-    /// <summary>Gets the column with the document's key, if shards choose first values or samples.</summary>
-    public int? KeyColumn { get; init; }
+    /// <summary>Gets the column that breaks ties between first values or samples; null if the order of the rows does.</summary>
+    public int? TieColumn { get; init; }
 }
 
 /// <summary>
@@ -200,6 +206,15 @@ internal sealed class Plan
         }
 
         return this;
+    }
+
+    /// <summary>Lets the merge see the highest score of all shards, before a step reads a score or a page drops that row.</summary>
+    public void MoveFirstStageToMerge()
+    {
+        Stage moved = First;
+        Stages.Insert(0, new Stage { Columns = moved.Columns, HasContent = moved.HasContent });
+        bool isRanked = ShowsKeys && moved.Order is [SortKey key] && moved.Columns[key.Column].Source == ColumnSource.Score;
+        if (isRanked) (First.Order, First.Page) = (moved.Order, new Page(0, moved.Page.End));
     }
 
     /// <summary>Adds a column for each distance that has a name.</summary>

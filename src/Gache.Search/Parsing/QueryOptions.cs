@@ -49,6 +49,7 @@ internal sealed class QueryOptions(IndexDefinition index)
     public void SetScorer(Plan plan)
     {
         if (plan.First.Columns.Exists(column => column.Source == ColumnSource.Score)) plan.Scorer = Scorer.Named(scorer, tanhFactor);
+        if (plan.Scorer.IsNormalized) plan.MoveFirstStageToMerge();
     }
 
     /// <summary>Reads the values of an option that both commands have, and refuses any other.</summary>

@@ -36,12 +36,12 @@ internal sealed class ReducerParser
             "STDDEV" => Of(ReducerKind.Deviation),
             "TOLIST" => Of(ReducerKind.List),
             "QUANTILE" => Of(ReducerKind.Quantile) with { Share = ReadShare(reader) },
-            "RANDOM_SAMPLE" => Of(ReducerKind.Sample) with { Size = ReadSize(reader), Seed = seed, KeyColumn = KeyColumn(plan) },
+            "RANDOM_SAMPLE" => Of(ReducerKind.Sample) with { Size = ReadSize(reader), Seed = seed, TieColumn = Tie(ColumnSource.Key) },
             "FIRST_VALUE" => Of(ReducerKind.FirstValue) with
             {
                 By = reader.Take("BY") ? columnOf(reader.Next("BY")) : null,
                 IsDescending = !reader.Take("ASC") && reader.Take("DESC"),
-                KeyColumn = KeyColumn(plan),
+                TieColumn = Tie(ColumnSource.WriteOrder),
             },
             "HLL" or "HLL_SUM" => throw RefusedException.Unsupported($"the reducer {function}: use COUNT_DISTINCT"),
             _ => throw new RefusedException($"No such reducer: {function}"),
@@ -49,10 +49,13 @@ internal sealed class ReducerParser
         return reader.HasMore ? throw new RefusedException($"Bad arguments for {function}: the count must be {reader.Position}") : reducer;
 
         Reducer Of(ReducerKind kind) => new(kind, columnOf(reader.Next(function)));
-    }
 
-    private static int? KeyColumn(Plan plan) =>
-        plan is { Stages.Count: 2, GroupsAtShards: true } ? plan.First.Add(new Column([], ColumnSource.Key) { IsShown = false }) : null;
+        // Shards visit documents in any order. Only a KNN, a SORTBY or an earlier GROUPBY gives the rows an order that counts.
+        int? Tie(ColumnSource source) =>
+            plan.Query.Knn is null && plan.Stages.SkipLast(1).All(static stage => stage is { IsGrouping: false, Order: [] })
+                ? plan.First.Add(new Column([], source) { IsShown = false })
+                : null;
+    }
 
     private double ReadShare(ArgumentReader reader)
     {

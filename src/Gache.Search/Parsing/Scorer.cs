@@ -25,6 +25,9 @@ internal readonly record struct Scorer(Formula Formula, long TanhFactor = 1)
 {
     public static readonly Scorer Default = new(Formula.Bm25);
 
+    /// <summary>Gets whether the merge divides each score by the highest one.</summary>
+    public bool IsNormalized { get; init; }
+
     public static Scorer Named(string name, long tanhFactor) => name switch
     {
         "BM25STD" => Default,
@@ -35,7 +38,7 @@ internal readonly record struct Scorer(Formula Formula, long TanhFactor = 1)
         "DISMAX" => new(Formula.DisMax),
         "DOCSCORE" => new(Formula.DocumentScore),
         "HAMMING" => new(Formula.Hamming),
-        "BM25STD.NORM" => throw RefusedException.Unsupported("SCORER BM25STD.NORM: use BM25STD.TANH for scores from 0 to 1"),
+        "BM25STD.NORM" => Default with { IsNormalized = true },
         _ => throw new RefusedException($"No such scorer {name}"),
     };
 }

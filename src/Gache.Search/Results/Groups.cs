@@ -139,8 +139,7 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
         switch (reducer.Kind)
         {
             case ReducerKind.FirstValue or ReducerKind.Sample:
-                // Shards visit documents in any order, so their keys break ties. Rows at the merge come in their order.
-                Value tie = reducer.KeyColumn is int key ? row[key] : Value.Of(addedRows);
+                Value tie = reducer.TieColumn is int column ? row[column] : Value.Of(addedRows);
                 Value rank = reducer.By is int by && row[by].Kind != ValueKind.Null ? row[by] : default;
                 if (reducer.Kind == ReducerKind.Sample) rank = Shuffled(tie, reducer.Seed);
                 Collect(ref total, reducer, rank, tie, value.IsMissing ? Value.Null : value);

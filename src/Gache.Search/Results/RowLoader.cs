@@ -1,4 +1,6 @@
+using System.Buffers.Binary;
 using Gache.Json;
+using Gache.Search.Collections;
 using Gache.Search.Expressions;
 using Gache.Search.Indexing;
 using Gache.Search.Matching;
@@ -66,6 +68,33 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
         context.Meter.SpendOnBytes(part.Written.Length - start);
     }
 
+    private static Value WriteOrderOf(Record record)
+    {
+        Span<byte> revision = stackalloc byte[sizeof(ulong)];
+        BinaryPrimitives.WriteUInt64BigEndian(revision, record.Revision);
+        return Value.Of((byte[])[.. revision, .. record.Key.Span]);
+    }
+
+    /// <summary>Returns each word once, in the order of the query.</summary>
+    private List<Value> MatchedTermsOf(Record record)
+    {
+        HashSet<byte[]> seen = new(BytesComparer.Instance);
+        List<Value> words = [];
+        foreach (FieldTerms terms in filter.WordsIn(record).SelectMany(static word => word.Fields))
+        {
+            ReadOnlySpan<int> sequence = TermIndex.SequenceIn(record.Section(terms.Field.Number));
+            context.Meter.Spend(1 + (sequence.Length / 8));
+            foreach (int term in sequence)
+            {
+                if (words.Count == Limits.MatchedTerms || !terms.Has(term)) continue;
+                byte[] word = terms.Index.Vocabulary.Terms.NameOf(term).ToArray();
+                if (seen.Add(word)) words.Add(Value.Of(word));
+            }
+        }
+
+        return words;
+    }
+
     private Value Load(int id, Column column)
     {
         context.Meter.Spend(1);
@@ -74,6 +103,8 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
         {
             ColumnSource.Key => Value.Of(record.Key),
             ColumnSource.Revision => Value.Of(record.Revision),
+            ColumnSource.WriteOrder => WriteOrderOf(record),
+            ColumnSource.MatchedTerms => Value.OfList(MatchedTermsOf(record)),
             ColumnSource.Score => Value.Of(scoring.Of(record)),
             ColumnSource.Distance => distances[column.Clause!.Number].DistanceOf(record) is { } distance ? Value.Of(distance) : default,
             ColumnSource.Record => FromRecord(record, column.Field!),

@@ -19,8 +19,19 @@ internal sealed class RowQuery(IndexDefinition definition, Plan plan) : IndexQue
     private protected override void Merge(PartReader[] parts, IReplyWriter writer, WorkMeter meter)
     {
         var stages = new LaterStages(meter);
-        List<Row> rows = stages.Run(plan, parts, plan.GroupsAtShards ? [] : MergeRows(parts, stages));
+        List<Row> rows = plan.GroupsAtShards ? [] : MergeRows(parts, stages);
+        if (plan.Scorer.IsNormalized) NormalizeScores(rows);
+        rows = stages.Run(plan, parts, rows);
         new RowReply(plan, writer).Write(stages.Total, rows);
+    }
+
+    private void NormalizeScores(List<Row> rows)
+    {
+        for (int column = 0; column < plan.First.Columns.Count && rows.Count > 0; column++)
+        {
+            double highest = plan.First.Columns[column].Source == ColumnSource.Score ? rows.Max(row => row.Values[column].Number) : 0;
+            if (highest > 0) rows.ForEach(row => row.Values[column] = Value.Of(row.Values[column].Number / highest));
+        }
     }
 
     private List<Row> MergeRows(PartReader[] parts, LaterStages stages)
