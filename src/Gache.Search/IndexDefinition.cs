@@ -62,5 +62,13 @@ public sealed class IndexDefinition
     /// <summary>Returns whether the same arguments made both definitions, so that one index serves both.</summary>
     public bool IsSameAs(IndexDefinition other) => this == other || Arguments.SequenceEqual(other.Arguments, BytesComparer.Instance);
 
+    /// <summary>Returns whether both definitions mean the same, however their arguments spell it.</summary>
+    public bool IsEquivalentTo(IndexDefinition other) =>
+        (IsOnJson, Score, Fields.Length) == (other.IsOnJson, other.Score, other.Fields.Length)
+        && prefixes.SequenceEqual(other.prefixes, BytesComparer.Instance)
+        && StopWords.Words.SequenceEqual(other.StopWords.Words, BytesComparer.Instance)
+        && Options.ToHashSet().SetEquals(other.Options)
+        && Fields.Zip(other.Fields).All(static pair => pair.First.IsEquivalentTo(pair.Second));
+
     internal Field? FieldNamed(byte[] name) => fieldsByName.GetValueOrDefault(name);
 }

@@ -124,7 +124,7 @@ internal sealed class TransferRun(TransferMode mode, KeySelection selection, boo
         if (reader.IsBackup && selection is not { Prefix: [], Database: null } && report.IsEmpty)
             report.Warn("no key matches --prefix and --db");
         ServerLibraries.Deliver(reader.Libraries, target, mode, overwrites, report);
-        new IndexRestore(target, selection, mode, report).Run(reader.Indexes);
+        new IndexRestore(target, selection, mode, report) { Overwrites = overwrites }.Run(reader.Indexes);
 
         SourceKey NoteType(SourceKey key)
         {

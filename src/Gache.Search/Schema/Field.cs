@@ -42,4 +42,7 @@ internal sealed record Field(int Number, byte[] Name, byte[] Identifier, JsonPat
     public bool HasSortText => Has(FieldFlags.Sortable) && Type is FieldType.Text or FieldType.Tag;
 
     public bool Has(FieldFlags flag) => (Flags & flag) != 0;
+
+    public bool IsEquivalentTo(Field other) => Name.SequenceEqual(other.Name) && Identifier.SequenceEqual(other.Identifier)
+        && (Type, Flags, Weight, Separator, Space) == (other.Type, other.Flags, other.Weight, other.Separator, other.Space);
 }

@@ -118,7 +118,9 @@ public sealed class IndexImportTests
     {
         await using TransferRig rig = await TransferRig.StartRealAsync();
         await rig.Client.AskLinesAsync(
-            "FT.CREATE a PREFIX 1 a: SCHEMA f TAG", "FT.CREATE b PREFIX 1 b: SCHEMA f TAG", "FT.CREATE kept SCHEMA f TAG",
+            "FT.CREATE a PREFIX 1 a: SCHEMA f TAG", "FT.CREATE kept SCHEMA f TAG",
+            "FT.CREATE b on hash prefix 1 b: NOHL SCORE 0.3 STOPWORDS 2 Y x SCHEMA f TAG t AS u TEXT SORTABLE WEIGHT 0.123456789012345 "
+                + "n NUMERIC SORTABLE v VECTOR HNSW 8 DIM 2 TYPE FLOAT32 DISTANCE_METRIC COSINE INITIAL_CAP 9",
             "FT.ALIASADD shop a", "FT.ALIASADD moved a", "HSET a:1 f x", "HSET b:1 f x");
         using var http = new HttpClient();
         byte[] backup = await http.GetByteArrayAsync(new Uri($"http://127.0.0.1:{rig.Port}/backup"), TestContext.Current.CancellationToken);
@@ -128,8 +130,17 @@ public sealed class IndexImportTests
         Assert.Equal(0, (await rig.ImportAsync(backup, "--prefix", "a:")).ExitCode);
         string[] questions = ["FT._LIST", "FT.SEARCH shop @f:{x} NOCONTENT", "FT.ALIASLIST kept"];
         Assert.Equal(["[kept a]", "[:1 \"a:1\"]", "[\"moved\"]"], await rig.Client.AskLinesAsync(questions));
-        Assert.Equal(0, (await rig.ImportAsync(backup, "--db", "0")).ExitCode);
+        TransferResult kept = await rig.ImportAsync(backup, "--db", "0");
+        Assert.Equal(0, kept.ExitCode);
         Assert.Equal(["[kept a b]", "[]"], await rig.Client.AskLinesAsync("FT._LIST", "FT.TAGVALS kept g"));
+        string[] warnings = ["has another definition in the target", "names another index in the target"];
+        Assert.All(warnings, warning => Assert.Contains(warning, kept.Errors, StringComparison.Ordinal));
+        Assert.Equal(1, (await rig.ImportAsync(backup, "--verify")).ExitCode);
+
+        await rig.Client.AskLineAsync("FT.ALIASADD later kept");
+        Assert.Equal(0, (await rig.ImportAsync(backup, "--overwrite")).ExitCode);
+        Assert.Equal(["-No such field", "[\"later\"]"], await rig.Client.AskLinesAsync("FT.TAGVALS kept g", "FT.ALIASLIST kept"));
+        Assert.Equal(0, (await rig.ImportAsync(backup, "--verify")).ExitCode);
     }
 
     private static async Task ImportAsync(TransferRig rig, int exitCode, string message, params string[] args)

@@ -44,8 +44,14 @@ internal static class IndexDescription
     }
 
     /// <summary>Returns the error with which gache refuses a definition, or null.</summary>
-    public static string? FindUnsupported(string index, string[] arguments) =>
-        Catalog.Empty.Change(Array.ConvertAll<string, byte[]>(["FT.CREATE", index, .. arguments], Encoding.Latin1.GetBytes)).Error;
+    public static string? FindUnsupported(string index, string[] arguments) => Parse(index, arguments).Error;
+
+    /// <summary>Returns true if a reply of <c>FT.INFO</c> describes a definition.</summary>
+    public static bool Describes(RespValue info, IndexDefinition index) =>
+        ToArguments(info) is { } arguments && Parse("shown", arguments).Index?.IsEquivalentTo(index) is true;
+
+    private static CatalogChange Parse(string index, string[] arguments) =>
+        Catalog.Empty.Change(Array.ConvertAll<string, byte[]>(["FT.CREATE", index, .. arguments], Encoding.Latin1.GetBytes));
 
     /// <summary>Passes unknown flags on, so that the target refuses them by their names.</summary>
     private static string[]? OptionsOf(string type, string[] shown) => shown switch
