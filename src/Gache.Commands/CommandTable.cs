@@ -6,6 +6,7 @@ using Gache.Commands.Scripts.Functions;
 using Gache.Commands.Types;
 using Gache.Commands.Types.Documents;
 using Gache.Commands.Types.Dumps;
+using Gache.Commands.Types.Hashes;
 using Gache.Commands.Types.Sorting;
 using Gache.Commands.Types.Streams;
 
@@ -28,7 +29,7 @@ public static class CommandTable
     private static readonly CommandIndex<CommandRow> Index = new( // after All
     [
         .. All, WatchCommand.Row, ReadCommands.PinRow, ShardFlushCommand.Row, Imports.Row, .. StoredScripts.All, .. StoredLibraries.All,
-        .. StoredCatalog.All, SearchPart.Row, DocumentRemoval.Row,
+        .. StoredCatalog.All, SearchPart.Row, DocumentRemoval.Row, HashAddition.Row,
         .. DocumentWrite.Rows,
     ]);
 

@@ -68,7 +68,11 @@ public static class MissingCommands
         if (isTurnedOff) return JsonIsOff;
         if (given.Length < args.Span(0).Length) return "this command name is turned off by rename-command in the server's settings";
         if (name.StartsWith("FT.", StringComparison.OrdinalIgnoreCase))
-            return AclCommand.Find(name) is null ? Search.Catalog.RefusalOf(given) : "scripts cannot search. Send it from the client";
+        {
+            bool isMissing = AclCommand.Find(name) is null;
+            return isMissing ? Search.Catalog.RefusalOf(given)["ERR ".Length..] : "scripts cannot search. Send it from the client";
+        }
+
         return name.Contains('.', StringComparison.Ordinal) ? NoModules : ByName.GetValueOrDefault(name.ToUpperInvariant()); // as BF.ADD
     }
 }

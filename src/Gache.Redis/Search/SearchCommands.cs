@@ -27,6 +27,7 @@ internal static class SearchCommands
         Change("FT.ALIASADD", "alias index", 3, "adds an alias"),
         Change("FT.ALIASUPDATE", "alias index", 3, "adds or moves an alias"),
         Change("FT.ALIASDEL", "alias", 2, "removes an alias"),
+        .. DocumentCommands.All,
         Query("FT.SEARCH", "index query [option…]", -3, "[finds documents](search.md#queries)"),
         Query("FT.AGGREGATE", "index query [step…]", -3, "groups and sums documents"),
         Query("FT.CURSOR", "READ index id [COUNT count] \\| DEL index id \\| GC index id", -2, "reads an aggregation in pages") with

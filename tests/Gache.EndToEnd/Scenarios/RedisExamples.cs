@@ -97,6 +97,7 @@ internal static class RedisExamples
         "~FT.CREATE @o PREFIX 1 @h SCHEMA f TAG | FT.ALTER @o SCHEMA ADD g NUMERIC | FT.INFO @o | FT._LIST | FT.DROP @o",
         "FT.CREATE @o PREFIX 1 @h SCHEMA f TAG | FT.SEARCH @o * LIMIT 0 0 | FT.AGGREGATE @o * | FT.TAGVALS @o f | FT.DROPINDEX @o",
         "FT.CREATE @o PREFIX 1 @h SCHEMA f TAG | FT.ALIASADD @s @o | FT.ALIASUPDATE @s @o | FT.ALIASDEL @s | FT.ALIASLIST @o",
+        "FT.CREATE @o PREFIX 1 @h SCHEMA f TAG | FT.ADD @o @h 1 REPLACE FIELDS f v | FT.DEL @o @h | FT.DROPINDEX @o",
         "FT.CONFIG GET MINPREFIX", "FT.CURSOR GC @o 0",
 
         "PUBLISH @o hello", "SPUBLISH @o hello", "PUBSUB NUMSUB @o", "~PUBSUB CHANNELS", "~PUBSUB NUMPAT", "PUBSUB SHARDNUMSUB @o",

@@ -54,11 +54,22 @@ public sealed class AggregationTests
     {
         await using TestNode node = await TestNode.StartRealAsync();
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
-        await client.AskLinesAsync([.. Filling, .. Enumerable.Repeat(Open, 1023)]);
+        await client.AskLinesAsync([.. Filling, .. Enumerable.Repeat(Open, 511)]);
         IdOf(await client.AskLineAsync(Open + " MAXIDLE 1"));
         using var timeout = new CancellationTokenSource(TimeSpan.FromMinutes(1));
         while (await client.AskLineAsync(Open) is ['-', ..]) await Task.Delay(1, timeout.Token);
         Assert.StartsWith("-TRYAGAIN this node has no space for another cursor", await client.AskLineAsync(Open), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task One_user_cannot_take_all_cursors()
+    {
+        var everything = new AccessUser { Read = [[]], Write = [[]] };
+        await using TestNode node = await SecuredNode.StartRealAsync(("ann", everything), ("bob", everything));
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        string[] replies = await client.AskLinesAsync([$"AUTH {SecuredNode.TokenOf("ann")}", .. Filling, .. Enumerable.Repeat(Open, 513)]);
+        Assert.Contains("who has 512 of its 512", replies[^1], StringComparison.Ordinal);
+        IdOf((await client.AskLinesAsync($"AUTH {SecuredNode.TokenOf("bob")}", Open))[1]);
     }
 
     [Fact]
@@ -89,15 +100,16 @@ public sealed class AggregationTests
     }
 
     [Theory]
-    [InlineData(FeatureLevels.Eighth, "-ERR NOFREQS needs feature level 9")]
-    [InlineData(FeatureLevels.Ninth, "OK")]
-    public async Task An_option_that_an_earlier_version_cannot_read_needs_level_9(uint level, string reply)
+    [InlineData(FeatureLevels.Eighth, "-ERR NOFREQS needs feature level 9", "-ERR FT.ADD needs feature level 9")]
+    [InlineData(FeatureLevels.Ninth, "OK", "OK")]
+    public async Task What_an_earlier_version_cannot_read_needs_level_9(uint level, string reply, string replyToAdd)
     {
         await using RealShard shard = await RealShard.StartAsync(level);
         await using TestNode node = await TestNode.StartAsync(RealShard.WithLongTimeout(null));
         node.Host.Serve(shard.Node);
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith(reply, await client.AskLineAsync("FT.CREATE i NOFREQS SCHEMA t TAG"), StringComparison.Ordinal);
+        Assert.StartsWith(replyToAdd, await client.AskLineAsync("FT.ADD i k 1 FIELDS t x"), StringComparison.Ordinal);
     }
 
     private static long IdOf(string reply)

@@ -158,6 +158,33 @@ public sealed class SearchTests
         Assert.Contains("transaction=False", replies[3], StringComparison.Ordinal);
     }
 
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    public async Task The_commands_of_RediSearch_1_write_and_remove_hashes(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLinesAsync("CLIENT STANDALONE", Create, "SET d:s text");
+        foreach (string key in (string[])["d:{a}", "d:{b}"])
+        {
+            (string Command, string Reply)[] steps =
+            [
+                ($"FT.ADD none {key} 1.0 FIELDS n 1", "-Unknown Index name"),
+                ($"FT.ADD i {key} 1.0 REPLACE NOCREATE FIELDS n 1", "-Document does not exist"),
+                ($"FT.ADD i {key} 1.0 FIELDS n 1 old x", "OK"), (All, $"[:1 \"{key}\"]"),
+                ($"FT.ADD i {key} 1.0 FIELDS n 2", "-Document already exists"),
+                ($"FT.ADD i {key} 1.0 REPLACE FIELDS n 2 odd", "-Fields must"),
+                ($"FT.ADD i {key} 0.5 REPLACE FIELDS n 2", "-ERR gache does not support scores"),
+                ($"FT.ADD i {key} 1.0 REPLACE PARTIAL FIELDS n 3", "OK"), ($"HMGET {key} n old", "[\"3\" \"x\"]"),
+                ($"FT.ADD i {key} 1.0 replace fields n 4", "OK"), ($"HGETALL {key}", "[\"n\" \"4\"]"),
+                ($"FT.DEL i {key}", ":1"), ($"FT.DEL i {key} DD", ":0"), ("FT.ADD i d:s 1 REPLACE FIELDS n 1", "-WRONGTYPE"),
+            ];
+            string[] replies = await client.AskLinesAsync([.. steps.Select(static step => step.Command)]);
+            Assert.All(steps.Zip(replies), static step => Assert.StartsWith(step.First.Reply, step.Second, StringComparison.Ordinal));
+        }
+    }
+
     [Fact]
     public async Task A_user_needs_the_rights_to_all_prefixes_of_an_index()
     {
@@ -173,7 +200,7 @@ public sealed class SearchTests
         [
             "FT.SEARCH wide *", "FT.SEARCH alias *", "FT.INFO wide", "FT.TAGVALS wide t", "FT.AGGREGATE wide *", "FT.DROPINDEX i DD",
             "FT.DROPINDEX i", "FT.CREATE all SCHEMA t TAG", "FT.ALIASUPDATE alias own", "FT.ALIASDEL alias",
-            "FT.CONFIG SET TIMEOUT 1",
+            "FT.CONFIG SET TIMEOUT 1", "FT.ADD own d:a 1 REPLACE FIELDS n 2", "FT.DEL own d:a", "FT.ADD i own:a 1 FIELDS n 2",
         ];
         Assert.All(await client.AskLinesAsync(forbidden), static reply => Assert.StartsWith("-NOPERM", reply, StringComparison.Ordinal));
     }
