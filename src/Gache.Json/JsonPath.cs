@@ -44,6 +44,13 @@ public sealed class JsonPath
         return path is not null || PathParser.TryParse(text, out path, out error);
     }
 
+    /// <summary>Parses a path of a schema or a search; null if it is invalid. RediSearch reads <c>$name</c> as <c>$.name</c>.</summary>
+    public static JsonPath? ParseForSearch(ReadOnlySpan<byte> text)
+    {
+        bool lacksDot = text is [(byte)'$', byte first, ..] && char.IsAsciiLetter((char)first);
+        return TryParse(lacksDot ? text[1..] : text, out JsonPath? path, out _) ? path : null;
+    }
+
     /// <summary>Returns <see cref="IsLegacy"/> for a text, even an invalid one. A name such as <c>$ref</c> is a legacy path.</summary>
     public static bool HasLegacySyntax(ReadOnlySpan<byte> text) => text is not ([(byte)'$'] or [(byte)'$', (byte)'.' or (byte)'[', ..]);
 

@@ -92,6 +92,18 @@ public sealed class QueryTests
         Assert.Equal(forms.Split(' ').Order(StringComparer.Ordinal), index.Find(word).Split(' '));
     }
 
+    [Fact]
+    public void An_empty_parameter_matches_nothing_where_an_empty_literal_is_refused()
+    {
+        Assert.Equal("c", Shop().Find("@g:{$p} | @t:($p) | hat", "PARAMS 2 p `` DIALECT 2"));
+        Assert.All(["@g:{''}", "@t:('')"], query => Assert.Contains("INDEXEMPTY", Shop().Find(query), StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public void A_path_may_lack_the_dot_after_its_dollar() => Assert.Equal(
+        "[1 a [$n 5]]",
+        new TestIndex("ON JSON SCHEMA $t AS t TAG").Json("a", """{"t":"x","n":5}""").Run("FT.SEARCH i @t:{x} RETURN 1 $n"));
+
     [Theory]
     [InlineData("FT.SEARCH x *", "No such index x")]
     [InlineData("FT.INFO x", "Unknown index name. x: no such index")]

@@ -19,10 +19,12 @@ internal sealed class ClauseParser(Lexer lexer, QueryOptions options)
         Field? field = options.Index.FieldNamed(name);
         bool keepsCase = field?.Has(FieldFlags.CaseSensitive) == true;
         List<TermPattern> patterns = [];
+        bool hasEmptyLiteral = false; // an empty parameter is a user's input, which only matches nothing
         do
         {
-            bool isPattern = lexer.Current.Kind == TokenKind.Pattern;
+            (bool isPattern, bool isParameter) = (lexer.Current.Kind == TokenKind.Pattern, lexer.Current.IsParameter);
             patterns.Add(isPattern ? lexer.Pattern(keepsCase) : new TermPattern(PatternKind.Exact, Tag(keepsCase)));
+            hasEmptyLiteral |= !isParameter && patterns[^1] is (PatternKind.Exact, []);
 
             // In dialect 1, the closing brace is optional and does not end the list: "@a:{x} | y" has two tags.
             while (options.IsDialect1 && lexer.Current.Symbol == '}') lexer.Next();
@@ -30,8 +32,7 @@ internal sealed class ClauseParser(Lexer lexer, QueryOptions options)
         while (lexer.Take('|'));
         if (!options.IsDialect1) lexer.Expect('}');
         if (field?.Type != FieldType.Tag) return Condition.Nothing;
-        if (!field.Has(FieldFlags.IndexEmpty) && patterns.Exists(tag => tag is (PatternKind.Exact, []))) throw NoEmpty();
-        return new TagCondition(field, patterns);
+        return hasEmptyLiteral && !field.Has(FieldFlags.IndexEmpty) ? throw NoEmpty() : new TagCondition(field, patterns);
     }
 
     /// <summary>Reads words in a row, in lower case. RediSearch drops stop words only from the third on.</summary>

@@ -281,9 +281,7 @@ internal sealed class Plan
         }
 
         if (identifier.SequenceEqual("__key"u8)) return new Column(identifier, ColumnSource.Key);
-        JsonPath? path = index.IsOnJson && identifier is [(byte)'$', ..] && JsonPath.TryParse(identifier, out JsonPath? parsed, out _)
-            ? parsed
-            : null;
+        JsonPath? path = index.IsOnJson && identifier is [(byte)'$', ..] ? JsonPath.ParseForSearch(identifier) : null;
         return new Column(identifier, ColumnSource.Document) { Identifier = identifier, Path = path };
     }
 }

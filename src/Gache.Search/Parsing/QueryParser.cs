@@ -198,8 +198,9 @@ internal sealed class QueryParser
 
     private WordCondition Word(Field[]? scope)
     {
+        bool isEmptyLiteral = lexer.Current is { IsTerm: true, Text.IsEmpty: true };
         byte[] word = Characters.ToLower(lexer.Term());
-        if (word.Length == 0 && scope is [_, ..] && !scope.Any(field => field.Has(FieldFlags.IndexEmpty))) throw ClauseParser.NoEmpty();
+        if (isEmptyLiteral && scope is [_, ..] && !scope.Any(field => field.Has(FieldFlags.IndexEmpty))) throw ClauseParser.NoEmpty();
         return new WordCondition(scope, new TermPattern(options.IsVerbatim ? PatternKind.Exact : PatternKind.Stemmed, word));
     }
 

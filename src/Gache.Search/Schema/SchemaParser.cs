@@ -86,8 +86,8 @@ internal static class SchemaParser
             byte[] name = reader.Take("AS") ? reader.Next("AS") : identifier;
             string shown = RefusedException.Show(name);
             if (fields.Exists(field => field.Name.SequenceEqual(name))) throw new RefusedException($"Duplicate field in schema - {shown}");
-            JsonPath? path = null;
-            if (isOnJson && !JsonPath.TryParse(identifier, out path, out _))
+            JsonPath? path = isOnJson ? JsonPath.ParseForSearch(identifier) : null;
+            if (isOnJson && path is null)
             {
                 throw new RefusedException($"Invalid JSONPath '{RefusedException.Show(identifier)}' in attribute '{shown}'");
             }
