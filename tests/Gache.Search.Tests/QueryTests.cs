@@ -95,8 +95,8 @@ public sealed class QueryTests
     [Fact]
     public void An_empty_parameter_matches_nothing_where_an_empty_literal_is_refused()
     {
-        Assert.Equal("c", Shop().Find("@g:{$p} | @t:($p) | hat", "PARAMS 2 p `` DIALECT 2"));
-        Assert.All(["@g:{''}", "@t:('')"], query => Assert.Contains("INDEXEMPTY", Shop().Find(query), StringComparison.Ordinal));
+        Assert.Equal("c", Shop().Find("@g:{$p} | @c:($p) | hat", "PARAMS 2 p `` DIALECT 2"));
+        Assert.All(["@g:{''}", "@c:('')"], query => Assert.Contains("INDEXEMPTY", Shop().Find(query), StringComparison.Ordinal));
     }
 
     [Fact]

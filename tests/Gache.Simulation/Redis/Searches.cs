@@ -94,8 +94,8 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
         (3, _) => $"PEXPIRE {key} {random.Next(1, 40)}",
         (4, false) => $"HPEXPIRE {key} {random.Next(1, 40)} FIELDS 1 n",
         (4, true) => $"JSON.NUMINCRBY {key} $.n 1",
-        (5, false) => $"FT.ADD {own.Type} {key} 1 REPLACE FIELDS owner {own.Owner} n {random.Next(10)}",
-        (6, _) => $"FT.DEL {own.Type} {key}",
+        (5, false) when !HasLongCuts => $"FT.ADD {own.Type} {key} 1 REPLACE FIELDS owner {own.Owner} n {random.Next(10)}",
+        (6, _) when !HasLongCuts => $"FT.DEL {own.Type} {key}",
         (_, false) => $"HSET {key} owner {own.Owner} n {random.Next(10)}",
         (_, true) => $$"""JSON.SET {{key}} $ {"owner":"{{own.Owner}}","n":{{random.Next(10)}}}""",
     };
