@@ -177,6 +177,34 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
         });
     }
 
+    [Fact]
+    public async Task A_field_is_edited_in_its_row_keeps_its_TTL_and_never_overwrites_another_change()
+    {
+        await AskAsync("HSET ann gone 1 city Bern", db: 4);
+        await Page.RunAsync("location.hash = '#prefix=ann&db=4&key=ann'");
+        await Page.ClickAsync("[data-field=city] + td [data-change=edit]");
+        await ReplaceAsync(Page, "Bern", "<b>Oslo");
+        await AskAsync("HSETEX ann EX 5000 FIELDS 1 city Rome", db: 4);
+        await Page.ClickAsync("[data-field=gone] + td [data-change=remove]");
+        await Page.ClickAsync(".change button.bad");
+        await Page.ShowsAsync("#value .facts", "1 field");
+        await Page.RunAsync("text.focus()");
+
+        await SaveAsync(Page, "[data-field=city] #theirs ins", "Rome");
+        Assert.Equal("\"Rome\"", await AskAsync("HGET ann city", db: 4));
+        Assert.Empty(await Page.FindBarriersAsync());
+        await Page.ClickAsync("#overwrite");
+        await Page.ShowsAsync("[data-field=city] > bdi", "<b>Oslo");
+        Assert.Matches(@":(5000|4\d{3})\b", await AskAsync("HTTL ann FIELDS 1 city", db: 4));
+
+        await Page.ClickAsync("[data-change=add]");
+        await Page.TypeAsync("city");
+        await SaveAsync(Page, "#notice", "exists already");
+        await Page.FillAsync("#new-name", "age");
+        await Page.FillAsync("#text", "7");
+        await SaveAsync(Page, "[data-field=age]", "7");
+    }
+
     [Theory]
     [InlineData("SET bytes \u00ff", "binary value")]
     [InlineData("SET zero a\0b", "binary value")]

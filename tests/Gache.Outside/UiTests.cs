@@ -429,7 +429,9 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.PressAsync("Enter");
         await page.ShowsAsync("#value pre", "second");
         Assert.Equal("2", await FocusedAsync()); // the focus stays in the list
-        await page.RunAsync("document.querySelector('[data-do=close]').focus()");
+        await page.PressAsync("Tab");
+        Assert.Equal("value", (await page.RunAsync("document.activeElement.id")).GetString());
+        await page.PressAsync("Tab"); // reaches the button that closes the key
         await page.PressAsync("Enter");
         Assert.Equal("", await page.TextAsync("#value"));
         Assert.Equal("2", await FocusedAsync()); // and comes back to it
@@ -534,6 +536,9 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await using BrowserPage page = await BrowserPage.OpenAsync(folder["browser"]);
         await page.GoToAsync($"{node.Url}/ui");
         await page.ShowsAsync("#token", "This cluster needs a login.");
+        await page.RunAsync("user.focus()");
+        await page.PressAsync("Tab");
+        await page.UntilAsync("document.activeElement.matches('#secret:has(+ button)')"); // the name, the password, and then the button
         await LogInAsync(user: "ann");
         await page.ShowsAsync("#token", "This password or token is not valid.");
         Assert.Equal("", await page.TextAsync("#shards"));

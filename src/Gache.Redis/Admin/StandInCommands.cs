@@ -9,7 +9,7 @@ namespace Gache.Redis.Admin;
 internal static class StandInCommands
 {
     /// <summary>The rows. SHUTDOWN is the first.</summary>
-    private static RedisCommand[] All =>
+    public static RedisCommand[] All =>
     [
         Row("SHUTDOWN", "[NOSAVE \\| SAVE] [NOW] [FORCE]", -1, "stops the process", ShutDownAsync),
         Row("SAVE", "", 1, "writes the dump", SaveAsync),

@@ -2,6 +2,7 @@ using System.IO.Compression;
 using System.Text;
 using Gache.Node.Problems;
 using Gache.Primitives;
+using Gache.Redis.Admin;
 using Gache.Server.Http;
 using Gache.Server.Http.Problems;
 using Microsoft.Extensions.Primitives;
@@ -29,6 +30,9 @@ internal static class UiPage
 
     /// <summary>The value of that attribute in the file.</summary>
     public const string Installed = "gache";
+
+    /// <summary>The attribute from which the console reads which commands need a confirmation, such as <c>KEYS=slow</c>.</summary>
+    private const string Dangers = "data-dangers=\"";
 
     private const string Html = "index.html";
 
@@ -93,7 +97,10 @@ internal static class UiPage
         }
 
         using var reader = new StreamReader(file);
-        target.Write(Encoding.UTF8.GetBytes(reader.ReadToEnd().Replace(Program + Installed, Program + OwnCommand.Typed, StringComparison.Ordinal)));
+        string dangers = string.Join(' ', CommandDangers.List().Select(one => $"{one.Name}={one.Danger.ToString().ToLowerInvariant()}"));
+        target.Write(Encoding.UTF8.GetBytes(reader.ReadToEnd()
+            .Replace(Program + Installed, Program + OwnCommand.Typed, StringComparison.Ordinal)
+            .Replace(Dangers, Dangers + dangers, StringComparison.Ordinal)));
     }
 
     private static byte[] Decompress(byte[] compressed)

@@ -12,13 +12,8 @@ const HISTORY = 'gache-history';
 const KEPT = 100; // lines of the history, and replies on the page
 const NAMES = 12; // that are offered
 
-/** The commands that ask first, by reason. Redis's category @dangerous does not fit: it has INFO, and lacks FUNCTION FLUSH. */
-const dangers = {
-  deletes: /^(FLUSHALL|FLUSHDB|SWAPDB|IMPORT|XGROUP (DESTROY|DELCONSUMER|SETID)) /,
-  slow: /^KEYS /,
-  script: /^(EVAL|EVALSHA|FCALL) /,
-  others: /^(DEBUG|SHUTDOWN|CLIENT (KILL|UNBLOCK|PAUSE)|(ACL|CONFIG|FUNCTION|SCRIPT) (SET\w*|DEL\w*|RE\w+|LOAD|FLUSH|KILL)) /,
-};
+/** The commands that ask first, each with its reason. The node derives them from its command table. */
+const dangers = new Map(byId('console').dataset.dangers.split(' ').map(entry => entry.split('=')));
 // A mistyped subcommand may have one, too.
 const mayHavePassword = /^(AUTH|HELLO|MIGRATE|ACL SETUSER|CONFIG SET|(ACL|CONFIG)(?! (GET|GETUSER|DELUSER|LIST|USERS|WHOAMI|CAT|LOG) )) /;
 const isReport = /^(INFO|CLIENT (LIST|INFO)|CLUSTER (INFO|NODES)) /;
@@ -69,7 +64,8 @@ function submit() {
   const start = `${words?.[0]} ${words?.[1] ?? ''} `.toUpperCase();
   fault = !words ? 'console.quotes' : isEndless.test(start) ? 'console.endless' : isTransaction.test(start) ? 'console.multi' : '';
   if (fault) return;
-  const command = { line, words, start, db: database(), danger: Object.keys(dangers).find(reason => dangers[reason].test(start)) };
+  const [name, subcommand] = start.split(' ');
+  const command = { line, words, start, db: database(), danger: dangers.get(`${name}|${subcommand}`) ?? dangers.get(name) };
   if (command.danger) question = command;
   else run(command);
 }

@@ -23,7 +23,7 @@ export function show(parent, ...children) {
 }
 
 function updateChildren(parent, wanted) {
-  const present = [...parent.childNodes];
+  const present = [...parent.childNodes].filter(node => !node.hasAttribute?.('data-guest')); // a guest places and draws itself
   wanted.forEach((node, at) => {
     const old = present[at];
     if (!old) parent.append(node);

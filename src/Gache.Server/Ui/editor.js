@@ -1,4 +1,4 @@
-// The editor of strings and documents. Its text stays until it is saved or discarded, whatever else the page shows.
+// The editor of strings, documents and the fields of hashes. Its text stays until it is saved or discarded, whatever else the page shows.
 
 import { Refused } from './api.js';
 import { database } from './database.js';
@@ -7,7 +7,7 @@ import { errorIn, indented, isJson, minified } from './json.js';
 import { idOfName, nameOf, visible } from './keytext.js';
 import { hunksOf, linesOf, mergeLines, mergeMembers, withLineEnds } from './merge.js';
 import { paced } from './pace.js';
-import { readText } from './reads.js';
+import { readField, readText } from './reads.js';
 import { t } from './text.js';
 import { parseTtl, reasonOf, store, ttlText } from './writes.js';
 
@@ -19,7 +19,8 @@ const field = byId('text');
 
 /**
  * The open edit, or null. It has the key's db, id and isDocument, and:
- * - base: the stored version that saving replaces; null for a new key
+ * - field: the id of the hash's field; undefined if the whole key is edited
+ * - base: the stored version that saving replaces; null for a new key or field
  * - original: the text that the field was filled with, with its own line ends
  * - theirs: the stored version, after a conflict
  * - question: 'discard' or 'invalid', while the user must confirm that
@@ -28,7 +29,7 @@ let edit = null;
 let user = null;
 let onEnd = () => {};
 
-/** Sets the function that is called when the user ends an edit. It gets the db and id of a saved key, or null. */
+/** Sets the function that is called when the user ends an edit. It gets the db and id of a saved key or null, and the field. */
 export function afterEdit(listener) {
   onEnd = listener;
 }
@@ -43,14 +44,14 @@ const textOf = ({ value, isDocument }) => (isDocument ? indented(value) : value)
 const isChanged = () => edit !== null && field.value !== (edit.base ? textOf(edit.base).replace(/\r\n?/g, '\n') : '');
 const typedValue = () => (edit.isDocument ? minified(field.value) : withLineEnds(field.value, edit.original)).toWellFormed();
 
-/** Opens the editor for a value that was read. Without one it creates a key, whose name begins with the id. */
-export function beginEdit(id, base = null) {
+/** Opens the editor for a value that was read. Without one it creates the field, or else a key whose name begins with the id. */
+export function beginEdit(id, base = null, hashField = undefined) {
   if (isChanged() || edit?.isSaving) {
     edit.fault = t('edit.unsaved');
   } else {
     const isDocument = Boolean(base?.isDocument);
-    edit = { db: database(), id, isDocument, base, wasJson: base !== null && isJson(base.value) };
-    [byId('new-name').value, byId('new-type').value] = [nameOf(id), isDocument ? 'json' : 'string'];
+    edit = { db: database(), id, field: hashField, isDocument, base, wasJson: base !== null && isJson(base.value) };
+    [byId('new-name').value, byId('new-type').value] = [nameOf(hashField ?? id), isDocument ? 'json' : 'string'];
     byId('new-ttl').value = base?.expiresInMs === undefined ? '' : ttlText(base.expiresInMs); // in case the key must be created again
     fill(base ? textOf(base) : '');
   }
@@ -83,8 +84,9 @@ function close() {
 }
 
 function end(saved) {
+  const ended = edit;
   close();
-  onEnd(saved);
+  onEnd(saved, ended.field);
 }
 
 /** Puts the caret on the first error in the JSON. Returns false if there is none. */
@@ -121,14 +123,18 @@ async function save(isConfirmed = false) {
 
 /** Returns true if the key has the value now. Otherwise it notes the conflict in the edit. */
 async function write(mine, value) {
-  if (!mine.base) mine.id = idOfName(byId('new-name').value.trim());
-  if (!mine.id) throw new Refused(400, { detail: t('edit.no-name') });
+  const isField = mine.field !== undefined;
+  const name = idOfName(byId('new-name').value.trim());
+  if (!mine.base && !name) throw new Refused(400, { detail: t(isField ? 'field.no-name' : 'edit.no-name') });
+  if (!mine.base) mine[isField ? 'field' : 'id'] = name;
   const ttl = mine.base ? null : parseTtl(byId('new-ttl').value);
   if (await store(mine, value, ttl)) return true;
-  if (!mine.base) throw new Refused(412, { detail: t('edit.exists') });
-  const stored = await readText(mine.db, mine.id).catch(error => (error.code === 'key-not-found' ? null : Promise.reject(error)));
+  if (!mine.base) throw new Refused(412, { detail: t(isField ? 'field.exists' : 'edit.exists') });
+  const stored = isField ? await readField(mine.db, mine.id, mine.field)
+    : await readText(mine.db, mine.id).catch(error => (error.code === 'key-not-found' ? null : Promise.reject(error)));
   if (!stored || stored.isDocument !== mine.isDocument || whyNotEditable(stored.value)) {
-    [mine.base, mine.theirs, mine.fault] = [null, null, t(stored ? 'edit.replaced' : 'edit.gone')];
+    const why = isField ? t(stored ? 'field.replaced' : 'field.gone') : t(stored ? 'edit.replaced' : 'edit.gone');
+    [mine.base, mine.theirs, mine.fault] = [null, null, why];
     return false;
   }
   mine.theirs = stored;
@@ -178,10 +184,23 @@ async function act(name) {
 
 const button = (id, text, look) => el('button', { type: 'button', id, class: look, 'aria-disabled': edit.isSaving && 'true' }, text);
 
+/** Puts the editor into the cell of its field. While that cell is not drawn, and for a whole key, it stands above the value. */
+export function placeEditor(focused = document.activeElement) {
+  const isOpen = edit?.base && edit.field !== undefined && byId('value').dataset.open === `${edit.db}:${edit.id}`;
+  const cell = isOpen && byId('value').querySelector(`[data-field="${edit.field}"]`);
+  if (form.parentNode === (cell || byId('value').parentNode)) return;
+  if (cell) cell.append(form);
+  else byId('value').before(form);
+  if (form.contains(focused)) focused.focus({ preventScroll: true });
+}
+
 /** Draws all but the user's own text. */
 export function drawEditor() {
+  const isField = edit?.field !== undefined;
+  placeEditor();
   form.hidden = !edit;
-  byId('value').hidden = Boolean(edit && !edit.isAside);
+  form.classList.toggle('of-field', isField);
+  byId('value').hidden = Boolean(edit && !edit.isAside && !isField);
   byId('theirs').hidden = !edit?.theirs;
   show(byId('theirs').lastElementChild, edit?.theirs && marked(textOf(edit.theirs), textOf(edit.base)));
   if (!edit) return;
@@ -189,7 +208,9 @@ export function drawEditor() {
   const isChecked = edit.isDocument || edit.wasJson || /^\s*(\{\s*"|\[\s*[{"])/.test(field.value);
   field.readOnly = Boolean(edit.isSaving);
   byId('new').hidden = base !== null;
-  show(byId('editor-title'), base ? el('span', { class: 'name' }, nameOf(id)) : t('edit.new'),
+  show(byId('new-name').labels[0], t(isField ? 'item.field' : 'column.key'));
+  const title = isField ? `${nameOf(id)} › ${base ? nameOf(edit.field) : t('field.new')}` : base && nameOf(id);
+  show(byId('editor-title'), title === null ? t('edit.new') : el('span', { class: 'name' }, title),
     (db > 0 || database() > 0) && el('small', null, t('database.number', { n: db })));
   show(field.labels[0], t(theirs ? 'conflict.mine' : 'item.value'));
   show(byId('check'), isChecked && verdictOn(field.value));

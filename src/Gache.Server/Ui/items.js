@@ -1,8 +1,9 @@
 // Draws a page of a collection's items as a table.
 
 import { el } from './dom.js';
+import { whyNotEditable } from './editor.js';
 import { DOCUMENT } from './json.js';
-import { bytesAsText, visible } from './keytext.js';
+import { bytesAsText, idOf, visible } from './keytext.js';
 import { bytes, duration, number, t } from './text.js';
 
 const CELL = 160; // characters; a button shows the rest
@@ -13,7 +14,7 @@ const columns = { hash: ['field', 'value'], list: ['index', 'value'], set: ['mem
 
 /** The commands that buttons prepare in the console, without their key. Those for a new item have placeholders. */
 const commands = {
-  hash: { add: () => ['HSET', 'field', 'value'], edit: item => ['HSET', item.field, item.value], remove: item => ['HDEL', item.field] },
+  hash: { edit: item => ['HSET', item.field, item.value] }, // only for a value that the editor cannot show
   list: { add: () => ['RPUSH', 'value'], edit: item => ['LSET', `${item.index}`, item.value], remove: item => ['LREM', '1', item.value] },
   set: { add: () => ['SADD', 'member'], remove: item => ['SREM', item.member] },
   zset: { add: () => ['ZADD', '0', 'member'], edit: item => ['ZADD', `${item.score}`, item.member], remove: item => ['ZREM', item.member] },
@@ -23,6 +24,10 @@ const commands = {
 /** Returns the command to 'add' an item to a key, or to 'edit' or 'remove' the one in a row of the result. */
 export const commandOf = (key, { type, items, place }, verb, row) =>
   commands[type][verb](items && { index: place.offset + row, ...items[row] }).toSpliced(1, 0, key);
+
+/** Draws the button that changes a hash's field in place, or else prepares a command. */
+export const verbButton = (verb, isInPlace, row) => el('button',
+  { type: 'button', [isInPlace ? 'data-change' : 'data-prepare']: verb, 'data-row': row, title: !isInPlace && t('items.prepare') }, t(`verb.${verb}`));
 
 let cut = []; // the whole contents of the drawn cells that were too long
 
@@ -38,8 +43,10 @@ export function itemTable({ type, count, items, next, place, searched }, name, i
   if (!items) return el('p', null, t('items.no-url'));
   if (count === 0) return el('p', null, t('items.none'));
   const turn = (to, isPossible) => el('button', { type: 'button', 'data-page': to, 'aria-disabled': !isPossible && 'true' }, t(`page.${to}`));
-  const buttons = row => ['edit', 'remove'].filter(verb => commands[type][verb]).map(verb =>
-    el('button', { type: 'button', 'data-prepare': verb, 'data-row': row, title: t('items.prepare') }, t(`verb.${verb}`)));
+  const buttons = row => ['edit', 'remove'].filter(verb => type === 'hash' || commands[type][verb]).map(verb =>
+    verbButton(verb, type === 'hash' && !(verb === 'edit' && whyNotEditable(items[row].value)), row));
+  const cell = (column, item, at) => el('td', { class: column, 'data-field': type === 'hash' && column === 'value' && idOf(item.field) },
+    cellOf(column, item, item.index ?? place.offset + at));
   const isFiltered = searched !== undefined;
   return [
     // The id differs from page to page, so that another page begins at its top.
@@ -49,7 +56,7 @@ export function itemTable({ type, count, items, next, place, searched }, name, i
         el('thead', null, el('tr', null, columns[type].map(column => el('th', { scope: 'col', class: column }, t(`item.${column}`))),
           mayWrite && el('th', { scope: 'col' }, el('span', { class: 'unseen' }, t('column.command'))))),
         el('tbody', null, items.map((item, at) =>
-          el('tr', null, columns[type].map(column => el('td', { class: column }, cellOf(column, item, item.index ?? place.offset + at))),
+          el('tr', null, columns[type].map(column => cell(column, item, at)),
             mayWrite && el('td', { class: 'verbs' }, buttons(at))))))),
     !isGone && (next || place.before || isFiltered) && el('p', { class: 'pages' },
       el('span', null, isFiltered ? t('items.matches', { n: items.length, searched, all: count })

@@ -11,14 +11,15 @@ import { addressOf, chooseDatabase, database, drawDatabases, noteDatabases } fro
 import { byId, el, show } from './dom.js';
 import { afterEdit, beginEdit, drawEditor, enterEditor, leaveEditor } from './editor.js';
 import { judge } from './health.js';
+import { drawIndexes, enterSearch, forgetIndexes, lookAtIndexes, searchAddress, searchCommand } from './indexes.js';
 import { foldersOf } from './keytext.js';
 import { follow, list, mark, mayList, readOn, redrawList, showMore, stop, tickList } from './list.js';
 import { parseSearch, searchText, TYPES } from './search.js';
 import { changeLanguage, languageNow, t } from './text.js';
 import { drawTop, forgetTop, lookAtTop, pauseTop, resizeTop } from './top.js';
 import {
-  askChange, chooseMode, chooseOrder, editValue, followValue, itemCommand, openItem, openKey, openValue, readValue, refreshValue,
-  showWhole, tick, turnPage,
+  askChange, changeField, chooseMode, chooseOrder, editValue, followValue, itemCommand, openItem, openKey, openValue, readValue,
+  refreshValue, showWhole, tick, turnPage,
 } from './value.js';
 import { consoleAddress, drawViews } from './views.js';
 
@@ -143,6 +144,7 @@ async function logIn() {
   byId('create').hidden = state.rights.write.length === 0;
   byId('metrics').hidden = !state.rights.observe || !isStranger() && !state.rights.isOpen; // a link carries no token
   forgetTop();
+  forgetIndexes();
   drawToken();
   restore(true);
 }
@@ -160,11 +162,12 @@ function drawToken() {
   const hasNothing = !state.rights?.observe && !state.rights?.read.length;
   byId('token').hidden = !isAsked;
   show(byId('token'), isAsked && el('form', { id: 'login-form' },
-    el('label', { for: 'secret' }, t(hasNothing ? 'token.needed' : 'token.more')),
-    el('input', { id: 'secret', type: 'password', autocomplete: 'off', required: true }),
-    el('button', null, t('token.use')),
+    el('h2', null, t(hasNothing ? 'token.needed' : 'token.more')),
     el('label', { for: 'user' }, t('token.user')),
     el('input', { id: 'user', autocomplete: 'off', autocapitalize: 'none' }),
+    el('label', { for: 'secret' }, t('token.secret')),
+    el('input', { id: 'secret', type: 'password', autocomplete: 'off', required: true }),
+    el('button', { class: 'primary' }, t('token.use')),
     el('p', { class: state.refusal && 'bad' }, state.refusal || t('token.where'))));
   show(byId('login'), state.rights?.token && [el('span', null, state.rights.name), el('button', { type: 'button', 'data-do': 'log-out' }, t('log-out'))]);
 }
@@ -186,11 +189,12 @@ function go(start, pattern = '') {
 }
 
 const keysAddress = () => addressOf(database(), prefix, openKey(), search);
+const showView = () => drawViews(state.rights, { keys: keysAddress(), search: searchAddress() });
 
 /** Writes what is shown into the address, so that a reload and the browser's buttons work. */
 function remember(address = keysAddress()) {
   if (address !== location.hash) history.pushState(null, '', address);
-  drawViews(state.rights, keysAddress());
+  showView();
 }
 
 /** Shows what the address names. Behind another view the keys stay as they are, unless the database or the rights have changed. */
@@ -210,16 +214,18 @@ function restore(hasNewRights = false) {
   } else if (named && byId('keys').hidden) {
     readValue(); // the console may have changed a filtered collection
   }
-  drawViews(state.rights, keysAddress());
+  showView();
   drawConsole();
+  enterSearch();
 }
 
-afterEdit(saved => {
+afterEdit((saved, field) => {
   if (saved?.db === database() && !byId('keys').hidden) {
     if (!saved.id.startsWith(prefix)) go(foldersOf(saved.id).at(-1) ?? '');
-    openOne(saved.id);
+    if (field !== undefined && saved.id === openKey()) readValue(); // the page and the filter stay
+    else openOne(saved.id);
   }
-  byId(openKey() === null ? 'create' : 'value').focus();
+  (document.querySelector(`[data-field="${field}"] + td button`) ?? byId(openKey() === null ? 'create' : 'value')).focus();
   show(byId('said'), saved && t('saved'));
   setTimeout(() => show(byId('said')), 1_500);
 });
@@ -267,6 +273,7 @@ function drawWords() {
   drawConsole();
   drawEditor();
   drawTop();
+  drawIndexes();
   redrawChanges();
 }
 
@@ -283,6 +290,10 @@ const actions = {
   resume,
   newest: () => chooseOrder(true),
   oldest: () => chooseOrder(false),
+  'prepare-search': () => {
+    location.hash = consoleAddress(0); // indexes are in database 0
+    setTimeout(prepare, 0, searchCommand()); // after the browser has followed the address
+  },
   'pause-top': pauseTop,
   'resize-top': resizeTop,
   close: () => {
@@ -299,12 +310,17 @@ const actions = {
   },
 };
 
+let opener = null; // the button that has opened the key, until it loses the focus
+
 document.addEventListener('click', event => {
   const target = event.target.closest('button, a');
   if (!target) return;
-  const { copy, key, mode, page, item, view, row, prepare: verb, prefix: start, do: action } = target.dataset;
+  const { copy, key, mode, page, item, view, row, change, prepare: verb, prefix: start, do: action } = target.dataset;
+  opener = key === undefined ? null : target;
   if (copy !== undefined) copyOf(target);
   else if (key !== undefined) openOne(key);
+  else if (!view && target.hash?.includes('&key=')) setTimeout(() => byId('value').focus()); // the link's view is hidden then
+  else if (change) changeField(change, Number(row));
   else if (view === 'console') setTimeout(() => byId('line').focus()); // after the browser has followed the link
   else if (mode) chooseMode(mode);
   else if (page) turnPage(page);
@@ -331,6 +347,18 @@ document.addEventListener('keydown', event => {
   event.preventDefault();
   next.firstElementChild.focus();
 });
+
+// The focus stays on a key that was opened, so that the arrows still work. Tab skips the other rows, and Shift+Tab returns.
+document.addEventListener('keydown', event => {
+  if (event.key !== 'Tab') return;
+  const next = event.shiftKey ? event.target.id === 'value' && document.querySelector('.rows .open .key')
+    : event.target === opener && byId('value');
+  if (!next) return;
+  event.preventDefault();
+  next.focus();
+});
+
+document.addEventListener('focusout', () => { opener = null; });
 
 function find() {
   const typed = parseSearch(byId('prefix').value);
@@ -377,5 +405,6 @@ repeat(UNWATCHED, async () => openKey() !== null && !isWatched(openKey()) && ref
 repeat(() => (isFirstRound ? 50 : NEXT_NODE), lookAtNode);
 repeat(2_000, async () => state.rights.observe && noteDatabases(await sample(ownLeader())) && redrawList());
 repeat(2_000, lookAtTop);
+repeat(2_000, lookAtIndexes);
 setInterval(tick, 1_000);
 setInterval(tickList, 1_000);

@@ -4,6 +4,7 @@ import { ask, refusalOf, Refused, send } from './api.js';
 import { database, inDatabase } from './database.js';
 import { DOCUMENT } from './json.js';
 import { bytesAsText, hasUrl, jsonOf } from './keytext.js';
+import { pipeline } from './redis.js';
 import { readGroups, readNewest } from './streams.js';
 
 const ITEMS = 50; // on a page
@@ -41,6 +42,14 @@ const textIn = ({ type, items }) => (isText(type) ? { value: items[0].value, isD
 /** Returns value and isDocument of a key in any database, and in database 0 its revision. A collection has only its type. */
 export const readText = async (db, id) =>
   (db === 0 ? readWhole(id) : textIn(await (await ask(`/key/${id}?format=json&limit=1&db=${db}`, {}, TIMEOUT)).json()));
+
+/** Returns a hash's field as readText returns a string; null if there is none. A key of another type has no value. */
+export async function readField(db, id, field) {
+  const [value] = await pipeline(db, [['HGET', jsonOf(id), jsonOf(field)]]);
+  if (value?.error?.startsWith('WRONGTYPE')) return {};
+  if (value?.error) throw new Refused(400, { detail: value.error });
+  return value === null ? null : { value, isDocument: false };
+}
 
 async function readWhole(id) {
   const text = await (await ask('/batch', { method: 'POST', body: JSON.stringify({ op: 'get', key: jsonOf(id) }) }, TIMEOUT)).text();

@@ -3,15 +3,15 @@
 import { copyLine } from './copy.js';
 import { database } from './database.js';
 import { byId, el, show } from './dom.js';
-import { beginEdit, whyNotEditable } from './editor.js';
-import { commandOf, contentOf, groupTables, itemTable } from './items.js';
-import { curlRead, curlReadItems, curlRemove, curlWrite, jsonOf, mayRead, nameOf } from './keytext.js';
+import { beginEdit, placeEditor, whyNotEditable } from './editor.js';
+import { commandOf, contentOf, groupTables, itemTable, verbButton } from './items.js';
+import { curlRead, curlReadItems, curlRemove, curlWrite, idOf, jsonOf, mayRead, nameOf } from './keytext.js';
 import { remeasure } from './list.js';
 import { paced } from './pace.js';
 import { FIRST_PAGE, placeAfter, readKey, readMatches } from './reads.js';
 import { bytes, duration, t } from './text.js';
 import { format, piecesOf } from './valuetext.js';
-import { deleteKey, mayWrite, parseTtl, reasonOf, setTtl, ttlText } from './writes.js';
+import { deleteField, deleteKey, mayWrite, parseTtl, reasonOf, setTtl, ttlText } from './writes.js';
 
 const RETRY = 2_000; // milliseconds
 const PAUSE = 1_000; // milliseconds between two reads of a key that changes all the time
@@ -28,7 +28,7 @@ let place = FIRST_PAGE; // of the page of items that is read
 let item = null; // a copy of the item that is shown in full; it stays while its queue moves on
 let filter = '';
 let typing = 0; // the timer that applies the filter
-let change = null; // the open form: its kind ('ttl' or 'delete'), its fault, and isTyped once its rounded TTL was changed
+let change = null; // the open form: its kind ('ttl', 'delete' or 'remove'), its field, its fault, and isTyped once its rounded TTL was changed
 let wantsNewest = true;
 let readAt = 0;
 let asked = 0;
@@ -120,25 +120,33 @@ export function tick() {
 /** Opens the editor for the value that is shown. */
 export const editValue = () => beginEdit(id, result);
 
+/** Begins to 'add' a field to the hash, or to 'edit' or 'remove' the one in a row. */
+export function changeField(verb, row) {
+  const { field = '', value } = result.items?.[row] ?? {};
+  if (verb === 'remove') askChange(verb, idOf(field));
+  else beginEdit(id, verb === 'edit' ? { value, isDocument: false } : null, idOf(field));
+}
+
 /** Returns the command that a button of the collection prepares. */
 export const itemCommand = (verb, row) => commandOf(jsonOf(id), result, verb, row);
 
-/** Opens the form that changes the 'ttl' or confirms a 'delete'. Null closes it. */
-export function askChange(kind) {
-  const closed = change?.kind;
-  change = kind && { kind };
+/** Opens the form that changes the 'ttl' or confirms to 'delete' the key or to 'remove' a field. Null closes it. */
+export function askChange(kind, field) {
+  const opener = change?.kind === 'remove' ? `[data-field="${change.field}"] + td :last-child` : `[data-do=${change?.kind}]`;
+  change = kind && { kind, field };
   draw();
   if (kind === 'ttl' && result?.expiresInMs !== undefined) {
     byId('ttl').value = ttlText(result.expiresInMs - (performance.now() - readAt));
     byId('ttl').select();
   }
-  byId('value').querySelector(kind ? '.change :is(input, [data-do])' : `[data-do=${closed}]`)?.focus(); // a second Enter must not delete
+  byId('value').querySelector(kind ? '.change :is(input, [data-do])' : opener)?.focus(); // a second Enter must not delete
 }
 
 async function submitChange() {
   const [mine, key] = [change, id];
   try {
     if (mine.kind === 'delete') await deleteKey(database(), key);
+    else if (mine.kind === 'remove') await deleteField(database(), key, mine.field);
     else if (mine.isTyped) await setTtl(database(), key, parseTtl(byId('ttl').value));
   } catch (error) {
     mine.fault = reasonOf(error);
@@ -149,6 +157,7 @@ async function submitChange() {
   if (key !== id) return;
   if (change === mine) askChange(null);
   if (mine.kind === 'delete') byId('value').querySelector('[data-do=close]').focus();
+  if (mine.kind === 'remove') byId('value').focus(); // its row goes
   readValue();
 }
 
@@ -184,14 +193,15 @@ function actions() {
   return [
     el('p', { class: 'actions' },
       isText && !why && button('edit', t('verb.edit'), 'primary'),
-      result?.type && el('button', { type: 'button', 'data-prepare': 'add', title: t('items.prepare') }, t('verb.add')),
+      result?.type && verbButton('add', result.type === 'hash'),
       button('ttl', t('ttl.change')), button('delete', t('delete'), 'bad'), why && el('small', null, why)),
     change && el('form', { id: `change-${change.kind}`, class: 'change actions' },
       change.kind === 'ttl' ? [
         el('label', { for: 'ttl' }, t('ttl.new')), el('input', { id: 'ttl', autocomplete: 'off', autocapitalize: 'off' }),
         el('button', { class: 'primary' }, t('save')), button('keep', t('cancel')),
       ] : [
-        el('span', { role: 'alert' }, t('question.delete')), button('keep', t('cancel')), el('button', { class: 'bad' }, t('delete.yes')),
+        el('span', { role: 'alert' }, change.kind === 'remove' ? t('field.delete', { name: nameOf(change.field) }) : t('question.delete')),
+        button('keep', t('cancel')), el('button', { class: 'bad' }, t('delete.yes')),
       ],
       change.fault && el('p', { class: 'bad', role: 'alert' }, change.fault)),
   ];
@@ -200,6 +210,13 @@ function actions() {
 const closeButton = action => el('button', { type: 'button', 'data-do': action, 'aria-label': t('close') }, '×');
 
 function draw() {
+  const focused = document.activeElement;
+  byId('value').dataset.open = `${database()}:${id}`;
+  drawKey();
+  placeEditor(focused);
+}
+
+function drawKey() {
   if (id === null) {
     show(byId('value'));
     return;

@@ -1,4 +1,4 @@
-// Shows one view at a time. The address names it: #keys or #prefix=…, #cluster, #console and #top.
+// Shows one view at a time. The address names it: #keys or #prefix=…, #search, #cluster, #console and #top.
 
 import { database, inDatabase } from './database.js';
 import { byId } from './dom.js';
@@ -9,9 +9,10 @@ const aliases = { load: 'top', activity: 'cluster', commands: 'cluster' };
 /** Returns the address of the console, for the chosen database. */
 export const consoleAddress = (db = database()) => `#console${db ? `&db=${db}` : ''}`;
 
-/** Shows the view that the address names, or else the first one that the user may see. */
-export function drawViews({ read, write, observe }, keysAddress) {
-  const allowed = { keys: read.length > 0, cluster: observe, console: observe || read.length + write.length > 0, top: observe };
+/** Shows the view that the address names, or else the first one that the user may see. Some views have their own address. */
+export function drawViews({ read, write, observe }, addresses) {
+  const mayRead = read.length > 0;
+  const allowed = { keys: mayRead, search: mayRead, cluster: observe, console: observe || mayRead || write.length > 0, top: observe };
   const [name] = location.hash.slice(1).split('&');
   const views = Object.keys(allowed).filter(view => allowed[view]);
   const shown = views.find(view => view === (aliases[name] ?? name)) ?? views[0];
@@ -20,6 +21,6 @@ export function drawViews({ read, write, observe }, keysAddress) {
     byId(view).hidden = view !== shown;
     link.hidden = !allowed[view];
     link.ariaCurrent = view === shown ? 'page' : null;
-    link.hash = view === 'keys' ? keysAddress : `#${view}${inDatabase('&')}`;
+    link.hash = addresses[view] ?? `#${view}${inDatabase('&')}`;
   }
 }

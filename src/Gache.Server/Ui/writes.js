@@ -15,6 +15,10 @@ redis.call('JSON.SET', KEYS[1], '$', ARGV[2])
 if ARGV[3] ~= '0' then redis.call('PEXPIRE', KEYS[1], ARGV[3]) end
 return 1`;
 
+/** Sets a field if it has the value of the second argument. The field keeps its TTL. */
+const SWAP_FIELD = `if redis.pcall('HGET', KEYS[1], ARGV[1]) ~= ARGV[2] then return 0 end
+return redis.call('HSETEX', KEYS[1], 'KEEPTTL', 'FIELDS', 1, ARGV[1], ARGV[3])`;
+
 /** Returns true if the user may change the key. This only chooses the buttons: the node checks each request. */
 export const mayWrite = (id, rights) => rights.write.some(start => id.startsWith(idOf(start)));
 
@@ -45,6 +49,9 @@ async function run(db, command) {
 /** Deletes a key of any type. */
 export const deleteKey = (db, id) => run(db, ['DEL', jsonOf(id)]);
 
+/** Deletes a field of a hash. */
+export const deleteField = (db, id, field) => run(db, ['HDEL', jsonOf(id), jsonOf(field)]);
+
 /** Sets a key's TTL in milliseconds; null removes it. */
 export async function setTtl(db, id, ttl) {
   if (ttl === null) await run(db, ['PERSIST', jsonOf(id)]);
@@ -52,11 +59,15 @@ export async function setTtl(db, id, ttl) {
 }
 
 /**
- * Stores a string or a document. Returns false, and changes nothing, if the key is not as the user saw it.
+ * Stores a string, a document or a hash's field. Returns false, and changes nothing, if it is not as the user saw it.
  * @param base is the value and revision that were edited; the key keeps its TTL. Null creates a key, with the given TTL.
  */
-export async function store({ db, id, isDocument, base }, value, ttl) {
+export async function store({ db, id, field, isDocument, base }, value, ttl) {
   try {
+    if (field !== undefined) {
+      const names = [jsonOf(id), jsonOf(field)];
+      return await run(db, base ? ['EVAL', SWAP_FIELD, 1, ...names, base.value, value] : ['HSETNX', ...names, value]) === 1n;
+    }
     if (!isDocument) {
       const options = base ? ['IFEQ', base.value, 'KEEPTTL'] : ttl ? ['NX', 'PX', ttl] : ['NX'];
       return await run(db, ['SET', jsonOf(id), value, ...options]) !== null;

@@ -65,6 +65,29 @@ public sealed partial class UiPageTests
     }
 
     [Fact]
+    public async Task The_console_learns_from_the_command_table_which_commands_need_a_confirmation()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        string html = Encoding.UTF8.GetString((await node.AskAsync("GET", "/ui")).Body);
+        Dictionary<string, string> dangers = html.Split("data-dangers=\"")[1].Split('"')[0].Split(' ')
+            .Select(entry => entry.Split('=')).ToDictionary(entry => entry[0], entry => entry[1]);
+
+        foreach ((string? reason, string names) in new[]
+        {
+            ("deletes", "FLUSHALL FLUSHDB FT.DROPINDEX FT.DROP IMPORT XGROUP|DESTROY XGROUP|DELCONSUMER XGROUP|SETID"),
+            ("slow", "KEYS"),
+            ("script", "EVAL EVALSHA FCALL"),
+            ("others", "SHUTDOWN CLIENT|KILL ACL|SETUSER ACL|DELUSER CONFIG|SET FUNCTION|FLUSH FUNCTION|LOAD SCRIPT|FLUSH SCRIPT|KILL"),
+            (null, "INFO DEL SORT SCAN EVAL_RO FT.SEARCH FT.CREATE FT._LIST CONFIG CONFIG|GET CLIENT|LIST XGROUP|CREATE XINFO|STREAM"),
+        })
+        {
+            Assert.All(names.Split(' '), name => Assert.Equal(reason, dangers.GetValueOrDefault(name)));
+        }
+
+        Assert.All(dangers.Values, reason => Assert.Contains($"danger.{reason}", TextsOf("en.js").Keys));
+    }
+
+    [Fact]
     public void The_page_has_nothing_inline_and_names_no_other_host()
     {
         string html = Read("index.html");
