@@ -480,7 +480,7 @@ public sealed class UiTests(UiTests.Nine nine) : IClassFixture<UiTests.Nine>, IA
         await page.ShowsAsync("#value pre", "shown");
         Assert.DoesNotContain("-X DELETE", await page.TextAsync("#value"), StringComparison.Ordinal);
         Assert.Equal("", await page.TextAsync("#shards"));
-        Assert.Equal("Keys\nConsole", await page.TextAsync("header nav")); // and no link to the rest
+        Assert.Equal("Keys\nSearch\nConsole", await page.TextAsync("header nav")); // and no link to the rest
         Assert.True((await page.RunAsync("create.hidden && !document.querySelector('#value .actions')")).GetBoolean());
         await page.ViewAsync("console");
         await page.EnterAsync("#line", "GET app/1");

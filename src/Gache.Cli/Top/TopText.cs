@@ -31,6 +31,7 @@ internal sealed class TopText
         summary.Add($"nodes: {Rows("nodes").Length}   requests/s: {Number(Sum("nodes", "perSecond"))}   "
             + $"connections: {Number(Sum("nodes", "connections"))}   keys: {Number(Sum("databases", "keys"))} "
             + $"({Size(Sum("databases", "bytes"))})");
+        if (report.TryGetProperty("coldBytes", out JsonElement cold)) summary.Add($"values only on disk: {Size(cold.GetDouble())}");
         if (Rows("missing") is [_, ..] missing) summary.Add($"No figures from {string.Join(", ", missing.Select(Escape))}.");
         if (!HasAllSizes) summary.Add($"The sizes cover {measured} % of the slots so far.");
         if (!report.GetProperty("allKeys").GetBoolean()) summary.Add("Keys that you have no permission to read are not shown.");

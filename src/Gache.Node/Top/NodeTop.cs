@@ -46,7 +46,8 @@ internal sealed class NodeTop(string address, Router router, Func<IShard?> shard
         RequestSample[] samples = Renew(led);
         TimeSpan sampled = router.Time.GetElapsedTime(samples[0].Began);
         TopRow[] commands = [.. RatesOf(static one => one.Commands)], open = [.. Connections.SelectMany(static list => list())];
-        var total = new TopFigures(Requests: commands.Sum(static row => row.Figures.Requests), Count: open.Length);
+        var total = new TopFigures(
+            Requests: commands.Sum(static row => row.Figures.Requests), Count: open.Length, Bytes: led?.Status.ColdBytes ?? 0);
         var report = new TopReport
         {
             Sampled = sampled,

@@ -25,6 +25,7 @@ internal static class TopJson
         json.WriteNumber("seconds", Math.Round(report.Sampled.TotalSeconds, 1));
         json.WriteNumber("measuredPercent", report.MeasuredSlots * 100 / Slot.Count);
         json.WriteBoolean("allKeys", seesAll);
+        if (report.Nodes.Sum(static row => row.Figures.Bytes) is > 0 and long coldBytes) json.WriteNumber("coldBytes", coldBytes);
         json.WriteStrings("missing", report.Missing);
         AlarmReport.Write(json, report.Alarms);
         WriteAll(json, "nodes", report.Nodes, WriteNode);

@@ -31,7 +31,7 @@ internal sealed record TopReport
     /// <summary>The number of slots that the sizes cover.</summary>
     public int MeasuredSlots { get; init; }
 
-    /// <summary>The requests and connections by API address.</summary>
+    /// <summary>The requests and connections by API address. The bytes are a leader's values that are only on disk.</summary>
     public TopRow[] Nodes { get; init; } = [];
 
     /// <summary>The uses of stored keys.</summary>

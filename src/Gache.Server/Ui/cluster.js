@@ -106,7 +106,8 @@ function memberRow(member, place, isSilent, hasZones) {
     cell('lag', member.role === 'leader' ? '0' : member.lag === null ? '–' : member.lag === 0 ? '0' : t('entries', { n: member.lag })),
     cell('keys', member.keys === undefined ? '–' : number(member.keys)),
     cell('memory', memoryOf(member)),
-    cell('disk', member.freeDiskBytes === undefined ? '–' : t('free', { size: bytes(member.freeDiskBytes) })),
+    cell('disk', member.freeDiskBytes === undefined ? '–' : t('free', { size: bytes(member.freeDiskBytes) }),
+      member.coldBytes > 0 && ` · ${t('cold.size', { size: bytes(member.coldBytes) })}`),
     cell('version', member.version ?? '–'));
 }
 

@@ -244,6 +244,8 @@ export default {
   "earliest": "The oldest restore point (--as-of) is {time}.",
   "earliest.some": "If shards were added recently, you might be able to restore as far back as {time}.",
   "free": "{size} free",
+  "cold": "Values only on disk",
+  "cold.size": "{size} of values only on disk",
   "full": "{n} % full",
 
   "database": "Database",

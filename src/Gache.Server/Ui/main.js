@@ -98,8 +98,8 @@ async function lookAtNode() {
   const members = shards.find(shard => shard.members.some(member => member.apiAddr === node))?.members ?? [];
   const self = members.find(member => member.apiAddr === node);
   if (!self) return;
-  const { keys, storeBytes, maxStoreBytes, freeDiskBytes, earliestMoment, version, late } = self;
-  state.selves.set(node, { keys, storeBytes, maxStoreBytes, freeDiskBytes, earliestMoment, version, late });
+  const { keys, storeBytes, maxStoreBytes, coldBytes, freeDiskBytes, earliestMoment, version, late } = self;
+  state.selves.set(node, { keys, storeBytes, maxStoreBytes, coldBytes, freeDiskBytes, earliestMoment, version, late });
   if (self.role === 'leader') for (const { apiAddr, lag } of members) state.lags.set(apiAddr, lag);
 }
 

@@ -107,6 +107,7 @@ export function drawTop() {
       total('requests', rate(sum(report.nodes, 'perSecond'))), total('column.errors', rate(report.errorsPerSecond ?? 0)),
       total('top.connections', number(sum(report.nodes, 'connections'))),
       total('keys', `${number(sum(report.databases, 'keys'))} · ${bytes(sum(report.databases, 'bytes'))}`),
+      report.coldBytes > 0 && total('cold', bytes(report.coldBytes)),
       el('span', null, t('top.window', { n: report.nodes.length, seconds: report.seconds })),
       el('span', { class: 'modes' },
         el('button', { type: 'button', 'data-do': 'pause-top', 'aria-pressed': `${isPaused}` }, t('top.pause')),

@@ -233,6 +233,8 @@ export default {
   "earliest": "--as-of 最早可回到 {time}。",
   "earliest.some": "如果后来添加过分片，则可能回到 {time}。",
   "free": "剩余 {size}",
+  "cold": "仅在磁盘上的值",
+  "cold.size": "{size} 的值仅在磁盘上",
   "full": "已用 {n}%",
 
   "database": "数据库",

@@ -63,6 +63,19 @@ public sealed class TopTests
         Assert.Contains(new TopText(top).Fit(140, 20, false, null), line => line.Contains("FAILED COMMAND", StringComparison.Ordinal));
     }
 
+    [Theory]
+    [InlineData(0, null)]
+    [InlineData(3 << 20, "values only on disk: 6 MiB")]
+    public void Values_on_disk_are_added_over_the_leaders_and_shown_only_if_there_are_any(long coldBytes, string? line)
+    {
+        var leader = new TopReport { Nodes = [new TopRow([.. "node"u8], new TopFigures(Bytes: coldBytes))] };
+        TopReport report = TopReport.Sum([leader, TopReport.Parse(leader.Encode().Span)!]);
+
+        var text = new TopText(JsonElement.Parse(TopJson.Write(report, Grant.Open, 10).Written));
+
+        Assert.Equal(line, text.Lines().SingleOrDefault(one => one.Contains("on disk", StringComparison.Ordinal)));
+    }
+
     [Fact]
     public void The_report_of_a_released_node_ends_before_the_errors() =>
         Assert.Empty(TopReport.Parse(new TopReport().Encode().Span[..^1])!.Errors);

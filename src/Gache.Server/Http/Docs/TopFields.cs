@@ -25,6 +25,7 @@ internal static class TopFields
         new("measuredPercent", "integer",
             "the percentage of slots whose sizes have been measured. Repeat the request until this value is 100"),
         new("allKeys", "boolean", "false if the user cannot read all keys. The tables then show only the keys that the user can read"),
+        new("coldBytes", "integer", "the values that are only on disk, at the leaders of all shards; absent if there are none"),
         new("missing", "array", "the API addresses of nodes that reported no statistics"),
         AlarmsPage.Alarms,
         Table("nodes", "the nodes that reported statistics", new("node", "string", "its API address"), Connections, Rate),
