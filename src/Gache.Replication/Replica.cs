@@ -293,13 +293,14 @@ public sealed class Replica : ITransportEvents
     /// <param name="ticket">The ticket of a forwarded write; the default for any other.</param>
     /// <param name="abandoned">Cancelled when the caller gives up. The command then cannot overwrite what its client writes next.</param>
     public ValueTask<WriteAnswer> WriteUnlessAbandonedAsync(byte[] command, TermTicket ticket, CancellationToken abandoned) =>
-        Write(command, outlastsLeadership: false, ticket, abandoned);
+        Write(command, pipeline: null, ticket, abandoned);
 
     /// <summary>
     /// Writes as <see cref="WriteAsync(byte[])"/> does. If leadership is lost meanwhile, waits for the outcome in the log.
     /// </summary>
     /// <param name="command">The command. Do not change it after this call.</param>
-    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(byte[] command) => Write(command, outlastsLeadership: true, default, default);
+    /// <param name="pipeline">Writes with the same object keep their order. Others may pass a document that waits for an index.</param>
+    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(byte[] command, object pipeline) => Write(command, pipeline, default, default);
 
     /// <summary>Runs commands on the store, and waits until their results are committed or confirmed.</summary>
     /// <param name="request">The commands. Leave it alone until the task has completed.</param>
@@ -656,10 +657,10 @@ public sealed class Replica : ITransportEvents
         };
     }
 
-    private ValueTask<WriteAnswer> Write(byte[] command, bool outlastsLeadership, TermTicket ticket, CancellationToken abandoned)
+    private ValueTask<WriteAnswer> Write(byte[] command, object? pipeline, TermTicket ticket, CancellationToken abandoned)
     {
         WriteOperation operation = WriteOperation.Rent(command, Command.NeedsSpace(command));
-        (operation.Abandoned, operation.OutlastsLeadership, operation.Ticket) = (abandoned, outlastsLeadership, ticket);
+        (operation.Abandoned, operation.Pipeline, operation.Ticket) = (abandoned, pipeline, ticket);
         ValueTask<WriteAnswer> answer = operation.AsValueTask();
         if (Enqueue(operation)) SignalWrites(1);
         return answer;

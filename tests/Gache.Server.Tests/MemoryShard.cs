@@ -159,7 +159,7 @@ internal sealed class MemoryShard : IShard, IDisposable
         Permit permit, byte[] command, TermTicket ticket, CancellationToken abandoned) =>
         abandoned.IsCancellationRequested ? GiveUpAsync(abandoned) : WriteAsync(permit, command);
 
-    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command) => WriteAsync(permit, command);
+    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command, object pipeline) => WriteAsync(permit, command);
 
     public ReceiptWait? ExpectReceipt(ulong term, int parts) => null;
 

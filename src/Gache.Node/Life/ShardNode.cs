@@ -240,8 +240,8 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
         Replica is { } replica ? replica.WriteUnlessAbandonedAsync(command, ticket, abandoned) : new(new WriteAnswer(Outside()));
 
     /// <inheritdoc/>
-    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command) =>
-        Replica is { } replica ? replica.WriteThroughFailoverAsync(command) : new(new WriteAnswer(Outside()));
+    public ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command, object pipeline) =>
+        Replica is { } replica ? replica.WriteThroughFailoverAsync(command, pipeline) : new(new WriteAnswer(Outside()));
 
     /// <inheritdoc/>
     public ValueTask RunAsync(Permit permit, StoreRequest request)

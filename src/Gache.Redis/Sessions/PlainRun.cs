@@ -27,13 +27,9 @@ internal sealed class PlainRun(RedisHost host)
     private const int KeptCommands = 64;
     private const int ReplyHeadBytes = 32;
 
-    /// <summary>Plain writes cannot pass each other. So all would wait while an index takes more documents than these.</summary>
-    private const int MaxIndexedBytes = 32 * 1024;
-
     private readonly KeyReads reads = new();
     private Write[] writes = [];
     private int writeCount;
-    private int documentBytes;
     private RedisCommand? only; // the row of all commands, if they have the same name
     private ReadLevel level;
 
@@ -187,7 +183,6 @@ internal sealed class PlainRun(RedisHost host)
         if (host.Router.Cluster is not null && host.Router.RouteOf(slot).Kind != RouteKind.Here) return false;
         if (Own.ItemWaits?.AreIn(slot) is true) return false; // only a rehearsal finds the items that are due to blocked clients
         if (plain.Encode(command.Args, new PlainOptions(host.Settings.MaxValueBytes)) is not { } encoded) return false;
-        if (command.Row.NeedsJson && Own.Status.IndexBytes > 0 && (documentBytes += encoded.Length) > MaxIndexedBytes) return false;
         if (writeCount == writes.Length) Array.Resize(ref writes, Math.Max(16, 2 * writeCount));
         writes[writeCount++].Command = encoded;
         return true;
@@ -198,7 +193,7 @@ internal sealed class PlainRun(RedisHost host)
     {
         reads.Begin();
         writes.AsSpan(0, writeCount).Clear();
-        writeCount = documentBytes = 0;
+        writeCount = 0;
     }
 
     /// <summary>Returns true for a string with items. For documents, returns true for a large one and for another type.</summary>
@@ -223,7 +218,7 @@ internal sealed class PlainRun(RedisHost host)
     {
 #pragma warning disable CA2012 // Each is awaited once, below.
         using (Own.Gather(onlyWrites: true))
-            for (int i = 0; i < writeCount; i++) writes[i].Running = Own.WriteThroughFailoverAsync(Permit, writes[i].Command);
+            for (int i = 0; i < writeCount; i++) writes[i].Running = Own.WriteThroughFailoverAsync(Permit, writes[i].Command, this);
 #pragma warning restore CA2012
 
         // Answers usually come in the order of the log. Then only the last write makes this method wait.

@@ -59,7 +59,7 @@ public interface IShard
     /// <summary>
     /// Proposes a command, and waits for its outcome through a failover; see <see cref="Replica.WriteThroughFailoverAsync"/>.
     /// </summary>
-    ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command);
+    ValueTask<WriteAnswer> WriteThroughFailoverAsync(Permit permit, byte[] command, object pipeline);
 
     /// <summary>Runs commands on the store; see <see cref="Replica.RunAsync"/>.</summary>
     ValueTask RunAsync(Permit permit, StoreRequest request);

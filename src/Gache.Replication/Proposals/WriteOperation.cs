@@ -33,8 +33,11 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
     /// <summary>Binds a forwarded command to a term, and names it in the log.</summary>
     public TermTicket Ticket { get; set; }
 
+    /// <summary>Names the pipeline of a Redis connection, whose writes keep their order (P14); null for any other write.</summary>
+    public object? Pipeline { get; set; }
+
     /// <summary>True if the write still waits for its outcome in the log after this node has lost leadership.</summary>
-    public bool OutlastsLeadership { get; set; }
+    public bool OutlastsLeadership => Pipeline is not null;
 
     public override bool IsWrite => true;
 
@@ -50,7 +53,6 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
         operation.Index = operation.Term = 0;
         operation.Ticket = default;
         operation.Waiting = null;
-        operation.OutlastsLeadership = false;
         return operation;
     }
 
@@ -80,7 +82,7 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
         WriteAnswer result = source.GetResult(token);
         source.Reset();
         Command = [];
-        Abandoned = default;
+        (Abandoned, Pipeline) = (default, null);
         answer = default;
         OperationPool<WriteOperation>.Return(this);
         return result;

@@ -26,12 +26,9 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
     /// <summary>Returns true if a write can be proposed. Call this when plain writes have their turn.</summary>
     public bool TryTakeTurn()
     {
-        // No write passes one that waits for the indexes, because both may be of one connection (P14). So that one gets the next space
-        // in the indexes. Otherwise rehearsals, which come first in a round, could keep all plain writes waiting.
-        bool isHeld = writes.First is { } first
-            && space.Indexes.Admit() is { BatchBytes: 0 } && space.Indexes.GrowthOf(first.Command) is not null;
-        space.Indexes.IsPlainWriteHeld = isHeld;
-        return writes.First is not null && !isHeld;
+        if (writes.HeldCount > 0 && space.Indexes.Admit() is not { BatchBytes: 0 }) writes.Release();
+        space.Indexes.IsPlainWriteHeld = writes.HeldCount > 0;
+        return writes.Count > writes.HeldCount;
     }
 
     /// <summary>Proposes the waiting writes, as many as a batch may have.</summary>
@@ -46,11 +43,17 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         List<WriteOperation>? inDoubt = null;
         IndexedWrites? indexed = space.Indexes.Admit();
         long indexedBytes = 0;
-        for (int i = 0; i < options.MaxBatchEntries && bytes < options.MaxBatchBytes && core.TakesProposals; i++)
+        for (int taken = 0; taken < options.MaxBatchEntries && bytes < options.MaxBatchBytes && core.TakesProposals;)
         {
-            long? growth = indexed is not null && writes.First is { } next ? space.Indexes.GrowthOf(next.Command) : null;
-            if (growth is not null && indexedBytes >= indexed?.BatchBytes) break;
-            if (!writes.TryTake(out WriteOperation? write)) break;
+            if (!writes.TryTakePassing(out WriteOperation? write)) break;
+            long? growth = indexed is null ? null : space.Indexes.GrowthOf(write.Command);
+            if (growth is not null && indexedBytes >= indexed?.BatchBytes)
+            {
+                writes.Hold(write); // the writes of other clients must not wait for an index (P18)
+                continue;
+            }
+
+            taken++;
             if (write.Waiting is WaitingWrite { Permit.IsInDoubt: true })
             {
                 (inDoubt ??= []).Add(write);
@@ -76,6 +79,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         }
 
         space.Indexes.Proposed(indexedBytes);
+        space.Indexes.IsPlainWriteHeld = writes.HeldCount > 0;
         foreach (WriteOperation later in inDoubt ?? []) writes.Add(later);
         writes.NoteLength(oldest: 0);
         if (count == 0) pacer.Taken(writes.Count, batch: 0);

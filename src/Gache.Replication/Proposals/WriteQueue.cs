@@ -8,13 +8,15 @@ namespace Gache.Replication.Proposals;
 /// <param name="bound">The limit on writes, which follows the pace of the batches.</param>
 internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
 {
-    private readonly Queue<WriteOperation> waiting = new();
+    private readonly HashSet<object> heldPipelines = [];
     private readonly WaitingSince waitingSince = new();
     private readonly Queue<Batch> batches = new(); // not committed yet, in order; never more than there are proposed writes
+    private Queue<WriteOperation> waiting = new();
+    private Queue<WriteOperation> held = new(); // they wait for the search indexes, and came before those in waiting
     private long committedAt; // when the last batch was committed; 0 before the first
 
     /// <summary>The number of writes that wait to be proposed.</summary>
-    public int Count => waiting.Count;
+    public int Count => held.Count + waiting.Count;
 
     /// <summary>The writes that are proposed and not answered.</summary>
     public PendingProposals Proposed { get; } = new();
@@ -22,21 +24,50 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
     /// <summary>When the first waiting write arrived.</summary>
     public long OldestSince => waitingSince.Oldest;
 
-    /// <summary>The first waiting write; null if there is none.</summary>
-    public WriteOperation? First => waiting.TryPeek(out WriteOperation? first) ? first : null;
+    /// <summary>The number of writes that <see cref="Hold"/> has set aside.</summary>
+    public int HeldCount => held.Count;
 
     public void Add(WriteOperation write) => waiting.Enqueue(write);
 
-    public bool TryTake([NotNullWhen(true)] out WriteOperation? write) => waiting.TryDequeue(out write);
+    /// <summary>Takes the oldest write, even if it is held.</summary>
+    public bool TryTake([NotNullWhen(true)] out WriteOperation? write)
+    {
+        Release();
+        return waiting.TryDequeue(out write);
+    }
+
+    /// <summary>Takes the oldest write that may pass the held ones. No write passes one of its own pipeline (P14).</summary>
+    public bool TryTakePassing([NotNullWhen(true)] out WriteOperation? write)
+    {
+        while (waiting.TryDequeue(out write) && write.Pipeline is { } pipeline && heldPipelines.Contains(pipeline)) held.Enqueue(write);
+        return write is not null;
+    }
+
+    /// <summary>Sets the write that was taken last aside, until <see cref="Release"/>.</summary>
+    public void Hold(WriteOperation write)
+    {
+        held.Enqueue(write);
+        if (write.Pipeline is { } pipeline) heldPipelines.Add(pipeline);
+    }
+
+    /// <summary>Puts the held writes back before all others.</summary>
+    public void Release()
+    {
+        if (held.Count == 0) return;
+        while (waiting.TryDequeue(out WriteOperation? later)) held.Enqueue(later);
+        (waiting, held) = (held, waiting);
+        heldPipelines.Clear();
+    }
 
     /// <summary>Takes the first waiting write if its deadline has passed, or returns null.</summary>
-    public WriteOperation? TakeExpired(long tick) => waiting.TryPeek(out WriteOperation? first) && first.DeadlineTick <= tick ? waiting.Dequeue() : null;
+    public WriteOperation? TakeExpired(long tick) =>
+        (held.Count > 0 ? held : waiting).TryPeek(out WriteOperation? first) && first.DeadlineTick <= tick && TryTake(out _) ? first : null;
 
     /// <summary>Records that writes were added, or taken.</summary>
     /// <param name="oldest">When the oldest of the new writes arrived, or 0 if that is unknown.</param>
     public void NoteLength(long oldest)
     {
-        if (waitingSince.Differs(waiting.Count)) waitingSince.Note(waiting.Count, oldest != 0 ? oldest : stages.Now());
+        if (waitingSince.Differs(Count)) waitingSince.Note(Count, oldest != 0 ? oldest : stages.Now());
     }
 
     /// <summary>Records that a batch was proposed.</summary>
@@ -71,7 +102,7 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
 
         if (writes == 0) return now;
         stages.Replicating(batches.TryPeek(out Batch next) ? next.ProposedAt : 0);
-        bound.Committed(writes, bytes, batches.Count > 0 || waiting.Count > 0, stages.Between(committedAt, now));
+        bound.Committed(writes, bytes, batches.Count > 0 || Count > 0, stages.Between(committedAt, now));
         committedAt = now;
         return now;
     }
@@ -80,7 +111,7 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
     public void AdaptBound()
     {
         if (batches.TryPeek(out Batch oldest)) bound.Look(stages.Between(oldest.ProposedAt, stages.Now()));
-        else if (waiting.Count == 0) bound.Rest();
+        else if (Count == 0) bound.Rest();
     }
 
     /// <summary>Forgets the batches under way, because this replica does not lead any more.</summary>

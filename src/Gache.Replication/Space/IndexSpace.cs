@@ -16,8 +16,9 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
     private readonly DerivedIndexes? indexes = state.Store.Indexes;
     private (long Bytes, ulong Term, ulong Index) pending; // growth of indexed keys that is proposed, up to an entry
     private bool wasBusy; // at the last TryRelease
+    private bool arePlainWritesFirst;
 
-    /// <summary>True if the first plain write had to wait for the indexes at its last turn.</summary>
+    /// <summary>True if a plain write had to wait for the indexes at the last turn of those writes.</summary>
     public bool IsPlainWriteHeld { get; set; }
 
     /// <summary>True while applied writes are not indexed.</summary>
@@ -69,15 +70,22 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
         return new IndexedWrites(Math.Max(0, batchBytes), maxGrowthBytes);
     }
 
-    /// <summary>Returns the limits of the next rehearsal. It leaves the indexes to a plain write that has waited for them.</summary>
-    public IndexedWrites? AdmitRehearsal() => Admit() is { } limits ? IsPlainWriteHeld ? limits with { BatchBytes = 0 } : limits : null;
+    /// <summary>Returns the limits of the next rehearsal.</summary>
+    /// <remarks>
+    /// Rehearsals come first in a round, and could take all space in the indexes. But if they always left it to the plain writes that
+    /// have waited, a steady stream of those would starve them. So the two kinds go first in turns.
+    /// </remarks>
+    public IndexedWrites? AdmitRehearsal() =>
+        Admit() is { } limits ? IsPlainWriteHeld && arePlainWritesFirst ? limits with { BatchBytes = 0 } : limits : null;
 
     /// <summary>Returns true once when writes that have waited may go on. Call this after the indexes have had their slice.</summary>
     public bool TryRelease()
     {
         bool hasWaited = wasBusy;
         wasBusy = AreBehind || IsPending;
-        return hasWaited && !wasBusy;
+        if (!hasWaited || wasBusy) return false;
+        arePlainWritesFirst = !arePlainWritesFirst;
+        return true;
     }
 
     /// <summary>Records that the entries proposed last grow indexed keys.</summary>

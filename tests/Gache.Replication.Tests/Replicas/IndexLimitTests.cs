@@ -124,6 +124,55 @@ public sealed class IndexLimitTests
         Assert.True(room.Leader.Store.TryGet(Key(-1), out _));
     }
 
+    [Fact]
+    public void Plain_writes_pass_a_waiting_document_unless_they_follow_it_in_its_pipeline()
+    {
+        using Room room = Start(voters: 1);
+        Create(room);
+        Replica leader = room.Leader.Replica;
+        room.Leader.HoldsOtherThreads = true; // they ask for each further slice
+        Task<WriteAnswer>[] bulk = [.. Enumerable.Range(0, 100).Select(i => leader.WriteAsync(Document(i)).AsTask())];
+        room.Tick(5);
+        Assert.True(room.Leader.Store.Indexes!.AreBehind);
+        (object first, object second) = (new(), new());
+        byte[] outside = Command.EncodeSet("outside"u8, "{}"u8);
+        outside[0] = (byte)CommandKind.SetDocument;
+        Task<WriteAnswer>[] waiting = [Send(Document(-1), first), Send(Command.EncodeDelete(Key(-1)), first)];
+        Task<WriteAnswer>[] passing =
+            [Send(outside, second), Send(Command.EncodeSet("a"u8, "b"u8), second), leader.WriteAsync(Command.EncodeDelete("a"u8)).AsTask()];
+
+        Assert.All(room.Answered(passing), static answer => Assert.Null(answer.Refusal));
+        Assert.DoesNotContain(waiting, static write => write.IsCompleted);
+        room.Leader.HoldsOtherThreads = false;
+        Assert.True(room.Answered(waiting)[1].Existed);
+        Assert.All(room.Answered(bulk), static answer => Assert.Null(answer.Refusal));
+
+        Task<WriteAnswer> Send(byte[] command, object pipeline) => leader.WriteThroughFailoverAsync(command, pipeline).AsTask();
+    }
+
+    [Fact]
+    public void A_stream_of_plain_documents_does_not_starve_a_rehearsed_one()
+    {
+        using Room room = Start(voters: 1);
+        room.Leader.Options = room.Leader.Options with { MaxBatchEntries = 50 };
+        Restart(room, 4 * Limit);
+        Create(room);
+        room.Leader.HoldsOtherThreads = true;
+        Task<WriteAnswer>[] bulk = [.. Enumerable.Range(0, 500).Select(i => room.Leader.Replica.WriteAsync(Document(i)).AsTask())];
+        room.Tick(5);
+        long keysBefore = 0;
+        Task<bool> rehearsed = Run(room, keys =>
+        {
+            keysBefore = room.Leader.Store.KeyCount;
+            keys.PutDocument(Key(-1), Text(0), Expiry.Never);
+        });
+
+        room.Leader.HoldsOtherThreads = false;
+        room.Answered(rehearsed);
+        Assert.All(room.Answered(bulk), static answer => Assert.Null(answer.Refusal));
+        Assert.InRange(keysBefore, 1, 400);
+    }
+
     private static Room Start(int voters, IndexOptions? indexes = null, CacheKeys? cache = null, uint level = FeatureLevels.Latest)
     {
         var room = Room.OfVoters(voters, level: level);

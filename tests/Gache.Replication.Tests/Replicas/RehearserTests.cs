@@ -130,7 +130,7 @@ public sealed class RehearserTests
         room.Tick(5);
         room.Loses = (from, to, _) => from == old || to == old;
         Task<Refusal?> answer = new Grow { Changes = changes }.RunAtAsync(old);
-        Task<WriteAnswer> plain = old.Replica.WriteThroughFailoverAsync(Command.EncodeSet(Key, "x"u8)).AsTask();
+        Task<WriteAnswer> plain = old.Replica.WriteThroughFailoverAsync(Command.EncodeSet(Key, "x"u8), pipeline: this).AsTask();
         room.Until("another leads", () => room.Seats.Any(seat => seat != old && seat.Leads && seat.Core.HasCommittedInTerm));
         Assert.False(answer.IsCompleted || plain.IsCompleted);
         room.Loses = static (_, _, _) => false;
@@ -147,7 +147,7 @@ public sealed class RehearserTests
         room.Tick(5);
         room.Loses = (_, to, _) => to == old;
         Task<Refusal?> answer = new Grow().RunAtAsync(old);
-        Task<WriteAnswer> plain = old.Replica.WriteThroughFailoverAsync(Command.EncodeSet("other"u8, "x"u8)).AsTask();
+        Task<WriteAnswer> plain = old.Replica.WriteThroughFailoverAsync(Command.EncodeSet("other"u8, "x"u8), pipeline: this).AsTask();
         room.Until("another leads", () => !old.Leads && room.Seats.Any(seat => seat.Leads && seat.Core.HasCommittedInTerm));
         room.Loses = static (_, _, _) => false;
         Assert.Null(room.Answered(answer));
