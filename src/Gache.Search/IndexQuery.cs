@@ -137,7 +137,7 @@ public abstract class IndexQuery
         var part = new PartWriter();
         part.Byte(ResultPart);
         scan.Write(part);
-        return part.ToArray();
+        return part.End();
     }
 
     /// <summary>Prepares the computation of distances. It is quick. Returns null if they take less than about 0.3 ms.</summary>

@@ -123,6 +123,9 @@ public sealed class SearchIndex
 
     internal int IdOf(ReadOnlySpan<byte> key) => records.Find(key);
 
+    /// <inheritdoc cref="NameTable.Prefetch"/>
+    internal void Prefetch(ReadOnlySpan<int> ids) => records.Prefetch(ids);
+
     internal Record RecordOf(int id) => new(records, id);
 
     internal T IndexOf<T>(Field field) where T : FieldIndex => (T)fields[field.Number];

@@ -47,13 +47,13 @@ public sealed class LargeIndexTests
     public void A_merge_reports_its_memory_and_keeps_only_the_rows_of_its_page()
     {
         const string Groups = "FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 SORTBY 2 @n DESC LIMIT 0";
-        Assert.InRange(MostHeld($"{Groups} 1"), Count * 50, Count * 100);
+        Assert.InRange(MostHeld($"{Groups} 1"), Count * 30, Count * 50);
         Assert.InRange(MostHeld($"{Groups} {Count}"), Count * 250, Count * 500);
         Assert.StartsWith("[10000 [n 9999 ", index.Run($"{Groups} 1"), StringComparison.Ordinal);
 
         IndexQuery query = IndexQuery.Parse(TestIndex.Args($"{Groups} 1"), index.Catalog, out _)!;
         var refused = new TextReply(isResp3: false);
-        query.WriteReply(index.PartsOf(query), refused, bytes => bytes > Count * 50 ? "ERR full" : null);
+        query.WriteReply(index.PartsOf(query), refused, bytes => bytes > Count * 30 ? "ERR full" : null);
         Assert.Equal("-ERR full", refused.Finish());
 
         long MostHeld(string command)
@@ -67,6 +67,15 @@ public sealed class LargeIndexTests
             });
             return most;
         }
+    }
+
+    [Fact]
+    public void A_group_with_one_total_takes_less_than_a_hundred_bytes()
+    {
+        long most = 0;
+        index.BetweenSlices = search => most = Math.Max(most, search.HeldBytes);
+        Assert.StartsWith("[10000 ", index.Run("FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0"), StringComparison.Ordinal);
+        Assert.InRange(most, Count * 50, Count * 100);
     }
 
     [Fact]

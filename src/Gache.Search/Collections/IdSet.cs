@@ -1,8 +1,9 @@
 using System.Numerics;
+using System.Runtime.InteropServices;
 
 namespace Gache.Search.Collections;
 
-/// <summary>A set of document ids, as a bitmap in pages. Only pages with an id exist, so a small set is cheap in a large index.</summary>
+/// <summary>A set of document ids, as a bitmap in pages. Only pages with an id exist, and the first few ids need none.</summary>
 internal sealed class IdSet
 {
     /// <summary>The ids of a page. An operation on two pages takes about one unit of work.</summary>
@@ -10,14 +11,26 @@ internal sealed class IdSet
 
     private const int PageShift = 12;
     private const int PageWords = PageIds / 64;
+    private const int MaxListedIds = 64;
 
     private ulong[]?[] pages = [];
 
-    public bool Has(int id) => PageAt(id >> PageShift) is { } page && (page[WordOf(id)] & (1UL << id)) != 0;
+    /// <summary>All ids in their order, until the set opens its first page.</summary>
+    private List<int>? listed = [];
+
+    public bool Has(int id) =>
+        PageAt(id >> PageShift) is { } page ? (page[WordOf(id)] & (1UL << id)) != 0 : listed?.BinarySearch(id) >= 0;
 
     /// <summary>Adds an id. Returns false if the set has it already.</summary>
     public bool Add(int id)
     {
+        if (listed is { Count: < MaxListedIds })
+        {
+            int at = listed.BinarySearch(id);
+            if (at < 0) listed.Insert(~at, id);
+            return at < 0;
+        }
+
         ref ulong word = ref Open(id >> PageShift)[WordOf(id)];
         ulong before = word;
         word |= 1UL << id;
@@ -28,7 +41,7 @@ internal sealed class IdSet
 
     public int Count()
     {
-        int count = 0;
+        int count = listed?.Count ?? 0;
         foreach (ulong[]? page in pages)
         {
             foreach (ulong word in page ?? []) count += BitOperations.PopCount(word);
@@ -40,6 +53,7 @@ internal sealed class IdSet
     /// <summary>Returns the first id that is not below another, or -1.</summary>
     public int NextFrom(int id)
     {
+        if (listed?.BinarySearch(id) is int at) return at >= 0 ? id : ~at < listed.Count ? listed[~at] : -1;
         while (id >> PageShift < pages.Length)
         {
             if (pages[id >> PageShift] is not { } page) id = (id | (PageIds - 1)) + 1;
@@ -59,11 +73,14 @@ internal sealed class IdSet
 
     public void UnionWith(IdSet other)
     {
+        foreach (int id in CollectionsMarshal.AsSpan(other.listed)) Add(id);
         for (int number = other.pages.Length - 1; number >= 0; number--) Unite(number, other.pages[number]);
     }
 
     public void IntersectWith(IdSet other)
     {
+        if (listed is null) other.MoveToPages();
+        listed?.RemoveAll(id => !other.Has(id));
         for (int number = 0; number < pages.Length; number++)
         {
             if (other.PageAt(number) is not { } kept) pages[number] = null;
@@ -73,6 +90,8 @@ internal sealed class IdSet
 
     public void ExceptWith(IdSet other)
     {
+        if (listed is null) other.MoveToPages();
+        listed?.RemoveAll(other.Has);
         for (int number = 0; number < other.pages.Length; number++)
         {
             if (other.pages[number] is { } removed && PageAt(number) is { } page) Mask(page, removed, flipped: ulong.MaxValue);
@@ -95,8 +114,16 @@ internal sealed class IdSet
 
     private ulong[]? PageAt(int number) => number < pages.Length ? pages[number] : null;
 
+    private void MoveToPages()
+    {
+        ReadOnlySpan<int> ids = CollectionsMarshal.AsSpan(listed);
+        listed = null;
+        for (int at = ids.Length - 1; at >= 0; at--) Add(ids[at]);
+    }
+
     private ulong[] Open(int number)
     {
+        if (listed is not null) MoveToPages();
         if (number >= pages.Length) Array.Resize(ref pages, Math.Max(number + 1, pages.Length * 2));
         return pages[number] ??= new ulong[PageWords];
     }

@@ -10,6 +10,7 @@ namespace Gache.Search.Collections;
 /// </summary>
 internal sealed class NameTable
 {
+    public const int CacheLineBytes = 64;
     private const int MinSlots = 8;
     private const int MaxSlots = 2048;
 
@@ -47,6 +48,17 @@ internal sealed class NameTable
         }
 
         return -1;
+    }
+
+    /// <summary>Reads the start of some contents into the processor's cache. In loops this short, the cache misses overlap.</summary>
+    public void Prefetch(ReadOnlySpan<int> ids)
+    {
+        foreach (int id in ids) _ = Volatile.Read(in entries[id].Cell);
+        foreach (int id in ids)
+        {
+            Span<byte> cell = sizeClasses[entries[id].SizeClass]![entries[id].Cell];
+            _ = Volatile.Read(in cell[0]) + Volatile.Read(in cell[Math.Min(cell.Length - 1, CacheLineBytes)]);
+        }
     }
 
     /// <summary>Adds a name that the table lacks.</summary>

@@ -80,18 +80,11 @@ internal sealed class SortedPairs
         MergeIfSparse(number - 1);
     }
 
-    /// <summary>Returns some of the pairs that directly follow a place; none only at the end. They are valid until a change.</summary>
-    public ReadOnlySpan<Pair> After<TProbe>(scoped TProbe place) where TProbe : IComparable<Pair>, allows ref struct
+    /// <summary>Returns some of the next pairs, up to a key; none only at their end. They are valid until a change.</summary>
+    public ReadOnlySpan<Pair> After(Pair place, ulong max = ulong.MaxValue)
     {
-        if (count == 0) return [];
-        (int number, int at) = Locate(place, passesEqual: true);
-        return leaves[number].Used[at..];
-    }
-
-    /// <summary>Returns some of the pairs that follow a place and have at most a key; none only at their end.</summary>
-    public ReadOnlySpan<Pair> After(Pair place, ulong max)
-    {
-        ReadOnlySpan<Pair> pairs = After(place);
+        (int number, int at) = PositionAfter(place);
+        ReadOnlySpan<Pair> pairs = PairsOf(number)[at..];
         return pairs.IsEmpty || pairs[^1].Key <= max ? pairs : pairs[..~pairs.BinarySearch(Pair.Above(max))];
     }
 
@@ -103,8 +96,12 @@ internal sealed class SortedPairs
         return at == 0 && number > 0 ? leaves[number - 1].Used : leaves[number].Used[..at];
     }
 
-    /// <summary>Returns some of the first pairs.</summary>
-    public ReadOnlySpan<Pair> First() => count == 0 ? [] : leaves[0].Used;
+    /// <summary>Returns the position of the pairs that follow a place. It is valid until a change.</summary>
+    public (int Leaf, int At) PositionAfter<TProbe>(scoped TProbe place) where TProbe : IComparable<Pair>, allows ref struct =>
+        count == 0 ? default : Locate(place, passesEqual: true);
+
+    /// <summary>Returns the pairs of a leaf; none behind the last one.</summary>
+    public ReadOnlySpan<Pair> PairsOf(int leaf) => leaf < leaves.Count ? leaves[leaf].Used : [];
 
     /// <summary>Estimates the number of pairs between two places, in logarithmic time.</summary>
     public long Estimate(Pair low, Pair high)
@@ -132,7 +129,12 @@ internal sealed class SortedPairs
     private (int Leaf, int At) Locate<TProbe>(scoped TProbe place, bool passesEqual) where TProbe : IComparable<Pair>, allows ref struct
     {
         int number = CountBefore(CollectionsMarshal.AsSpan(lasts)[..^1], place, passesEqual);
-        return (number, CountBefore(leaves[number].Used, place, passesEqual));
+        ReadOnlySpan<Pair> pairs = leaves[number].Used;
+
+        // A binary search would wait for one cache miss after the other. These reads fetch all lines of the leaf at the same time.
+        ReadOnlySpan<byte> bytes = MemoryMarshal.AsBytes(pairs);
+        for (int at = 0; at < bytes.Length; at += NameTable.CacheLineBytes) _ = Volatile.Read(in bytes[at]);
+        return (number, CountBefore(pairs, place, passesEqual));
     }
 
     private void Split(int number, int kept)

@@ -8,17 +8,18 @@ namespace Gache.Search.Indexing;
 /// </summary>
 internal sealed class KeyOrder(NameTable records, IReadOnlyList<byte[]> prefixes)
 {
-    private readonly SortedPairs pairs = new();
     private readonly int commonBytes = prefixes.Min(prefix => prefix.AsSpan().CommonPrefixLength(prefixes[0]));
 
-    public long Bytes => pairs.Bytes;
+    public SortedPairs Pairs { get; } = new();
 
-    public void Add(int id, ReadOnlySpan<byte> key) => pairs.Add(new Pair(StartOf(key), id), PlaceOf(key));
+    public long Bytes => Pairs.Bytes;
 
-    public void Remove(int id, ReadOnlySpan<byte> key) => pairs.Remove(new Pair(StartOf(key), id), PlaceOf(key));
+    public void Add(int id, ReadOnlySpan<byte> key) => Pairs.Add(new Pair(StartOf(key), id), PlaceOf(key));
 
-    /// <summary>Returns some of the documents that directly follow a key, or the first ones; none only at the end.</summary>
-    public ReadOnlySpan<Pair> After(byte[]? key) => key is null ? pairs.First() : pairs.After(PlaceOf(key));
+    public void Remove(int id, ReadOnlySpan<byte> key) => Pairs.Remove(new Pair(StartOf(key), id), PlaceOf(key));
+
+    /// <summary>Returns the position in <see cref="Pairs"/> of the documents that follow a key, or of the first ones.</summary>
+    public (int Leaf, int At) PositionAfter(byte[]? key) => key is null ? default : Pairs.PositionAfter(PlaceOf(key));
 
     private ulong StartOf(ReadOnlySpan<byte> key) => Vocabulary.StartOf(key[commonBytes..], padding: 0);
 

@@ -7,7 +7,7 @@ namespace Gache.Search.Results;
 /// <summary>The items that a reducer keeps for one group. Shards send them as they were added, so a merge adds them again.</summary>
 internal abstract class Collected
 {
-    /// <summary>About the heap for an entry of a table, or for one total.</summary>
+    /// <summary>About the heap for an entry of a table.</summary>
     public const int EntryBytes = 48;
 
     public abstract int Count { get; }

@@ -5,8 +5,8 @@ using Gache.Search.Parsing;
 namespace Gache.Search.Results;
 
 /// <summary>
-/// Groups the matches of one shard. A visit only copies its row. The rows are grouped between the slices, on another thread,
-/// because a large table of groups pauses for many milliseconds when it grows.
+/// Groups the matches of one shard. If a reducer collects items, a visit only copies its row. The rows are then grouped between
+/// the slices, on another thread, because a large collection pauses for many milliseconds when it grows.
 /// </summary>
 internal sealed class GroupScan : ShardScan
 {
@@ -15,6 +15,7 @@ internal sealed class GroupScan : ShardScan
     private readonly RowLoader loader;
     private readonly Groups groups;
     private readonly Value[] row;
+    private readonly bool hasOnlyTotals;
     private readonly WorkMeter digested = new();
     private readonly PartWriter batch = new();
     private readonly ConcurrentQueue<byte[]> batches = new();
@@ -24,6 +25,8 @@ internal sealed class GroupScan : ShardScan
         loader = new RowLoader(plan, context, Filter, documents);
         groups = new Groups(plan.Stages[1], digested);
         row = new Value[plan.First.Columns.Count];
+        hasOnlyTotals = plan.Stages[1].Reducers.TrueForAll(static reducer =>
+            reducer.Kind is ReducerKind.Count or ReducerKind.Sum or ReducerKind.Min or ReducerKind.Max or ReducerKind.Average);
     }
 
     public override long DigestedBytes => digested.HeldBytes;
@@ -34,11 +37,12 @@ internal sealed class GroupScan : ShardScan
 
     public override void Digest()
     {
+        Value[] copy = new Value[row.Length]; // a write may cause a visit at the same time
         while (batches.TryDequeue(out byte[]? rows))
         {
-            for (var reader = new PartReader(rows); reader.Byte() != 0; groups.Add(row))
+            for (var reader = new PartReader(rows); reader.Byte() != 0; groups.Add(copy))
             {
-                for (int column = 0; column < row.Length; column++) row[column] = Value.Read(reader);
+                for (int column = 0; column < copy.Length; column++) copy[column] = Value.Read(reader);
             }
         }
     }
@@ -53,12 +57,19 @@ internal sealed class GroupScan : ShardScan
     protected override bool Take(int id)
     {
         if (!loader.Passes(id)) return false;
+        for (int column = 0; column < row.Length; column++) row[column] = loader.Read(id, column);
+        if (hasOnlyTotals) Context.Meter.Spend(groups.Add(row));
+        else Copy();
+        return true;
+    }
+
+    private void Copy()
+    {
         int start = batch.Written.Length;
         batch.Byte(1);
-        for (int column = 0; column < row.Length; column++) loader.Read(id, column).Write(batch);
+        foreach (Value value in row) value.Write(batch);
         Context.Meter.SpendOnBytes(batch.Written.Length - start);
         if (batch.Written.Length >= BatchBytes) EndBatch();
-        return true;
     }
 
     private void EndBatch()

@@ -10,8 +10,9 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
     private const int GroupsOfPass = 8_192;
     private const int MaxPasses = 8;
 
-    /// <summary>The totals of each group, by the encoding of its properties.</summary>
-    private readonly Dictionary<byte[], Total[]> groups = new(BytesComparer.Instance);
+    /// <summary>The encoded properties of each group. None is removed, so the ids count up from 0, as do those of its totals.</summary>
+    private readonly NameTable groups = new();
+    private readonly Pool<Total> totals = new();
     private readonly Value[] properties = new Value[stage.GroupBy.Count];
     private readonly PartWriter encoded = new();
     private long heldBytes;
@@ -31,11 +32,12 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
     public void Write(PartWriter part)
     {
         part.Count(groups.Count);
-        foreach ((byte[] key, Total[] totals) in groups)
+        for (int group = 0; group < groups.Count; group++)
         {
-            part.Bytes(key);
-            foreach (Total total in totals)
+            part.Bytes(groups.NameOf(group));
+            for (int i = 0; i < stage.Reducers.Count; i++)
             {
+                Total total = TotalOf(group, i);
                 part.Count(total.Rows);
                 (total.Number is { } number ? Value.Of(number) : default).Write(part);
                 part.Count(total.Items?.Count ?? 0);
@@ -63,13 +65,13 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
 
     public IEnumerable<Row> ToRows()
     {
-        foreach ((byte[] key, Total[] totals) in groups)
+        for (int group = 0; group < groups.Count; group++)
         {
-            var row = new Row(stage.Columns.Count) { Key = key };
-            var reader = new PartReader(key);
+            var row = new Row(stage.Columns.Count) { Key = groups.NameOf(group).ToArray() };
+            var reader = new PartReader(row.Key);
             int column = 0;
             while (column < stage.GroupBy.Count) row.Values[column++] = Value.Read(reader);
-            for (int i = 0; i < totals.Length; i++) row.Values[column++] = totals[i].Result(stage.Reducers[i].Kind);
+            for (int i = 0; i < stage.Reducers.Count; i++) row.Values[column++] = TotalOf(group, i).Result(stage.Reducers[i].Kind);
             yield return row;
         }
     }
@@ -89,16 +91,16 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
         for (int remaining = part.Length(); remaining > 0; remaining--)
         {
             ReadOnlySpan<byte> key = part.Bytes().Span;
-            Total[]? totals = (uint)(BytesComparer.Hash(key, seed: 1) >> 32) % passes == pass ? TotalsOf(key) : null;
+            int group = (uint)(BytesComparer.Hash(key, seed: 1) >> 32) % passes == pass ? GroupOf(key) : -1;
             for (int i = 0; i < stage.Reducers.Count; i++)
             {
                 (long rows, Value number) = (part.Count(), Value.Read(part));
-                totals?[i].Rows += rows;
-                if (number.TryGetNumber(out double value)) totals?[i].Add(stage.Reducers[i].Kind, value);
+                if (group >= 0) TotalOf(group, i).Rows += rows;
+                if (group >= 0 && number.TryGetNumber(out double value)) TotalOf(group, i).Add(stage.Reducers[i].Kind, value);
                 for (int items = part.Length(); items > 0; items--)
                 {
                     ReadOnlySpan<byte> item = part.Bytes().Span;
-                    if (totals is not null) Collect(ref totals[i], stage.Reducers[i], item);
+                    if (group >= 0) Collect(ref TotalOf(group, i), stage.Reducers[i], item);
                 }
             }
         }
@@ -124,8 +126,8 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
         encoded.Clear();
         foreach (Value property in properties) (property.IsMissing ? Value.Null : property).Write(encoded);
         Spend();
-        Total[] totals = TotalsOf(encoded.Written);
-        for (int i = 0; i < totals.Length; i++) Reduce(ref totals[i], stage.Reducers[i], row);
+        int group = GroupOf(encoded.Written);
+        for (int i = 0; i < stage.Reducers.Count; i++) Reduce(ref TotalOf(group, i), stage.Reducers[i], row);
     }
 
     private void Reduce(ref Total total, Reducer reducer, Value[] row)
@@ -187,13 +189,18 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
     private void Spend() =>
         Limits.Check(workOfRow += 1 + (encoded.Written.Length / 1024), Limits.GroupedValues, "values to group in one row");
 
-    private Total[] TotalsOf(ReadOnlySpan<byte> key)
+    private int GroupOf(ReadOnlySpan<byte> key)
     {
-        if (groups.GetAlternateLookup<ReadOnlySpan<byte>>().TryGetValue(key, out Total[]? totals)) return totals;
+        if (groups.Find(key) is >= 0 and int known) return known;
         Limits.Check(groups.Count + 1, Limits.Rows, "groups");
-        Hold(key.Length + ((1 + stage.Columns.Count) * Collected.EntryBytes));
-        return groups[key.ToArray()] = new Total[stage.Reducers.Count];
+        long before = groups.Bytes + totals.Bytes;
+        int group = groups.Add(key);
+        for (int i = 0; i < stage.Reducers.Count; i++) totals.Add(default);
+        Hold((int)(groups.Bytes + totals.Bytes - before));
+        return group;
     }
+
+    private ref Total TotalOf(int group, int reducer) => ref totals[(group * stage.Reducers.Count) + reducer];
 
     private void Hold(int bytes)
     {

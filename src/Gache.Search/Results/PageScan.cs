@@ -24,9 +24,10 @@ internal sealed class PageScan : ShardScan
     private readonly Row probe;
 
     /// <summary>The ids of the kept rows. A document that has changed since has its encoded row here.</summary>
-    private readonly Dictionary<int, byte[]?> kept = [];
+    private readonly Dictionary<int, byte[]?> kept = new(Page.Default.Count + 1);
     private readonly List<byte[]> written = [];
     private readonly PartWriter encoded = new();
+    private long writtenBytes;
     private long sortBytes;
     private int neighbors;
 
@@ -67,12 +68,13 @@ internal sealed class PageScan : ShardScan
         part.Byte(isOnlyPart ? (byte)1 : (byte)0);
         part.Count(Knn is null ? Total : neighbors);
         part.Count(written.Count);
+        part.Reserve(writtenBytes);
         foreach (byte[] row in written) part.Raw(row);
     }
 
     protected override bool Take(int id)
     {
-        if (Stage.Steps.Count > 0 && !loader.Passes(id)) return false;
+        if (!loader.Passes(id)) return false;
         if (best is null) return true;
         for (int i = 0; i < columns.Length; i++)
         {
@@ -117,9 +119,9 @@ internal sealed class PageScan : ShardScan
         {
             if (best is null) yield break;
 
-            // The matches may all lie at the far end. So a walk takes at most as long as visiting them.
-            long maxSteps = (long)Total * StepsOfVisit;
-            bool isPromising = Stage.Page.End < Total && (long)Stage.Page.End * Context.Index.DocumentCount / Total < maxSteps;
+            // The matches may all lie at the far end. So a walk takes at most twice as long as visiting them.
+            long maxSteps = 2L * Total * StepsOfVisit;
+            bool isPromising = Stage.Page.End < Total && (long)Stage.Page.End * Context.Index.DocumentCount / Total < maxSteps / 2;
             for (Walk? walk = isPromising ? WalkOfOrder() : null; walk?.Steps < maxSteps && walk.Continue();)
             {
                 if (walk.HasPage) yield break;
@@ -155,14 +157,13 @@ internal sealed class PageScan : ShardScan
             }
         }
 
-        long bytes = 0;
         for (int skipped = isOnlyPart ? Stage.Page.Offset : 0; rows?.Count > skipped;)
         {
             Row row = rows.TakeLast();
             written.Add(kept[row.Id] ?? Encode(row.Id));
             kept.Remove(row.Id);
             Count(row, sign: -1);
-            Limits.Check(bytes += written[^1].Length, Limits.PartBytes, "bytes in the result of one shard");
+            Limits.Check(writtenBytes += written[^1].Length, Limits.PartBytes, "bytes in the result of one shard");
             if (Meter.IsDue) yield return default;
         }
 
@@ -226,16 +227,24 @@ internal sealed class PageScan : ShardScan
 
     private sealed class KeyWalk(PageScan scan) : Walk(scan)
     {
+        /// <summary>Finding the place again takes as long as passing several leaves.</summary>
+        private const int LeavesOfCall = 16;
+
         private byte[]? place;
 
         public override bool Continue()
         {
-            int passed = -1;
-            foreach ((_, int id) in Index.ByKey.After(place))
+            (int passed, bool isOver) = (-1, false);
+            (int leaf, int at) = Index.ByKey.PositionAfter(place);
+            for (int end = leaf + LeavesOfCall; leaf < end && !isOver; leaf++, at = 0)
             {
-                if (!IsOpenMatch(passed = id)) continue;
-                HasPage = Last is { } last && last.Key.Span.SequenceCompareTo(Index.KeyOf(id)) < 0;
-                if (HasPage || Visit(id)) break;
+                foreach ((_, int id) in Index.ByKey.Pairs.PairsOf(leaf)[at..])
+                {
+                    if (!IsOpenMatch(passed = id)) continue;
+                    HasPage = Last is { } last && last.Key.Span.SequenceCompareTo(Index.KeyOf(id)) < 0;
+                    isOver = HasPage || Visit(id);
+                    if (isOver) break;
+                }
             }
 
             if (passed >= 0) place = Index.KeyOf(passed).ToArray();

@@ -5,7 +5,7 @@ namespace Gache.Search.Results;
 /// <summary>Writes parts and stored catalogs. Counts are LEB128, doubles are little-endian, and bytes follow their count.</summary>
 internal sealed class PartWriter
 {
-    private byte[] buffer = new byte[1024];
+    private byte[] buffer = new byte[256];
     private int length;
 
     public ReadOnlySpan<byte> Written => buffer.AsSpan(0, length);
@@ -28,21 +28,27 @@ internal sealed class PartWriter
 
     public void Raw(ReadOnlySpan<byte> value) => value.CopyTo(Extend(value.Length));
 
+    /// <summary>Makes the buffer end exactly after so many more bytes.</summary>
+    public void Reserve(long count) => Resize(length + count, spare: 0);
+
     public void Clear() => length = 0;
+
+    /// <summary>Returns the bytes, without a copy if they fill the buffer. The writer must not be used afterwards.</summary>
+    public byte[] End() => length == buffer.Length ? buffer : ToArray();
 
     public byte[] ToArray() => Written.ToArray();
 
     private Span<byte> Extend(int count)
     {
-        if (count > buffer.Length - length) Grow((long)length + count);
+        if (count > buffer.Length - length) Resize((long)length + count, spare: (long)length + count);
         length += count;
         return buffer.AsSpan(length - count, count);
     }
 
-    private void Grow(long needed)
+    private void Resize(long needed, long spare)
     {
         Limits.Check(needed, Limits.PartBytes, "bytes in the result of one shard");
-        Array.Resize(ref buffer, (int)Math.Min(2 * needed, Limits.PartBytes));
+        Array.Resize(ref buffer, (int)Math.Min(needed + spare, Limits.PartBytes));
     }
 }
 

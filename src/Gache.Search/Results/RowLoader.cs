@@ -30,6 +30,7 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
     /// <summary>Runs each APPLY and FILTER of the first stage on a document. Returns false if a FILTER drops it.</summary>
     public bool Passes(int id)
     {
+        if (plan.First.Steps.Count == 0) return true;
         foreach (int column in plan.First.StepColumns) computed[column] = Load(id, plan.First.Columns[column]);
         computedId = id;
         return evaluation.Run(computed);

@@ -11,6 +11,8 @@ namespace Gache.Search.Results;
 /// </summary>
 internal abstract class ShardScan
 {
+    private const int PrefetchedRecords = 16;
+
     private readonly IdSet settled = new();
 
     /// <summary>All ids below this one are settled, too, or do not match. That spares the pages of a set.</summary>
@@ -85,13 +87,34 @@ internal abstract class ShardScan
 
     protected IEnumerable<Pause> VisitFound()
     {
-        for (int id = Found.Ids.NextFrom(0); id >= 0; id = Found.Ids.NextFrom(visitedBelow))
+        while (VisitSome())
+            if (Context.Meter.IsDue) yield return default;
+    }
+
+    /// <summary>Visits a few matches, unless the slice ends before. Returns false if none was left.</summary>
+    private bool VisitSome()
+    {
+        Span<int> open = stackalloc int[PrefetchedRecords];
+        (int count, int end) = (0, visitedBelow);
+        for (int seen = 0; seen < open.Length && Found.Ids.NextFrom(end) is >= 0 and int id; seen++)
+        {
+            end = id + 1;
+            if (!settled.Has(id)) open[count++] = id;
+        }
+
+        if (end == visitedBelow) return false;
+        Context.Meter.Spend(1);
+        Context.Index.Prefetch(open[..count]);
+        foreach (int id in open[..count])
         {
             visitedBelow = id + 1;
             Context.Meter.Spend(1);
-            if (!settled.Has(id)) Offer(id, Found.NeedTest);
-            if (Context.Meter.IsDue) yield return default;
+            Offer(id, Found.NeedTest);
+            if (Context.Meter.IsDue) return true;
         }
+
+        visitedBelow = end;
+        return true;
     }
 
     private void Offer(int id, bool needsTest)
