@@ -42,6 +42,8 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
     /// <summary>A search waits this long for the index in one try. A forwarded one must answer within a short timeout.</summary>
     private static readonly TimeSpan LongestCatchUp = TimeSpan.FromMilliseconds(100);
 
+    private static readonly TimeSpan PauseForMemory = TimeSpan.FromMilliseconds(32);
+
     private static readonly RespError TooMuchTime =
         new(ErrorKind.TooMuchWork, "ERR the search takes too long. Raise --max-command-time, or make the query more selective");
 
@@ -113,7 +115,8 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
                 if (!reserved.TryGrow(search.HeldBytes)
                     && await RunBlockingAsync(() => reserved.GrowInFreeHeap(search.HeldBytes, Limits)).ConfigureAwait(false) is { } error)
                 {
-                    return ShardResult.Error(error);
+                    // Another search has the free heap, and will end. This one frees its memory, and the client's node asks again.
+                    return error == RedisErrors.TooManyValues ? notReady : ShardResult.Error(error);
                 }
 
                 if (pending.IsOutdated) return notReady;
@@ -146,19 +149,38 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
         if (!await merges.EnterAsync(0, MaxTime, []).ConfigureAwait(false)) return TooMuchTime;
         try
         {
-            using SearchMemory.Reservation reserved = memory.Reserve();
-            long began = router.Time.GetTimestamp();
-            return await RunBlockingAsync<RespError?>(() =>
+            for (long began = router.Time.GetTimestamp(); !await RunBlockingAsync(() => TryMerge(merge)).ConfigureAwait(false);)
             {
-                merge(bytes => router.Time.GetElapsedTime(began) > MaxWork ? TooMuchTime.Text
-                    : reserved.TryGrow(bytes) ? null
-                    : reserved.GrowInFreeHeap(bytes, Limits)?.Text);
-                return null;
-            }).ConfigureAwait(false);
+                if (router.Time.GetElapsedTime(began) > MaxTime) return RedisErrors.TooManyValues;
+                await Task.Delay(PauseForMemory, router.Time).ConfigureAwait(false);
+            }
+
+            return null;
         }
         finally
         {
             merges.Leave(0);
+        }
+    }
+
+    /// <summary>Returns false, and has written nothing, if the merge needs the free heap while another search has it.</summary>
+    private bool TryMerge(Action<Func<long, string?>> merge)
+    {
+        using SearchMemory.Reservation reserved = memory.Reserve();
+        long began = router.Time.GetTimestamp();
+        try
+        {
+            merge(bytes =>
+            {
+                if (router.Time.GetElapsedTime(began) > MaxWork) return TooMuchTime.Text;
+                RespError? error = reserved.TryGrow(bytes) ? null : reserved.GrowInFreeHeap(bytes, Limits);
+                return error == RedisErrors.TooManyValues ? throw new OperationCanceledException() : error?.Text;
+            });
+            return true;
+        }
+        catch (OperationCanceledException)
+        {
+            return false;
         }
     }
 

@@ -112,6 +112,24 @@ public sealed class SearchTests
         static string Vector(float each) => Encoding.Latin1.GetString(MemoryMarshal.AsBytes<float>([.. Enumerable.Repeat(each, 16_384)]));
     }
 
+    [Theory]
+    [InlineData("REDUCE COUNT 0", 30_000)]
+    [InlineData("REDUCE COUNT_DISTINCT 1 @n", 15_000)]
+    public async Task Searches_that_each_need_the_free_heap_take_turns(string reducer, int count)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader, static usual => usual with { Memory = new(6 << 20) });
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLineAsync(Create);
+        const string Fill = "for i = ARGV[1], ARGV[1] + 999 do redis.call('HSET', 'd:' .. i, 'n', i) end";
+        for (int first = 0; first < count; first += 1_000) await client.AskAsync("EVAL", Fill, "0", $"{first}");
+        string[] replies = await Task.WhenAll(Enumerable.Range(0, 4).Select(async _ =>
+        {
+            using RespClient dashboard = await node.ConnectAsync();
+            return await dashboard.AskLineAsync($"FT.AGGREGATE i * GROUPBY 1 @n {reducer} SORTBY 2 @n DESC LIMIT 10000 1");
+        }));
+        Assert.All(replies, reply => Assert.StartsWith($"[:{count} [\"n\" \"{count - 10_001}\"", reply, StringComparison.Ordinal));
+    }
+
     [Fact]
     public async Task A_drop_deletes_only_the_documents_of_its_index_although_the_alias_moves()
     {
