@@ -138,23 +138,31 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
         return IsAnswered(reply) ? reply : null;
     }
 
-    /// <summary>Reads each row at any node, and retries after errors. Returns all rows, or null if the cursor was lost.</summary>
+    /// <summary>Reads each row at any node. Returns all rows, or null if the query was refused or a fault has ended the cursor.</summary>
+    /// <remarks>A read that has failed is repeated, as a client would. The cursor must then skip no row, and give none twice.</remarks>
     private async Task<string?> ReadCursorAsync(RedisSocket connection, string index, Documents own)
     {
         string command = $"FT.AGGREGATE {index} @owner:{{{own.Owner}}} LOAD 2 @__key @n FILTER exists(@n)&&@n>=3 "
             + "APPLY format('%s=%s',@__key,@n) AS row WITHCURSOR COUNT 1 MAXIDLE 2000";
+        TimeSpan began = redis.Now;
         RedisReply reply = (await connection.SendAsync(command).ConfigureAwait(false))[0];
+        if (reply.IsError && IsAnswered(reply)) Fail("a query with a cursor has failed", $"{reply}");
         List<string> rows = [];
         while (reply is { IsError: false })
         {
             RedisReply[] page = reply.Items();
             rows.AddRange(page[0].Items().Skip(1).Select(static row => row.Items()[^1].Text));
             if (page[1].Number == 0) return Describe(rows);
-            for (int tries = 0; tries == 0 || (tries < ReadsOfPage && reply.IsError); tries++)
+            for (int tries = 0; tries < ReadsOfPage; tries++)
             {
                 RedisSocket asked = AnyNode(connection);
                 reply = (await asked.SendAsync($"FT.CURSOR READ {index} {page[1].Number}").ConfigureAwait(false))[0];
                 if (!reply.IsError && asked.Machine != connection.Machine) redis.Count(RedisCounts.Cursors);
+                if (!reply.IsError) break;
+
+                // A fault can cut off or end the cursor's node, lose a page or its confirmation, or let the cursor expire.
+                bool isOfFault = !IsAnswered(reply) || reply.Wire.StartsWith("-Cursor not found", StringComparison.Ordinal);
+                if (!isOfFault || began >= redis.World.CalmSince) Fail("a cursor has failed without a fault", $"{reply}");
             }
         }
 
