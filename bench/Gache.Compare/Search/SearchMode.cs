@@ -22,7 +22,7 @@ internal static class SearchMode
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
         string circumstances = bench.Circumstances(options);
-        var table = new MarkdownTable("one node", "measured", "relative to", "ratio");
+        var table = new MarkdownTable("what", "measured", "relative to", "ratio");
         int few = options.Items / 10 / Hits * Hits, many = few * 10;
         using (SearchNode small = await SearchNode.StartAsync(bench, "small", stop).ConfigureAwait(false))
         {
@@ -98,11 +98,13 @@ internal static class SearchMode
     {
         Console.Error.WriteLine("bench/compare: the build of an index");
         await FillAsync(node, Indexed, count).ConfigureAwait(false);
-        long began = Stopwatch.GetTimestamp();
+        long dataBytes = await node.UsedBytesAsync().ConfigureAwait(false), began = Stopwatch.GetTimestamp();
         List<double> waits = await node.ProbeAsync(BuildAsync(node, count)).ConfigureAwait(false);
         double seconds = Stopwatch.GetElapsedTime(began).TotalSeconds;
         table.Add(Invariant($"one build of an index of {count:N0} documents with five fields, s"), Invariant($"{seconds:0.0}"), "", "");
         table.Add("the longest `SET` beside it, ms", Invariant($"{waits[^1]:0.0}"), "", "");
+        long indexBytes = await node.UsedBytesAsync().ConfigureAwait(false) - dataBytes;
+        table.Add("its memory, bytes a document", Invariant($"{indexBytes / count}"), Invariant($"the data: {dataBytes / count}"), "");
     }
 
     private static async Task MeasureQueriesAsync(

@@ -40,6 +40,9 @@ internal sealed class SearchNode(Workbench bench, GacheNodes nodes, RespConnecti
     /// <summary>Waits until an index has all writes, and checks its number of documents.</summary>
     public Task AwaitIndexAsync(string index, int count) => AskAsync(["FT.SEARCH", index, "*", "LIMIT", "0", "0"], $"*1\r\n:{count}\r\n");
 
+    /// <summary>Returns the memory of the data and the indexes, as the node counts it.</summary>
+    public Task<long> UsedBytesAsync() => clients[0].ReadInfoAsync("memory", "used_memory", stop);
+
     /// <summary>Runs a command for each number below a count. All must answer OK.</summary>
     public Task FillAsync(int count, Func<int, string[]> commandOf) => Task.WhenAll(clients.Take(Fillers).Select(async (client, own) =>
     {
