@@ -93,14 +93,7 @@ public sealed class PartSearch(IndexQuery query, SearchIndex index) : IDisposabl
     public void RunSlice(int units)
     {
         meter.DueAt = meter.Spent + units;
-        try
-        {
-            if (next == SearchStep.Slice) Continue();
-        }
-        catch (Exception failure)
-        {
-            Fail(failure);
-        }
+        if (next == SearchStep.Slice) Guard(this, static search => search.Continue());
     }
 
     /// <summary>Reads a document for the last time. Call it before the stored document changes in any way.</summary>
@@ -110,17 +103,7 @@ public sealed class PartSearch(IndexQuery query, SearchIndex index) : IDisposabl
     }
 
     /// <summary>Does the work on the last slices' rows that needs no index. Any thread may call it between slices.</summary>
-    public void Digest()
-    {
-        try
-        {
-            scan?.Digest();
-        }
-        catch (Exception failure)
-        {
-            Fail(failure);
-        }
-    }
+    public void Digest() => Guard(scan, static open => open?.Digest());
 
     /// <summary>Returns the encoded result or error of the shard, of at most 64 MiB. Any thread may call it.</summary>
     public byte[] Finish()
@@ -147,9 +130,14 @@ public sealed class PartSearch(IndexQuery query, SearchIndex index) : IDisposabl
     /// <summary>Runs inside a write, which no failure of a search may end.</summary>
     internal void BeforeChange(int id, bool isNew)
     {
+        if (next == SearchStep.Slice) Guard((scan, id, isNew), static change => change.scan?.BeforeChange(change.id, change.isNew));
+    }
+
+    private void Guard<T>(T state, Action<T> work)
+    {
         try
         {
-            if (next == SearchStep.Slice) scan?.BeforeChange(id, isNew);
+            work(state);
         }
         catch (Exception failure)
         {

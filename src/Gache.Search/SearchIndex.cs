@@ -199,7 +199,7 @@ public sealed class SearchIndex
 
     private void Measure()
     {
-        long bytes = records.Bytes + ByKey.Bytes;
+        long bytes = records.Bytes + ByKey.Pairs.Bytes;
         foreach (FieldIndex field in fields) bytes += BaseBytesPerField + field.Bytes;
         Bytes = bytes;
     }

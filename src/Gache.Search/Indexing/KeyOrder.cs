@@ -12,8 +12,6 @@ internal sealed class KeyOrder(NameTable records, IReadOnlyList<byte[]> prefixes
 
     public SortedPairs Pairs { get; } = new();
 
-    public long Bytes => Pairs.Bytes;
-
     public void Add(int id, ReadOnlySpan<byte> key) => Pairs.Add(new Pair(StartOf(key), id), PlaceOf(key));
 
     public void Remove(int id, ReadOnlySpan<byte> key) => Pairs.Remove(new Pair(StartOf(key), id), PlaceOf(key));

@@ -35,8 +35,6 @@ internal sealed class TermIndex : FieldIndex
 
     public Postings Postings { get; }
 
-    public long PostingCount => Postings.Count;
-
     public override long Bytes => Postings.Bytes + Vocabulary.Bytes;
 
     public static ReadOnlySpan<int> SequenceIn(ReadOnlySpan<int> section) => section.IsEmpty ? [] : section[HashInts..];

@@ -22,7 +22,7 @@ internal sealed class InfoQuery(IndexDefinition definition) : IndexQuery(definit
         (SearchIndex index, var part) = (context.Index, new PartWriter());
         FieldIndex[] fields = Array.ConvertAll(Index.Fields, index.IndexOf<FieldIndex>);
         part.Count(Index.TextFields.Sum(field => (long)index.IndexOf<TermIndex>(field).Vocabulary.Terms.Count));
-        part.Count(fields.OfType<TermIndex>().Sum(field => field.PostingCount));
+        part.Count(fields.OfType<TermIndex>().Sum(field => field.Postings.Count));
         part.Count(fields.Where(field => field is not VectorIndex).Sum(field => field.Bytes));
         part.Count(fields.OfType<VectorIndex>().Sum(field => field.Bytes));
         part.Count(index.Bytes);
