@@ -17,6 +17,7 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
     private long progressAt; // the latest start that was no renewal
     private long longUntil; // counts in place of the start while long requests run
     private int longRequests;
+    private int searches;
     private CallLimit? calls;
 
     /// <summary>The time in which something may still start. It is a little more than the wait for a leader.</summary>
@@ -36,6 +37,9 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
 
     /// <summary>True if the client has gone, or sends nothing any more.</summary>
     protected abstract bool HasClientLeft { get; }
+
+    /// <summary>True while this node works on a search of the client. That has its own limit, <c>--max-command-time</c>.</summary>
+    protected bool IsSearching => Volatile.Read(ref searches) > 0;
 
     /// <summary>Guards the state, because timers and the session use it at once.</summary>
     protected Lock Gate { get; } = new();
@@ -82,6 +86,13 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
         }
     }
 
+    /// <summary>Keeps the time from running out until the result is disposed, within the bounds of <see cref="TryRenew"/>.</summary>
+    public SearchWork BeginSearch()
+    {
+        Interlocked.Increment(ref searches);
+        return new SearchWork(this);
+    }
+
     /// <summary>Lets a command that a stopped shard has refused try again, if it may. Returns any other result as it is.</summary>
     public ShardResult RenewIfBusy(in ShardResult end) =>
         end.Answer.Refusal is { Code: RefusalCode.Busy } && TryRenew() ? end with { HasNewTimeout = true } : end;
@@ -114,6 +125,13 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
 
     private TimeSpan Left(TimeSpan limit) =>
         TimeSpan.FromMilliseconds(Math.Max(0, CountsFrom + (long)limit.TotalMilliseconds - nowMilliseconds()));
+
+    /// <summary>The slices or the merge of a search.</summary>
+    internal readonly struct SearchWork(CommandDeadline owner) : IDisposable
+    {
+        /// <inheritdoc/>
+        public void Dispose() => Interlocked.Decrement(ref owner.searches);
+    }
 
     /// <summary>A timer that follows the deadline until it is disposed.</summary>
     private sealed class CallLimit(CommandDeadline owner, TimeProvider time) : CancellationTokenSource(owner.LeftForCalls, time)

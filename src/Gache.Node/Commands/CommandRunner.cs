@@ -117,10 +117,15 @@ internal sealed class CommandRunner
 
     /// <summary>Runs calls at this node's replica. The task completes on a thread that must not block.</summary>
     public async ValueTask<ShardResult[]> RunHereAsync(
-        IShard own, Permit permit, CommandCall[] calls, ReadLevel level, bool isLong, CancellationToken gone)
+        IShard own, Permit permit, CommandCall[] calls, ReadLevel level, bool isLong, CommandDeadline? deadline, CancellationToken gone)
     {
         using var share = new BudgetShare(Replies);
-        var request = new ShardRequest(calls, share, level, term: 0, isLong, gone) { Outdated = router.Cluster?.Outdated, Parts = parts };
+        var request = new ShardRequest(calls, share, level, term: 0, isLong, gone)
+        {
+            Outdated = router.Cluster?.Outdated,
+            Parts = parts,
+            Deadline = deadline,
+        };
         await request.RunAsync(own, permit).ConfigureAwait(false);
         return request.End();
     }
@@ -139,7 +144,8 @@ internal sealed class CommandRunner
             if (RequestWire.IsLarge(calls[i])) return;
         }
 
-        ShardResult[] ends = await RunHereAsync(own, operations[0].Permit, calls, level, isLong: false, until).ConfigureAwait(false);
+        ShardResult[] ends = await RunHereAsync(own, operations[0].Permit, calls, level, isLong: false, operations[0].Deadline, until)
+            .ConfigureAwait(false);
         int handedBack = CommandOperation.DeferHandedBack(operations, ends, out _);
         for (int i = 0; i < handedBack; i++)
         {
@@ -253,7 +259,7 @@ internal sealed class CommandRunner
                 return await RequestHandler.CallAsync(router, own, peer, asked, isLong, limit, gone, lost).ConfigureAwait(false);
 
             ShardResult[] here =
-                await RunHereAsync(own, head.Permit, [.. asked], ReadLevel.Linearizable, isLong, gone).ConfigureAwait(false);
+                await RunHereAsync(own, head.Permit, [.. asked], ReadLevel.Linearizable, isLong, head.Deadline, gone).ConfigureAwait(false);
             await router.Yield(); // this thread has run the replica's step, and has other requests to answer
             return here;
         }

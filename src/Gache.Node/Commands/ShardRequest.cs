@@ -95,6 +95,9 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>True if another node waits for the answer.</summary>
     public bool IsForwarded { get; init; }
 
+    /// <summary>The deadline of the client, if that is connected to this node.</summary>
+    public CommandDeadline? Deadline { get; init; }
+
     /// <summary>Has the subscribers, and logs faults.</summary>
     public required CommandParts Parts { get; init; }
 
@@ -208,6 +211,7 @@ internal sealed class ShardRequest : StoreRequest
             if (pending.HasMetChanges && tries++ < MaxWaitsForIndex && await scheduler.TryCatchUpAsync(own, permit).ConfigureAwait(false))
                 continue;
             if (pending.Open is null) return;
+            using CommandDeadline.SearchWork? work = Deadline?.BeginSearch();
             result = await scheduler.ContinueAsync(own, permit, pending, ends[0], isShort ? ShortSearch : null, Abandoned)
                 .ConfigureAwait(false);
         }

@@ -57,7 +57,10 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
 
             var writer = new SearchReply(reply, session.Host.SearchCursors, grant.Name);
             if (partBytes > MaxQuickMergeBytes || query!.IsCostlyToMerge)
+            {
+                using CommandDeadline.SearchWork work = session.Deadline.BeginSearch();
                 return await Scheduler.MergeAsync(check => query!.WriteReply(parts, writer, check)).ConfigureAwait(false);
+            }
 
             if (partBytes > SearchCommands.SmallBytes) await session.Host.Router.Yield(); // this thread has other requests to answer
             query.WriteReply(parts, writer);

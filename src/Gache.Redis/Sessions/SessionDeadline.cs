@@ -64,6 +64,7 @@ internal sealed class SessionDeadline(RedisSession session, RedisHost host, ICli
         {
             if (!IsArmed) return false;
             if (host.Shard is { Status.IsStopped: true }) TryRenew(); // the outcome of a write may be behind that command in the log
+            if (IsSearching) TryRenew();
             if (hasAnswered || sending is { IsCompleted: false }) return true; // the client has not read the earlier replies yet
             hasAnswered = CountsFrom <= lateIfStartedBy;
             for (int i = 0; hasAnswered && i < armedCommands; i++) reply.Error(session.LateOutcomeOf(session.Next + i).Error!);

@@ -23,7 +23,7 @@ internal static class Collections
         var call = new CommandCall([new(CommandTable.Find(args.Span(0))!, args)]) { Options = new(false, 8 << 20, 8 << 20) };
         var memory = new ByteBudget(1 << 30);
         var runner = new CommandRunner(TestNode.LoneRouter, TimeSpan.FromMinutes(1), memory, new CommandParts(memory, NullLogger.Instance));
-        ShardResult[] ends = await runner.RunHereAsync(shard, TestNode.Free, [call], ReadLevel.Linearizable, isLong: true, default);
+        ShardResult[] ends = await runner.RunHereAsync(shard, TestNode.Free, [call], ReadLevel.Linearizable, isLong: true, null, default);
         Assert.Equal((ShardResultKind.Replied, null), (ends[0].Kind, Replies.ErrorOf(ends[0].Value.Span)));
     }
 

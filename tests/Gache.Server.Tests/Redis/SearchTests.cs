@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using System.Text;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
+using Gache.Node.Commands;
 using Gache.Server.Tests.Access;
 using Xunit;
 
@@ -112,22 +113,38 @@ public sealed class SearchTests
         static string Vector(float each) => Encoding.Latin1.GetString(MemoryMarshal.AsBytes<float>([.. Enumerable.Repeat(each, 16_384)]));
     }
 
-    [Theory]
-    [InlineData("REDUCE COUNT 0", 30_000)]
-    [InlineData("REDUCE COUNT_DISTINCT 1 @n", 15_000)]
-    public async Task Searches_that_each_need_the_free_heap_take_turns(string reducer, int count)
+    [Fact]
+    public async Task Searches_that_each_need_the_free_heap_take_turns()
     {
         await using RedisNode node = await RedisNode.StartRealAsync(Way.Leader, static usual => usual with { Memory = new(6 << 20) });
-        using RespClient client = await node.ConnectAsync();
-        await client.AskLineAsync(Create);
-        const string Fill = "for i = ARGV[1], ARGV[1] + 999 do redis.call('HSET', 'd:' .. i, 'n', i) end";
-        for (int first = 0; first < count; first += 1_000) await client.AskAsync("EVAL", Fill, "0", $"{first}");
-        string[] replies = await Task.WhenAll(Enumerable.Range(0, 4).Select(async _ =>
+        string query = await PrepareLargeGroupsAsync(node);
+        string[] replies = await Task.WhenAll(Enumerable.Range(0, 3).Select(async _ =>
         {
             using RespClient dashboard = await node.ConnectAsync();
-            return await dashboard.AskLineAsync($"FT.AGGREGATE i * GROUPBY 1 @n {reducer} SORTBY 2 @n DESC LIMIT 10000 1");
+            return await dashboard.AskLineAsync(query);
         }));
-        Assert.All(replies, reply => Assert.StartsWith($"[:{count} [\"n\" \"{count - 10_001}\"", reply, StringComparison.Ordinal));
+        Assert.All(replies, static reply => Assert.StartsWith("[:2000 ", reply, StringComparison.Ordinal));
+    }
+
+    [Fact]
+    public async Task A_part_and_a_merge_may_each_outlast_the_request_timeout()
+    {
+        var timeout = TimeSpan.FromSeconds(2);
+        await using RedisNode node =
+            await RedisNode.StartRealAsync(Way.Leader, usual => usual with { Memory = new(6 << 20), RedisTimeout = timeout });
+        string query = await PrepareLargeGroupsAsync(node);
+        HashSet<bool> delayed = [];
+        CommandParts parts = node.Node.Host.Parts.Commands;
+        parts.Limits = parts.Limits! with { LongTime = TimeSpan.FromMinutes(1), HasFreeMemory = CollectSlowly };
+        using RespClient client = await node.ConnectAsync();
+        Assert.StartsWith("[:2000 ", await client.AskLineAsync(query), StringComparison.Ordinal);
+        Assert.Equal(2, delayed.Count);
+
+        bool CollectSlowly(long bytes)
+        {
+            if (delayed.Add(Environment.StackTrace.Contains("WriteReply", StringComparison.Ordinal))) Thread.Sleep(timeout * 1.25);
+            return true;
+        }
     }
 
     [Fact]
@@ -221,5 +238,16 @@ public sealed class SearchTests
             "FT.CONFIG SET TIMEOUT 1", "FT.ADD own d:a 1 REPLACE FIELDS n 2", "FT.DEL own d:a", "FT.ADD i own:a 1 FIELDS n 2",
         ];
         Assert.All(await client.AskLinesAsync(forbidden), static reply => Assert.StartsWith("-NOPERM", reply, StringComparison.Ordinal));
+    }
+
+    /// <summary>Returns a query whose part and whose merge each hold 4 MiB.</summary>
+    private static async Task<string> PrepareLargeGroupsAsync(RedisNode node)
+    {
+        using RespClient client = await node.ConnectAsync();
+        await client.AskLineAsync(Create);
+        const string Fill = "for i = ARGV[1], ARGV[1] + 99 do redis.call('HSET', 'd:' .. i, 'n', i) end";
+        for (int first = 0; first < 2_000; first += 100) await client.AskAsync("EVAL", Fill, "0", $"{first}");
+        string reducers = string.Join(' ', Enumerable.Range(0, 64).Select(static i => $"REDUCE COUNT 0 AS c{i}"));
+        return $"FT.AGGREGATE i * GROUPBY 1 @n {reducers} LIMIT 0 1";
     }
 }

@@ -104,7 +104,8 @@ public sealed class SharedRequestTests
         CommandOperation push = OperationOf($"RPUSH jobs {string.Join(' ', Enumerable.Range(1, jobs))}");
         push.MakeCall();
         await runner.RunHereAsync(
-            node.Shards[0], TestNode.Free, [push.Call!], ReadLevel.Linearizable, isLong: false, TestContext.Current.CancellationToken);
+            node.Shards[0], TestNode.Free, [push.Call!], ReadLevel.Linearizable, isLong: false, deadline: null,
+            TestContext.Current.CancellationToken);
         await Polling.UntilAsync(() => ready.Count == jobs);
         await RunUntilAsync(() => workers.IsCompleted);
 
