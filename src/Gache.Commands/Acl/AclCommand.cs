@@ -100,13 +100,12 @@ public sealed class AclCommand
         @scripting @slow: eval eval_ro evalsha evalsha_ro fcall fcall_ro function|dump function|help function|kill function|list
         @scripting @slow: function|stats script|debug script|exists script|flush script|help script|kill script|load script|show
         @scripting @slow @write: function|delete function|flush function|load function|restore
-        @search: ft.aliasadd ft.aliasdel ft.aliaslist ft.aliasupdate ft.alter ft.create ft.info
         @search @admin: ft.config
         @search @admin @slow: ft._list
         @search @dangerous @slow @write: ft.drop ft.dropindex
-        @search @read: ft.aggregate ft.cursor ft.cursor|del ft.cursor|gc ft.cursor|help ft.cursor|read ft.search
+        @search @read: ft.aggregate ft.aliaslist ft.cursor ft.cursor|del ft.cursor|gc ft.cursor|help ft.cursor|read ft.info ft.search
         @search @read @dangerous @slow: ft.tagvals
-        @search @write: ft.add ft.del
+        @search @write: ft.add ft.aliasadd ft.aliasdel ft.aliasupdate ft.alter ft.create ft.del
         @set @slow @write: sdiffstore sinterstore sunionstore
         @slow: acl acl|cat acl|genpass acl|help acl|whoami client cluster cluster|countkeysinslot cluster|getkeysinslot cluster|help
         @slow: cluster|info cluster|keyslot cluster|links cluster|myid cluster|myshardid cluster|nodes cluster|shards cluster|slot-stats
@@ -153,10 +152,6 @@ public sealed class AclCommand
     /// <summary>The right that rules must give for the command's key; null if its row decides.</summary>
     internal KeyAccess? FixedAccess { get; private set; }
 
-    /// <summary>A further category whose removal forbids the command; else null.</summary>
-    /// <remarks>Version 0.6 has the command in that category, and an upgrade must give no user more permissions.</remarks>
-    internal string? RemovedWith { get; private set; }
-
     /// <summary>The place in <see cref="All"/>. It differs between versions, so it never leaves the process.</summary>
     internal int Index { get; }
 
@@ -190,9 +185,6 @@ public sealed class AclCommand
 
         foreach (string name in MereWrites.Split(' ')) all[name].FixedAccess = KeyAccess.Write;
         all["getex"].FixedAccess = KeyAccess.ReadWrite; // Redis demands both even without options
-        foreach (AclCommand one in all.Values.Where(static one => one.Categories is ["search"]))
-            one.RemovedWith = one.Name is "ft.info" or "ft.aliaslist" ? "read" : "write";
-
         return all;
     }
 }

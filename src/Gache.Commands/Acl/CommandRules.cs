@@ -68,7 +68,7 @@ public sealed class CommandRules
         if (rule is not ['+' or '-', .. var name]) return null;
         string[] texts = [.. rules.Where(earlier => !IsReplacedBy(earlier.AsSpan(1), name)), rule];
         if (FirstArgumentOf(rule) is { } first) return new CommandRules(texts, allowed, [.. firstArguments.Union([first])]);
-        if (CommandsOf(name, isRemoval: rule[0] == '-')?.ToHashSet() is not { } commands) return null;
+        if (CommandsOf(name)?.ToHashSet() is not { } commands) return null;
         bool[] next = [.. allowed];
         foreach (AclCommand command in commands) next[command.Index] = rule[0] == '+';
         return new CommandRules(texts, next, [.. firstArguments.Where(one => !commands.Contains(one.Command))]);
@@ -84,13 +84,12 @@ public sealed class CommandRules
             ? (command, argument)
             : null;
 
-    private static IEnumerable<AclCommand>? CommandsOf(string name, bool isRemoval)
+    private static IEnumerable<AclCommand>? CommandsOf(string name)
     {
         if (name is ['@', .. var category])
         {
             bool isKnown = AclCommand.AllCategories.Contains(category) || EmptyCategories.Contains(category);
-            if (!isKnown) return null;
-            return AclCommand.All.Where(one => one.Categories.Contains(category) || (isRemoval && one.RemovedWith == category));
+            return isKnown ? AclCommand.All.Where(one => one.Categories.Contains(category)) : null;
         }
 
         if (AclCommand.Find(name) is { } command) return [command, .. command.Subcommands];

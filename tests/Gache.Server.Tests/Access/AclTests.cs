@@ -20,18 +20,6 @@ public sealed partial class AclTests
         Assert.Equal(["IMPORT"], rows.Where(row => AclCommand.Find(row.Name) is null).Select(row => row.Name.Split('|')[0]).Distinct());
     }
 
-    [Theory]
-    [InlineData("+@read +@write", "ft.search ft.dropindex ft.add")]
-    [InlineData("+@search", "ft.search ft.dropindex ft.add ft.info ft.create ft.aliasupdate")]
-    [InlineData("+@all -@write", "ft.search ft.info")]
-    [InlineData("+@search -@read", "ft.dropindex ft.add ft.create ft.aliasupdate")]
-    public void Only_the_search_category_allows_describing_and_defining_indexes(string rules, string allowed)
-    {
-        CommandRules commands = rules.Split(' ').Aggregate(CommandRules.None, static (earlier, rule) => earlier.With(rule)!);
-        AclCommand[] asked = AclCommand.Named("ft.search", "ft.dropindex", "ft.add", "ft.info", "ft.create", "ft.aliasupdate");
-        Assert.Equal(allowed, string.Join(' ', asked.Where(commands.Allows).Select(static command => command.Name)));
-    }
-
     [Fact]
     public async Task A_refused_lock_and_initial_values_show_only_what_the_user_may_read()
     {
