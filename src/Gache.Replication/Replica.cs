@@ -585,6 +585,15 @@ public sealed class Replica : ITransportEvents
     }
 
     /// <inheritdoc/>
+    public void LoneBulkMessageArrived(PeerMessage message, NodeId from, ulong order)
+    {
+        // The sync begins after this thread has left the step. So other threads answer heartbeats even if the disk hangs.
+        LogWriterThread? borrowed = message is CoreMessage { Message.Entries.IsEmpty: false } ? parts.Pacer.TryBorrowQuickLog() : null;
+        MessageArrived(message, from, order);
+        borrowed?.SyncAndReturn();
+    }
+
+    /// <inheritdoc/>
     public void PeerConnected(NodeId peer) => Post(() =>
     {
         status.Connected(peer);

@@ -375,6 +375,10 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     public void MessageArrived(PeerMessage message, NodeId from, ulong order) => Replica?.MessageArrived(message, from, order);
 
     /// <inheritdoc/>
+    public void LoneBulkMessageArrived(PeerMessage message, NodeId from, ulong order) =>
+        Replica?.LoneBulkMessageArrived(message, from, order);
+
+    /// <inheritdoc/>
     public void PeerConnected(NodeId peer) => Replica?.PeerConnected(peer);
 
     /// <inheritdoc/>

@@ -68,6 +68,10 @@ internal sealed class Pacer
         return true;
     }
 
+    /// <summary>Borrows the log if it is idle and its disk is quick. Returns null otherwise. Any thread may call it.</summary>
+    public LogWriterThread? TryBorrowQuickLog() =>
+        log is { } quick && quick.RecentBatchTime < QuickSync && quick.TryBorrow() ? quick : null;
+
     /// <summary>Records that a batch was proposed.</summary>
     /// <param name="left">How many writes are still queued.</param>
     /// <param name="batch">How many writes the batch has.</param>

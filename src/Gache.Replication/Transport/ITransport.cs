@@ -51,6 +51,12 @@ public interface ITransportEvents
     /// </param>
     void MessageArrived(PeerMessage message, NodeId from, ulong order);
 
+    /// <summary>
+    /// Called in place of <see cref="MessageArrived"/> for a small message that came alone on a bulk connection. This call may wait for
+    /// the disk, because no heartbeat uses that connection.
+    /// </summary>
+    void LoneBulkMessageArrived(PeerMessage message, NodeId from, ulong order) => MessageArrived(message, from, order);
+
     /// <summary>Called when a connection to this peer's process was made, or made again. Earlier messages may be lost.</summary>
     void PeerConnected(NodeId peer);
 

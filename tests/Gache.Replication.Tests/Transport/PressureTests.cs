@@ -39,6 +39,33 @@ public sealed class PressureTests
     });
 
     [Fact]
+    public void Heartbeats_arrive_while_the_receiver_of_entries_waits_for_the_disk() => Peer.WithPair(static (a, b) =>
+    {
+        var disk = new TaskCompletionSource();
+        int syncs = 0;
+        b.Replica.OnLoneArrival = () =>
+        {
+            Interlocked.Increment(ref syncs);
+            disk.Task.Wait(TestContext.Current.CancellationToken);
+        };
+        try
+        {
+            // The first append may share a packet with a late greeting.
+            Peer.Until(() =>
+            {
+                a.Transport.Send(a.Append(b.Id, entryCount: 1, payloadLength: 100));
+                return Volatile.Read(ref syncs) == 1;
+            }, "an append comes alone");
+            a.Transport.Send(a.Heartbeat(b.Id, round: 7));
+            Peer.Until(() => b.Replica.Arrived.Any(static one => one.Message is CoreMessage { Message.Round: 7 }), "the heartbeat arrives");
+        }
+        finally
+        {
+            disk.SetResult();
+        }
+    });
+
+    [Fact]
     public void A_full_window_and_the_message_that_exceeds_it_fit_into_the_bulk_queue()
     {
         using Peer a = new(1);

@@ -22,6 +22,9 @@ internal sealed class RecordingReplica : ITransportEvents
 
     public Action<PeerMessage>? OnArrival { get; set; }
 
+    /// <summary>Called for a message of the core whose call may wait for the disk.</summary>
+    public Action? OnLoneArrival { get; set; }
+
     /// <summary>Whether messages are kept. If not, they are only counted.</summary>
     public bool KeepsMessages { get; init; } = true;
 
@@ -42,6 +45,12 @@ internal sealed class RecordingReplica : ITransportEvents
         if (KeepsMessages) Arrived.Enqueue((message, from, order));
         Interlocked.Increment(ref arrivedCount);
         OnArrival?.Invoke(message);
+    }
+
+    public void LoneBulkMessageArrived(PeerMessage message, NodeId from, ulong order)
+    {
+        if (message is CoreMessage) OnLoneArrival?.Invoke();
+        MessageArrived(message, from, order);
     }
 
     public void PeerConnected(NodeId peer) => News.Enqueue((peer, true, TimeProvider.System.GetTimestamp()));

@@ -13,6 +13,9 @@ internal sealed class InboundConnection(Socket socket, TransportEnvironment envi
 {
     private const string LeftDialler = "a peer that disconnected";
 
+    /// <summary>A larger message gives work to two threads: this one applies earlier entries while the log's thread syncs.</summary>
+    private const int MaxLoneBytes = 32 * 1024;
+
     private static readonly TimeSpan BetweenLooks = TimeSpan.FromMilliseconds(1);
 
     private readonly string remote = socket.RemoteEndPoint?.ToString() ?? "unknown";
@@ -231,7 +234,12 @@ internal sealed class InboundConnection(Socket socket, TransportEnvironment envi
             if (read is PeerFrameRead.Incomplete or PeerFrameRead.Bad) break;
             buffer.Consume(length);
             frames++;
-            if (message is not null) replica.MessageArrived(message, process.Node, process.Order);
+            if (message is null) continue;
+
+            // Messages that came together must share a sync, or a follower that is behind would never catch up.
+            bool isLone = connection.Kind == ConnectionKind.Bulk && frames == 1 && buffer.Received.IsEmpty && length <= MaxLoneBytes;
+            if (isLone) replica.LoneBulkMessageArrived(message, process.Node, process.Order);
+            else replica.MessageArrived(message, process.Node, process.Order);
         }
 
         environment.Counters.Received(frames, receivedBytes);
