@@ -7,6 +7,11 @@ namespace Gache.Profile;
 internal sealed record DefinedType(PEReader File, MetadataReader Reader, TypeDefinitionHandle Handle)
 {
     public string Assembly => Reader.GetString(Reader.GetAssemblyDefinition().Name);
+
+    /// <summary>Returns true if a method of this type has this name, and code of this length.</summary>
+    public bool HasCode(MethodDefinition method, string name, int codeBytes) =>
+        method.RelativeVirtualAddress != 0 && Reader.StringComparer.Equals(method.Name, name)
+        && File.GetMethodBody(method.RelativeVirtualAddress).GetILReader().Length == codeBytes;
 }
 
 /// <summary>The types of all assemblies of the server, by the names that the runtime uses.</summary>
@@ -42,7 +47,8 @@ internal sealed class Assemblies : IDisposable
         }
     }
 
-    private static string NameOf(MetadataReader reader, TypeDefinitionHandle handle)
+    /// <summary>Returns the name that the runtime uses for a type.</summary>
+    public static string NameOf(MetadataReader reader, TypeDefinitionHandle handle)
     {
         TypeDefinition type = reader.GetTypeDefinition(handle);
         string name = reader.GetString(type.Name);

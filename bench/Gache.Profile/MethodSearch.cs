@@ -47,9 +47,7 @@ internal sealed class MethodSearch(Assemblies assemblies)
     }
 
     private static bool Fits(DefinedType type, MethodDefinition method, string name, MethodCounts counts) =>
-        method.RelativeVirtualAddress != 0 && type.Reader.StringComparer.Equals(method.Name, name)
-        && type.File.GetMethodBody(method.RelativeVirtualAddress).GetILReader().Length == counts.CodeBytes
-        && ParameterCount(type.Reader, method) == ParameterCount(counts.Signature);
+        type.HasCode(method, name, counts.CodeBytes) && ParameterCount(type.Reader, method) == ParameterCount(counts.Signature);
 
     private static int ParameterCount(MetadataReader reader, MethodDefinition method)
     {

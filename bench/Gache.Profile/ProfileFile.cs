@@ -18,6 +18,7 @@ internal sealed class ProfileFile
     private readonly BlobBuilder code = new();
     private readonly MethodBodyStreamEncoder bodies;
     private readonly SortedDictionary<string, InstructionEncoder> lists = new(StringComparer.Ordinal);
+    private readonly ProfiledMethods own = new();
     private readonly BlobHandle signature;
     private readonly References references;
 
@@ -34,15 +35,16 @@ internal sealed class ProfileFile
     }
 
     /// <summary>Adds a method's counts. Returns false if the method cannot be referred to.</summary>
-    public bool TryAdd(FoundMethod method, IEnumerable<Counted> all)
+    public bool TryAdd(FoundMethod method, MethodCounts counts)
     {
         if (references.Method(method.Type, method.Arguments, method.Handle) is not { } handle) return false;
         if (!lists.TryGetValue(method.Type.Assembly, out InstructionEncoder list)) lists[method.Type.Assembly] = list = new InstructionEncoder(new BlobBuilder());
         Token(list, handle);
         Text(list, "InstrumentationDataStart");
-        foreach (Counted counted in all) Add(list, counted);
+        foreach (Counted counted in counts.All) Add(list, counted);
         Text(list, "InstrumentationDataEnd");
         list.OpCode(ILOpCode.Pop);
+        own.Add(method, counts.CodeBytes);
         return true;
     }
 
@@ -59,7 +61,10 @@ internal sealed class ProfileFile
 
         Method("AssemblyDictionary", dictionary);
         var image = new BlobBuilder();
-        new ManagedPEBuilder(new PEHeaderBuilder(imageCharacteristics: Characteristics.Dll), new MetadataRootBuilder(metadata), code, deterministicIdProvider: _ => default)
+        BlobBuilder resource = own.WriteTo(metadata);
+        var header = new PEHeaderBuilder(imageCharacteristics: Characteristics.Dll);
+        new ManagedPEBuilder(header, new MetadataRootBuilder(metadata), code,
+                managedResources: resource, deterministicIdProvider: _ => default)
             .Serialize(image);
         using FileStream file = File.Create(path);
         image.WriteContentTo(file);
