@@ -76,7 +76,8 @@ internal static class CompareCommand
             if (name == "network") word.Options.Add(roundTrips);
             if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup" or "web" or "leases" or "failover")
                 word.Options.Add(works);
-            if (name is "redis" or "deployed" or "secured" or "followers" or "stalls" or "web" or "failover") word.Options.Add(beside);
+            if (name is "redis" or "deployed" or "secured" or "followers" or "stalls" or "web" or "failover" or "idle")
+                word.Options.Add(beside);
             if (name is "deployed" or "secured" or "slowdisk" or "failover") word.Options.Add(profile);
             word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
 

@@ -10,20 +10,27 @@ internal static class Follower
     private const int BufferBytes = 1 << 20;
 
     /// <summary>Serves one leader until the leader closes the connection.</summary>
-    /// <param name="args">The file, the port, and a certificate's file (or -).</param>
+    /// <param name="args">
+    /// The file, the port, and a certificate's file (or -). A port for clients and the leader's may follow, for a <see cref="Forwarder"/>.
+    /// </param>
     public static int Run(string[] args)
     {
         var log = new LogFile(args[0]);
         using var state = new SharedState();
         using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        listener.Bind(new IPEndPoint(IPAddress.Loopback, int.Parse(args[1], CultureInfo.InvariantCulture)));
+        listener.Bind(new IPEndPoint(IPAddress.Loopback, PortOf(args[1])));
         listener.Listen();
+        if (args is [_, _, _, string own, string ofLeader])
+            new Thread(() => Forwarder.Run(PortOf(own), PortOf(ofLeader))) { IsBackground = true }.Start();
+
         while (true)
         {
             Stream leader = PeerStream.Accept(listener, PeerStream.ReadCertificate(args[2]));
             new Thread(() => Frame.ReceiveAll(leader, BufferBytes, received => Answer(leader, received, log, state))).Start();
         }
     }
+
+    private static int PortOf(string text) => int.Parse(text, CultureInfo.InvariantCulture);
 
     private static int Answer(Stream leader, ReadOnlySpan<byte> received, LogFile log, SharedState state)
     {

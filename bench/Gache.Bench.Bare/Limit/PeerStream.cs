@@ -43,7 +43,8 @@ internal sealed class PeerStream : NetworkStream
     /// <inheritdoc/>
     public override void Write(ReadOnlySpan<byte> buffer) => Socket.Send(buffer);
 
-    private static Socket Connect(int port)
+    /// <summary>Waits until a process listens on a local port, and connects to it.</summary>
+    public static Socket Connect(int port)
     {
         while (true)
         {

@@ -23,6 +23,12 @@ internal static class IdleMode
         var contestants = new List<(string Name, string What, Func<string, Task<IReadOnlyList<MeasuredServer>>> StartAsync)>();
         if (options.Wants(Contestants.Nine)) contestants.Add((Contestants.Nine, "nine nodes, three shards of three", name => StartNineAsync(bench, name, stop)));
         if (options.Wants(Contestants.Three)) contestants.Add((Contestants.Three, "three nodes, one shard", async name => (await GacheNodes.StartAsync(bench, name, 3, stop).ConfigureAwait(false)).Processes));
+        if (options.Other is { } other)
+        {
+            contestants.Add((Contestants.Other, "three nodes of the other build", async name =>
+                (await GacheNodes.StartAsync(bench, name, other, 3, stop).ConfigureAwait(false)).Processes));
+        }
+
         if (options.Wants(Contestants.EtcdThree) && Contestants.Installed(Contestants.EtcdThree, "etcd", "apt-get install etcd-server") is { } etcd)
             contestants.Add((Contestants.EtcdThree, "three members", async name => (await Contestants.StartEtcdAsync(bench, name, etcd, 3, stop).ConfigureAwait(false)).Processes));
 

@@ -34,6 +34,8 @@ internal static class SecuredMode
         [
             new("tlsget", "`GET` over TLS", at => Load(at.TlsAddress, 50, ["GET", Key], tls)),
             new("tlsset", "`SET` over TLS", at => Load(at.TlsAddress, 50, ["SET", Key, Value], tls)),
+            new("set", "`SET`", at => Load(at.Address, 50, ["SET", Key, Value])) { IsPlainWrite = true },
+            new("set1", "`SET`, one client", at => Load(at.Address, 1, ["SET", Key, Value])) { IsPlainWrite = true },
             new("connect", "a connection, `AUTH` and `GET`, 32 clients", at => Load(at.Address, 32, ["GET", Key], reconnect)),
             new("tlsconnect", "the same over TLS", at => Load(at.TlsAddress, 32, ["GET", Key], [.. reconnect, .. tls])),
             new("mget", "`MGET` of 50 keys", at => Load(at.Address, 50, ["MGET", .. Enumerable.Repeat(Key, 50)])),

@@ -73,7 +73,7 @@ internal static class WebMode
         using GacheOnHosts? profile =
             options.Wants("profile") || options.Wants("local") ? new(bench, own, delay, GacheNodes.RedisProfile) : null;
         using GacheOnHosts? defaults = options.Wants("defaults") ? new(bench, own, delay) : null;
-        using GacheOnHosts? other = options.Other is null ? null : new(bench, options.Other, delay);
+        using GacheOnHosts? other = options.Other is null ? null : new(bench, options.Other, delay, GacheNodes.FollowerLeases);
         NetworkCluster?[] clusters = [valkey, leases, profile, defaults, other];
         await Task.WhenAll(clusters.OfType<NetworkCluster>().Select(cluster => StartAsync(cluster, stop))).ConfigureAwait(false);
 
@@ -83,7 +83,7 @@ internal static class WebMode
         if (options.Wants("local")) trials.Add(new("gache, `lease`, at the local node", profile!, WebRoute.Local));
         if (options.Wants("profile")) trials.Add(new("gache, `lease`, at the leader", profile!, WebRoute.Leader));
         if (defaults is not null) trials.Add(new("gache, `quorum`, at the leader", defaults, WebRoute.Leader));
-        if (other is not null) trials.Add(new("the other build's leader", other, WebRoute.Leader));
+        if (other is not null) trials.Add(new("the other build, `follower-lease`, at the local node", other, WebRoute.Local));
         for (int round = 0; round <= options.Rounds; round++)
         {
             Console.Error.WriteLine(round == 0 ? "bench/compare: warming up" : $"bench/compare: round {round} of {options.Rounds}");
