@@ -12,6 +12,7 @@ public sealed class CallClient : ICalls, IAsyncDisposable
 {
     private readonly CallClientOptions options;
     private readonly CallDialler dialler;
+    private readonly CallDialler loopDialler;
     private readonly CancellationTokenSource stop = new();
     private readonly Lock gate = new();
     private readonly Dictionary<(string Address, LaneKind Kind), Lane> lanes = [];
@@ -21,7 +22,8 @@ public sealed class CallClient : ICalls, IAsyncDisposable
     public CallClient(CallClientOptions options)
     {
         this.options = options;
-        dialler = new CallDialler(options, options.Memory.Part(CallLimits.MaxBytesOfAllConnections));
+        ByteBudget answers = options.Memory.Part(CallLimits.MaxBytesOfAllConnections);
+        (dialler, loopDialler) = (new CallDialler(options, answers), new CallDialler(options, answers, options.ConnectOnLoop));
     }
 
     /// <summary>The counters of this client.</summary>
@@ -52,6 +54,7 @@ public sealed class CallClient : ICalls, IAsyncDisposable
         if (timeout < TimeSpan.FromMilliseconds(1)) timeout = TimeSpan.FromMilliseconds(1);
         LaneKind way = kind == CallKind.ForwardWait ? LaneKind.Waiting
             : kind == CallKind.AwaitItems ? LaneKind.Blocked
+            : kind == CallKind.Commands ? LaneKind.Commands
             : kind == CallKind.LongCommands ? LaneKind.Long
             : kind.IsBulk() || body.Length > CallLimits.SmallBodyBytes ? LaneKind.Bulk
             : LaneKind.Control;
@@ -106,7 +109,8 @@ public sealed class CallClient : ICalls, IAsyncDisposable
             }
 
             if (refusal.Detail is not null) return null;
-            return lanes[(address, way)] = new Lane(address, way, options, dialler, stop.Token);
+            CallDialler ofLane = way is LaneKind.Commands or LaneKind.Blocked ? loopDialler : dialler;
+            return lanes[(address, way)] = new Lane(address, way, options, ofLane, stop.Token);
         }
     }
 

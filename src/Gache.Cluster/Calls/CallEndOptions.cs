@@ -1,9 +1,18 @@
+using System.Net;
+using System.Net.Sockets;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Microsoft.Extensions.Logging;
 using Microsoft.Extensions.Logging.Abstractions;
 
 namespace Gache.Cluster.Calls;
+
+/// <summary>Connects a new socket. Returns its stream, which closes the socket when it is disposed.</summary>
+/// <param name="socket">The socket. The caller closes it after an exception.</param>
+/// <param name="peer">The address to connect to.</param>
+/// <param name="cancel">Ends the try.</param>
+/// <exception cref="SocketException">The connection was not made.</exception>
+public delegate Task<Stream> ConnectSocket(Socket socket, IPEndPoint peer, CancellationToken cancel);
 
 /// <summary>The options that both ends of a call have.</summary>
 public abstract record CallEndOptions
@@ -36,6 +45,10 @@ public sealed record CallClientOptions : CallEndOptions
 {
     /// <summary>Finds the addresses of a name. It is asked at each dial.</summary>
     public NameResolver Names { get; init; } = NameResolver.Shared;
+
+    /// <summary>Makes the connections for Redis commands and their waits, so that a loop of the clients reads the answers.</summary>
+    /// <remarks>Null if there are no such loops.</remarks>
+    public ConnectSocket? ConnectOnLoop { get; init; }
 }
 
 /// <summary>The options of a <see cref="CallServer"/>.</summary>

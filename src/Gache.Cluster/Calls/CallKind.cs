@@ -131,7 +131,7 @@ public static class CallKinds
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;
 
-    /// <summary>Returns true if a socket loop sends such calls itself, and takes their small answers back.</summary>
+    /// <summary>Returns true if the socket loops of the clients send, run and answer such calls themselves, unless they are large.</summary>
     public static bool StaysOnLoop(this CallKind kind) => kind is CallKind.Commands or CallKind.AwaitItems;
 
     /// <summary>
@@ -145,7 +145,7 @@ public static class CallKinds
     /// <summary>Returns true if the bodies may be large. Such calls go over a connection of their own.</summary>
     public static bool IsBulk(this CallKind kind) =>
         kind is CallKind.Forward or CallKind.ScanKeys or CallKind.ScanOwnKeys or CallKind.Steps or CallKind.JoinedReads
-            or CallKind.Commands or CallKind.Subscribers or CallKind.WatchRead or CallKind.StepsOfLevel3 or CallKind.ScanWithTypes
+            or CallKind.Subscribers or CallKind.WatchRead or CallKind.StepsOfLevel3 or CallKind.ScanWithTypes
             or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop or CallKind.ScanInOrder
             or CallKind.StepsOfLevel4 or CallKind.Question or CallKind.ImportBundle or CallKind.ImportLinks or CallKind.TaggedSteps;
 }

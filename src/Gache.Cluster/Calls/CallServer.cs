@@ -43,11 +43,22 @@ public sealed class CallServer : IDisposable
     /// <param name="remote">Where the connection comes from, for the log, <c>address:port</c>.</param>
     /// <param name="abort">Ends the connection at once, even if something is not sent yet. May be called when the connection has already gone.</param>
     /// <param name="closed">Cancelled when the connection has gone, or was ended by somebody else.</param>
-    public async Task ServeAsync(IDuplexPipe connection, string remote, Action abort, CancellationToken closed)
+    public Task ServeAsync(IDuplexPipe connection, string remote, Action abort, CancellationToken closed) =>
+        ServeAsync(connection, remote, abort, commandsBegan: null, closed);
+
+    /// <summary>Serves a connection that a socket loop reads.</summary>
+    /// <param name="connection">Both directions of the connection. They are completed at the end.</param>
+    /// <param name="remote">Where the connection comes from, for the log, <c>address:port</c>.</param>
+    /// <param name="abort">Ends the connection at once.</param>
+    /// <param name="commandsBegan">
+    /// Called when the first Redis command or wait arrives. Later ones run on the loop, so move the connection to a loop of the clients.
+    /// </param>
+    /// <param name="closed">Cancelled when the connection has gone, or was ended by somebody else.</param>
+    public async Task ServeAsync(IDuplexPipe connection, string remote, Action abort, Action? commandsBegan, CancellationToken closed)
     {
         if (options.Keys is not { } keys)
         {
-            await ServeAsync(connection, mayCall: true, remote, abort, closed).ConfigureAwait(false);
+            await ServeAsync(Create(connection, mayCall: true), closed).ConfigureAwait(false);
             return;
         }
 
@@ -59,13 +70,17 @@ public sealed class CallServer : IDisposable
         using CancellationTokenRegistration dropping = secure is null ? default : keys.WhenDropped(handshake.Pair!).Register(abort);
         using (secure)
         {
-            if (fault is null) await ServeAsync(secure ?? connection, mayCall: secure is not null || options.AllowClearText, remote, abort, closed).ConfigureAwait(false);
+            bool mayCall = secure is not null || options.AllowClearText;
+            if (fault is null) await ServeAsync(Create(secure ?? connection, mayCall), closed).ConfigureAwait(false);
             else Refuse(remote, fault);
             if (secure is null && fault is null) return; // the connection was completed
             if (fault is not null) abort();
             await connection.Input.CompleteAsync().ConfigureAwait(false);
             await connection.Output.CompleteAsync().ConfigureAwait(false);
         }
+
+        ServedConnection Create(IDuplexPipe transport, bool mayCall) =>
+            new(transport, mayCall, remote, abort, options, budget, complaints) { CommandsBegan = commandsBegan };
     }
 
     /// <summary>Returns the connection with TLS, or why there is none. Both are null for clear text; nothing was consumed then.</summary>
@@ -95,9 +110,8 @@ public sealed class CallServer : IDisposable
         if (complaints.IsNews(host, fault)) options.Logger.RefusedDialler(host, fault);
     }
 
-    private async Task ServeAsync(IDuplexPipe connection, bool mayCall, string remote, Action abort, CancellationToken closed)
+    private async Task ServeAsync(ServedConnection served, CancellationToken closed)
     {
-        var served = new ServedConnection(connection, mayCall, remote, abort, options, budget, complaints);
         connections.TryAdd(served, 0);
         try
         {

@@ -22,6 +22,9 @@ internal sealed class Answers(RequestLimits limits, ReplicaCounters counters, St
     /// <summary>True if this thread is giving answers.</summary>
     public static bool IsThisThreadGiving => giving is not null;
 
+    /// <summary>The answers that this thread is giving; null if it gives none. It also runs what is added to them meanwhile.</summary>
+    public static Answers? OfThisThread => giving;
+
     /// <summary>The amount that the collected answers still count in the limits.</summary>
     public RequestLoad Load { get; private set; }
 

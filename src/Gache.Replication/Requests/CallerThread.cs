@@ -69,7 +69,7 @@ public abstract class CallerThread
     public void HandBack(IAnswered request)
     {
         answered.Enqueue(request);
-        if (!Interlocked.Exchange(ref isWoken, true)) Wake();
+        if (current != this && !Interlocked.Exchange(ref isWoken, true)) Wake();
     }
 
     /// <summary>Lets this thread continue a method, together with its next answers. Any thread may call it.</summary>

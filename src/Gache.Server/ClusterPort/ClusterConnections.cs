@@ -1,14 +1,18 @@
+using System.Buffers;
 using System.Collections.Concurrent;
 using System.Net.Sockets;
 using Gache.Cluster.Calls;
 using Gache.Server.Hosting;
+using Gache.Server.Hosting.Sockets;
 using Microsoft.AspNetCore.Connections;
 using Microsoft.AspNetCore.Server.Kestrel.Transport.Sockets;
 
 namespace Gache.Server.ClusterPort;
 
 /// <summary>Serves the connections on which other nodes make calls, up to a limit: those of the cluster port, and those that the raft port hands over.</summary>
-internal sealed partial class ClusterConnections(ILogger log) : IAsyncDisposable
+/// <param name="log">Where to log.</param>
+/// <param name="clients">The loops of the API port; null to use the sockets of .NET.</param>
+internal sealed partial class ClusterConnections(ILogger log, LoopTransport? clients = null) : IAsyncDisposable
 {
     /// <summary>The most open connections. Further ones are closed at once (P10).</summary>
     public const int Most = 1_024;
@@ -29,6 +33,9 @@ internal sealed partial class ClusterConnections(ILogger log) : IAsyncDisposable
         set => server = value;
     }
 
+    /// <summary>The loop on which all connections begin; null if there are no loops.</summary>
+    public LoopTransport? Loop { get; } = clients is null ? null : new(MemoryPool<byte>.Shared, ReadAheadBytes, clients);
+
     /// <summary>Serves a connection until it ends.</summary>
     public async Task ServeAsync(ConnectionContext connection)
     {
@@ -43,13 +50,17 @@ internal sealed partial class ClusterConnections(ILogger log) : IAsyncDisposable
             {
                 Keepalive.Set(connection);
                 string remote = connection.RemoteEndPoint?.ToString() ?? "unknown";
-                await serving.ServeAsync(connection.Transport, remote, connection.Abort, connection.ConnectionClosed).ConfigureAwait(false);
+                await serving
+                    .ServeAsync(connection.Transport, remote, connection.Abort, MoveToClients, connection.ConnectionClosed)
+                    .ConfigureAwait(false);
             }
         }
         finally
         {
             if (Interlocked.Decrement(ref count) < Volatile.Read(ref fullAt) / 2) Volatile.Write(ref fullAt, 0);
         }
+
+        void MoveToClients() => LoopConnection.Spread(connection);
     }
 
     /// <summary>Takes over a connection that the raft port accepted.</summary>
@@ -57,7 +68,8 @@ internal sealed partial class ClusterConnections(ILogger log) : IAsyncDisposable
     {
         try
         {
-            ConnectionContext connection = sockets.Create(socket);
+            if (Loop is not null) socket.Blocking = false;
+            ConnectionContext connection = Loop?.Serve(socket) ?? sockets.Create(socket);
             var life = new Task<Task>(() => ServeAndCloseAsync(connection));
             handedOver[connection] = life.Unwrap();
             life.Start(TaskScheduler.Default);
@@ -81,6 +93,7 @@ internal sealed partial class ClusterConnections(ILogger log) : IAsyncDisposable
         foreach (ConnectionContext connection in handedOver.Keys) connection.Abort();
         await Task.WhenAll(handedOver.Values).ConfigureAwait(false);
         sockets.Dispose();
+        Loop?.Dispose();
     }
 
     private async Task ServeAndCloseAsync(ConnectionContext connection)

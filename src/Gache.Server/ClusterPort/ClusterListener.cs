@@ -54,7 +54,9 @@ internal sealed partial class ClusterListener : IAsyncDisposable
             bound = listen;
             listen.Run(connections.ServeAsync);
         });
-        var transport = new SocketTransportFactory(new OptionsWrapper<SocketTransportOptions>(new SocketTransportOptions { MaxReadBufferSize = ClusterConnections.ReadAheadBytes }), loggers);
+        var sockets = new SocketTransportOptions { MaxReadBufferSize = ClusterConnections.ReadAheadBytes };
+        IConnectionListenerFactory transport = (IConnectionListenerFactory?)connections.Loop
+            ?? new SocketTransportFactory(new OptionsWrapper<SocketTransportOptions>(sockets), loggers);
         var kestrel = new KestrelServer(new OptionsWrapper<KestrelServerOptions>(options), transport, loggers);
         try
         {

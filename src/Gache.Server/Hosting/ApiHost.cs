@@ -61,6 +61,9 @@ internal sealed class ApiHost : IAsyncDisposable
     /// </summary>
     public required RequestDelegate Answer { get; init; }
 
+    /// <summary>The socket loops of the port; null on a system without them.</summary>
+    public LoopTransport? Loops => OperatingSystem.IsLinux() ? app.Services.GetRequiredService<LoopTransport>() : null;
+
     /// <summary>The counters of the node's part in the cluster; null for a node without a cluster port.</summary>
     public ClusterFigures? ClusterFigures { get; set; }
 

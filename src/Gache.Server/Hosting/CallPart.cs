@@ -4,6 +4,7 @@ using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Replication.Transport;
 using Gache.Server.ClusterPort;
+using Gache.Server.Hosting.Sockets;
 using Gache.Server.Http.Routing;
 using Gache.Server.Metrics;
 using Gache.Server.Options;
@@ -27,11 +28,12 @@ internal sealed class CallPart : IAsyncDisposable
     /// <param name="options">The operator's options.</param>
     /// <param name="keys">The cluster's key; null for clear text.</param>
     /// <param name="memory">The node's memory for requests.</param>
+    /// <param name="clients">The loops of the API port; null if it has none.</param>
     /// <param name="log">Creates loggers.</param>
-    public CallPart(ServerOptions options, ClusterKeys? keys, ByteBudget memory, ILoggerFactory log)
+    public CallPart(ServerOptions options, ClusterKeys? keys, ByteBudget memory, LoopTransport? clients, ILoggerFactory log)
     {
         (this.options, this.keys, this.memory, this.log) = (options, keys, memory, log);
-        Connections = new ClusterConnections(log.CreateLogger<ClusterListener>());
+        Connections = new ClusterConnections(log.CreateLogger<ClusterListener>(), clients);
         client = new CallClient(new CallClientOptions
         {
             Identity = () => identity(),
@@ -40,6 +42,7 @@ internal sealed class CallPart : IAsyncDisposable
             Keys = keys,
             AllowClearText = options.AllowsInsecureCluster,
             Logger = log.CreateLogger<CallClient>(),
+            ConnectOnLoop = Connections.Loop is { } loop ? loop.ConnectAsync : null,
         });
     }
 
@@ -76,8 +79,8 @@ internal sealed class CallPart : IAsyncDisposable
     public async ValueTask DisposeAsync()
     {
         if (listener is not null) await listener.DisposeAsync().ConfigureAwait(false);
+        await client.DisposeAsync().ConfigureAwait(false); // first, because it dials on the loop of the connections
         await Connections.DisposeAsync().ConfigureAwait(false);
-        await client.DisposeAsync().ConfigureAwait(false);
         server?.Dispose();
     }
 

@@ -12,7 +12,7 @@ internal static class LeastResources
     private const long FileBytesNeeded = 64 * 1024 * 1024;
 
     /// <summary>The threads that an idle node starts in addition to those that run already.</summary>
-    private const int ThreadsNeeded = 8;
+    private const int ThreadsNeeded = 9;
 
     /// <summary>Returns if the node has all that it needs.</summary>
     /// <exception cref="IOException">The message says what is missing and how to raise it.</exception>

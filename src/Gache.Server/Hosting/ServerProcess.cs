@@ -191,7 +191,7 @@ internal sealed partial class ServerProcess(
 
         await using (host.ConfigureAwait(false))
         {
-            var calls = new CallPart(options, keys, settings.Memory, log);
+            var calls = new CallPart(options, keys, settings.Memory, host.Loops, log);
             await using ConfiguredAsyncDisposable callsEnd = calls.ConfigureAwait(false);
             try
             {

@@ -1,3 +1,4 @@
+using System.Buffers;
 using System.Diagnostics;
 using System.Net.Sockets;
 using Gache.Cluster.Calls;
@@ -5,19 +6,34 @@ using Gache.Cluster.Tests.Calls;
 using Gache.Primitives;
 using Gache.Replication.Transport;
 using Gache.Server.ClusterPort;
+using Gache.Server.Hosting.Sockets;
 using Microsoft.Extensions.Logging.Abstractions;
 using Xunit;
 
 namespace Gache.Server.Tests.ClusterPort;
 
-public sealed class ClusterListenerTests
+public sealed class ClusterListenerTests : IAsyncDisposable
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(20);
 
-    [Fact]
-    public async Task Calls_of_all_sizes_pass_through_the_port()
+    private readonly LoopTransport clients = new(MemoryPool<byte>.Shared, 64 * 1024);
+    private readonly ClusterConnections connections;
+
+    public ClusterListenerTests() => connections = new ClusterConnections(NullLogger.Instance, clients);
+
+    public async ValueTask DisposeAsync()
     {
-        await using ClusterListener listener = await StartAsync();
+        await connections.DisposeAsync();
+        clients.Dispose();
+    }
+
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)] // as on other systems than Linux
+    public async Task Calls_of_all_sizes_pass_through_the_port(bool hasLoops)
+    {
+        await using var withoutLoops = new ClusterConnections(NullLogger.Instance);
+        await using ClusterListener listener = await StartAsync(hasLoops ? connections : withoutLoops);
         using CallServer server = Server(new Echo());
         listener.Connections.Server = server;
         await using CallClient client = Client();
@@ -54,7 +70,7 @@ public sealed class ClusterListenerTests
     {
         await using ClusterListener listener = await StartAsync();
         TransportListenException refused = await Assert.ThrowsAsync<TransportListenException>(() =>
-            ClusterListener.StartAsync(new HostPort("127.0.0.1", listener.EndPoint.Port), allowNonLoopback: false, new ClusterConnections(NullLogger.Instance), NullLoggerFactory.Instance));
+            ClusterListener.StartAsync(new HostPort("127.0.0.1", listener.EndPoint.Port), allowNonLoopback: false, connections, NullLoggerFactory.Instance));
         Assert.Equal(ListenFailure.AddressInUse, refused.Failure);
         Assert.Contains($"cluster address 127.0.0.1:{listener.EndPoint.Port} is in use", refused.Message);
     }
@@ -64,10 +80,10 @@ public sealed class ClusterListenerTests
     {
         var everywhere = new HostPort("0.0.0.0", 0);
         TransportListenException refused = await Assert.ThrowsAsync<TransportListenException>(() =>
-            ClusterListener.StartAsync(everywhere, allowNonLoopback: false, new ClusterConnections(NullLogger.Instance), NullLoggerFactory.Instance));
+            ClusterListener.StartAsync(everywhere, allowNonLoopback: false, connections, NullLoggerFactory.Instance));
         Assert.Equal(ListenFailure.NotLoopback, refused.Failure);
         Assert.Contains("--insecure-cluster", refused.Message);
-        await using ClusterListener allowed = await ClusterListener.StartAsync(everywhere, allowNonLoopback: true, new ClusterConnections(NullLogger.Instance), NullLoggerFactory.Instance);
+        await using ClusterListener allowed = await ClusterListener.StartAsync(everywhere, allowNonLoopback: true, connections, NullLoggerFactory.Instance);
         Assert.NotEqual(0, allowed.EndPoint.Port);
     }
 
@@ -77,7 +93,7 @@ public sealed class ClusterListenerTests
     public async Task Address_that_is_not_ours_is_named(string host, ListenFailure failure)
     {
         TransportListenException refused = await Assert.ThrowsAsync<TransportListenException>(() =>
-            ClusterListener.StartAsync(new HostPort(host, 0), allowNonLoopback: true, new ClusterConnections(NullLogger.Instance), NullLoggerFactory.Instance));
+            ClusterListener.StartAsync(new HostPort(host, 0), allowNonLoopback: true, connections, NullLoggerFactory.Instance));
         Assert.Equal(failure, refused.Failure);
         Assert.Contains(host, refused.Message);
     }
@@ -158,8 +174,8 @@ public sealed class ClusterListenerTests
         Assert.Equal(CallOutcome.Answered, (await CallAsync(client, listener, CallKind.Forward, new byte[3])).Outcome);
     }
 
-    private static Task<ClusterListener> StartAsync() =>
-        ClusterListener.StartAsync(new HostPort("127.0.0.1", 0), allowNonLoopback: false, new ClusterConnections(NullLogger.Instance), NullLoggerFactory.Instance);
+    private Task<ClusterListener> StartAsync(ClusterConnections? others = null) =>
+        ClusterListener.StartAsync(new HostPort("127.0.0.1", 0), allowNonLoopback: false, others ?? connections, NullLoggerFactory.Instance);
 
     private static CallServer Server(ICallHandler handler) =>
         new(new CallServerOptions { Identity = () => new ClusterIdentity(new NodeId(1), new ClusterId(7), 1), Handler = handler });

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using System.Threading.Channels;
 using Gache.Cluster.Calls.Wire;
+using Gache.Replication.Requests;
 
 namespace Gache.Cluster.Calls.Inbound;
 
@@ -8,12 +9,13 @@ namespace Gache.Cluster.Calls.Inbound;
 internal readonly record struct OutgoingFrame(FrameType Type, CallKind Kind, ulong RequestId, ReadOnlyMemory<byte> Body, bool IsForNoRoom = false);
 
 /// <summary>Sends answers in the order in which they were added. The queue is bounded by the unanswered requests, because each of them gives one answer.</summary>
+/// <remarks>The thread that adds a small answer also sends it, together with its other answers. The thread pool sends the rest.</remarks>
 internal sealed class AnswerSender(PipeWriter output, TimeProvider time, ServedRequests requests, CallCounters counters)
 {
     private const int GatherCount = 64;
 
     private readonly Channel<OutgoingFrame> waiting =
-        Channel.CreateUnbounded<OutgoingFrame>(new UnboundedChannelOptions { SingleReader = true, AllowSynchronousContinuations = false });
+        Channel.CreateUnbounded<OutgoingFrame>(new UnboundedChannelOptions { SingleReader = true, AllowSynchronousContinuations = true });
 
     public void Add(OutgoingFrame frame) => waiting.Writer.TryWrite(frame);
 
@@ -27,8 +29,11 @@ internal sealed class AnswerSender(PipeWriter output, TimeProvider time, ServedR
         var written = new List<ulong>(GatherCount);
         while (await waiting.Reader.WaitToReadAsync().ConfigureAwait(false))
         {
+            await AfterAnswers.OfThisThread;
+            long inlineBytes = CallLimits.SmallBodyBytes; // what this thread may still send; negative on the thread pool
             while (written.Count < GatherCount && waiting.Reader.TryRead(out OutgoingFrame frame))
             {
+                if (inlineBytes >= 0 && (inlineBytes -= frame.Body.Length) < 0) await Task.Yield();
                 var head = new FrameHead(frame.Type, frame.Kind, frame.RequestId, frame.IsForNoRoom ? FrameHead.NoRoom : 0, frame.Body.Length, 0);
                 if (!await writer.WriteAsync(head, frame.Body, FrameHead.SumOf(frame.Body.Span)).ConfigureAwait(false)) return writer.Fault;
                 counters.FrameWritten(FrameHead.Length + frame.Body.Length);
@@ -38,6 +43,7 @@ internal sealed class AnswerSender(PipeWriter output, TimeProvider time, ServedR
             if (!await writer.FlushAsync().ConfigureAwait(false)) return writer.Fault;
             foreach (ulong id in written) requests.Remove(id);
             written.Clear();
+            if (waiting.Reader.TryPeek(out _)) await Task.Yield(); // the answers of other threads must not hold this one
         }
 
         return null;

@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using System.Net.Sockets;
 using Gache.Cluster.Calls.Wire;
 using Gache.Primitives;
+using Gache.Replication.Requests;
 using Gache.Replication.Transport.Wire;
 
 namespace Gache.Cluster.Calls.Inbound;
@@ -29,7 +30,11 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
     private int begunLength;
     private ulong begunAfter; // the last request id before it
     private string? end;
+    private bool carriesCommands;
     private volatile bool isStopping;
+
+    /// <summary>Called once, when the first Redis command or wait arrives.</summary>
+    public Action? CommandsBegan { get; init; }
 
     /// <summary>Serves the connection until it ends.</summary>
     public async Task RunAsync(CancellationToken closed)
@@ -166,6 +171,8 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
                 return $"the connection broke: {e.Message}";
             }
 
+            // Only small commands run on the loop of their socket. Other calls may be slow, and their loop receives gossip.
+            if (CallerThread.Current is not null && (!carriesCommands || assembler.HasBegunLarge)) await Task.Yield();
             if (Volatile.Read(ref end) is { } reason) return reason;
             ReadOnlySequence<byte> rest = result.Buffer;
             string? fault = TakeRequests(ref rest, out bool isFull);
@@ -209,6 +216,12 @@ internal sealed class ServedConnection(IDuplexPipe transport, bool mayCall, stri
                 return head.Type == FrameType.Request
                     ? "the peer sent a request twice or out of order"
                     : "the peer sent a frame of a type that a caller must not send";
+            }
+
+            if (!carriesCommands && head.Kind.StaysOnLoop())
+            {
+                carriesCommands = true;
+                CommandsBegan?.Invoke();
             }
 
             lastId = head.RequestId;

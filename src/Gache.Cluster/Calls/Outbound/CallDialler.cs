@@ -18,7 +18,10 @@ namespace Gache.Cluster.Calls.Outbound;
 internal readonly record struct CallDialled(DialledConnection? Connection, string Fault, bool IsRefused = false, ClusterIdentity Met = default);
 
 /// <summary>Connects to a cluster port, introduces this node, and learns which node is there.</summary>
-internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
+/// <param name="options">The client's options.</param>
+/// <param name="budget">The memory for answers that are arriving.</param>
+/// <param name="connect">Connects each socket; null for the sockets of .NET.</param>
+internal sealed class CallDialler(CallClientOptions options, ByteBudget budget, ConnectSocket? connect = null)
 {
     private const int BufferBytes = 32 * 1024;
     private const int WriteBytes = 64 * 1024;
@@ -106,11 +109,12 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
         string address, IPEndPoint endPoint, ClusterKey? key, bool isOneOfMany, ClusterIdentity own, NodeId expected, CancellationToken cancel)
     {
         var socket = new Socket(endPoint.AddressFamily, SocketType.Stream, ProtocolType.Tcp);
+        Stream stream;
         try
         {
             PeerSocket.Configure(socket);
             using (CancellationTokenSource deadline = Within(CallTimes.Connect, cancel, out CancellationTokenRegistration chain))
-            using (chain) await socket.ConnectAsync(endPoint, deadline.Token).ConfigureAwait(false);
+            using (chain) stream = await (connect ?? ConnectAsync)(socket, endPoint, deadline.Token).ConfigureAwait(false);
         }
         catch (Exception e) when (e is SocketException or OperationCanceledException)
         {
@@ -118,7 +122,6 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
             return new CallDialled(null, e is SocketException ? e.Message : $"could not connect within {CallTimes.Connect.TotalSeconds} s");
         }
 
-        Stream stream = new NetworkStream(socket, ownsSocket: true);
         string? pair = null;
         if (key is not null)
         {
@@ -137,6 +140,12 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget)
         if (introduced.Connection is { } connection) (connection.IsOneOfMany, connection.Pair, connection.Since) = (isOneOfMany, pair, options.Time.GetTimestamp());
         else await stream.DisposeAsync().ConfigureAwait(false);
         return introduced;
+    }
+
+    private static async Task<Stream> ConnectAsync(Socket socket, IPEndPoint peer, CancellationToken cancel)
+    {
+        await socket.ConnectAsync(peer, cancel).ConfigureAwait(false);
+        return new NetworkStream(socket, ownsSocket: true);
     }
 
     private async Task<(Stream Stream, string? Pair, string? Fault)> SecureAsync(Stream stream, ClusterKey key, CancellationToken cancel)

@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using Gache.Cluster.Calls.Wire;
 using Gache.Primitives;
+using Gache.Replication.Requests;
 
 namespace Gache.Cluster.Calls.Outbound;
 
@@ -132,6 +133,7 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
             try
             {
                 ReadResult result = await transport.Input.ReadAsync().ConfigureAwait(false);
+                if (CallerThread.Current is not null && assembler.HasBegunLarge) await Task.Yield();
                 ReadOnlySequence<byte> rest = result.Buffer;
                 string? fault = TakeFrames(ref rest);
                 transport.Input.AdvanceTo(rest.Start, rest.End);

@@ -129,7 +129,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
     {
         (int maxCalls, long maxBytes) = kind switch
         {
-            LaneKind.Bulk => (CallLimits.MaxPendingCalls, CallLimits.MaxPendingBulkBytes),
+            LaneKind.Bulk or LaneKind.Commands => (CallLimits.MaxPendingCalls, CallLimits.MaxPendingBulkBytes),
             LaneKind.Waiting => (CallLimits.MaxWaitingCalls, CallLimits.MaxPendingControlBytes),
             LaneKind.Blocked => (CallLimits.MaxBlockedCalls, CallLimits.MaxPendingBlockedBytes),
             LaneKind.Long => (CallLimits.MaxWaitingCalls, CallLimits.MaxBytesOfAllConnections),

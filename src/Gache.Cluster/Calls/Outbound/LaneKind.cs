@@ -9,6 +9,9 @@ internal enum LaneKind
     /// <summary>Calls whose bodies may be large.</summary>
     Bulk,
 
+    /// <summary>Redis commands. Both ends serve them on a socket loop of the clients, which other calls must not hold.</summary>
+    Commands,
+
     /// <summary>Calls that may wait minutes for their answer. They have a connection of their own, because they would take the places of other calls at the receiver.</summary>
     Waiting,
 

@@ -38,6 +38,9 @@ internal sealed class FrameAssembler(ByteBudget budget)
     /// <summary>The length of the frame that has begun to arrive, or 0.</summary>
     public int BegunLength => hasHead ? FrameHead.Length + head.BodyLength : 0;
 
+    /// <summary>True if a frame has begun to arrive whose bytes would hold a socket loop too long.</summary>
+    public bool HasBegunLarge => hasHead && head.BodyLength > CallLimits.SmallBodyBytes;
+
     /// <summary>Reads on. Removes the bytes that it used from <paramref name="received"/>. Pass the remaining bytes again, together with the next
     /// ones.</summary>
     public FrameRead Read(ref ReadOnlySequence<byte> received, out ReceivedFrame frame, out string? fault)

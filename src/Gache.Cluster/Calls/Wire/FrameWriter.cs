@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.Sockets;
+using Gache.Replication.Requests;
 
 namespace Gache.Cluster.Calls.Wire;
 
@@ -26,6 +27,7 @@ internal sealed class FrameWriter(PipeWriter output, TimeProvider time)
             bool isLarge = output.CanGetUnflushedBytes && output.UnflushedBytes >= PartBytes;
             if (isLarge && !await FlushAsync().ConfigureAwait(false)) return false;
             if (body.IsEmpty) return true;
+            if (CallerThread.Current is not null) await Task.Yield(); // a flush that has waited continues on the loop of its socket
         }
     }
 

@@ -46,6 +46,12 @@ internal sealed class SocketLoop : CallerThread, IDisposable
     public void HandOver(int file, ILoopSocket connection, SocketLoop to)
     {
         to.Add(file, connection);
+        Release(file);
+    }
+
+    /// <summary>Forgets a socket that stays open.</summary>
+    public void Release(int file)
+    {
         epoll.Remove(file);
         Remove(file);
     }
