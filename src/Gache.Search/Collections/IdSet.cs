@@ -43,9 +43,7 @@ internal sealed class IdSet
     {
         int count = listed?.Count ?? 0;
         foreach (ulong[]? page in pages)
-        {
             foreach (ulong word in page ?? []) count += BitOperations.PopCount(word);
-        }
 
         return count;
     }
@@ -93,9 +91,7 @@ internal sealed class IdSet
         if (listed is null) other.MoveToPages();
         listed?.RemoveAll(other.Has);
         for (int number = 0; number < other.pages.Length; number++)
-        {
             if (other.pages[number] is { } removed && PageAt(number) is { } page) Mask(page, removed, flipped: ulong.MaxValue);
-        }
     }
 
     private static int WordOf(int id) => (id >> 6) & (PageWords - 1);

@@ -137,9 +137,7 @@ internal sealed class NameTable
         var high = new Segment(MaxSlots, full.Depth + 1);
         for (int at = (int)(hash & (bit - 1)); at < directory.Length; at += bit) directory[at] = (at & bit) == 0 ? low : high;
         foreach (Slot slot in full.Slots)
-        {
             if (slot.IsUsed) SegmentOf(slot.Hash).Add(slot);
-        }
     }
 
     internal struct Entry
@@ -208,9 +206,7 @@ internal sealed class NameTable
             Slots = new Slot[length];
             count = 0;
             foreach (Slot slot in old)
-            {
                 if (slot.IsUsed) Add(slot);
-            }
         }
     }
 }

@@ -41,9 +41,7 @@ internal sealed class GroupScan : ShardScan
         while (batches.TryDequeue(out byte[]? rows))
         {
             for (var reader = new PartReader(rows); reader.Byte() != 0; groups.Add(copy))
-            {
                 for (int column = 0; column < copy.Length; column++) copy[column] = Value.Read(reader);
-            }
         }
     }
 
