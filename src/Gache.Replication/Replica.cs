@@ -112,6 +112,7 @@ public sealed class Replica : ITransportEvents
     private (Role Role, ulong Term, NodeId Leader) observed;
     private long observedSlots;
     private long observedTick;
+    private long quickFromTick; // steps had slices of searches, indexes or reads to do until shortly before this tick
     private ulong observedConfiguration = ulong.MaxValue;
 
     /// <summary>Creates a replica. It does nothing before its first input.</summary>
@@ -588,7 +589,9 @@ public sealed class Replica : ITransportEvents
     public void LoneBulkMessageArrived(PeerMessage message, NodeId from, ulong order)
     {
         // The sync begins after this thread has left the step. So other threads answer heartbeats even if the disk hangs.
-        LogWriterThread? borrowed = message is CoreMessage { Message.Entries.IsEmpty: false } ? parts.Pacer.TryBorrowQuickLog() : null;
+        // It would also begin after the step's slices, which the log's own thread need not wait for.
+        bool maySync = message is CoreMessage { Message.Entries.IsEmpty: false } && state.NowTick >= Volatile.Read(ref quickFromTick);
+        LogWriterThread? borrowed = maySync ? parts.Pacer.TryBorrowQuickLog() : null;
         MessageArrived(message, from, order);
         borrowed?.SyncAndReturn();
     }
@@ -789,6 +792,7 @@ public sealed class Replica : ITransportEvents
                 areReadsLeft = !expiry.HoldsReads && reads.ServeConfirmed(inSlices: state.AppliedIndex == applied && writes.Count == 0);
                 ItemWaits.SeeChanges(); // after the reads, because the answer to a try ends its turn
                 more |= rehearser.ReleaseTries(ItemWaits); // if a turn has ended, they go before requests of the next step
+                if (more || areReadsLeft || !inspections.IsEmpty) Volatile.Write(ref quickFromTick, state.NowTick + 2);
                 while (inspections.TryDequeue(out Action<bool>? look)) look(!state.IsLoading);
                 Observe();
                 cold.Look();

@@ -32,7 +32,8 @@ internal static class BackupCheck
             backup.CheckThatAllIsThere();
             progress.Clear();
             errors.WriteLine(string.Create(CultureInfo.InvariantCulture,
-                $"{(file == BackupCommand.Pipe ? "the backup" : file)} is intact: {BackupProgress.Number(backup.UserKeys)} keys of cluster {backup.Cluster}, begun {backup.Begun:yyyy-MM-dd HH:mm:ss} UTC, {BackupProgress.Size(backup.Length)}"));
+                $"{(file == BackupCommand.Pipe ? "the backup" : file)} is intact: {BackupProgress.Number(backup.UserKeys)} keys "
+                + $"of cluster {backup.Cluster}, begun {backup.Begun:yyyy-MM-dd HH:mm:ss} UTC, {BackupProgress.Size(backup.Length)}"));
             if (loader.Access is { } users && AccessDocument.ReadUnsigned(users) is null)
                 errors.WriteLine($"{RestoredUsers.NameKey(users)} Keep that key for a restore.");
             return ServerExitCode.Stopped;

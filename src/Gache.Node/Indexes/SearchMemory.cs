@@ -21,6 +21,9 @@ internal sealed class SearchMemory(ByteBudget requests)
     private readonly ByteBudget budget = requests.Part(long.MaxValue);
     private Reservation? unbudgeted;
 
+    /// <summary>True while a search has gone beyond the budget.</summary>
+    public bool IsFreeHeapTaken => Volatile.Read(ref unbudgeted) is not null;
+
     /// <summary>Begins the reservation of one search.</summary>
     public Reservation Reserve() => new(this);
 

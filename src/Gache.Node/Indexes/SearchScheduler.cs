@@ -146,21 +146,27 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
     /// <param name="merge">Gets the check of <see cref="IndexQuery.WriteReply"/>.</param>
     public async ValueTask<RespError?> MergeAsync(Action<Func<long, string?>> merge)
     {
-        if (!await merges.EnterAsync(0, MaxTime, []).ConfigureAwait(false)) return TooMuchTime;
-        try
+        long began = router.Time.GetTimestamp();
+        while (await merges.EnterAsync(0, MaxTime, []).ConfigureAwait(false))
         {
-            for (long began = router.Time.GetTimestamp(); !await RunBlockingAsync(() => TryMerge(merge)).ConfigureAwait(false);)
+            try
+            {
+                if (await RunBlockingAsync(() => TryMerge(merge)).ConfigureAwait(false)) return null;
+            }
+            finally
+            {
+                merges.Leave(0); // smaller merges go on while this one waits
+            }
+
+            do
             {
                 if (router.Time.GetElapsedTime(began) > MaxTime) return RedisErrors.TooManyValues;
                 await Task.Delay(PauseForMemory, router.Time).ConfigureAwait(false);
             }
+            while (memory.IsFreeHeapTaken);
+        }
 
-            return null;
-        }
-        finally
-        {
-            merges.Leave(0);
-        }
+        return TooMuchTime;
     }
 
     /// <summary>Returns false, and has written nothing, if the merge needs the free heap while another search has it.</summary>

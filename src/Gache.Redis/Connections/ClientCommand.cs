@@ -17,8 +17,8 @@ internal static class ClientCommand
     public static RedisCommand Row => new(
         "CLIENT", CommandGroup.Connection,
         "SETNAME name \\| GETNAME \\| SETINFO attribute value \\| ID \\| INFO \\| LIST [TYPE type] [ID id…] \\| KILL filter… "
-            + "\\| REPLY (ON \\| OFF \\| SKIP) \\| TRACKING (ON \\| OFF) [REDIRECT id] [BCAST] [PREFIX prefix…] [OPTIN] [OPTOUT] [NOLOOP] "
-            + "\\| CACHING (YES \\| NO) \\| GETREDIR \\| TRACKINGINFO \\| STANDALONE "
+            + "\\| REPLY (ON \\| OFF \\| SKIP) \\| TRACKING (ON \\| OFF) [REDIRECT id] [BCAST] [PREFIX prefix…] [OPTIN] [OPTOUT] "
+            + "[NOLOOP] \\| CACHING (YES \\| NO) \\| GETREDIR \\| TRACKINGINFO \\| STANDALONE "
             + "\\| UNBLOCK id [TIMEOUT \\| ERROR] \\| NO-EVICT (ON \\| OFF) \\| NO-TOUCH (ON \\| OFF)",
         -2, "sets the connection's name, or lists or closes connections. LIST needs `--observe`; KILL and UNBLOCK need `--operate`")
     {

@@ -33,7 +33,9 @@ internal sealed class AnswerSender(PipeWriter output, TimeProvider time, ServedR
             long inlineBytes = CallLimits.SmallBodyBytes; // what this thread may still send; negative on the thread pool
             while (written.Count < GatherCount && waiting.Reader.TryRead(out OutgoingFrame frame))
             {
-                if (inlineBytes >= 0 && (inlineBytes -= frame.Body.Length) < 0) await Task.Yield();
+                // A write that had to wait may have continued on a socket loop.
+                bool isInline = inlineBytes >= 0 || CallerThread.Current is not null;
+                if ((inlineBytes -= frame.Body.Length) < 0 && isInline) await Task.Yield();
                 var head = new FrameHead(frame.Type, frame.Kind, frame.RequestId, frame.IsForNoRoom ? FrameHead.NoRoom : 0, frame.Body.Length, 0);
                 if (!await writer.WriteAsync(head, frame.Body, FrameHead.SumOf(frame.Body.Span)).ConfigureAwait(false)) return writer.Fault;
                 counters.FrameWritten(FrameHead.Length + frame.Body.Length);
