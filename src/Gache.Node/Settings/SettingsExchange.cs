@@ -58,9 +58,11 @@ internal sealed class SettingsExchange : IDisposable
     public bool HasEarlierLevels => Shards().Any(IsOfEarlierLevel);
 
     /// <summary>Begins to compare settings with other nodes. So a node or a shard gets those that it has missed.</summary>
-    public void Start()
+    /// <param name="isLone">True if no other node can reach this one.</param>
+    public void Start(bool isLone)
     {
-        timer = router.Time.CreateTimer(state => _ = CompareAsync(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
+        timer = router.Time.CreateTimer(
+            state => _ = isLone ? LogOverflowAsync() : CompareAsync(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         timer.Change(Tick, Timeout.InfiniteTimeSpan);
     }
 
@@ -157,6 +159,15 @@ internal sealed class SettingsExchange : IDisposable
     private bool IsOfEarlierLevel(ShardId id) => shard()?.Status is { } own && own.Shard == id
         ? own is { HasCaughtUp: true, FeatureLevel: < FeatureLevels.Fourth }
         : router.Cluster?.LevelOf(id) < FeatureLevels.Fourth;
+
+    /// <summary>A lone node shares no option. But a later start, a recovery and a backup need its list of <c>--overflow</c>.</summary>
+    private async Task LogOverflowAsync()
+    {
+        bool isDue = shard()?.Status is { HasCaughtUp: true, FeatureLevel: >= FeatureLevels.Ninth }
+            && !await Overflow.MustKeepOptionAsync().ConfigureAwait(false);
+        if (isDue) live.Publish([ClusterOption.Overflow], router.Time.GetUtcNow());
+        else timer!.Change(Tick, Timeout.InfiniteTimeSpan);
+    }
 
     private async Task CompareAsync()
     {

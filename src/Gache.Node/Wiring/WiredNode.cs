@@ -70,7 +70,7 @@ internal sealed class WiredNode : IDisposable
         }
 
         Shard.Start();
-        if (link is not null) parts.SettingsExchange.Start();
+        parts.SettingsExchange.Start(isLone: link is null);
     }
 
     /// <summary>Lets clients use the started shard.</summary>
