@@ -61,6 +61,30 @@ public sealed partial class KeyValueStore
         return Cold.BeginLoad(cold);
     }
 
+    /// <summary>Returns about the <see cref="Bytes"/> of a node with this list of <c>--overflow</c>. It may pass all records.</summary>
+    public long BytesWithOverflow(CacheKeys? listed)
+    {
+        long bytes = Bytes - Cold.UncachedBytes + Cold.Bytes;
+        Span<byte> buffer = stackalloc byte[ItemKeys.MaxPrefixBytes];
+        (BlockCursor keys, BlockCursor items) = (default, default);
+        for (int slot = 0; listed is not null && slot < Slot.Count; slot++)
+        {
+            for (keys.SeekFrom(table.Blocks, slot, default); !keys.IsAtEnd; keys.MoveNext())
+            {
+                if (!listed.Contains(keys.Record.Key)) continue;
+                bytes -= BodyBytesOf(keys.Record);
+                if (!keys.Record.IsHead || CollectionHead.Parse(keys.Record.Value) is not { IsCompact: false } head) continue;
+                Span<byte> prefix = ItemKeys.Prefix(head.Id, buffer);
+                for (items.SeekFrom(table.Blocks, Trees.ItemsOf(slot), prefix); items.IsAtPrefix(prefix); items.MoveNext())
+                    bytes -= BodyBytesOf(items.Record);
+            }
+        }
+
+        return bytes;
+
+        static int BodyBytesOf(BlockRecord record) => record.IsLarge && record.Large.IsStub ? record.Large.Size : 0;
+    }
+
     /// <summary>Returns the key whose value or item could not be read; null if it is gone. It may pass all keys of a slot.</summary>
     public byte[]? KeyOf(ColdValueException failure)
     {

@@ -115,6 +115,18 @@ public sealed partial class KeyValueStore
         ownership[slot] = new SlotState(SlotPhase.Handed, epoch, new SlotTransfer(owner));
     }
 
+    /// <summary>Serves a slot again at its next epoch, for a recovery. Its time goes on from where it was stopped.</summary>
+    /// <param name="slot">A slot in <see cref="SlotPhase.Handed"/>.</param>
+    public void TakeBack(int slot)
+    {
+        SlotState now = ownership[slot];
+        Invariant.Holds(now.Phase == SlotPhase.Handed, $"slot {slot} was not handed over");
+        if (HasTimes(slot)) clocks.Start(slot, SlotTime(slot), time.Applied);
+        else clocks.Forget(slot);
+        ownership[slot] = new SlotState(SlotPhase.Owned, now.Epoch + 1, default);
+        Schedule(slot);
+    }
+
     /// <summary>Returns the command that ends an import with the records that are here, whatever its source had sent last.</summary>
     /// <param name="slot">The slot.</param>
     /// <param name="import">The state of the import. If it has changed since then, apply refuses the command.</param>

@@ -37,6 +37,15 @@ public sealed class ClusterOptionsTests
     }
 
     [Theory]
+    [InlineData("db0/bull:*", true)]
+    [InlineData("none", false)]
+    public void A_backup_keeps_a_list_of_overflow(string list, bool isKept)
+    {
+        ClusterSettings stored = ClusterOption.Overflow.SetIn(ClusterSettings.None, list, date: 5);
+        Assert.Equal((list, isKept), (ClusterOption.Overflow.ValueIn(stored.ForBackup()), stored.ForBackup().Ids.Any()));
+    }
+
+    [Theory]
     [InlineData("lease")]
     [InlineData("quorum")]
     public void Version_0_5_reads_follower_lease_as_lease_and_can_replace_it(string next)

@@ -38,6 +38,17 @@ public sealed class BackupSourcesTests
         Assert.Equal("named", await WhoAnswersAsync(sources, member) ?? await WhoAnswersAsync(sources, member));
     }
 
+    [Fact]
+    public async Task The_size_of_a_store_includes_the_values_that_may_overflow()
+    {
+        const string Member = """{"role":"voter","reachable":true,"apiAddr":"","storeBytes":5,"overflowBytes":70}""";
+        using CannedMember named = new("named") { Members = Member };
+        using var sources = new BackupSources(named.At, null);
+        await sources.FindAsync(Cancel);
+
+        Assert.Equal(75, sources.LargestStoreBytes);
+    }
+
     private static async Task<string?> WhoAnswersAsync(BackupSources sources, CannedMember member)
     {
         try
@@ -54,8 +65,6 @@ public sealed class BackupSourcesTests
     /// <summary>Answers <c>/backup</c> with its name. While it is down, it closes each connection without an answer.</summary>
     private sealed class CannedMember : IDisposable
     {
-        private const string Page = """[{"cluster":"c","shard":"s","leader":"","slots":[],"members":[]}]""";
-
         private readonly TcpListener listener = new(IPAddress.Loopback, 0);
 
         public CannedMember(string name)
@@ -69,6 +78,10 @@ public sealed class BackupSourcesTests
         public int Status { get; set; } = 200;
 
         public bool IsDown { get; set; }
+
+        public string Members { get; init; } = "";
+
+        private string Page => $$"""[{"cluster":"c","shard":"s","leader":"","slots":[],"members":[{{Members}}]}]""";
 
         public void Dispose() => listener.Dispose();
 

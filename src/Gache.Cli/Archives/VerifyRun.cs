@@ -3,6 +3,7 @@ using Gache.Cli.Terminals;
 using Gache.Replication.Archives;
 using Gache.Replication.Archives.Following;
 using Gache.Replication.Archives.Reading;
+using Gache.Replication.Overflow;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 
@@ -20,7 +21,8 @@ internal static class VerifyRun
         bool isWhole = true;
         foreach (Archive archive in named.Clusters)
         {
-            CheckedArchive found = await new ArchiveCheck(archive, text => progress.Tell(() => text)).RunAsync(stop).ConfigureAwait(false);
+            var check = new ArchiveCheck(archive, text => progress.Tell(() => text)) { Scratch = ScratchSpace.Temporary };
+            CheckedArchive found = await check.RunAsync(stop).ConfigureAwait(false);
             foreach (string line in Describe(archive, found)) progress.Say(Printable.Line(line));
             isWhole &= found is { Faults: [], Spans: not [] };
         }

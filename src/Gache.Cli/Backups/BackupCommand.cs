@@ -161,7 +161,7 @@ internal static class BackupCommand
         await using ConfiguredAsyncDisposable closing = target.ConfigureAwait(false);
         try
         {
-            long keys = await past.WriteAsync(parse, cluster, progress.Say, text => progress.Tell(() => text), Write, stop)
+            long keys = await past.WriteAsync(parse, cluster, progress.Say, text => progress.Tell(() => text), target.Scratch, Write, stop)
                 .ConfigureAwait(false);
             await target.FinishAsync(stop).ConfigureAwait(false);
             progress.Say($"{(file == Pipe ? "the backup" : file)} has the {BackupProgress.Number(keys)} keys of that point in time");

@@ -48,7 +48,7 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
     /// <summary>The cluster's id; empty if no node has answered yet.</summary>
     public string Cluster { get; private set; } = "";
 
-    /// <summary>The memory of the largest store in the cluster, in bytes.</summary>
+    /// <summary>The size of the largest store in the cluster, with the values of <c>--overflow</c>, in bytes.</summary>
     public long LargestStoreBytes { get; private set; }
 
     /// <summary>The last thing that went wrong, in words.</summary>
@@ -346,13 +346,15 @@ internal sealed class BackupSources(string at, Login? login) : IDisposable
         string[] members = [.. AddressesOf("voter", "leader").OrderBy(address => address == leader)];
         foreach (JsonElement member in shard.GetProperty("members").EnumerateArray())
         {
-            if (member.TryGetProperty("storeBytes", out JsonElement bytes)) LargestStoreBytes = Math.Max(LargestStoreBytes, bytes.GetInt64());
+            LargestStoreBytes = Math.Max(LargestStoreBytes, BytesOf(member, "storeBytes") + BytesOf(member, "overflowBytes"));
         }
 
         return new BackupSource(shard.GetProperty("shard").GetString()!, leader, members, slots ?? new SlotSet())
         {
             Learners = [.. AddressesOf("learner")],
         };
+
+        static long BytesOf(JsonElement member, string name) => member.TryGetProperty(name, out JsonElement bytes) ? bytes.GetInt64() : 0;
 
         IEnumerable<string> AddressesOf(params string[] roles) => shard.GetProperty("members").EnumerateArray()
             .Where(member => roles.Contains(member.GetProperty("role").GetString()!))

@@ -1,6 +1,7 @@
 using Gache.Log.Files;
 using Gache.Primitives.Files;
 using Gache.Replication;
+using Gache.Replication.Overflow;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.Backups;
@@ -18,6 +19,10 @@ internal sealed class BackupTarget : IBackupTarget
     private bool hasBegun;
 
     private BackupTarget(OutputFile output) => (this.output, path) = (output, output.PlainPath);
+
+    /// <inheritdoc/>
+    public ScratchSpace Scratch =>
+        path is null ? ScratchSpace.Temporary : new ScratchSpace(RealFileSystem.Instance, Path.GetDirectoryName(Path.GetFullPath(path))!);
 
     /// <summary>Opens the target. Waits until a FIFO has a reader.</summary>
     /// <param name="file">A path, or <see cref="BackupCommand.Pipe"/>.</param>

@@ -1,5 +1,6 @@
 using Gache.Cli.Terminals;
 using Gache.Node.Settings;
+using Gache.Store.Eviction;
 using Gache.Store.Settings;
 
 namespace Gache.Cli.Backups;
@@ -27,6 +28,10 @@ internal static class FormerOptions
             : "The old cluster had these options. Before you add --evict, check that the restored keys fit in memory:";
         yield return Printable.Line($"  {string.Join(' ', options)}");
     }
+
+    /// <summary>Returns the option <c>--overflow</c> after a blank; empty if there is no list.</summary>
+    public static string DescribeOverflow(CacheKeys? listed) =>
+        listed is null ? "" : Printable.Line($" {ClusterOption.Overflow.Name} {Quote(listed.ToString())}");
 
     private static string Quote(string value) => value.All(static one => char.IsAsciiLetterOrDigit(one) || one is ':' or ',' or '-')
         ? value

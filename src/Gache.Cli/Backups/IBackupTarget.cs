@@ -1,6 +1,7 @@
 using Gache.Cli.Archives.Stores;
 using Gache.Replication.Archives;
 using Gache.Replication.Archives.Objects;
+using Gache.Replication.Overflow;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.Backups;
@@ -8,6 +9,9 @@ namespace Gache.Cli.Backups;
 /// <summary>Takes the bytes of a backup. A backup that is not finished replaces nothing.</summary>
 internal interface IBackupTarget : IAsyncDisposable
 {
+    /// <summary>The place for large values on their way here.</summary>
+    ScratchSpace Scratch => ScratchSpace.Temporary;
+
     /// <summary>Opens a file, a pipe, or an object in a bucket.</summary>
     /// <exception cref="BackupFailedException">It cannot be written.</exception>
     static async Task<IBackupTarget> OpenAsync(string file, Action<string> tell, CancellationToken stop) => S3Store.Parse(file, tell) switch

@@ -3,6 +3,7 @@ using Gache.Log.Files;
 using Gache.Node.Life;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;
+using Gache.Replication.Overflow;
 using Gache.Server.Hosting;
 using Gache.Store.Backups;
 using Gache.Store.Settings;
@@ -41,11 +42,6 @@ internal static class RestoreRun
         ShardCountQuestion question, TextWriter output, TextWriter errors, CancellationToken stop)
     {
         string root = Path.GetFullPath(folder);
-        var restore = new ClusterRestore(shards, TimeProvider.System.GetUtcNow(), Random.Shared)
-        {
-            CarryAccess = users.Carry,
-            CountsDowntime = countsDowntime,
-        };
         string[] folders = shards == 1 ? [root] : [.. Enumerable.Range(1, shards).Select(number => Path.Combine(root, FormattableString.Invariant($"shard{number}")))];
         if (FolderLock.DataIn(root).Except(folders).Concat(folders.SelectMany(FolderLock.DataIn)).Any())
             throw new BackupFailedException(ServerExitCode.FolderNotUsable, $"{root} is not empty: name a new directory with --raft-dir");
@@ -56,6 +52,12 @@ internal static class RestoreRun
         (Stream opened, ClusterSettings former) = await open().ConfigureAwait(false);
         using Stream stream = opened;
         int atOnce = stream.CanSeek ? 1 : shards;
+        var restore = new ClusterRestore(shards, TimeProvider.System.GetUtcNow(), Random.Shared)
+        {
+            CarryAccess = users.Carry,
+            CountsDowntime = countsDowntime,
+            Scratch = new ScratchSpace(RealFileSystem.Instance, root) { ResultBytes = stream.CanSeek ? stream.Length / shards : 0 },
+        };
         var progress = BackupProgress.Of(errors);
         var taken = new List<FolderLock>();
         (long keys, int formerShards) = (0, 0);
@@ -101,7 +103,8 @@ internal static class RestoreRun
                 + $"To spread the keys, restore again with --shards {formerShards}, or use gache cluster init --from.");
         }
 
-        foreach (string line in Next(folder, shards, users.KeyOption).Concat(FormerOptions.Describe(former)).Concat(users.Notes))
+        string options = $"{users.KeyOption}{FormerOptions.DescribeOverflow(restore.FormerOverflow)}";
+        foreach (string line in Next(folder, shards, options).Concat(FormerOptions.Describe(former)).Concat(users.Notes))
             output.WriteLine(line);
         output.WriteLine("If the old nodes were started with a password or with certificates, add those options again.");
         foreach (string line in LastSteps) output.WriteLine(line);

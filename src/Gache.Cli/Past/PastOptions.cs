@@ -3,6 +3,7 @@ using Gache.Cli.Archives;
 using Gache.Cli.Backups;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Operate.Api;
+using Gache.Replication.Overflow;
 using Gache.Server.Hosting;
 using Gache.Store.Settings;
 
@@ -41,14 +42,15 @@ internal sealed class PastOptions(TimeProvider clock)
     /// <param name="cluster">The cluster. It gives the shards that have no folder on the command line.</param>
     /// <param name="tell">Shows a line.</param>
     /// <param name="showProgress">Gets the progress, very often.</param>
+    /// <param name="scratch">The place for large values.</param>
     /// <param name="write">Takes the next bytes, and the size of the largest store in the cluster.</param>
     /// <param name="stop">Stops it.</param>
     /// <exception cref="BackupFailedException">The options are not valid, or the moment cannot be had.</exception>
     public async Task<long> WriteAsync(
-        ParseResult parse, ClusterTarget cluster, Action<string> tell, Action<string> showProgress,
+        ParseResult parse, ClusterTarget cluster, Action<string> tell, Action<string> showProgress, ScratchSpace scratch,
         Func<ReadOnlyMemory<byte>, long, ValueTask> write, CancellationToken stop)
     {
-        var run = new PastRun(ReadMoment(parse), clock, tell, showProgress);
+        var run = new PastRun(ReadMoment(parse), clock, tell, showProgress) { Scratch = scratch };
         IReadOnlyList<IPastShard> stopped = FolderPast.FindAll(parse.GetValue(folders) ?? []);
         using ClusterClient node = await ClusterClient.OpenAsync(cluster).WaitAsync(stop).ConfigureAwait(false);
         using var sources = new BackupSources(node.At, cluster.Login);

@@ -1,5 +1,6 @@
 using Gache.Cli.Archives;
 using Gache.Cli.Backups;
+using Gache.Replication.Overflow;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 using Gache.Store.Backups;
@@ -22,6 +23,9 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
 
     private readonly Dictionary<IPastShard, PastRefusedException> leftOut = [];
 
+    /// <summary>The place for large values.</summary>
+    public ScratchSpace Scratch { get; init; } = ScratchSpace.Temporary;
+
     /// <summary>All settings of the moment. They are known after <see cref="WriteAsync"/>.</summary>
     public ClusterSettings Settings { get; private set; } = ClusterSettings.None;
 
@@ -39,16 +43,17 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
         if (typed.Time is { } time) tell($"as of {TypedMoment.Describe(time, clock)}");
         else WarnOfMissingPlaces(shards);
         ulong date = (ulong?)typed.Time?.ToUnixTimeMilliseconds() ?? ulong.MaxValue;
+        using var handed = new ScratchFile(Scratch);
 
         // A moment that one shard cannot give is refused before the long replay of another.
         foreach (IPastShard shard in shards.Count > 1 && typed.Time is not null ? shards : [])
-            (await ReplayAsync(shard, date, isProbe: true, stop).ConfigureAwait(false))?.Dispose();
+            (await ReplayAsync(shard, date, handed, isProbe: true, stop).ConfigureAwait(false))?.Dispose();
 
         ThrowIfNeededIsLeftOut();
         PastBackup? backup = null;
         foreach (IPastShard shard in shards.Except(leftOut.Keys).OrderBy(shard => typed.PlaceOf(shard.Id) is null).ToArray())
         {
-            using PastReplay? replay = await ReplayAsync(shard, date, isProbe: false, stop).ConfigureAwait(false);
+            using PastReplay? replay = await ReplayAsync(shard, date, handed, isProbe: false, stop).ConfigureAwait(false);
             ThrowIfNeededIsLeftOut();
             if (replay is null) continue;
             if (typed.Time is null) date = Math.Min(date, replay.Date);
@@ -136,13 +141,13 @@ internal sealed class PastRun(TypedMoment typed, TimeProvider clock, Action<stri
     }
 
     /// <summary>Asks one member after the other. Returns null if none gives the moment.</summary>
-    private async Task<PastReplay?> ReplayAsync(IPastShard shard, ulong date, bool isProbe, CancellationToken stop)
+    private async Task<PastReplay?> ReplayAsync(IPastShard shard, ulong date, ScratchFile handed, bool isProbe, CancellationToken stop)
     {
         PastMoment moment = typed.PlaceOf(shard.Id) ?? new PastMoment(date);
         List<PastRefusedException> refusals = [];
         foreach (string member in shard.MembersFor(moment).TakeWhile(_ => Best(refusals).Fault != PastFault.Ambiguous))
         {
-            var replay = new PastReplay(shard.Id);
+            var replay = new PastReplay(shard.Id, Scratch, handed);
             try
             {
                 bool hasAll = await shard.ReadAsync(member, moment, piece => Take(replay, piece) && !isProbe, stop).ConfigureAwait(false);

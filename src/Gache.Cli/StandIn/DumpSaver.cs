@@ -1,6 +1,8 @@
+using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Saves;
 using Gache.Replication.Node;
+using Gache.Replication.Overflow;
 using Gache.Replication.Reads;
 using Gache.Server.Hosting;
 using Gache.Store;
@@ -26,6 +28,8 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
     /// <summary>The node; null until it has taken the folder over.</summary>
     public IShard? Shard { get; set; }
 
+    private string SpoolFolder => turn is null ? folder.Dir : folder.Home;
+
     /// <summary>Writes the files, and returns the revision that they have.</summary>
     /// <exception cref="IOException">The disk has failed, or the node cannot read its keys.</exception>
     public async Task<ulong> SaveAsync(SaveRequest request, CancellationToken cancel)
@@ -42,9 +46,15 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
             long freeBytes = new DriveInfo(folder.Dir).AvailableFreeSpace - ReservedDiskBytes;
             if (turn is not null && freeBytes < storeBytes) throw new IOException($"the disk of {folder.Dir} has too little free space");
             using FileStream spool = OpenSpool();
-            if (freeBytes > 3 * storeBytes && await CopyAsync(shard, spool, request, cancel).ConfigureAwait(false) is { } revision)
+            bool hasSpace = freeBytes > (3 * storeBytes) + shard.Status.OverflowBytes;
+            if (hasSpace && await CopyAsync(shard, spool, request, cancel).ConfigureAwait(false) is { } revision)
             {
-                Publish(file => dump.Write(file, spool, revision), request);
+                var scratch = new ScratchSpace(RealFileSystem.Instance, SpoolFolder)
+                {
+                    MemoryBytes = SpareBytesOf(shard),
+                    ResultBytes = 2 * storeBytes,
+                };
+                Publish(file => dump.Write(file, spool, revision, scratch), request);
                 return revision;
             }
 
@@ -78,6 +88,9 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
         }
     }
 
+    /// <summary>Returns the memory that a save may take for old records, and later for large values.</summary>
+    private static long SpareBytesOf(IShard shard) => Math.Min(shard.Status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax);
+
     private static T Seen<T>(Inspected<T> result) => result.Refusal is { } refusal ? throw new IOException(refusal.Detail) : result.Seen!;
 
     /// <summary>Runs code in the step, and continues on another thread, which may wait for files.</summary>
@@ -91,8 +104,7 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
     /// <summary>Copies the store page by page, while it is in use. Returns its revision, or null if the memory is too small.</summary>
     private async Task<ulong?> CopyAsync(IShard shard, FileStream spool, SaveRequest request, CancellationToken cancel)
     {
-        long maxKeptBytes = Math.Min(shard.Status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax);
-        var copier = new SlotCopier(SlotSet.All, shard.Status.Shard, maxKeptBytes) { NeedsOneIndex = true };
+        var copier = new SlotCopier(SlotSet.All, shard.Status.Shard, SpareBytesOf(shard)) { NeedsOneIndex = true };
         var backup = new BackupWriter(shard.Status.Cluster, clock.GetUtcNow()) { DefersColdValues = true };
         ulong? revision = null;
         (int? Slot, long Start) present = default;
@@ -108,9 +120,10 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
                 request.OnBegun?.Invoke();
                 backup.ReadColdValues();
 
-                // Each slot will be loaded once more, and a single key may be most of the store.
+                // Each slot will be loaded once more, and a single key may be most of the store. Its cold values need no memory.
+                long slotBytes = Math.Min(backup.Length - present.Start, shard.Status.StoreBytes + SpareBytesOf(shard));
                 if (copier.NextSlot != present.Slot) present = (copier.NextSlot, backup.Length);
-                else if (2 * (backup.Length - present.Start) > memoryBytes - Environment.WorkingSet) return null;
+                else if (2 * slotBytes > memoryBytes - Environment.WorkingSet) return null;
                 if (state == CopyState.Failed) return null;
                 if (state == CopyState.Complete) backup.WriteEnd();
                 await spool.WriteAsync(backup.Pending, cancel).ConfigureAwait(false);
@@ -143,7 +156,7 @@ internal sealed class DumpSaver(RedisFolder folder, FolderTurn? turn, TimeProvid
     /// <summary>Returns a file without a name beside the data. <c>TMPDIR</c> may be small, in memory or read-only.</summary>
     private FileStream OpenSpool()
     {
-        FileStream spool = DraftFile.Create(Path.Combine(turn is null ? folder.Dir : folder.Home, $"temp-gache-{Guid.NewGuid():N}"));
+        FileStream spool = DraftFile.Create(Path.Combine(SpoolFolder, $"temp-gache-{Guid.NewGuid():N}"));
         File.Delete(spool.Name);
         return spool;
     }

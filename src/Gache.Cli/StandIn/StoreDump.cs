@@ -2,6 +2,7 @@ using Gache.Cli.Transfer.Files;
 using Gache.Commands.Scripts.Functions;
 using Gache.Primitives;
 using Gache.Rdb;
+using Gache.Replication.Overflow;
 using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Eviction;
@@ -31,18 +32,19 @@ internal sealed class StoreDump(ShardId shard, Func<Stream> openSpool, Cancellat
         }
     }
 
-    /// <summary>Writes a backup that has each slot once. It holds one slot at a time in memory.</summary>
-    public void Write(Stream file, Stream backup, ulong revision) => Write(file, revision, RecordsOf(backup));
+    /// <summary>Writes a backup that has each slot once. It loads one slot at a time.</summary>
+    public void Write(Stream file, Stream backup, ulong revision, ScratchSpace scratch) =>
+        Write(file, revision, RecordsOf(backup, scratch));
 
     private void Write(Stream file, ulong revision, IEnumerable<RdbRecord> records) =>
         RdbWriter.WriteWhole(file, records.Prepend(CopiedNode.OriginOf(shard, revision)), openSpool);
 
-    private IEnumerable<RdbRecord> RecordsOf(Stream file)
+    private IEnumerable<RdbRecord> RecordsOf(Stream file, ScratchSpace scratch)
     {
         file.Position = 0;
         BackupReader backup = BackupReader.OpenAsync(file, cancel).GetAwaiter().GetResult();
         var begun = new Moment(0, (ulong)backup.Begun.ToUnixTimeMilliseconds());
-        foreach ((KeyValueStore store, int slot) in BackupKeys.LoadSlots(backup, [.. Enumerable.Repeat(1, Slot.Count)]))
+        foreach ((KeyValueStore store, int slot) in BackupKeys.LoadSlots(backup, [.. Enumerable.Repeat(1, Slot.Count)], scratch))
             foreach (RdbRecord record in RecordsOf(store, slot, begun)) yield return record;
 
         backup.CheckThatAllIsThere();

@@ -11,6 +11,7 @@ using Gache.Cli.Transfer.Follow;
 using Gache.Cli.Transfer.Model;
 using Gache.Cli.Transfer.Resp;
 using Gache.Replication.Archives;
+using Gache.Replication.Overflow;
 using Gache.Server.Hosting;
 
 namespace Gache.Cli.Transfer;
@@ -126,7 +127,11 @@ internal static class ImportCommand
                 ? NamelessFile.CreateStream()
                 : past.OpenAsync(parse, path, report.Tell, Show, default).GetAwaiter().GetResult().Backup;
             if (path is null)
-                past.WriteAsync(parse, cluster, report.Tell, Show, (part, _) => backup.WriteAsync(part), default).GetAwaiter().GetResult();
+            {
+                past.WriteAsync(parse, cluster, report.Tell, Show, ScratchSpace.Temporary, (part, _) => backup.WriteAsync(part), default)
+                    .GetAwaiter().GetResult();
+            }
+
             (backup.Position, report.Progress) = (0, null);
             run.Move("-", backup, leaseTtl: null, countsDowntime, gache);
         }

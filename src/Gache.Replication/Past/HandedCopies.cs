@@ -1,22 +1,35 @@
 using Gache.Primitives;
 using Gache.Store;
 using Gache.Store.Backups;
+using Gache.Store.Moves;
+using Gache.Store.Overflow;
 using Gache.Store.Slots;
 
 namespace Gache.Replication.Past;
 
 /// <summary>A slot as its shard has handed it over.</summary>
-/// <param name="Slot">The slot.</param>
+/// <param name="Head">Describes it for a backup.</param>
 /// <param name="State">Its state then, with the new epoch and the target.</param>
 /// <param name="StoreTime">When that was.</param>
-/// <param name="Backup">A backup of this slot, and of those that were handed over with it.</param>
-internal sealed record HandedCopy(int Slot, SlotState State, ulong StoreTime, byte[] Backup);
+/// <param name="UserKeys">The number of its keys, without gache's own.</param>
+/// <param name="Pages">Each returns the next records. It may read them from a scratch file.</param>
+internal sealed record HandedCopy(CopiedSlots Head, SlotState State, ulong StoreTime, long UserKeys, IReadOnlyList<Func<byte[]>> Pages)
+{
+    public int Slot => Head.First;
+}
 
 /// <summary>Copies the slots that a shard hands over during a replay. By the target's clock, they may arrive after the moment.</summary>
-internal sealed class HandedCopies(ShardId shard)
+/// <param name="shard">The shard.</param>
+/// <param name="spool">Takes the pages of large slots; null to hold them in memory.</param>
+internal sealed class HandedCopies(ShardId shard, ValueSpool? spool)
 {
     /// <summary>The clocks of two leaders may differ by this much.</summary>
     private const ulong KeptMilliseconds = 10_000;
+
+    private const int PageBytes = 256 << 10;
+
+    /// <summary>So much of each slot stays in memory.</summary>
+    private const int ResidentBytes = 1 << 20;
 
     private readonly Dictionary<int, HandedCopy> copies = [];
     private long slotsVersion = -1;
@@ -38,11 +51,33 @@ internal sealed class HandedCopies(ShardId shard)
         foreach (HandedCopy old in copies.Values)
             if (old.StoreTime + KeptMilliseconds < now && store.PhaseOf(old.Slot) != SlotPhase.Handed) copies.Remove(old.Slot);
 
-        var writer = new BackupWriter(default, DateTimeOffset.UnixEpoch);
-        var copier = new SlotCopier(slots, shard, long.MaxValue) { TakesHanded = true };
-        for (CopyState state = CopyState.More; state == CopyState.More;) state = copier.CopyNext(store, now, writer);
-        writer.WriteEnd();
-        byte[] backup = writer.Pending.ToArray();
-        foreach (int slot in slots.Slots) copies[slot] = new HandedCopy(slot, store.SlotAt(slot), now, backup);
+        foreach (int slot in slots.Slots) copies[slot] = Copy(store, slot);
     }
+
+    private HandedCopy Copy(KeyValueStore store, int slot)
+    {
+        List<Func<byte[]>> pages = [];
+        using SlotExport export = store.BeginExport(slot);
+        for (long bytes = 0; !export.IsCaughtUp;)
+        {
+            byte[] page = export.Next(PageBytes);
+            bytes += page.Length;
+            if (page.Length == 0) continue;
+            pages.Add(bytes > ResidentBytes && spool?.TryAppend(page) is { } offset ? OnDisk(offset, page.Length) : Hold(page));
+        }
+
+        SlotState state = store.SlotAt(slot);
+        var head = new CopiedSlots(
+            slot, slot, shard, state.Epoch, store.AppliedIndex, store.Revision, store.FeatureLevel, store.SlotTime(slot),
+            store.KeyCountOf(slot), store.SlotChecksum(slot));
+        return new HandedCopy(head, state, store.StoreTimeMilliseconds, store.UserKeyCountOf(slot), pages);
+
+        static Func<byte[]> Hold(byte[] page) => () => page;
+    }
+
+    private Func<byte[]> OnDisk(long offset, int length) => () =>
+    {
+        byte[] page = new byte[length];
+        return spool!.TryRead(offset, page) ? page : throw new IOException($"{spool.Path} is too short");
+    };
 }

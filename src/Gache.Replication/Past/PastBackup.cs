@@ -58,8 +58,7 @@ public sealed class PastBackup(BackupWriter backup, Func<ReadOnlyMemory<byte>, V
     {
         HandedCopy[] needed =
             [.. handed.Where(IsNeeded).OrderByDescending(static one => one.State.Epoch).DistinctBy(static one => one.Slot)];
-        foreach (IGrouping<byte[], int> together in needed.GroupBy(static copy => copy.Backup, static copy => copy.Slot))
-            await CopyAsync(together.Key, [.. together]).ConfigureAwait(false);
+        foreach (HandedCopy copy in needed) await CopyAsync(copy).ConfigureAwait(false);
 
         var missing = SlotSet.Of(0, Slot.Count - 1);
         foreach (int slot in written.Keys) missing.Remove(slot);
@@ -75,23 +74,16 @@ public sealed class PastBackup(BackupWriter backup, Func<ReadOnlyMemory<byte>, V
         && epochs.TryGetValue(copy.State.Transfer.Peer, out ulong[]? ofTarget)
         && ofTarget[copy.Slot] <= copy.State.Epoch;
 
-    private async Task CopyAsync(byte[] copies, HashSet<int> slots)
+    private async Task CopyAsync(HandedCopy copy)
     {
-        using var stream = new MemoryStream(copies);
-        BackupReader part = await BackupReader.OpenAsync(stream, CancellationToken.None).ConfigureAwait(false);
-        for (BackupFrameKind kind; (kind = await part.ReadAsync(CancellationToken.None).ConfigureAwait(false)) != BackupFrameKind.End;)
+        foreach ((int number, Func<byte[]> page) in copy.Pages.Index())
         {
-            if (kind == BackupFrameKind.Records && slots.Contains(part.Slot))
-                backup.WriteRecords(part.Slot, part.IsFirst, part.Records.Span);
-            for (int slot = part.Slots.First; kind == BackupFrameKind.Slots && slot <= part.Slots.Last; slot++)
-            {
-                if (!slots.Contains(slot)) continue;
-                backup.WriteSlots(part.Slots with { First = slot, Last = slot });
-                written[slot] = (part.Slots.Epoch, part.Slots.Keys, part.UserKeysOfSlots, part.Slots.Checksum);
-            }
-
+            backup.WriteRecords(copy.Slot, isFirst: number == 0, page());
             await FlushAsync(EnoughBytes).ConfigureAwait(false);
         }
+
+        backup.WriteSlots(copy.Head);
+        written[copy.Slot] = (copy.Head.Epoch, copy.Head.Keys, copy.UserKeys, copy.Head.Checksum);
     }
 
     private async ValueTask FlushAsync(int leastBytes)

@@ -1,4 +1,5 @@
 using Gache.Primitives;
+using Gache.Replication.Overflow;
 using Gache.Store;
 using Gache.Store.Effects;
 using Gache.Store.Scans;
@@ -7,17 +8,28 @@ using Gache.Store.Snapshots;
 namespace Gache.Replication.Past;
 
 /// <summary>Builds the state of one shard at a moment from the pieces of a <see cref="PastReader"/>, in a store of its own.</summary>
-public sealed class PastReplay(ShardId shard) : IDisposable
+public sealed class PastReplay : IDisposable
 {
     private const int MaxDeletions = 4;
 
     private readonly List<byte[]> parts = []; // of a group whose last entry has not come
     private readonly MassDeletions deletions = new();
+    private readonly ScratchFile? values;
     private ulong lastTerm;
     private UInt128? restoring; // the checksum of the snapshot whose chunks are coming
 
+    /// <summary>Begins with an empty store.</summary>
+    /// <param name="shard">The shard.</param>
+    /// <param name="scratch">The place for large values; null to hold them in memory.</param>
+    /// <param name="handed">Takes large slots that the shard hands over. A <see cref="PastBackup"/> reads them after the replay.</param>
+    public PastReplay(ShardId shard, ScratchSpace? scratch = null, ScratchFile? handed = null)
+    {
+        (Shard, Handed) = (shard, new HandedCopies(shard, handed));
+        if (scratch is not null) Store.Cold.SpillTo(values = new ScratchFile(scratch), scratch.MemoryBytes);
+    }
+
     /// <summary>The shard.</summary>
-    public ShardId Shard => shard;
+    public ShardId Shard { get; }
 
     /// <summary>The state so far.</summary>
     public KeyValueStore Store { get; } = new();
@@ -41,7 +53,7 @@ public sealed class PastReplay(ShardId shard) : IDisposable
     internal ulong StoreTime { get; private set; }
 
     /// <summary>The slots that the shard has handed over shortly before the moment.</summary>
-    internal HandedCopies Handed { get; } = new(shard);
+    internal HandedCopies Handed { get; }
 
     /// <summary>Reads and checks the next piece that a member has sent.</summary>
     /// <exception cref="IOException">The stream failed or ended, or the piece is damaged.</exception>
@@ -75,7 +87,11 @@ public sealed class PastReplay(ShardId shard) : IDisposable
     }
 
     /// <inheritdoc/>
-    public void Dispose() => Store.Dispose();
+    public void Dispose()
+    {
+        Store.Dispose();
+        values?.Dispose();
+    }
 
     private void BeginRestore(SnapshotHead head)
     {

@@ -34,9 +34,6 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
     /// <summary>True if the old records have reached a quarter of their limit. Then copy without pauses. Any thread may read it.</summary>
     public bool IsFilling => capture?.KeptBytes >= maxKeptBytes / 4;
 
-    /// <summary>True to copy slots that were handed over, too. Their new owner may have changed them since.</summary>
-    public bool TakesHanded { get; init; }
-
     /// <summary>True if the copy fails when the old records exceed their limit, instead of going on at a later index.</summary>
     public bool NeedsOneIndex { get; init; }
 
@@ -85,8 +82,7 @@ public sealed class SlotCopier(SlotSet wanted, ShardId shard, long maxKeptBytes)
                 store.KeyCountOf(first), store.SlotChecksum(first));
         }
 
-        bool IsCopied(int slot) =>
-            wanted.Contains(slot) && (store.IsServed(slot) || (TakesHanded && store.PhaseOf(slot) == SlotPhase.Handed));
+        bool IsCopied(int slot) => wanted.Contains(slot) && store.IsServed(slot);
 
         bool IsEmpty(int slot) => store.RecordCountOf(slot) == 0 && IsCopied(slot);
     }

@@ -98,10 +98,13 @@ public sealed class ClusterSettings
     public ClusterSettings ForLevel(uint level) => level >= FeatureLevels.Fifth ? this : Only(static id => (int)id < FixedCount);
 
     /// <summary>Returns the settings that a backup holds. The options of a restored cluster come from its own command line.</summary>
-    /// <remarks>That includes its memory and its eviction: the old values could remove keys that were just restored.</remarks>
-    public ClusterSettings ForBackup() => Only(static id =>
+    /// <remarks>
+    /// That includes its memory and its eviction: the old values could remove keys that were just restored.
+    /// Only the list of <c>--overflow</c> stays, because a node may be unable to load the data without it.
+    /// </remarks>
+    public ClusterSettings ForBackup() => Only(id =>
         id is not (SettingId.LastBackup or SettingId.MaxStoreBytes or SettingId.Evict or SettingId.Founders or SettingId.Archive)
-        && !ClusterOption.IsOption(id));
+        && (!ClusterOption.IsOption(id) || (id == SettingId.OverflowOption && ClusterOption.OverflowIn(this) is not null)));
 
     /// <summary>Returns some of the settings. That is this object if none is left out.</summary>
     public ClusterSettings Only(Func<SettingId, bool> isWanted) =>

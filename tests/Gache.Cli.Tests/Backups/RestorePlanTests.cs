@@ -1,6 +1,7 @@
 using Gache.Cli.Backups;
 using Gache.Cli.Backups.Restores;
 using Gache.Cli.Operate.Api;
+using Gache.Store.Eviction;
 using Gache.Store.Slots;
 using Xunit;
 
@@ -61,6 +62,19 @@ public sealed class RestorePlanTests
         string? why = shard.WhyTooSmall(storeBytes, snapshotBytes);
 
         Assert.True(reason is null ? why is null : why!.Contains(reason, StringComparison.Ordinal), why);
+    }
+
+    [Fact]
+    public void The_list_of_overflow_counts_only_if_all_voters_have_it()
+    {
+        CacheKeys listed = CacheKeys.ParseOverflow("bull:", out _)!;
+        RestoreJson first = First with { Overflow = listed.ToString(), MaxStoreBytes = 50 };
+        WaitingShard same = Assert.Single(Of(first, Second with { Overflow = first.Overflow }).ListShards());
+        WaitingShard mixed = Assert.Single(Of(first, Second).ListShards());
+
+        Assert.Equal((listed.ToString(), null), (same.Overflow?.ToString(), mixed.Overflow));
+        Assert.EndsWith("Raise --max-memory", same.WhyTooSmall(50, 10, listed), StringComparison.Ordinal);
+        Assert.EndsWith("start all nodes with --overflow 'db0/bull:*'", mixed.WhyTooSmall(50, 10, listed), StringComparison.Ordinal);
     }
 
     [Fact]

@@ -2,6 +2,7 @@ using System.Text;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Replication.Node.Recovery;
+using Gache.Replication.Overflow;
 using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Moves;
@@ -92,6 +93,22 @@ public sealed class SlotSettlementTests
         using KeyValueStore store = StoreWith(SlotPhase.Handed);
         new SlotSettlement(store, Old, RecoverySight.Nothing).Apply();
         Assert.Equal((SlotPhase.Handed, true), (store.SlotAt(KeySlot).Phase, store.TryGet(Key, out _)));
+    }
+
+    [Fact]
+    public void A_slot_that_had_come_back_is_served_without_a_copy_of_its_values()
+    {
+        using var values = new ScratchFile(ScratchSpace.Temporary);
+        using KeyValueStore store = StoreWith(SlotPhase.Leaving);
+        store.Cold.SpillTo(values, memoryBytes: 0);
+        Apply(store, Command.EncodeSet("{key}2"u8, new byte[20_000]));
+        Apply(store, new SlotCommand(CommandKind.Hand, KeySlot, 1, Other));
+        UInt128 checksum = store.SlotChecksum(KeySlot);
+
+        Settle(store, (Old, 3));
+
+        Assert.Equal((new SlotState(SlotPhase.Owned, 3, default), checksum), (store.SlotAt(KeySlot), store.SlotChecksum(KeySlot)));
+        Assert.Equal(20_000, values.TryAppend([])); // a copy would have been written once more
     }
 
     [Fact]

@@ -7,6 +7,7 @@ using Gache.Node.Life;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Replication.Archives;
+using Gache.Replication.Overflow;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;
 using Gache.Server.Http.Cluster;
@@ -195,6 +196,7 @@ internal sealed class InitFromRun(RestoreClient client, BackupProgress progress,
                 {
                     CarryAccess = users => Carry(users, nodes),
                     CountsDowntime = CountsDowntime,
+                    Scratch = ScratchSpace.Temporary with { ResultBytes = whole.Length / shards.Count },
                 });
                 try
                 {

@@ -1,6 +1,7 @@
 using Gache.Cli.Operate.Api;
 using Gache.Primitives;
 using Gache.Store.Commands;
+using Gache.Store.Eviction;
 using Gache.Store.Slots;
 
 namespace Gache.Cli.Backups.Restores;
@@ -14,17 +15,26 @@ internal sealed record WaitingShard(string Address, SlotSet Slots, IReadOnlyList
     /// <summary>The addresses at which the tool has reached <see cref="Nodes"/>.</summary>
     public required IReadOnlyList<string> Addresses { get; init; }
 
+    /// <summary>The list of <c>--overflow</c>, if all nodes that may vote have the same one; else null.</summary>
+    public CacheKeys? Overflow =>
+        Nodes.Where(static node => !node.Spare).Select(static node => node.Overflow).Distinct().ToArray() is [{ } list]
+            ? CacheKeys.Parse(list.Split(','), out _)
+            : null;
+
     /// <summary>Returns why a node cannot hold the shard's data; null if all can.</summary>
     /// <param name="storeBytes">The memory that the data takes.</param>
     /// <param name="snapshotBytes">The length of its snapshot.</param>
-    public string? WhyTooSmall(long storeBytes, long snapshotBytes)
+    /// <param name="formerOverflow">The list of <c>--overflow</c> in the backup; null for none.</param>
+    public string? WhyTooSmall(long storeBytes, long snapshotBytes, CacheKeys? formerOverflow = null)
     {
         long diskBytes = 2 * snapshotBytes; // a node takes no writes without space for its next snapshot
         RestoreJson[] voters = [.. Nodes.Where(static node => !node.Spare)];
         if (Array.Find(voters, node => node.MaxStoreBytes <= storeBytes) is { } small)
         {
+            bool lacksList = formerOverflow is not null && formerOverflow.ToString() != Overflow?.ToString();
             return $"the shard of {Address} needs {ByteSize.Describe(storeBytes)} of memory for its keys, "
-                + $"but {small.Api} has only {ByteSize.Describe(small.MaxStoreBytes)}. Raise --max-memory";
+                + $"but {small.Api} has only {ByteSize.Describe(small.MaxStoreBytes)}. Raise --max-memory"
+                + (lacksList ? $", or start all nodes with{FormerOptions.DescribeOverflow(formerOverflow)}" : "");
         }
 
         return Array.Find(voters, node => node.FreeDiskBytes < diskBytes) is { } full

@@ -210,7 +210,7 @@ internal sealed record RestoreJson(
     string? First = null, bool CreatesShard = false, bool CreatesCluster = false, string? Slots = null, bool Spare = false,
     bool Open = false, uint FeatureLevel = 0, long MaxStoreBytes = 0, long FreeDiskBytes = 0, string? Cluster = null,
     string? Obstacle = null, long Attempt = 0, string? Source = null, string? Backup = null, bool Downtime = false,
-    string? ClusterSlot = null);
+    string? ClusterSlot = null, string? Overflow = null);
 
 /// <summary>The body of <c>POST /cluster/voters</c>.</summary>
 internal sealed record VotersRequest(int Voters, string Shard);

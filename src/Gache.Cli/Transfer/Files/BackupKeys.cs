@@ -2,6 +2,7 @@ using Gache.Cli.Transfer.Model;
 using Gache.Commands.Indexes;
 using Gache.Commands.Scripts.Functions;
 using Gache.Rdb;
+using Gache.Replication.Overflow;
 using Gache.Search;
 using Gache.Store;
 using Gache.Store.Backups;
@@ -32,9 +33,12 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
     /// <summary>Loads one slot after the other, and returns the store while it has that slot.</summary>
     /// <param name="backup">The backup, at its start.</param>
     /// <param name="copiesLeft">How often the backup has each wanted slot. Only the last copy counts.</param>
-    public static IEnumerable<(KeyValueStore Store, int Slot)> LoadSlots(BackupReader backup, int[] copiesLeft)
+    /// <param name="scratch">The place for large values.</param>
+    public static IEnumerable<(KeyValueStore Store, int Slot)> LoadSlots(BackupReader backup, int[] copiesLeft, ScratchSpace scratch)
     {
+        using var values = new ScratchFile(scratch);
         using var store = new KeyValueStore();
+        store.Cold.SpillTo(values, scratch.MemoryBytes);
         var loader = new BackupLoader(store, SlotSet.All, backup.Begun);
         (SlotSet loaded, long removedAt) = (new SlotSet(), 0);
         for (BackupFrameKind kind; (kind = Next(backup)) != BackupFrameKind.End;)
@@ -101,7 +105,7 @@ internal sealed class BackupKeys(Func<Stream> open, TimeProvider clock, bool cou
     {
         int[] copies = CountCopies(selection);
         BackupReader backup = Open();
-        foreach ((KeyValueStore store, int slot) in LoadSlots(backup, copies))
+        foreach ((KeyValueStore store, int slot) in LoadSlots(backup, copies, ScratchSpace.Temporary))
         {
             var now = new Moment(0, (ulong)(countsDowntime ? backup.Begun : clock.GetUtcNow()).ToUnixTimeMilliseconds());
             var keys = new SlotKeys(store, slot, now);

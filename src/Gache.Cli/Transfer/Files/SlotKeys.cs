@@ -40,13 +40,28 @@ internal sealed class SlotKeys
             Context.Keys = Context.Keys.In(database);
             foreach (byte[] name in NamesIn(database, selection.Prefix))
             {
-                Expiry expiry = Context.Keys.Find(name).Expiry;
+                StoredKey found = Context.Keys.Find(name);
+                (Expiry expiry, bool hasItems) = (found.Expiry, found.Head is not null);
                 if (DumpedValue.Read(Context, name) is not { } value) continue;
+
+                // A single value is copied in pieces, so it must stay in memory until its end.
+                if (hasItems) value = value with { Items = Trimming(value.Items) };
                 yield return (new RdbKey(database, name, DumpedValue.DateOf(expiry, Context.Keys.Date), value), expiry.Kind);
+                store.TrimColdValues();
             }
         }
 
         if (Context.Keys.IsRefused) throw new IOException($"a key of slot {slot} cannot be read completely");
+    }
+
+    /// <summary>The items are copies, so the values that were read for them may leave memory again.</summary>
+    private IEnumerable<T> Trimming<T>(IEnumerable<T> items)
+    {
+        foreach (T item in items)
+        {
+            yield return item;
+            store.TrimColdValues();
+        }
     }
 
     private IEnumerable<byte[]> NamesIn(int database, byte[] start)

@@ -4,9 +4,12 @@ using Gache.Node.Access;
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
+using Gache.Replication.Overflow;
 using Gache.Store;
 using Gache.Store.Backups;
 using Gache.Store.Commands;
+using Gache.Store.Eviction;
+using Gache.Store.Settings;
 using Gache.Store.Slots;
 
 namespace Gache.Node.Life.Recovery;
@@ -19,7 +22,7 @@ public sealed record RestoredShard(FolderIdentity Who, SlotSet Slots);
 /// <summary>The snapshot of a restored shard, in a file that is sent to a waiting node.</summary>
 /// <param name="Index">The log index at which the shard begins.</param>
 /// <param name="Keys">The number of keys.</param>
-/// <param name="StoreBytes">The memory that the data takes, in bytes.</param>
+/// <param name="StoreBytes">The memory that the data takes at the node, in bytes.</param>
 public sealed record RestoredSnapshot(ulong Index, long Keys, long StoreBytes);
 
 /// <summary>Makes a new cluster from a backup: a data folder for each shard, whose node is the shard's only member.</summary>
@@ -66,6 +69,12 @@ public sealed class ClusterRestore
     /// <summary>True if the time since the backup began counts against each time to live.</summary>
     public bool CountsDowntime { get; init; }
 
+    /// <summary>The place for large values; null to hold them in memory.</summary>
+    public ScratchSpace? Scratch { get; init; }
+
+    /// <summary>The list of <c>--overflow</c> in the backup; null for none. It is known once a shard is loaded.</summary>
+    public CacheKeys? FormerOverflow { get; private set; }
+
     /// <summary>The number of keys in the written shards that have expired since the backup began, and live again.</summary>
     public long RevivedKeys { get; private set; }
 
@@ -76,7 +85,7 @@ public sealed class ClusterRestore
         return [.. Enumerable.Range(0, shards).Select(i => SlotSet.Of(i * Slot.Count / shards, ((i + 1) * Slot.Count / shards) - 1))];
     }
 
-    /// <summary>Reads a whole backup, and then writes the folders of some shards. Their data is in memory meanwhile.</summary>
+    /// <summary>Reads a whole backup, and then writes the folders of some shards.</summary>
     /// <param name="backup">The backup, of which only the head was read.</param>
     /// <param name="targets">The shards, each with its empty folder.</param>
     /// <param name="files">The file system.</param>
@@ -91,10 +100,11 @@ public sealed class ClusterRestore
         CancellationToken cancel)
     {
         ArgumentNullException.ThrowIfNull(targets);
+        using ScratchFile? values = OpenScratch();
         KeyValueStore[] stores = [.. targets.Select(_ => new KeyValueStore())];
         try
         {
-            byte[]? users = await LoadAsync(backup, [.. targets.Select(static one => one.Shard)], stores, read, cancel)
+            byte[]? users = await LoadAsync(backup, [.. targets.Select(static one => one.Shard)], stores, values, read, cancel)
                 .ConfigureAwait(false);
             byte[]? copy = users is not null && AccessDocument.Closes(users) ? users : null;
             for (int i = 0; i < stores.Length; i++) Write(files, targets[i].Folder, targets[i].Shard.Who, stores[i], copy);
@@ -109,31 +119,38 @@ public sealed class ClusterRestore
     /// <summary>Reads a whole backup, and then writes the snapshot of one shard for <see cref="RestoreTarget"/>.</summary>
     /// <param name="backup">The backup, of which only the head was read.</param>
     /// <param name="shard">The shard.</param>
+    /// <param name="overflow">The <c>--overflow</c> of the shard's nodes; null for none.</param>
     /// <param name="file">An empty file. It stays open.</param>
     /// <param name="read">Called after each part with the number of bytes that were read.</param>
     /// <param name="cancel">Stops while nothing is written yet.</param>
     /// <exception cref="BackupDamagedException">The backup is damaged, cut off, or lacks slots.</exception>
     /// <exception cref="FileFailedException">The disk failed or is full.</exception>
     public async Task<RestoredSnapshot> WriteSnapshotAsync(
-        BackupReader backup, RestoredShard shard, IFile file, Action<long> read, CancellationToken cancel)
+        BackupReader backup, RestoredShard shard, CacheKeys? overflow, IFile file, Action<long> read, CancellationToken cancel)
     {
         ArgumentNullException.ThrowIfNull(shard);
+        using ScratchFile? values = OpenScratch();
         using var store = new KeyValueStore();
-        await LoadAsync(backup, [shard], [store], read, cancel).ConfigureAwait(false);
+        await LoadAsync(backup, [shard], [store], values, read, cancel).ConfigureAwait(false);
         MemberSeed.WriteSnapshot(file, shard.Who.Shard, MarkOf(shard.Who.Node, store.AppliedIndex), store);
-        return new RestoredSnapshot(store.AppliedIndex, store.UserKeyCount, store.Bytes);
+        CacheKeys? listed = new SettingValues { Overflow = overflow }.With(store.Settings.Cluster).Overflow;
+        return new RestoredSnapshot(store.AppliedIndex, store.UserKeyCount, store.BytesWithOverflow(listed));
     }
 
     /// <summary>Returns the mark of a restored shard's snapshot. Its only member announces its addresses when it runs.</summary>
     internal static SnapshotMark MarkOf(NodeId node, ulong index) =>
         new(index, FirstTerm, new Configuration([new Member(node, "", "")], [node]));
 
+    private ScratchFile? OpenScratch() => Scratch is null ? null : new ScratchFile(Scratch);
+
     /// <summary>Loads each shard into its store. Returns the users, if one of these shards keeps them.</summary>
     private async Task<byte[]?> LoadAsync(
-        BackupReader backup, RestoredShard[] shards, KeyValueStore[] stores, Action<long> read, CancellationToken cancel)
+        BackupReader backup, RestoredShard[] shards, KeyValueStore[] stores, ScratchFile? values, Action<long> read,
+        CancellationToken cancel)
     {
         ArgumentNullException.ThrowIfNull(backup);
         ArgumentNullException.ThrowIfNull(read);
+        if (values is not null) Array.ForEach(stores, store => store.Cold.SpillTo(values, Scratch!.MemoryBytes / stores.Length));
         BackupLoader[] loaders = [.. shards.Select((shard, i) => Prepare(stores[i], shard, backup.Begun))];
         BackupFrameKind kind;
         while ((kind = await backup.ReadAsync(cancel).ConfigureAwait(false)) != BackupFrameKind.End)
@@ -143,6 +160,7 @@ public sealed class ClusterRestore
         }
 
         backup.CheckThatAllIsThere();
+        FormerOverflow = ClusterOption.OverflowIn(stores[0].Settings.Cluster);
         RevivedKeys += loaders.Sum(static loader => loader.RevivedKeys);
         int keeper = Array.FindIndex(loaders, static loader => loader.Access is not null);
         if (keeper < 0) return null;

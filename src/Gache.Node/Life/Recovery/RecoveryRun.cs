@@ -56,7 +56,8 @@ internal sealed class RecoveryRun(
     {
         report("reading the data directory to recover the shard");
         using ShardRecovery recovery = await options.Threads
-            .RunAsync(() => ShardRecovery.Open(options.Files, folder, options.Log, options.Random), cancel).ConfigureAwait(false);
+            .RunAsync(() => ShardRecovery.Open(options.Files, folder, options.Log, options.Random, options.Replica), cancel)
+            .ConfigureAwait(false);
         RecoveryView view = recovery.View;
         await AwaitRightClockAsync(cancel).ConfigureAwait(false);
         Claim = new RecoveryClaim(old.Shard, view.LastTerm, view.LastIndex, IsDecided: false);

@@ -2,7 +2,6 @@ using Gache.Primitives;
 using Gache.Replication.Node.Recovery;
 using Gache.Store;
 using Gache.Store.Commands;
-using Gache.Store.Moves;
 using Gache.Store.Slots;
 
 namespace Gache.Node.Life.Recovery;
@@ -11,7 +10,7 @@ namespace Gache.Node.Life.Recovery;
 /// Updates the slots of a recovered state to their present owners. Slots that the shard gave away since then belong to others.
 /// </summary>
 /// <remarks>
-/// Changes a store in memory with normal log commands, so that every version can read its snapshot. Only reports of other shards count. If
+/// Leaves only states that log commands make, too, so that every version can read its snapshot. Only reports of other shards count. If
 /// there are none, the shard keeps all slots that it served.
 /// </remarks>
 /// <param name="store">The state to update.</param>
@@ -19,8 +18,6 @@ namespace Gache.Node.Life.Recovery;
 /// <param name="sight">The knowledge of the rest of the cluster.</param>
 internal sealed class SlotSettlement(KeyValueStore store, ShardId old, RecoverySight sight)
 {
-    private const int ChunkBytes = 1 << 20;
-
     /// <summary>The slots that were given up here because another shard owns them.</summary>
     public SlotSet GivenUp { get; } = new();
 
@@ -42,12 +39,12 @@ internal sealed class SlotSettlement(KeyValueStore store, ShardId old, RecoveryS
             if (now.IsServed) continue;
             if (now.Phase == SlotPhase.Handed)
             {
-                TakeBack(slot, now);
+                store.TakeBack(slot);
                 continue;
             }
 
             if (now.Phase is SlotPhase.Cleaning or SlotPhase.Importing) Release(slot);
-            TakeOver(slot, now.Epoch + 1, old, [], 0, 0);
+            TakeOverEmpty(slot, now.Epoch + 1, old);
         }
     }
 
@@ -71,11 +68,11 @@ internal sealed class SlotSettlement(KeyValueStore store, ShardId old, RecoveryS
                 GiveUp(slot, owner, servedAt, epoch, mayDelete);
                 break;
             case SlotPhase.Handed when owner == old && epoch > now.Epoch: // it had come back
-                TakeBack(slot, now);
+                store.TakeBack(slot);
                 break;
             case SlotPhase.None or SlotPhase.Dropped or SlotPhase.Cleaning when owner == old && epoch > now.Epoch:
                 if (now.Phase == SlotPhase.Cleaning) Release(slot);
-                TakeOver(slot, epoch, default, [], 0, 0);
+                TakeOverEmpty(slot, epoch, default);
                 Gained.Add(slot);
                 break;
             case SlotPhase.None or SlotPhase.Dropped or SlotPhase.Cleaning when isMoved && mayRelease:
@@ -121,26 +118,11 @@ internal sealed class SlotSettlement(KeyValueStore store, ShardId old, RecoveryS
         GivenUp.Add(slot);
     }
 
-    /// <summary>Serves a slot again that was handed over.</summary>
-    private void TakeBack(int slot, in SlotState now)
-    {
-        var chunks = new List<byte[]>();
-        using (SlotExport export = store.BeginExport(slot))
-        {
-            while (!export.IsCaughtUp) chunks.Add(export.Next(ChunkBytes));
-        }
-
-        (UInt128 checksum, ulong time) = (store.SlotChecksum(slot), store.SlotTime(slot));
-        Release(slot);
-        TakeOver(slot, now.Epoch + 1, now.Transfer.Peer, chunks, checksum, time);
-    }
-
-    private void TakeOver(int slot, ulong epoch, ShardId from, List<byte[]> chunks, UInt128 checksum, ulong time)
+    private void TakeOverEmpty(int slot, ulong epoch, ShardId from)
     {
         var import = new SlotCommand(CommandKind.BeginImport, slot, epoch, from, Stream: 1);
         Do(import);
-        for (int i = 0; i < chunks.Count; i++) Do((import with { Kind = CommandKind.Import, Number = (ulong)i }).Encode(chunks[i]));
-        Do(import with { Kind = CommandKind.TakeOver, Number = store.Revision, Checksum = checksum, SlotTime = time });
+        Do(import with { Kind = CommandKind.TakeOver, Number = store.Revision });
     }
 
     private void Release(int slot)

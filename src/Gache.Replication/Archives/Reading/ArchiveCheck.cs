@@ -1,6 +1,7 @@
 using Gache.Primitives;
 using Gache.Replication.Archives.Following;
 using Gache.Replication.Archives.Objects;
+using Gache.Replication.Overflow;
 using Gache.Replication.Past;
 
 namespace Gache.Replication.Archives.Reading;
@@ -24,6 +25,9 @@ public sealed class ArchiveCheck(Archive archive, Action<string> showProgress)
     // An archiver deletes old objects. So a fault comes with the last stamp for which it matters.
     private readonly Dictionary<string, ulong> faults = [];
     private ulong keptFrom;
+
+    /// <summary>The place for large values; null to hold them in memory.</summary>
+    public ScratchSpace? Scratch { get; init; }
 
     /// <summary>Runs the check.</summary>
     /// <exception cref="ArchiveException">The store failed, or the archive is of a newer version.</exception>
@@ -62,7 +66,8 @@ public sealed class ArchiveCheck(Archive archive, Action<string> showProgress)
     /// <summary>Returns false if the snapshot itself is lost.</summary>
     private async Task<bool> TryReplayAsync(ShardId shard, ObjectName snapshot, ulong last, CancellationToken stop)
     {
-        using var replay = new PastReplay(shard);
+        using ScratchFile? handed = Scratch is null ? null : new ScratchFile(Scratch);
+        using var replay = new PastReplay(shard, Scratch, handed);
         var chain = new ChainReader(archive, shard, snapshot);
         var buffer = new ByteWriter();
         long slotsVersion = -1;

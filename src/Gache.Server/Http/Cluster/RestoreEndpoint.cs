@@ -167,6 +167,7 @@ internal sealed class RestoreEndpoint(ApiSettings settings)
             json.WriteBoolean("open", settings is { Passwords: null, Access: null or { IsOpenAtFirst: true } });
             json.WriteNumber("featureLevel", options.KnownLevel);
             json.WriteNumber("maxStoreBytes", node.Status.MaxStoreBytes);
+            if (options.Replica.Settings?.Values.Overflow is { } listed) json.WriteString("overflow", listed.ToString());
             json.WriteNumber("freeDiskBytes", freeDiskBytes);
             if (target.Cluster is { IsNone: false } cluster) json.WriteString("cluster", cluster.ToString());
             if (target.Obstacle is { } obstacle) json.WriteString("obstacle", obstacle);

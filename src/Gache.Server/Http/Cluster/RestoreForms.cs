@@ -45,6 +45,7 @@ internal static class RestoreForms
         new("createsShard", "boolean", "true if this node is the first node of its shard, and therefore creates the shard"),
         new("createsCluster", "boolean", "whether this node's shard is also the first shard of the cluster"),
         new("slots", "string", "the initial slots of the shard, according to the node's options. Absent if the shard starts without slots"),
+        new("overflow", "string", "the keys in the node's --overflow, if any"),
         new("clusterSlot", "string", "the slots in the node's --cluster-slot, if any"),
         new("spare", "boolean", "whether the node runs with --spare"),
         new("open", "boolean", "whether the node serves clients without a login"),

@@ -1,0 +1,90 @@
+using System.Globalization;
+using Gache.EndToEnd.Harness;
+
+namespace Gache.EndToEnd.Scenarios;
+
+/// <summary>A queue of twice the memory, with real processes.</summary>
+public sealed class OverflowTests
+{
+    private const int Jobs = 1_600;
+    private const int Batch = 20;
+    private const string Queue = "queue:mail";
+
+    private static readonly string[] Small = ["--max-memory", "16MiB", .. Shard.Steady];
+
+    [Fact]
+    public async Task A_backlog_beyond_memory_survives_the_leader_and_a_restore()
+    {
+        await using Shard shard = await Shard.StartAsync(3, [.. Small, "--overflow", "queue:"]);
+        Node leader = await shard.LeaderAsync();
+        await FillAsync(leader);
+        await leader.Process.KillAsync();
+        Node next = await shard.LeaderAsync();
+        await RunAsync("backup", "saved", "--at", next.Api);
+        await RunAsync("backup", "--verify", "saved");
+        Assert.Contains("--overflow 'db0/queue:*'", await RunAsync("restore", "saved", "--raft-dir", "new"), StringComparison.Ordinal);
+        await DrainAsync(next);
+
+        // The backup has the list, so a node that lacks the option holds the jobs, too.
+        await using var restored = new Node("restored", shard.Folder["new"], join: null, Small);
+        await restored.StartReadyAsync();
+        await DrainAsync(restored);
+
+        async Task<string> RunAsync(params string[] arguments)
+        {
+            await using var tool = new ChildProcess(arguments[0], ServerBinary.Path, arguments, shard.Folder.Path);
+            Assert.True(await tool.ExitAsync(Wait.Deadline) == 0, tool.Log.ToString());
+            return tool.Log.ToString();
+        }
+    }
+
+    [Fact]
+    public async Task A_node_without_a_raft_port_keeps_its_list_when_it_is_restarted_without_the_option()
+    {
+        using var folder = new TestFolder();
+        await using var node = new Node("lone", folder["lone"], join: null, Small) { HasRaft = false, More = ["--overflow", "queue:"] };
+        await node.StartReadyAsync();
+        await FillAsync(node);
+
+        await node.Process.KillAsync();
+        node.More = [];
+        await node.StartReadyAsync();
+
+        await node.RaisesAsync("option-inherited");
+        await DrainAsync(node);
+    }
+
+    private static async Task FillAsync(Node node)
+    {
+        await Wait.UntilAsync("the log has the list", async () =>
+        {
+            Answer head = await node.Client.SendAsync(HttpMethod.Head, $"{node.Url}/backup");
+            return Convert.FromBase64String(head.Headers.GetValueOrDefault("Gache-Settings", "")).AsSpan().IndexOf("queue:"u8) >= 0;
+        });
+        using var producer = new RedisCaller(node);
+        Assert.True(await producer.TryConnectAsync());
+        for (int first = 0; first < Jobs; first += Batch)
+            Assert.Equal([$":{first + Batch}"], await producer.AskAsync($"RPUSH {Queue} {string.Join(' ', BatchAt(first))}"));
+
+        Assert.Equal(["OK"], await producer.AskAsync("SET session:1 ann"));
+    }
+
+    private static IEnumerable<string> BatchAt(int first) => Enumerable.Range(first, Batch)
+        .Select(static number => string.Concat(Enumerable.Repeat(number.ToString("D10", CultureInfo.InvariantCulture), 2_000)));
+
+    private static async Task DrainAsync(Node node)
+    {
+        using var worker = new RedisCaller(node);
+        Assert.Equal(["\"ann\"", $":{Jobs}"], await worker.RepeatAsync("GET session:1", $"LLEN {Queue}"));
+        string info = (await worker.AskAsync("INFO memory"))[0];
+        string onDisk = string.Concat(info.Split("overflow_disk_bytes:")[1].TakeWhile(char.IsAsciiDigit));
+        Assert.InRange(long.Parse(onDisk, CultureInfo.InvariantCulture), 16_000_000, 33_000_000);
+        for (int first = 0; first < Jobs; first += Batch)
+        {
+            string[] replies = await worker.AskAsync([.. Enumerable.Repeat($"LPOP {Queue}", Batch)]);
+            Assert.True(BatchAt(first).Select(static job => $"\"{job}\"").SequenceEqual(replies), $"a job from {first} on is wrong");
+        }
+
+        Assert.Equal([":0"], await worker.AskAsync($"LLEN {Queue}"));
+    }
+}
