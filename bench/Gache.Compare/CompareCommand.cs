@@ -2,6 +2,7 @@ using System.CommandLine;
 using System.CommandLine.Help;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
+using Gache.Compare.Backlog;
 using Gache.Compare.Commands;
 using Gache.Compare.Leases;
 using Gache.Compare.Modes;
@@ -30,6 +31,8 @@ internal static class CompareCommand
         Option<int?> mostCallers = NumberOption.Create("--most-connections", "N", "growth: the largest number of connections [10000]", 10, 10_000);
         Option<int?> items = NumberOption.Create(
             "--items", "N", "the number of items or keys [1000000; commands 10000]", 2_000, 10_000_000);
+        Option<int?> backlog = NumberOption.Create("--size", "MB", "backlog: the size of all jobs [5000]", 10, 1_000_000);
+        Option<int?> memory = NumberOption.Create("--memory", "MIB", "backlog: the memory of each node [1024]", 220, 1_000_000);
         var only = new Option<string?>("--only")
         {
             HelpName = "NAMES",
@@ -57,6 +60,8 @@ internal static class CompareCommand
             MostKeys = parse.GetValue(mostKeys) ?? 10_000_000,
             Items = parse.GetValue(items) ?? (parse.CommandResult.Command.Name == "commands" ? 10_000 : 1_000_000),
             MostCallers = parse.GetValue(mostCallers) ?? 10_000,
+            BacklogMegabytes = parse.GetValue(backlog) ?? 5_000,
+            NodeMebibytes = parse.GetValue(memory) ?? 1_024,
             Only = parse.GetValue(only)?.Split(',', StringSplitOptions.TrimEntries),
             Works = parse.GetValue(works)?.ToLowerInvariant().Split(',', StringSplitOptions.TrimEntries),
             Other = (parse.GetValue(other) ?? parse.GetValue(beside)) is { Length: > 0 } path ? Path.GetFullPath(path) : null,
@@ -68,7 +73,12 @@ internal static class CompareCommand
             string name, string what, int defaultRounds, Func<Workbench, CompareOptions, CancellationToken, Task> run,
             int defaultSeconds = 5)
         {
-            var word = name == "builds" ? new Command(name, what) { other, rounds, seconds } : new Command(name, what) { rounds, seconds, only, dry };
+            Command word = name switch
+            {
+                "builds" => new(name, what) { other, rounds, seconds },
+                "backlog" => new(name, what) { backlog, memory },
+                _ => new(name, what) { rounds, seconds, only, dry },
+            };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
             if (name == "growth") word.Options.Add(mostCallers);
             if (name is "json" or "large" or "backup" or "search") word.Options.Add(items);
@@ -79,7 +89,7 @@ internal static class CompareCommand
             if (name is "redis" or "deployed" or "secured" or "followers" or "stalls" or "web" or "failover" or "idle")
                 word.Options.Add(beside);
             if (name is "deployed" or "secured" or "slowdisk" or "failover") word.Options.Add(profile);
-            word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
+            if (name != "backlog") word.Description += $" By default {defaultRounds} rounds of {defaultSeconds} s.";
 
             word.SetAction(async (parse, _) =>
             {
@@ -132,6 +142,7 @@ internal static class CompareCommand
             "failover",
             "Measures the longest gap between acknowledged writes when the leader of three nodes is killed, and when it is paused.",
             10, FailoverMode.RunAsync, 3));
+        compare.Subcommands.Add(Word("backlog", "Measures a queue that is larger than the memory. Only prints.", 1, BacklogMode.RunAsync));
         compare.Subcommands.Add(Word("queue", "Draws a job queue through a killed leader, for the README.", 5, QueueMode.RunAsync, 4));
         compare.Subcommands.Add(Word(
             "network", "Compares gache, etcd and Redis with Sentinel on three distant hosts. Needs root.", 3, NetworkMode.RunAsync, 1));

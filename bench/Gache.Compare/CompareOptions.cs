@@ -18,6 +18,12 @@ internal sealed record CompareOptions
     /// <summary>The largest number of connections in the growth mode.</summary>
     public required int MostCallers { get; init; }
 
+    /// <summary>The size of all jobs in the backlog mode, in MB.</summary>
+    public required int BacklogMegabytes { get; init; }
+
+    /// <summary>The memory of each node in the backlog mode, in MiB.</summary>
+    public required int NodeMebibytes { get; init; }
+
     /// <summary>The names of the contestants, or null for all.</summary>
     public string[]? Only { get; init; }
 

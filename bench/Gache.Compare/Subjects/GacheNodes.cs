@@ -68,6 +68,20 @@ internal sealed class GacheNodes
         await bench.AnswersAsync(processes[number], $"http://{Addresses[number]}/readyz", stop).ConfigureAwait(false);
     }
 
+    /// <summary>Returns the data directory of one node.</summary>
+    public string FolderOf(int number) => arguments[number][Array.IndexOf(arguments[number], "--raft-dir") + 1];
+
+    /// <summary>Kills one node, deletes its directory, and starts an empty node in its place that joins at a live member.</summary>
+    public Task ReplaceAsync(int number, string member, CancellationToken stop)
+    {
+        processes[number].Kill();
+        Directory.Delete(FolderOf(number), recursive: true);
+        int join = Array.IndexOf(arguments[number], "--raft-join");
+        if (join < 0) arguments[number] = [.. arguments[number], "--raft-join", member];
+        else arguments[number][join + 1] = member;
+        return StartAsync(number, stop);
+    }
+
     /// <summary>Waits until all nodes are voters that the leader hears from.</summary>
     public Task VotersAsync(CancellationToken stop) => Workbench.UntilAsync($"all nodes of {name} vote", null, async () =>
     {

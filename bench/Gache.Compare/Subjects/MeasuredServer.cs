@@ -51,7 +51,11 @@ internal sealed class MeasuredServer : IDisposable
     /// <summary>The time of the start, in ticks of the stopwatch.</summary>
     public long StartedAt { get; }
 
+    public int Id => process.Id;
+
     public bool HasExited => process.HasExited;
+
+    public int ExitCode => process.ExitCode;
 
     /// <summary>The processor time that the process and its ended children have used. Redis rewrites its log in a child.</summary>
     public TimeSpan ProcessorTime

@@ -1,0 +1,219 @@
+using System.Diagnostics;
+using System.Globalization;
+using Gache.Compare.Report;
+using Gache.Compare.Subjects;
+using Gache.Compare.Wires;
+using static System.FormattableString;
+
+namespace Gache.Compare.Backlog;
+
+/// <summary>Lets BullMQ's jobs pile up beyond the memory of three nodes, and compares that with nodes that hold all in memory.</summary>
+internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, CancellationToken stop)
+{
+    private const int JobBytes = 20_000;
+    private const string Waiting = "bull:backlog:wait";
+
+    private static readonly TimeSpan BetweenSessions = TimeSpan.FromMilliseconds(5);
+
+    private readonly string program = Workbench.Built("GACHE_COMPARE_NODE");
+    private readonly string slowFlag = Path.Combine(bench.Folder, "slow-reads");
+    private readonly MarkdownTable needs = new("process", "seconds", "peak resident memory, MiB", "peak disk space, MB");
+
+    /// <summary>Runs both shards, one after the other, and prints the tables.</summary>
+    public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
+    {
+        using var watch = new ResourceWatch();
+        await new BacklogMode(bench, watch, stop).RunAsync(options).ConfigureAwait(false);
+    }
+
+    private static void Say(string text) => Console.Error.WriteLine($"bench/compare: {text}");
+
+    private static string Ratio(double rate, double other) => Invariant($"{rate / other:0.00}");
+
+    private async Task RunAsync(CompareOptions options)
+    {
+        string circumstances = bench.Circumstances(options).Split(';')[0];
+        int jobs = (int)(options.BacklogMegabytes * 1_000_000L / JobBytes);
+        int limitMebibytes = (options.NodeMebibytes - 200) * 4 / 5; // the rule of docs/sizing.md
+        bench.Launcher = ["env", $"LD_PRELOAD={Workbench.Built("GACHE_COMPARE_SLOW_READ")}", $"SLOW_READ_FLAG={slowFlag}"];
+
+        // Three nodes hold each job, so they may have fewer jobs on a small machine.
+        int heldJobs = (int)Math.Min(jobs, GC.GetGCMemoryInfo().TotalAvailableMemoryBytes / 6 / JobBytes);
+        (Work heldFill, Work heldDrain) = await RunInMemoryAsync(heldJobs).ConfigureAwait(false);
+        string[] limit = ["--max-memory", Invariant($"{limitMebibytes}MiB")];
+        (Work fill, Work drain) = await RunWithOverflowAsync(jobs, limit).ConfigureAwait(false);
+
+        var speed = new MarkdownTable("work", "with `--overflow`", "all in memory", "relative");
+        speed.Add("fill, jobs a second", Invariant($"{fill.Rate:N0}"), Invariant($"{heldFill.Rate:N0}"), Ratio(fill.Rate, heldFill.Rate));
+        speed.Add("drain", Invariant($"{drain.Rate:N0}"), Invariant($"{heldDrain.Rate:N0}"), Ratio(drain.Rate, heldDrain.Rate));
+        speed.Add("drain with 1 ms for each read", Invariant($"{drain.SlowRate:N0}"), "", "");
+        AddSessions("fill", fill, heldFill);
+        AddSessions("drain", drain, heldDrain);
+        Console.Out.WriteLine(
+            Invariant($"{circumstances}; one run. {jobs:N0} jobs of 20 kB on three nodes of {options.NodeMebibytes:N0} MiB ")
+            + Invariant($"(`--max-memory {limitMebibytes}MiB`), and {heldJobs:N0} in memory. Each job came once.\n")
+            + Invariant($"During the drain, the leader read {drain.ReadBytes / 1e6:N0} MB from the device.\n\n{speed}\n{needs}"));
+
+        void AddSessions(string name, Work cold, Work held) => speed.Add(
+            $"p99 of a session's `SET` during the {name}, ms", Invariant($"{cold.P99Milliseconds:0.0}"),
+            Invariant($"{held.P99Milliseconds:0.0}"), Invariant($"{cold.P99Milliseconds - held.P99Milliseconds:+0.0;-0.0} ms"));
+    }
+
+    private async Task<(Work Fill, Work Drain)> RunInMemoryAsync(int jobs)
+    {
+        long began = Stopwatch.GetTimestamp();
+        string[] limit = ["--max-memory", Invariant($"{(2L * jobs * JobBytes) + (256 << 20)}")];
+        GacheNodes nodes = await StartAsync("memory", limit).ConfigureAwait(false);
+        Work fill = await WorkAsync(nodes, jobs, "fill").ConfigureAwait(false);
+        Work drain = await WorkAsync(nodes, jobs, "drain").ConfigureAwait(false);
+        AddNeeds("a node with all in memory", began, nodes.Processes);
+        for (int n = 0; n < nodes.Processes.Count; n++) Remove(nodes.Processes[n], nodes.FolderOf(n));
+        return (fill, drain);
+    }
+
+    private async Task<(Work Fill, Work Drain)> RunWithOverflowAsync(int jobs, string[] limit)
+    {
+        long began = Stopwatch.GetTimestamp();
+        GacheNodes nodes = await StartAsync("overflow", [.. limit, "--overflow", "bull:"]).ConfigureAwait(false);
+        Work fill = await WorkAsync(nodes, jobs, "fill").ConfigureAwait(false);
+        AddNeeds("a node during the fill", began, nodes.Processes);
+
+        // The leader is lost first. Then the two others restart, one after the other.
+        began = Stopwatch.GetTimestamp();
+        int leader = await nodes.LeaderAsync(stop).ConfigureAwait(false);
+        foreach (int n in Enumerable.Range(leader, 3).Select(static n => n % 3))
+        {
+            nodes.Processes[n].Kill();
+            await CheckAsync(nodes.Addresses[await nodes.LeaderAsync(stop).ConfigureAwait(false)], jobs).ConfigureAwait(false);
+            await nodes.StartAsync(n, stop).ConfigureAwait(false);
+            watch.Add(nodes.Processes[n], nodes.FolderOf(n));
+            await nodes.VotersAsync(stop).ConfigureAwait(false);
+        }
+
+        AddNeeds("three restarts after `kill -9`, the leader's first", began, nodes.Processes);
+        await RestoreAsync(nodes, jobs, limit).ConfigureAwait(false);
+        await ReplaceAsync(nodes).ConfigureAwait(false);
+
+        began = Stopwatch.GetTimestamp();
+        Work drain = await WorkAsync(nodes, jobs, "drain", slowFlag).ConfigureAwait(false);
+        AddNeeds("a node until the end of the drain", began, nodes.Processes);
+        return (fill, drain);
+    }
+
+    private async Task<GacheNodes> StartAsync(string name, string[] options)
+    {
+        // After a timeout, BullMQ may add a job twice. Three nodes that share one disk must not have any.
+        string[] all = [.. GacheNodes.RedisProfile, "--election-timeout", "1500ms", "--request-timeout", "60s", .. options];
+        GacheNodes nodes = await GacheNodes.StartAsync(bench, name, program, 3, stop, options: all).ConfigureAwait(false);
+        for (int n = 0; n < nodes.Processes.Count; n++) watch.Add(nodes.Processes[n], nodes.FolderOf(n));
+        return nodes;
+    }
+
+    private async Task RestoreAsync(GacheNodes nodes, int jobs, string[] limit)
+    {
+        string saved = Directory.CreateDirectory(Path.Combine(bench.Folder, "saved")).FullName;
+        (string file, string restored) = (Path.Combine(saved, "backup"), Path.Combine(bench.Folder, "restored"));
+        await RunToolAsync("`gache backup`", saved, "backup", file, "--at", nodes.Addresses[0]).ConfigureAwait(false);
+        await RunToolAsync("`gache backup --verify`", restored, "backup", "--verify", file).ConfigureAwait(false);
+        await RunToolAsync("`gache restore`", restored, "restore", file, "--raft-dir", restored).ConfigureAwait(false);
+        File.Delete(file);
+
+        (long began, string address) = (Stopwatch.GetTimestamp(), bench.FreeAddress());
+        MeasuredServer node = bench.Start(
+            "restored", program, ["--raft-dir", restored, "-p", address.Split(':')[1], "--overflow", "bull:", .. limit]);
+        watch.Add(node, restored);
+        await bench.AnswersAsync(node, $"http://{address}/readyz", stop).ConfigureAwait(false);
+        await CheckAsync(address, jobs).ConfigureAwait(false);
+        AddNeeds("the start of the restored node", began, [node]);
+        Remove(node, restored);
+    }
+
+    private async Task ReplaceAsync(GacheNodes nodes)
+    {
+        long began = Stopwatch.GetTimestamp();
+        int leader = await nodes.LeaderAsync(stop).ConfigureAwait(false), lost = (leader + 1) % 3;
+        await nodes.ReplaceAsync(lost, nodes.Addresses[leader], stop).ConfigureAwait(false);
+        watch.Add(nodes.Processes[lost], nodes.FolderOf(lost));
+        await nodes.VotersAsync(stop).ConfigureAwait(false);
+        AddNeeds("an empty node that replaces a member", began, [nodes.Processes[lost]]);
+    }
+
+    /// <summary>Runs the script at the leader, beside a client that writes sessions.</summary>
+    private async Task<Work> WorkAsync(GacheNodes nodes, int jobs, params string[] arguments)
+    {
+        int leader = await nodes.LeaderAsync(stop).ConfigureAwait(false);
+        (string address, MeasuredServer server) = (nodes.Addresses[leader], nodes.Processes[leader]);
+        watch.DropsCache = arguments[0] == "drain";
+        long readBefore = watch.Of(server).ReadBytes;
+        string[] line = [Path.Combine(bench.Root, "bench/jobs/backlog.js"), address.Split(':')[1], Invariant($"{jobs}"), .. arguments];
+        using Process script = Process.Start(new ProcessStartInfo("node", line) { RedirectStandardOutput = true })!;
+        List<double> milliseconds = [];
+        try
+        {
+            using RespConnection sessions = await RespConnection.OpenAsync(address, stop).ConfigureAwait(false);
+            for (int n = 0; !script.HasExited; n++)
+            {
+                long began = Stopwatch.GetTimestamp();
+                await sessions.AskAsync(["SET", Invariant($"session:{n % 1_000}"), "user", "EX", "3600"], stop).ConfigureAwait(false);
+                double taken = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
+                if (!File.Exists(slowFlag)) milliseconds.Add(taken);
+                await Task.Delay(BetweenSessions, stop).ConfigureAwait(false);
+            }
+        }
+        finally
+        {
+            script.Kill();
+            watch.DropsCache = false;
+        }
+
+        if (script.ExitCode != 0) throw new CompareException($"the {arguments[0]} has failed:\n{server.LogTail()}");
+        string output = await script.StandardOutput.ReadToEndAsync(stop).ConfigureAwait(false);
+        double[] rates = [.. output.Split(' ').Select(static text => double.Parse(text, CultureInfo.InvariantCulture))];
+        Say(Invariant($"{server.Name}: the {arguments[0]} took {rates[0]:N0} jobs a second"));
+        double p99 = milliseconds.Order().ElementAt(milliseconds.Count * 99 / 100);
+        return new Work(rates[0], rates[^1], p99, watch.Of(server).ReadBytes - readBefore);
+    }
+
+    private async Task RunToolAsync(string title, string folder, params string[] arguments)
+    {
+        long began = Stopwatch.GetTimestamp();
+        MeasuredServer tool = bench.Start(arguments[0], program, arguments);
+        watch.Add(tool, folder);
+        while (!tool.HasExited)
+        {
+            watch.Poll();
+            await Task.Delay(TimeSpan.FromMilliseconds(50), stop).ConfigureAwait(false);
+        }
+
+        if (tool.ExitCode != 0) throw new CompareException($"{title} has failed:\n{tool.LogTail()}");
+        AddNeeds(title, began, [tool]);
+    }
+
+    private async Task CheckAsync(string address, int jobs)
+    {
+        using RespConnection connection = await RespConnection.OpenAsync(address, stop).ConfigureAwait(false);
+        string reply = (await connection.AskAsync(["LLEN", Waiting], stop).ConfigureAwait(false)).Trim(':', '\r', '\n');
+        if (reply != Invariant($"{jobs}")) throw new CompareException(Invariant($"{address} has {reply} of {jobs} jobs"));
+    }
+
+    private void AddNeeds(string title, long began, IEnumerable<MeasuredServer> processes)
+    {
+        Peaks peaks = watch.Of(processes);
+        string[] cells =
+        [
+            title, Invariant($"{Stopwatch.GetElapsedTime(began).TotalSeconds:0.0}"), Invariant($"{peaks.ResidentBytes >> 20:N0}"),
+            Invariant($"{peaks.DiskBytes / 1e6:N0}"),
+        ];
+        needs.Add(cells);
+        Say($"{title}: {cells[1]} s, {cells[2]} MiB of memory, {cells[3]} MB on disk");
+    }
+
+    private void Remove(MeasuredServer process, string folder)
+    {
+        bench.Remove(process);
+        Directory.Delete(folder, recursive: true);
+    }
+
+    /// <summary>The figures of a fill or a drain. Rates are jobs a second. The bytes are the leader's reads from the device.</summary>
+    private readonly record struct Work(double Rate, double SlowRate, double P99Milliseconds, long ReadBytes);
+}
