@@ -13,6 +13,7 @@ public sealed partial class ManualCommandsTests : IAsyncDisposable
     private readonly TestFolder folder = new();
     private readonly Dictionary<string, int> ports = [];
     private readonly List<ChildProcess> nodes = [];
+    private (string Name, string Value)[] nodeVariables = [];
 
     public ManualCommandsTests()
     {
@@ -49,6 +50,8 @@ public sealed partial class ManualCommandsTests : IAsyncDisposable
     [Fact]
     public async Task The_readmes_cluster_fails_over_and_then_follows_each_recipe_as_typed()
     {
+        // Up to six nodes share the processors with other tests, and must not take that for a dead leader.
+        nodeVariables = [("GACHE_ELECTION_TIMEOUT", "1500ms")];
         string[] threeNodes = Section("README.md", "Three nodes");
         await TypeAllAsync(threeNodes);
         await VotesAsync("8002", "8003");
@@ -131,7 +134,7 @@ public sealed partial class ManualCommandsTests : IAsyncDisposable
             string[] parts = line.Split(" # ");
             if (ApiPort().Match(line) is { Success: true } port)
             {
-                nodes.Add(Type(WithFreePorts(line)));
+                nodes.Add(Type(WithFreePorts(line), nodeVariables));
                 starting.Add((nodes[^1], PortFor(port.Groups[1].Value)));
                 continue;
             }
