@@ -42,7 +42,7 @@ public sealed class ClusterOptionsTests
     public void A_backup_keeps_a_list_of_overflow(string list, bool isKept)
     {
         ClusterSettings stored = ClusterOption.Overflow.SetIn(ClusterSettings.None, list, date: 5);
-        Assert.Equal((list, isKept), (ClusterOption.Overflow.ValueIn(stored.ForBackup()), stored.ForBackup().Ids.Any()));
+        Assert.Equal((list, isKept), (ClusterOption.Overflow.ValueIn(stored.ForBackup()), stored.ForBackup().Ids.Count > 0));
     }
 
     [Theory]

@@ -4,7 +4,6 @@ using Gache.Cli.StandIn;
 using Gache.Cli.Transfer.Files;
 using Gache.Cli.Transfer.Follow;
 using Gache.Commands;
-using Gache.Commands.Types.Dumps;
 using Gache.Log.Files;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;

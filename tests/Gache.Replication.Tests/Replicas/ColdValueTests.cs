@@ -165,7 +165,9 @@ public sealed class ColdValueTests
         if (overflow is not null) List(overflow);
         return Room.With(voters, Room.ReplicaSizes with
         {
-            MaxStoreBytes = LimitBytes, SnapshotAfterBytes = snapshotAfterBytes, Settings = settings,
+            MaxStoreBytes = LimitBytes,
+            SnapshotAfterBytes = snapshotAfterBytes,
+            Settings = settings,
         });
     }
 

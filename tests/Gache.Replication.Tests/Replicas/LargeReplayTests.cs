@@ -1,5 +1,4 @@
 using System.Text;
-using Gache.Log.Files;
 using Gache.Primitives;
 using Gache.Replication.Overflow;
 using Gache.Replication.Past;
