@@ -51,6 +51,12 @@ public sealed class OverflowTests
         await node.StartReadyAsync();
 
         await node.RaisesAsync("option-inherited");
+        foreach ((string path, string field) in new[] { ("cluster", "overflowBytes"), ("cluster", "coldBytes"), ("top", "coldBytes") })
+        {
+            await Wait.UntilAsync($"/{path} has {field}", async () =>
+                (await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/{path}")).Text.Contains(field, StringComparison.Ordinal));
+        }
+
         await DrainAsync(node);
     }
 

@@ -50,6 +50,10 @@ public sealed class DocumentedRequestsTests
     /// <summary>The fields that need another key or a certificate. <c>AccessTests</c> and <c>CertificateTests</c> check them.</summary>
     private static readonly string[] FieldsOfKeys = ["GET /access 200.warning", "POST /access/{name}/tokens 201.host"];
 
+    /// <summary>The fields that need a backlog on disk. <c>OverflowTests</c> checks them.</summary>
+    private static readonly string[] FieldsOfBacklogs =
+        ["GET /cluster 200[].members[].overflowBytes", "GET /cluster 200[].members[].coldBytes", "GET /top 200.coldBytes"];
+
     /// <summary>The fields that need ACL rules, or users without the key. <c>AclClusterTests</c> has those, and signs them.</summary>
     private static readonly string[] FieldsOfRules =
     [
@@ -91,6 +95,7 @@ public sealed class DocumentedRequestsTests
         Mark(shape, document, MoveText.OfShard(new MoveList([], [], 0), FullReport(), showsPrefixes: true), wrong);
         Mark(shape, document, FullTop(), wrong, "/top");
         wrong.AddRange(AnswerFields(document).Except(shape.Seen).Except([.. FieldsOfClusters, .. FieldsOfKeys, .. FieldsOfRules])
+            .Except(FieldsOfBacklogs)
             .Except(RestoreForms.OfReport.Select(field => $"GET {RestoreEndpoint.Path} 200.{field.Name}"))
             .Select(field => $"{field} is in the document, but in no answer"));
         Assert.True(wrong.Count == 0, string.Join('\n', wrong));
