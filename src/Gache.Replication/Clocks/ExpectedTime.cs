@@ -48,15 +48,14 @@ internal sealed class ExpectedTime(TimeProvider time)
 
     private bool IsOnTime(ulong milliseconds)
     {
+        // Messages are on time if all of them, for a while, arrive as far apart as they were sent. The first message after a pause
+        // arrives much later than that, and the rest of the backlog much sooner. Each such message begins a new sample.
         long now = Monotonic;
         (ulong Milliseconds, long ReceivedAt) earlier = sample ??= (milliseconds, now);
         long passed = now - earlier.ReceivedAt;
-        if (passed < SampleMilliseconds) return false;
+        bool keepsPace = Math.Abs((long)milliseconds - (long)earlier.Milliseconds - passed) <= JitterMilliseconds;
+        if (keepsPace && passed < SampleMilliseconds) return false;
         sample = (milliseconds, now);
-
-        // Two messages were on time if they arrive as far apart as they were sent. The first message after a pause arrives much later
-        // than that, and the rest of the backlog much sooner.
-        long advance = (long)milliseconds - (long)earlier.Milliseconds;
-        return Math.Abs(advance - passed) <= JitterMilliseconds;
+        return keepsPace;
     }
 }

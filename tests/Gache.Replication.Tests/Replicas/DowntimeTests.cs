@@ -85,6 +85,20 @@ public sealed class DowntimeTests
     }
 
     [Fact]
+    public void Two_heartbeats_that_have_waited_equally_long_do_not_set_the_report_back()
+    {
+        using var room = Room.OfVoters(1);
+        var clock = new StoreClock(room.Time, room.Leader.Store);
+        HearHeartbeats(room, clock, term: 2, first: 0, last: 1_000, pace: 50);
+        room.Time.Advance(Minute);
+        clock.Hear(term: 2, 1_050);
+        HearHeartbeats(room, clock, term: 3, first: 61_050, last: 61_050, pace: 50);
+        room.Time.Advance(Minute);
+        clock.Hear(term: 3, 61_100);
+        Assert.Equal(121_050ul, clock.Report.Milliseconds);
+    }
+
+    [Fact]
     public void A_member_that_is_frozen_right_after_its_start_goes_by_its_note()
     {
         using var room = Room.OfVoters(1);
