@@ -416,7 +416,7 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
                 if (said is not null) answer(said);
                 break;
             case CallKind.FolderState:
-                answer(new FolderAnswer(options.IsFolderEmpty() && options.ConsentsTo(from.Node, Identity.Node), options.Status().Cluster).Encode());
+                answer(new FolderAnswer(MayBeFoundedBy(from.Node), options.Status().Cluster).Encode());
                 break;
             case CallKind.Grant:
                 grants.Handle(body, answer);
@@ -434,6 +434,18 @@ public sealed class ClusterNode : ICallHandler, IShardFinder
             default:
                 if (!Watches.TryHandle(kind, body, answer)) options.Requests.Handle(from, kind, body, answer, abandoned);
                 break;
+        }
+    }
+
+    private bool MayBeFoundedBy(NodeId founder)
+    {
+        try
+        {
+            return options.IsFolderEmpty() && options.ConsentsTo(founder, Identity.Node);
+        }
+        catch (IOException)
+        {
+            return false; // a folder that cannot be read may have data, and the founder asks again
         }
     }
 
