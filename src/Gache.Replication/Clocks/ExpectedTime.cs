@@ -12,6 +12,7 @@ internal sealed class ExpectedTime(TimeProvider time)
 {
     private const long SampleMilliseconds = 200;
     private const long JitterMilliseconds = 50;
+    private const long PauseMilliseconds = 1_000;
     private const ulong WallErrorMilliseconds = 1_000;
 
     private readonly long origin = time.GetTimestamp();
@@ -48,14 +49,14 @@ internal sealed class ExpectedTime(TimeProvider time)
 
     private bool IsOnTime(ulong milliseconds)
     {
-        // Messages are on time if all of them, for a while, arrive as far apart as they were sent. The first message after a pause
-        // arrives much later than that, and the rest of the backlog much sooner. Each such message begins a new sample.
+        // Two messages were on time if they arrive as far apart as they were sent. The first message after a pause arrives much later
+        // than that, and the rest of the backlog much sooner. A late message must not stay the sample until a second pause.
         long now = Monotonic;
         (ulong Milliseconds, long ReceivedAt) earlier = sample ??= (milliseconds, now);
         long passed = now - earlier.ReceivedAt;
-        bool keepsPace = Math.Abs((long)milliseconds - (long)earlier.Milliseconds - passed) <= JitterMilliseconds;
-        if (keepsPace && passed < SampleMilliseconds) return false;
+        long error = Math.Abs((long)milliseconds - (long)earlier.Milliseconds - passed);
+        if (passed < SampleMilliseconds && error < PauseMilliseconds) return false;
         sample = (milliseconds, now);
-        return keepsPace;
+        return error <= JitterMilliseconds;
     }
 }
