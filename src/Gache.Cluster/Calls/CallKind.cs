@@ -131,7 +131,7 @@ public static class CallKinds
     /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
     public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;
 
-    /// <summary>Returns true if the socket loops of the clients send, run and answer such calls themselves, unless they are large.</summary>
+    /// <summary>Returns true if the clients' socket loops send, run and answer such calls themselves, unless they are large.</summary>
     public static bool StaysOnLoop(this CallKind kind) => kind is CallKind.Commands or CallKind.AwaitItems;
 
     /// <summary>

@@ -190,7 +190,8 @@ internal sealed class SnapshotSchedule
 
     /// <summary>Returns true if a snapshot was given up on a nearly full disk, and since then neither more space became free nor the state shrank by
     /// an eighth.</summary>
-    private bool HadNoRoomForLess() => space.IsOwnLow && givenUpForRoom is { } tried && space.FreeBytes <= tried.Free && store.DataBytes > tried.Content / 8 * 7;
+    private bool HadNoRoomForLess() =>
+        space.IsOwnLow && givenUpForRoom is { } tried && space.FreeBytes <= tried.Free && store.DataBytes > tried.Content / 8 * 7;
 
     /// <summary>Returns true if other members may be waiting for a fixed index. The leader does not know when their snapshots are due. So a fixed
     /// index comes at least as often as the lengths differ at which the members take theirs.</summary>
@@ -208,7 +209,8 @@ internal sealed class SnapshotSchedule
     {
         long lowForTicks = state.Since(space.LowSinceTick);
         if (lowForTicks < LowForTicks) return false;
-        return lastFixed.Tick - space.LowSinceTick < lowForTicks / 2 || StateBytes < lastFixed.StoreBytes - (lastFixed.StoreBytes / LengthParts);
+        return lastFixed.Tick - space.LowSinceTick < lowForTicks / 2
+            || StateBytes < lastFixed.StoreBytes - (lastFixed.StoreBytes / LengthParts);
     }
 
     private long StateBytes => store.Bytes + store.Cold.ListedBytes;
@@ -252,7 +254,8 @@ internal sealed class SnapshotSchedule
         if (!isDue || taker.IsBusy || index <= core.SnapshotIndex || core.TermAt(index) is not { } term) return;
         isDue = false;
         begunWith = (space.FreeBytes, store.DataBytes);
-        taker.Begin(store, new SnapshotMark(index, term, core.ConfigurationAt(index)), durableMark, Math.Max(StateBytes, taker.LastSizeBytes));
+        taker.Begin(
+            store, new SnapshotMark(index, term, core.ConfigurationAt(index)), durableMark, Math.Max(StateBytes, taker.LastSizeBytes));
     }
 
     private void Taken(SnapshotMark mark, long bytes)

@@ -70,7 +70,8 @@ public sealed class ClusterListenerTests : IAsyncDisposable
     {
         await using ClusterListener listener = await StartAsync();
         TransportListenException refused = await Assert.ThrowsAsync<TransportListenException>(() =>
-            ClusterListener.StartAsync(new HostPort("127.0.0.1", listener.EndPoint.Port), allowNonLoopback: false, connections, NullLoggerFactory.Instance));
+            ClusterListener.StartAsync(
+                new HostPort("127.0.0.1", listener.EndPoint.Port), allowNonLoopback: false, connections, NullLoggerFactory.Instance));
         Assert.Equal(ListenFailure.AddressInUse, refused.Failure);
         Assert.Contains($"cluster address 127.0.0.1:{listener.EndPoint.Port} is in use", refused.Message);
     }
@@ -83,7 +84,8 @@ public sealed class ClusterListenerTests : IAsyncDisposable
             ClusterListener.StartAsync(everywhere, allowNonLoopback: false, connections, NullLoggerFactory.Instance));
         Assert.Equal(ListenFailure.NotLoopback, refused.Failure);
         Assert.Contains("--insecure-cluster", refused.Message);
-        await using ClusterListener allowed = await ClusterListener.StartAsync(everywhere, allowNonLoopback: true, connections, NullLoggerFactory.Instance);
+        await using ClusterListener allowed =
+            await ClusterListener.StartAsync(everywhere, allowNonLoopback: true, connections, NullLoggerFactory.Instance);
         Assert.NotEqual(0, allowed.EndPoint.Port);
     }
 
@@ -175,7 +177,8 @@ public sealed class ClusterListenerTests : IAsyncDisposable
     }
 
     private Task<ClusterListener> StartAsync(ClusterConnections? others = null) =>
-        ClusterListener.StartAsync(new HostPort("127.0.0.1", 0), allowNonLoopback: false, others ?? connections, NullLoggerFactory.Instance);
+        ClusterListener.StartAsync(
+            new HostPort("127.0.0.1", 0), allowNonLoopback: false, others ?? connections, NullLoggerFactory.Instance);
 
     private static CallServer Server(ICallHandler handler) =>
         new(new CallServerOptions { Identity = () => new ClusterIdentity(new NodeId(1), new ClusterId(7), 1), Handler = handler });

@@ -17,7 +17,7 @@ internal sealed class ShardCountQuestion(Terminal terminal, bool isConfirmed)
     /// <summary>Returns if the number stays, if nobody can be asked, or if the answer is yes.</summary>
     /// <param name="former">The number of shards in the backup.</param>
     /// <param name="restored">The number of shards in the new cluster.</param>
-    /// <param name="howToKeep">What the operator must do to keep the number.</param>
+    /// <param name="howToKeep">Tells the operator how to keep the number of shards.</param>
     /// <param name="progress">The line of progress, which is cleared before the question.</param>
     /// <param name="stop">Stops the wait for the answer.</param>
     /// <exception cref="BackupFailedException">The answer is no.</exception>
