@@ -6,6 +6,7 @@ switch (args)
     case ["refuse", .. string[] ofRefuser]: return Refuser.Run(ofRefuser);
     case ["redis", .. string[] ofRedis]: return BareRedis.Run(ofRedis);
     case ["limit-redis", .. string[] ofLimit]: return LimitRedis.Run(ofLimit);
+    case ["limit-zone", .. string[] ofZone]: return ZoneServer.Run(ofZone);
     case ["limit", .. string[] ofLimit]: return LimitServer.Run(ofLimit);
     case ["follow", .. string[] ofFollower]: return Follower.Run(ofFollower);
 }

@@ -17,9 +17,7 @@ internal static class Follower
     {
         var log = new LogFile(args[0]);
         using var state = new SharedState();
-        using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        listener.Bind(new IPEndPoint(IPAddress.Loopback, PortOf(args[1])));
-        listener.Listen();
+        using Socket listener = PeerStream.Listen(new IPEndPoint(IPAddress.Loopback, PortOf(args[1])));
         if (args is [_, _, _, string own, string ofLeader])
             new Thread(() => Forwarder.Run(PortOf(own), PortOf(ofLeader))) { IsBackground = true }.Start();
 

@@ -22,12 +22,10 @@ internal sealed class Forwarder(Socket leader, SocketLoop loop) : ILoopSocket
     public static void Run(int port, int leaderPort)
     {
         using var loop = new SocketLoop();
-        using Socket leader = PeerStream.Connect(leaderPort);
+        using Socket leader = PeerStream.Connect(new IPEndPoint(IPAddress.Loopback, leaderPort));
         var forwarder = new Forwarder(leader, loop);
         Add(leader, forwarder);
-        using var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
-        listener.Bind(new IPEndPoint(IPAddress.Loopback, port));
-        listener.Listen();
+        using Socket listener = PeerStream.Listen(new IPEndPoint(IPAddress.Loopback, port));
         while (true)
         {
             Socket client = listener.Accept();

@@ -1,5 +1,4 @@
 using System.Buffers;
-using System.Buffers.Text;
 using System.IO.Pipelines;
 using System.Runtime.InteropServices;
 using System.Text;
@@ -31,7 +30,7 @@ internal sealed class LimitSession(IDuplexPipe client, LimitShard shard, LimitJo
         while (await client.Input.ReadAsync() is { IsCompleted: false } read)
         {
             ReadOnlyMemory<byte> rest = read.Buffer.IsSingleSegment ? read.Buffer.First : read.Buffer.ToArray();
-            while (TryParse(ref rest)) Execute();
+            while (CommandParser.TryTake(ref rest, args)) Execute();
             client.Input.AdvanceTo(read.Buffer.GetPosition(read.Buffer.Length - rest.Length), read.Buffer.End);
             if (hasRead) await shard.ConfirmAsync();
             for (int i = begun.Count - 1; i >= 0; i--) await begun[i];
@@ -52,35 +51,12 @@ internal sealed class LimitSession(IDuplexPipe client, LimitShard shard, LimitJo
     }
 
     /// <summary>Writes a value as a reply.</summary>
-    public static void WriteBulk(PipeWriter replies, ReadOnlySpan<byte> value)
+    public static void WriteBulk(IBufferWriter<byte> replies, ReadOnlySpan<byte> value)
     {
         const int MostBytesAround = 16;
         Span<byte> free = replies.GetSpan(value.Length + MostBytesAround);
         Utf8.TryWrite(free, $"${value.Length}\r\n{value}\r\n", out int length);
         replies.Advance(length);
-    }
-
-    private static bool TryNumber(ReadOnlySpan<byte> arrived, ref int at, out int number)
-    {
-        number = 0;
-        if (at >= arrived.Length || !Utf8Parser.TryParse(arrived[(at + 1)..], out number, out int digits)) return false;
-        at += 1 + digits + 2;
-        return at <= arrived.Length;
-    }
-
-    private bool TryParse(ref ReadOnlyMemory<byte> arrived)
-    {
-        int at = 0;
-        ReadOnlySpan<byte> bytes = arrived.Span;
-        if (!TryNumber(bytes, ref at, out int count)) return false;
-        for (args.Clear(); args.Count < count; at += args[^1].Length + 2)
-        {
-            if (!TryNumber(bytes, ref at, out int length) || at + length + 2 > bytes.Length) return false;
-            args.Add(arrived.Slice(at, length));
-        }
-
-        arrived = arrived[at..];
-        return true;
     }
 
     private void Execute()

@@ -1,4 +1,5 @@
 using System.Globalization;
+using System.Net;
 using System.Security.Cryptography.X509Certificates;
 
 namespace Gache.Bench.Bare.Limit;
@@ -24,8 +25,9 @@ internal sealed class LimitShard : IDisposable
         rounds = new SharedRounds(forRounds);
         foreach (int port in ports.Split(',').Select(static port => int.Parse(port, CultureInfo.InvariantCulture)))
         {
-            forWrites.Add(PeerStream.Dial(port, certificate));
-            forRounds.Add(PeerStream.Dial(port, certificate));
+            var address = new IPEndPoint(IPAddress.Loopback, port);
+            forWrites.Add(PeerStream.Dial(address, certificate));
+            forRounds.Add(PeerStream.Dial(address, certificate));
         }
 
         new Thread(rounds.Run) { IsBackground = true }.Start();

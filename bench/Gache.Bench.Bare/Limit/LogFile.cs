@@ -10,6 +10,7 @@ internal sealed partial class LogFile
     private const int StepBytes = 256 << 10;
 
     private readonly SafeFileHandle file;
+    private readonly Lock gate = new();
     private long position;
 
     /// <summary>Creates the file and fills it with zeros, as the server does, so that a sync writes no metadata.</summary>
@@ -21,12 +22,16 @@ internal sealed partial class LogFile
         RandomAccess.FlushToDisk(file);
     }
 
-    /// <summary>Writes a batch and returns when it is in stable storage.</summary>
+    /// <summary>Writes a batch and returns when it is in stable storage. Any thread may call it.</summary>
     public void Write(ReadOnlySpan<byte> batch)
     {
-        if (position + batch.Length > FileBytes) position = 0;
-        RandomAccess.Write(file, batch, position);
-        position += batch.Length;
+        lock (gate)
+        {
+            if (position + batch.Length > FileBytes) position = 0;
+            RandomAccess.Write(file, batch, position);
+            position += batch.Length;
+        }
+
         if (DataSync(file) != 0) throw new IOException($"the sync failed: {Marshal.GetLastPInvokeErrorMessage()}");
     }
 

@@ -5,7 +5,7 @@ using System.Security.Cryptography.X509Certificates;
 
 namespace Gache.Bench.Bare.Limit;
 
-/// <summary>A blocking connection between the leader and a follower.</summary>
+/// <summary>A blocking connection of a limit server.</summary>
 internal sealed class PeerStream : NetworkStream
 {
     private static readonly TimeSpan DialInterval = TimeSpan.FromMilliseconds(20);
@@ -16,17 +16,26 @@ internal sealed class PeerStream : NetworkStream
     /// <summary>Reads a PEM file with a certificate and its key. Returns null for -.</summary>
     public static X509Certificate2? ReadCertificate(string file) => file == "-" ? null : X509Certificate2.CreateFromPemFile(file);
 
-    /// <summary>Waits until a follower listens on a local port, and connects to it. It uses TLS if it gets a certificate.</summary>
-    public static Stream Dial(int port, X509Certificate2? certificate)
+    /// <summary>Waits until a process listens at an address, and connects to it. It uses TLS if it gets a certificate.</summary>
+    public static Stream Dial(IPEndPoint address, X509Certificate2? certificate)
     {
-        var stream = new PeerStream(Connect(port));
+        var stream = new PeerStream(Connect(address));
         if (certificate is null) return stream;
         var tls = new SslStream(stream, leaveInnerStreamOpen: false, (_, shown, _, _) => certificate.Equals(shown));
         tls.AuthenticateAsClient("follower");
         return tls;
     }
 
-    /// <summary>Waits for the leader's next connection.</summary>
+    /// <summary>Returns a socket that listens at an address.</summary>
+    public static Socket Listen(IPEndPoint address)
+    {
+        var listener = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
+        listener.Bind(address);
+        listener.Listen();
+        return listener;
+    }
+
+    /// <summary>Waits for the next connection.</summary>
     public static Stream Accept(Socket listener, X509Certificate2? certificate)
     {
         var stream = new PeerStream(listener.Accept());
@@ -43,15 +52,15 @@ internal sealed class PeerStream : NetworkStream
     /// <inheritdoc/>
     public override void Write(ReadOnlySpan<byte> buffer) => Socket.Send(buffer);
 
-    /// <summary>Waits until a process listens on a local port, and connects to it.</summary>
-    public static Socket Connect(int port)
+    /// <summary>Waits until a process listens at an address, and connects to it.</summary>
+    public static Socket Connect(IPEndPoint address)
     {
         while (true)
         {
             var socket = new Socket(AddressFamily.InterNetwork, SocketType.Stream, ProtocolType.Tcp);
             try
             {
-                socket.Connect(IPAddress.Loopback, port);
+                socket.Connect(address);
                 return socket;
             }
             catch (SocketException)

@@ -10,7 +10,7 @@ namespace Gache.Compare.Web;
 /// <summary>Compares the time of a web request in three zones with Valkey's, also with closer zones and with a slower disk.</summary>
 internal static class WebMode
 {
-    private static readonly string[] Names = ["stale", "leases", "local", "profile", "defaults"];
+    private static readonly string[] Names = ["stale", "limit", "leases", "local", "profile", "defaults"];
 
     private static readonly Variant[] Variants =
     [
@@ -69,16 +69,18 @@ internal static class WebMode
         RedisProgram peer = RedisProgram.FindFirst();
         string own = Workbench.Built("GACHE_COMPARE_NODE");
         using var valkey = new ReplicasOnHosts(bench, peer.File, delay, "everysec");
+        using LimitOnHosts? limit = options.Wants("limit") ? new(bench, delay) : null;
         using GacheOnHosts? leases = options.Wants("leases") ? new(bench, own, delay, GacheNodes.FollowerLeases) : null;
         using GacheOnHosts? profile =
             options.Wants("profile") || options.Wants("local") ? new(bench, own, delay, GacheNodes.RedisProfile) : null;
         using GacheOnHosts? defaults = options.Wants("defaults") ? new(bench, own, delay) : null;
         using GacheOnHosts? other = options.Other is null ? null : new(bench, options.Other, delay, GacheNodes.FollowerLeases);
-        NetworkCluster?[] clusters = [valkey, leases, profile, defaults, other];
+        NetworkCluster?[] clusters = [valkey, limit, leases, profile, defaults, other];
         await Task.WhenAll(clusters.OfType<NetworkCluster>().Select(cluster => StartAsync(cluster, stop))).ConfigureAwait(false);
 
         List<WebTrial> trials = [new(peer.Title, valkey, WebRoute.Leader)];
         if (options.Wants("stale")) trials.Add(new($"{peer.Title}, stale reads at the local replica", valkey, WebRoute.LocalReads));
+        if (limit is not null) trials.Add(new("minimal baseline, stale reads at the local node", limit, WebRoute.Local));
         if (leases is not null) trials.Add(new("gache, `follower-lease`, at the local node", leases, WebRoute.Local));
         if (options.Wants("local")) trials.Add(new("gache, `lease`, at the local node", profile!, WebRoute.Local));
         if (options.Wants("profile")) trials.Add(new("gache, `lease`, at the leader", profile!, WebRoute.Leader));
