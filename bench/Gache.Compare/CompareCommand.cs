@@ -44,6 +44,7 @@ internal static class CompareCommand
             HelpName = "NAMES",
             Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]; "
                 + "with three nodes [set,get,get16,get1,zrange,hgetall,getlarge,setlarge,window]; backup [writes,dump]; "
+                + "search [build,writes,broad,vectors]; "
                 + "web [disk,slowdisk,near]; leases [get,set,faults]; failover [kill,pause]; commands [keys,strings,hashes,…]",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
@@ -82,6 +83,7 @@ internal static class CompareCommand
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
             if (name == "growth") word.Options.Add(mostCallers);
             if (name is "json" or "large" or "backup" or "search") word.Options.Add(items);
+            if (name == "search") word.Options.Add(works);
             if (name == "commands") Array.ForEach<Option>([items, works, beside], word.Options.Add);
             if (name == "network") word.Options.Add(roundTrips);
             if (name is "redis" or "deployed" or "secured" or "slowdisk" or "memory" or "backup" or "web" or "leases" or "failover")

@@ -21,6 +21,7 @@ internal static class SearchMode
 
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
+        options.CheckWorks(["build", "writes", "broad", "vectors"]);
         string circumstances = bench.Circumstances(options);
         var table = new MarkdownTable("what", "measured", "relative to", "ratio");
         int few = options.Items / 10 / Hits * Hits, many = few * 10;
@@ -29,25 +30,38 @@ internal static class SearchMode
             await FillAsync(small, Indexed, few).ConfigureAwait(false);
             await FillAsync(small, Outside, few).ConfigureAwait(false);
             await BuildAsync(small, few).ConfigureAwait(false);
-            using (SearchNode large = await SearchNode.StartAsync(bench, "large", stop).ConfigureAwait(false))
+            if (Wants("build"))
             {
+                using SearchNode large = await SearchNode.StartAsync(bench, "large", stop).ConfigureAwait(false);
                 await MeasureBuildAsync(large, many, table).ConfigureAwait(false);
                 await MeasureQueriesAsync(large, many, small, few, options, table).ConfigureAwait(false);
             }
 
-            using SearchNode plain = await SearchNode.StartAsync(bench, "plain", stop).ConfigureAwait(false);
-            await FillAsync(plain, Indexed, few).ConfigureAwait(false);
-            await FillAsync(plain, Outside, few).ConfigureAwait(false);
-            await MeasureWritesAsync(small, plain, few, depth: 1, options, table).ConfigureAwait(false);
-            await MeasureWritesAsync(small, plain, few, depth: 16, options, table).ConfigureAwait(false);
+            if (Wants("writes"))
+            {
+                using SearchNode plain = await SearchNode.StartAsync(bench, "plain", stop).ConfigureAwait(false);
+                await FillAsync(plain, Indexed, few).ConfigureAwait(false);
+                await FillAsync(plain, Outside, few).ConfigureAwait(false);
+                await MeasureWritesAsync(small, plain, few, depth: 1, options, table).ConfigureAwait(false);
+                await MeasureWritesAsync(small, plain, few, depth: 16, options, table).ConfigureAwait(false);
+            }
         }
 
-        using (SearchNode shard = await SearchNode.StartAsync(bench, "three", stop, count: 3).ConfigureAwait(false))
+        if (Wants("broad"))
+        {
+            using SearchNode shard = await SearchNode.StartAsync(bench, "three", stop, count: 3).ConfigureAwait(false);
             await MeasureBroadQueriesAsync(shard, many, options, table).ConfigureAwait(false);
+        }
 
-        using SearchNode vectors = await SearchNode.StartAsync(bench, "vectors", stop).ConfigureAwait(false);
-        await new VectorTrial(vectors, many / DocumentsPerVector).MeasureAsync(options, table).ConfigureAwait(false);
+        if (Wants("vectors"))
+        {
+            using SearchNode vectors = await SearchNode.StartAsync(bench, "vectors", stop).ConfigureAwait(false);
+            await new VectorTrial(vectors, many / DocumentsPerVector).MeasureAsync(options, table).ConfigureAwait(false);
+        }
+
         Console.WriteLine($"{circumstances}\n\n{table}");
+
+        bool Wants(string work) => options.Works?.Contains(work) ?? true;
     }
 
     /// <summary>Returns the figures of each trial. Each round begins with another trial, and the first round only warms up.</summary>
@@ -160,11 +174,19 @@ internal static class SearchMode
         SearchNode indexed, SearchNode plain, int count, int depth, CompareOptions options, MarkdownTable table)
     {
         Console.Error.WriteLine($"bench/compare: writes in pipelines of {depth}");
-        List<double>[] rates =
-            await InterleaveAsync(options, Trial(indexed, Indexed), Trial(indexed, Outside), Trial(plain, Indexed)).ConfigureAwait(false);
+        Func<TimeSpan, Task<double>> ofIndexed = Trial(indexed, Indexed), ofPlain = Trial(plain, Indexed);
+        List<double>[] rates = await InterleaveAsync(options, ofIndexed, Trial(indexed, Outside), ofPlain).ConfigureAwait(false);
+        List<double>[] waits = await InterleaveAsync(
+            options,
+            duration => indexed.P99Async(ofIndexed(duration)),
+            duration => plain.P99Async(ofPlain(duration)),
+            duration => indexed.P99Async(ofIndexed(duration), ["FT.SEARCH", Index, "*", "LIMIT", "0", "0"], $"*1\r\n:{count}\r\n"))
+            .ConfigureAwait(false);
         string title = $"indexed `JSON.SET`s a second, {SearchNode.Writers} clients, pipelines of {depth}";
         table.Add(Row(title, rates[0], "no index", rates[2], "N0"));
         table.Add(Row("the same outside the index", rates[1], "no index", rates[2], "N0"));
+        table.Add(Row("p99 of a lock beside the indexed writes, ms", waits[0], "no index", waits[1], "0.00"));
+        table.Add("p99 of a search beside them, ms", Spread.Of(waits[2]).Show("0.00"), "", "");
 
         Func<TimeSpan, Task<double>> Trial(SearchNode node, string prefix)
         {

@@ -11,6 +11,7 @@ internal sealed class SearchNode(Workbench bench, GacheNodes nodes, RespConnecti
     /// <summary>The number of clients that write at the same time.</summary>
     public const int Writers = 50;
 
+    private const string Ok = "+OK\r\n";
     private const int Fillers = 4;
     private const int FillPipeline = 200;
 
@@ -20,8 +21,8 @@ internal sealed class SearchNode(Workbench bench, GacheNodes nodes, RespConnecti
         string program = Workbench.Built("GACHE_COMPARE_NODE");
         GacheNodes nodes = await GacheNodes.StartAsync(bench, name, program, count, stop, options: options).ConfigureAwait(false);
         string leader = nodes.Addresses[await nodes.LeaderAsync(stop).ConfigureAwait(false)];
-        var clients = new RespConnection[Writers];
-        for (int i = 0; i < Writers; i++) clients[i] = await RespConnection.OpenAsync(leader, stop).ConfigureAwait(false);
+        var clients = new RespConnection[Writers + 1]; // the last one belongs to ProbeAsync
+        for (int i = 0; i < clients.Length; i++) clients[i] = await RespConnection.OpenAsync(leader, stop).ConfigureAwait(false);
         return new SearchNode(bench, nodes, clients, stop);
     }
 
@@ -29,7 +30,7 @@ internal sealed class SearchNode(Workbench bench, GacheNodes nodes, RespConnecti
     public static byte[] Encode(params IEnumerable<string[]> commands) =>
         Encoding.Latin1.GetBytes(string.Concat(commands.Select(static one => RespConnection.Encode(one))));
 
-    /// <summary>Sends a command, and checks the beginning of its reply. Client 1 belongs to <see cref="ProbeAsync"/>.</summary>
+    /// <summary>Sends a command, and checks the beginning of its reply.</summary>
     public async Task AskAsync(string[] command, string beginning, int client = 0)
     {
         await clients[client].SendAsync(Encode(command), stop).ConfigureAwait(false);
@@ -50,12 +51,12 @@ internal sealed class SearchNode(Workbench bench, GacheNodes nodes, RespConnecti
             await client.ExpectAsync(Encode(numbers.Select(commandOf)), Oks(numbers.Length), stop).ConfigureAwait(false);
     }));
 
-    /// <summary>Lets all clients send pipelines of one depth for some time. Returns the number of commands.</summary>
+    /// <summary>Lets all writers send pipelines of one depth for some time. Returns the number of commands.</summary>
     public async Task<long> WriteAsync(Func<byte[]> nextPipeline, int depth, TimeSpan duration)
     {
         byte[] replies = Oks(depth);
         long began = Stopwatch.GetTimestamp();
-        long[] counts = await Task.WhenAll(clients.Select(async client =>
+        long[] counts = await Task.WhenAll(clients.Take(Writers).Select(async client =>
         {
             long count = 0;
             for (; Stopwatch.GetElapsedTime(began) < duration; count += depth)
@@ -65,16 +66,19 @@ internal sealed class SearchNode(Workbench bench, GacheNodes nodes, RespConnecti
         return counts.Sum();
     }
 
-    /// <summary>Lets another client send one SET after the other until some work ends. Returns their sorted milliseconds.</summary>
-    public async Task<List<double>> ProbeAsync(Task work)
+    /// <summary>Lets another client send commands until some work ends. Returns their sorted milliseconds.</summary>
+    /// <param name="work">The work.</param>
+    /// <param name="args">The command; null to take a lock.</param>
+    /// <param name="expected">Its reply.</param>
+    public async Task<List<double>> ProbeAsync(Task work, string[]? args = null, string expected = Ok)
     {
-        string[] write = ["SET", "lock", "1", "PX", "30000"];
-        (byte[] command, byte[] reply) = (Encode(write), Oks(1));
+        args ??= ["SET", "lock", "1", "PX", "30000"];
+        (byte[] command, byte[] reply) = (Encode(args), Encoding.ASCII.GetBytes(expected));
         List<double> times = [];
         do
         {
             long began = Stopwatch.GetTimestamp();
-            await clients[1].ExpectAsync(command, reply, stop).ConfigureAwait(false);
+            await clients[^1].ExpectAsync(command, reply, stop).ConfigureAwait(false);
             times.Add(Stopwatch.GetElapsedTime(began).TotalMilliseconds);
         }
         while (!work.IsCompleted);
@@ -84,9 +88,9 @@ internal sealed class SearchNode(Workbench bench, GacheNodes nodes, RespConnecti
     }
 
     /// <summary>Returns the 99th percentile of <see cref="ProbeAsync"/>.</summary>
-    public async Task<double> P99Async(Task work)
+    public async Task<double> P99Async(Task work, string[]? args = null, string expected = Ok)
     {
-        List<double> times = await ProbeAsync(work).ConfigureAwait(false);
+        List<double> times = await ProbeAsync(work, args, expected).ConfigureAwait(false);
         return times[(int)(times.Count * 0.99)];
     }
 
@@ -96,5 +100,5 @@ internal sealed class SearchNode(Workbench bench, GacheNodes nodes, RespConnecti
         foreach (MeasuredServer process in nodes.Processes) bench.Remove(process);
     }
 
-    private static byte[] Oks(int count) => Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat("+OK\r\n", count)));
+    private static byte[] Oks(int count) => Encoding.ASCII.GetBytes(string.Concat(Enumerable.Repeat(Ok, count)));
 }
