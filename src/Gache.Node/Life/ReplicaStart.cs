@@ -167,7 +167,7 @@ public sealed record ReplicaStart(
                 if (reader.Head.FeatureLevel > FeatureLevels.Latest)
                     throw LogFormatException.OfLevel(file.Path, reader.Head.FeatureLevel, FeatureLevels.Latest);
             }
-            catch (SnapshotFileDamagedException)
+            catch (Exception e) when (e is SnapshotFileDamagedException or FileFailedException { Operation: FileOperation.Read })
             {
                 // It is checked when it is needed.
             }
@@ -250,6 +250,7 @@ public sealed record ReplicaStart(
     {
         if (recovered.Snapshot is not { } mark) return 0;
         string why = "that snapshot is missing";
+        List<(SnapshotFile File, FileFailedException Failure)> unreadable = [];
         foreach (SnapshotFile file in snapshots.List())
         {
             // A snapshot that the log does not know was still being installed when the node stopped. The leader sends it again.
@@ -258,7 +259,12 @@ public sealed record ReplicaStart(
             {
                 using SnapshotReader reader = snapshots.Read(file);
                 SnapshotLoading.Into(store, reader);
-                return reader.Length;
+                return SetAsideUnreadable(reader.Length);
+            }
+            catch (FileFailedException failure) when (failure.Operation == FileOperation.Read)
+            {
+                store.Clear();
+                unreadable.Add((file, failure));
             }
             catch (Exception e) when (e is SnapshotFileDamagedException or SnapshotDamagedException)
             {
@@ -269,7 +275,20 @@ public sealed record ReplicaStart(
             }
         }
 
-        if (recovered.FirstIndex == 1) return 0; // the log has everything since the shard was founded
+        if (recovered.FirstIndex == 1) return SetAsideUnreadable(0); // the log has everything since the shard was founded
+        if (unreadable is [var newest, ..]) throw newest.Failure;
         throw new LogDamagedException(path, 0, $"the log continues from the snapshot at index {mark.Index}, but {why}");
+
+        // A read error may pass. So such a file keeps its name until other files are known to have its data.
+        long SetAsideUnreadable(long loadedBytes)
+        {
+            foreach ((SnapshotFile file, _) in unreadable)
+            {
+                snapshots.SetAside(file);
+                damages.Add(new LogDamage(file.Path, 0, file.Index + 1));
+            }
+
+            return loadedBytes;
+        }
     }
 }

@@ -100,6 +100,27 @@ public sealed class ColdValueTests
     }
 
     [Fact]
+    public void A_start_replaces_a_snapshot_with_read_errors_only_if_older_files_have_its_data()
+    {
+        using Room room = Start(voters: 1, "queue:");
+        Seat seat = room.Leader;
+        Push(room, 0, 400);
+        room.Tick(100);
+        seat.Kill();
+        string[] snapshots = [.. seat.SnapshotsOnDisk()];
+        seat.Disk.Faults.UnreadablePaths.UnionWith(snapshots);
+        Assert.Throws<FileFailedException>(() => seat.Start());
+        Assert.Equal(snapshots, seat.SnapshotsOnDisk());
+
+        seat.Disk.Faults.UnreadablePaths.IntersectWith([snapshots[^1]]);
+        seat.Start();
+        Assert.DoesNotContain(snapshots[^1], seat.SnapshotsOnDisk());
+        seat.Disk.Faults.Clear(); // a new snapshot may get the same name
+        room.Until("it has all", () => seat.Store.KeyCount == 400 && seat.Replica.Status.HasCaughtUp);
+        Assert.Equal(Job(150), Read(room, seat, 150).Value);
+    }
+
+    [Fact]
     public void A_lone_voter_names_the_key_that_it_has_lost_and_serves_the_others()
     {
         using Room room = Start(voters: 1, "queue:", snapshotAfterBytes: 1 << 30);

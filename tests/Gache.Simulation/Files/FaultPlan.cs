@@ -16,6 +16,9 @@ public sealed class FaultPlan
     /// <summary>The probability that a read returns one wrong bit, from 0 to 1.</summary>
     public double FlippedBitProbability { get; set; }
 
+    /// <summary>The files of which every read fails, as with a bad sector.</summary>
+    public HashSet<string> UnreadablePaths { get; } = [];
+
     /// <summary>Makes the nth such operation from now on fail with this error number. 1 means the next one.</summary>
     public void FailNth(FileOperation operation, long nth, int errorNumber) =>
         planned.Add(new PlannedError(operation, errorNumber) { Left = nth });
@@ -29,6 +32,7 @@ public sealed class FaultPlan
     {
         planned.Clear();
         random.Clear();
+        UnreadablePaths.Clear();
         CrashAtOperation = 0;
         FlippedBitProbability = 0;
     }

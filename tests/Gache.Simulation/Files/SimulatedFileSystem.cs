@@ -203,6 +203,7 @@ public sealed class SimulatedFileSystem(Random dice) : IFileSystem
         lock (gate)
         {
             Check(FileOperation.Read, file.Path, file.Incarnation);
+            if (Faults.UnreadablePaths.Contains(file.Path)) throw Failed(FileOperation.Read, file.Path, ErrorNumbers.InputOutput, "sector");
             int count = file.Content.Read(offset, into);
             if (count > 0 && Faults.FlippedBitProbability > 0 && dice.NextDouble() < Faults.FlippedBitProbability)
                 into[dice.Next(count)] ^= (byte)(1 << dice.Next(8));
