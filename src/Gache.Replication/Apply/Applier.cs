@@ -91,7 +91,8 @@ internal sealed class Applier(
             answers.Applied(ended);
         }
 
-        core.Applied(state.AppliedIndex);
+        // A leader does not wait for a follower's apply. So the entries that a follower has left must wait on its disk (P10).
+        core.Applied(state.IsLeader ? state.AppliedIndex : Math.Max(state.AppliedIndex, limit));
         state.Clock.Applied(store.StoreTimeMilliseconds);
         return state.AppliedIndex < limit && awaitedGroup is null;
     }

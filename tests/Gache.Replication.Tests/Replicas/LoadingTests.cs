@@ -1,4 +1,5 @@
 using Gache.Replication.Transport;
+using Gache.Store.Commands;
 using Xunit;
 
 namespace Gache.Replication.Tests.Replicas;
@@ -24,6 +25,25 @@ public sealed class LoadingTests
 
         holds = false;
         room.Until("it has everything", () => away.Replica.AppliedIndex == room.Leader.Replica.AppliedIndex);
+    }
+
+    /// <summary>P10: a new member may receive gigabytes of log faster than it applies them.</summary>
+    [Fact]
+    public void Entries_that_a_follower_cannot_apply_in_one_step_leave_memory()
+    {
+        using Room room = Room.With(voters: 3, Room.ReplicaSizes with { SnapshotAfterBytes = 1 << 30 });
+        Seat slow = room.Seats.Find(static seat => !seat.Leads)!;
+        slow.HoldsLog = true;
+        for (int batch = 0; batch < 10; batch++)
+            room.Answered([.. Enumerable.Range(0, 600).Select(_ => room.Leader.Replica.WriteAsync(Command.EncodeSet("k"u8, [])).AsTask())]);
+
+        room.Tick(10);
+        int fromDisk = 0;
+        slow.Store.KeyChanging += _ => fromDisk += slow.Core.TryGetCached(slow.Replica.AppliedIndex + 1, out Raft.Log.Entry _) ? 0 : 1;
+        slow.HoldsLog = false;
+        using (slow.Replica.Gather()) slow.Work(); // one step finds all entries durable
+        room.Until("it has everything", () => slow.Replica.AppliedIndex == room.Leader.Replica.AppliedIndex);
+        Assert.InRange(fromDisk, 1_000, 2_000);
     }
 
     /// <summary>
