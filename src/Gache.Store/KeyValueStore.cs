@@ -318,6 +318,7 @@ public sealed partial class KeyValueStore : IDisposable
 
         restore.Dispose();
         restore = null;
+        if (Cold is { IsOn: true, ListedBytes: > 0 }) WriteOrder.Restore(table);
         NoteLevel();
         TellReplaced();
     }

@@ -23,6 +23,9 @@ public readonly ref struct StoredBytes
     /// <summary>The number of bytes.</summary>
     public int Length => stub.Address == 0 ? bytes.Length : stub.Length;
 
+    /// <summary>True if the bytes are only on disk.</summary>
+    public bool IsCold => stub.Address != 0 && stub.IsCold;
+
     /// <summary>The bytes. This may wait for the disk.</summary>
     /// <exception cref="Overflow.ColdValueException">The value is on disk, and cannot be read.</exception>
     public ReadOnlySpan<byte> Span => stub.Address == 0 ? bytes : stub.Bytes;

@@ -1,6 +1,7 @@
 using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Store;
+using Gache.Store.Backlogs;
 using Gache.Store.Backups;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;
@@ -54,6 +55,50 @@ public sealed class ColdValueTests : IDisposable
         Assert.Equal(0, disk.Reads);
     }
 
+    [Theory]
+    [InlineData("RPUSH {q}jobs JOB", "LTRIM {q}jobs 0 9", "LLEN")]
+    [InlineData("XADD {q}jobs * job JOB", "XTRIM {q}jobs MAXLEN 10", "XLEN")]
+    [InlineData("ZADD {q}jobs 1 JOB", "ZREMRANGEBYRANK {q}jobs 10 -1", "ZCARD")]
+    public void A_trim_that_leaves_few_jobs_reads_none_of_them(string push, string trim, string count)
+    {
+        for (int job = 0; job < 1_100; job++) keys.Ask(push.Replace("JOB", Job(job), StringComparison.Ordinal));
+        (disk.Reads, keys.IsLong) = (0, true);
+        keys.Ask(trim);
+        Assert.Equal((":10", 0), (keys.Ask($"{count} {{q}}jobs"), disk.Reads));
+    }
+
+    [Theory]
+    [InlineData("RPUSH {q}jobs JOB")]
+    [InlineData("HSET {q}jobs JOB JOB")]
+    public void A_collection_that_is_too_large_for_an_HTTP_answer_is_not_read(string push)
+    {
+        for (int job = 0; job < 20; job++) keys.Ask(push.Replace("JOB", Job(job), StringComparison.Ordinal));
+        disk.Reads = 0;
+        Assert.Null(Pack(maxBytes: 90_000));
+        Assert.Equal(0, disk.Reads);
+
+        byte[] whole = Pack(maxBytes: 1 << 20)!;
+        Assert.Equal(whole, Pack(whole.Length));
+
+        byte[]? Pack(int maxBytes)
+        {
+            Assert.True(keys.Store.TryGet("{q}jobs"u8, out ValueRef head));
+            return keys.Store.Pack(Slot.Of("{q}"u8), head, maxBytes);
+        }
+    }
+
+    [Theory]
+    [InlineData("{q}active", CommandEnd.Done)]
+    [InlineData("parked{q}", CommandEnd.NoSpace)]
+    public void A_job_that_moves_needs_memory_only_if_its_new_key_is_not_listed(string target, CommandEnd inFullStore)
+    {
+        Fill();
+        keys.Ask($"LPUSH {target} {Job(9)} {Job(10)}");
+        keys.Backlog = new BacklogLimits(keys.Store.Cold.Keys!, UsedBytes: 100, LimitBytes: 100, IsDiskShort: false, HasDiskReserve: false);
+        keys.HasSpace = false;
+        Assert.Equal(inFullStore, keys.Run(RandomLines.ArgsOf(["RPOPLPUSH", "{q}list", target])).End);
+    }
+
     [Fact]
     public void Commands_read_the_bytes_that_were_written()
     {
@@ -90,6 +135,42 @@ public sealed class ColdValueTests : IDisposable
         }
 
         Assert.Equal((2, 400), (keys.Store.Cold.BlockingReads, disk.Reads));
+    }
+
+    [Theory]
+    [InlineData("HSET KEY data", "HGET KEY data")]
+    [InlineData("SET KEY", "GET KEY")]
+    public void A_queue_with_a_key_for_each_job_is_read_ahead_after_a_restart(string write, string read)
+    {
+        using var restarted = new TestKeys();
+        restarted.Store.Clear();
+        restarted.Store.FollowOverflowOption(CacheKeys.ParseOverflow("job:", out _), isAlone: true);
+        restarted.Store.Cold.SpillTo(disk, memoryBytes: 0);
+        for (int job = 0; job < 400; job++) keys.Ask($"{OfJob(write, job)} {Job(job)}");
+        SnapshotCapture capture = keys.Store.BeginSnapshot();
+        restarted.Store.BeginRestore(capture.Head);
+        for (byte[] chunk = new byte[SnapshotCapture.ChunkBytes]; !capture.IsComplete;)
+            restarted.Store.RestoreChunk(chunk.AsSpan(0, capture.Fill(chunk)));
+        restarted.Store.FinishRestore(keys.Store.Checksum);
+
+        ReadAheadAtOnce(restarted.Store);
+        for (int job = 0; job < 400; job++) restarted.Play($"{OfJob(read, job)} => {Job(job)} | DEL job:{job} => :1");
+        Assert.Equal((2, 400), (restarted.Store.Cold.BlockingReads, disk.Reads));
+
+        static string OfJob(string command, int job) => command.Replace("KEY", $"job:{job}", StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public void Scattered_reads_load_nothing_else()
+    {
+        for (int job = 0; job < 1_000; job++) keys.Ask($"SET {{q}}{job} {Job(job)}");
+        ReadAheadAtOnce(keys.Store);
+
+        // The second pass reads values that the first one has marked.
+        for (int first = 0; first < 2; first++)
+            for (int job = first; job < 1_000; job += 20) keys.Play($"GET {{q}}{job} => {Job(job)}");
+
+        Assert.Equal(100, disk.Reads);
     }
 
     [Fact]
@@ -148,6 +229,12 @@ public sealed class ColdValueTests : IDisposable
     public void Dispose() => keys.Dispose();
 
     private static string Job(int number) => string.Concat(Enumerable.Repeat($"<{number:D3}>", 1_000));
+
+    private void ReadAheadAtOnce(KeyValueStore store)
+    {
+        (store.Cold.Background, store.Cold.MaxCachedBytes, disk.Reads) = (static work => work(), 4 << 20, 0);
+        store.TrimColdValues();
+    }
 
     private byte[] Backup(KeyValueStore store)
     {

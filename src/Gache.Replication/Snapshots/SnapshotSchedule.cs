@@ -254,8 +254,10 @@ internal sealed class SnapshotSchedule
         if (!isDue || taker.IsBusy || index <= core.SnapshotIndex || core.TermAt(index) is not { } term) return;
         isDue = false;
         begunWith = (space.FreeBytes, store.DataBytes);
-        taker.Begin(
-            store, new SnapshotMark(index, term, core.ConfigurationAt(index)), durableMark, Math.Max(StateBytes, taker.LastSizeBytes));
+
+        // A snapshot hurries because old records take memory. Cold values take none, and a backlog of gigabytes would saturate the disk.
+        long pacedBytes = store.Cold.Bytes > 0 ? StateBytes - store.Cold.Bytes : Math.Max(StateBytes, taker.LastSizeBytes);
+        taker.Begin(store, new SnapshotMark(index, term, core.ConfigurationAt(index)), durableMark, pacedBytes);
     }
 
     private void Taken(SnapshotMark mark, long bytes)

@@ -64,7 +64,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
     /// <param name="store">The state.</param>
     /// <param name="at">The state's place in the log.</param>
     /// <param name="markedIndex">The index of the snapshot that a start would load.</param>
-    /// <param name="expectedBytes">The approximate size of the snapshot.</param>
+    /// <param name="expectedBytes">The approximate size of the snapshot, without cold values. It sets the pace.</param>
     public void Begin(KeyValueStore store, SnapshotMark at, ulong markedIndex, long expectedBytes)
     {
         mark = at;

@@ -8,6 +8,7 @@ namespace Gache.Store.Effects;
 public sealed partial class Rehearsal
 {
     private (long Bytes, long Items, long ListItems) listed; // the growth of the listed keys, by the present command
+    private long unlistedBytes; // the growth of all other keys
     private bool isOfWorker; // the present command moves or claims items, as only a worker does
     private bool removes;
 
@@ -20,8 +21,9 @@ public sealed partial class Rehearsal
     /// <summary>Notes the record that a key has before the present command changes it.</summary>
     private void NoteListed(int slot, ReadOnlySpan<byte> key)
     {
-        if (Backlog is not { } limits || !limits.Keys.Contains(key)) return;
-        if (table.Blocks.TryFind(slot, key, out BlockRecord old)) CountListed(slot, old, sign: -1);
+        if (Backlog is not { } limits || !table.Blocks.TryFind(slot, key, out BlockRecord old)) return;
+        if (limits.Keys.Contains(key)) CountListed(slot, old, sign: -1);
+        else unlistedBytes -= KeyMemory.Of(table, slot, old);
     }
 
     private void CountListed(int slot, BlockRecord record, int sign)
@@ -39,9 +41,15 @@ public sealed partial class Rehearsal
         (bool hasExpiry, bool isListed) = (false, false);
         foreach ((ReadOnlyMemory<byte> key, ChangedKey changedKey) in changed)
         {
-            if (!limits.Keys.Contains(key.Span)) continue;
+            bool exists = table.Blocks.TryFind(changedKey.Slot, key.Span, out BlockRecord now);
+            if (!limits.Keys.Contains(key.Span))
+            {
+                if (exists) unlistedBytes += KeyMemory.Of(table, changedKey.Slot, now);
+                continue;
+            }
+
             isListed = true;
-            if (!table.Blocks.TryFind(changedKey.Slot, key.Span, out BlockRecord now)) continue;
+            if (!exists) continue;
             CountListed(changedKey.Slot, now, sign: 1);
             hasExpiry |= now.Expires;
         }
@@ -55,5 +63,15 @@ public sealed partial class Rehearsal
         };
         if (!isOfWorker && limits.Check(change) is not CommandEnd.Done and var refusal) Refuse(refusal);
         return limits.HasDiskReserve && (isOfWorker || change.IsOfWorker || growth <= 0);
+    }
+
+    /// <summary>Returns the growth of the memory that counts against the limit. Call this after <see cref="AdmitToBacklog"/>.</summary>
+    /// <remarks>The large values of listed keys do not count. So a job that moves to another key needs memory, and frees none.</remarks>
+    private long CountedGrowth()
+    {
+        if (listed.Bytes >= 0 || unlistedBytes <= BlockRecord.InlineBytesMax) return growth;
+        long maxUncountedBytes = 0;
+        foreach (ChangedKey key in changed.Values) maxUncountedBytes += Store.Cold.ListedBytesOf(key.Slot);
+        return Math.Max(growth, Math.Min(unlistedBytes, growth + maxUncountedBytes));
     }
 }

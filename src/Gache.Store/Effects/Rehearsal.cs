@@ -120,7 +120,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
         (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
-        (listed, isOfWorker, removes) = (default, false, false);
+        (listed, unlistedBytes, isOfWorker, removes) = (default, 0, false, false);
     }
 
     /// <inheritdoc/>
@@ -349,10 +349,11 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         changes += changed.Count;
         WriteMessages();
         if (mayFillGroup && EntryBytes + reservedBytes > MaxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
+        bool usesDiskReserve = Backlog is { } backlog && !IsRefused && AdmitToBacklog(backlog);
+        growth = CountedGrowth();
         if (growth > Math.Max(MaxGrowthBytes, MaxEntryBytes) && mayFillGroup) Refuse(CommandEnd.NoSpace);
         bool fits = growth == 0 ? HasDiskSpace : growth < 0 || UsedReserve < reserveShare; // the holder of a lock can always renew it
-        fits |= Backlog is { } backlog && !IsRefused && AdmitToBacklog(backlog);
-        if (stores && !HasSpace && !fits) Refuse(CommandEnd.NoSpace);
+        if (stores && !HasSpace && !fits && !usesDiskReserve) Refuse(CommandEnd.NoSpace);
         CheckEntrySize();
         if (Indexed is { } limits) AdmitToIndexes(limits);
     }

@@ -75,14 +75,18 @@ public static class BulkChanges
     internal static bool TryKeepOnly(
         this Collection items, long removed, ReadOnlySpan<(long First, long Count)> ranges, ItemFilter? isLeftOut = null)
     {
-        long bytes = 0;
+        long bytes = 0, cold = 0;
         foreach ((long first, long count) in ranges)
         {
             foreach (Item item in items.Read(first, count))
-                if (isLeftOut?.Invoke(item) is not true) bytes += CollectionHead.BytesOfItem(item.Key.Length, item.Bytes.Length);
+            {
+                if (isLeftOut?.Invoke(item) is true) continue;
+                if (item.Bytes.IsCold) cold++;
+                bytes += CollectionHead.BytesOfItem(item.Key.Length, item.Bytes.Length);
+            }
         }
 
-        if (items.Renew(removed, bytes) is not { } old) return false;
+        if (items.Renew(removed, bytes, cold) is not { } old) return false;
         foreach ((long first, long count) in ranges) items.PutAll(old, first, count, isLeftOut);
         return true;
     }

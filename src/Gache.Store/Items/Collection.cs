@@ -32,6 +32,9 @@ public sealed partial class Collection
     /// <summary>A larger item costs no more to remove, because the undo log keeps a large value by a reference.</summary>
     private const int MaxBytesOfRemoval = 2_048;
 
+    /// <summary>A read from disk may take as long as this many removals.</summary>
+    private const int RemovalsPerRead = 1_024;
+
     private readonly AppliedKeys keys;
     private readonly SlotTable table;
     private byte[] state;
@@ -232,9 +235,11 @@ public sealed partial class Collection
     /// <summary>Drops all items in O(1), if copying some back is cheaper than removing the others. Count, state and expiry stay.</summary>
     /// <param name="removed">The number of items that will not be copied.</param>
     /// <param name="keptBytes">The memory of the other items.</param>
+    /// <param name="keptCold">The number of those whose values are only on disk. A copy must read them, and a removal does not.</param>
     /// <returns>The old items, for reading; null if nothing was dropped.</returns>
-    public Collection? Renew(long removed, long keptBytes)
+    public Collection? Renew(long removed, long keptBytes, long keptCold = 0)
     {
+        if (keptCold * RemovalsPerRead > removed) return null;
         bool isCheaper = RemovalsPerCopy * keptBytes <= Math.Min(Bytes - keptBytes, removed * MaxBytesOfRemoval);
         if (!isCheaper || !keys.TryDropItems(this, keptBytes)) return null;
         var old = (Collection)MemberwiseClone();

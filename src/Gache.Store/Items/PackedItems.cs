@@ -13,6 +13,9 @@ internal static class PackedItems
     /// <summary>A collection with more items is not packed. These take about 30 ms (P10).</summary>
     private const int MaxItems = 200_000;
 
+    /// <summary>A <see cref="HashItem"/> has at most this many bytes that are not packed: its number, and a length.</summary>
+    private const int MaxUnpackedBytes = 14;
+
     /// <summary>Returns false if the head alone shows that <see cref="Of"/> has no result.</summary>
     public static bool MayFit(in CollectionHead head, int maxBytes) =>
         head.Size.IsString ? head.Count <= maxBytes : head.Size.HasPackedForm && head.Values <= Math.Min(MaxItems, maxBytes / sizeof(int));
@@ -22,6 +25,7 @@ internal static class PackedItems
     {
         if (!MayFit(head, maxBytes)) return null;
         if (head.Size.IsString) return OfString(blocks, slot, head);
+        if (head.Bytes > maxBytes && HasTooManyBytes(blocks, slot, head, maxBytes, now)) return null;
         var packed = new ByteWriter();
         if (head.Kind == ValueKind.List) return TryWriteList(blocks, slot, head, maxBytes, packed) ? packed.Written.ToArray() : null;
         PackedValue.WriteHead(packed, head.Kind);
@@ -60,6 +64,21 @@ internal static class PackedItems
         if (CompactFormat.KindOf(head) != ValueKind.Hash || head.Length > maxBytes) return null;
         ReadOnlySpan<byte> packed = ListCopy.Pack(head, new ByteWriter(2 * head.Length));
         return packed.Length <= maxBytes ? packed.ToArray() : null;
+    }
+
+    /// <summary>Returns true if the lengths of the values alone exceed the limit. It reads no cold value.</summary>
+    private static bool HasTooManyBytes(BlockForest blocks, int slot, in CollectionHead head, int maxBytes, PassedTime now)
+    {
+        long bytes = 0;
+        Span<byte> prefix = ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        var cursor = default(BlockCursor);
+        for (cursor.SeekFrom(blocks, Trees.ItemsOf(slot), prefix); bytes <= maxBytes && cursor.IsAtPrefix(prefix); cursor.MoveNext())
+        {
+            BlockRecord item = cursor.Record;
+            if (item is { IsLarge: true, IsHead: false } && !now.Ends(item.Due)) bytes += item.ValueLength - MaxUnpackedBytes;
+        }
+
+        return bytes > maxBytes;
     }
 
     /// <summary>Fills a writer with a packed list. Returns false if that exceeds the limit.</summary>

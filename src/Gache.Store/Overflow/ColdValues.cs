@@ -148,6 +148,14 @@ public sealed unsafe class ColdValues
         return value;
     }
 
+    /// <summary>Lets a value count as the one that was written last, if it has a stub.</summary>
+    internal void MoveToEnd(LargeBytes value)
+    {
+        if (!value.IsStub) return;
+        ahead.Remove(value.Stub);
+        ahead.Add(value.Stub);
+    }
+
     /// <summary>Frees a stub that has no references any more.</summary>
     internal void Free(LargeBytes value)
     {

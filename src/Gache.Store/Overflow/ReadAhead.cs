@@ -6,26 +6,34 @@ namespace Gache.Store.Overflow;
 /// <summary>Loads cold values on another thread, before commands read them.</summary>
 /// <remarks>
 /// Workers take jobs in the order of writing, or in the opposite one. That holds for the items of a list, and for a key for each job.
-/// A read from disk marks its neighbours in that order. If a marked one is read next, the values after it are loaded and marked.
-/// So a random read loads nothing else.
+/// A read from disk marks its neighbours in that order. If a marked one is read soon, the values after it are loaded and marked.
+/// Marks expire after some unexpected reads. Otherwise random reads would mark all values, and each would then load a batch.
 /// </remarks>
 internal sealed unsafe class ReadAhead(ColdValues owner, NativeLedger ledger)
 {
     private const int MarkedNeighbours = 8; // the values of several queues may alternate
-    private const int NearNeighbours = 32; // a batch begins when a cold value is so near
-    private const int LoadedNeighbours = 64;
     private const int MaxBatchBytes = 2 << 20;
+
+    /// <summary>A batch begins when a cold value is so near. Many workers take their jobs in one step, faster than a disk reads.</summary>
+    private const int NearNeighbours = 128;
+
+    /// <summary>A mark lasts until the end of the next epoch.</summary>
+    private const int MissesOfEpoch = 16;
 
     private readonly List<Batch> batches = [];
     private ValueStub* last;
+    private long misses; // reads that no mark has expected
 
     /// <summary>True while values are loaded for <see cref="Load"/>.</summary>
     public bool IsAwaited => batches.Exists(static batch => batch.IsAwaited && !batch.IsDone);
+
+    private byte Epoch => (byte)(misses / MissesOfEpoch);
 
     /// <summary>Adds a stub at the end of the order.</summary>
     public void Add(ValueStub* stub)
     {
         stub->Previous = last;
+        stub->Next = null;
         if (last != null) last->Next = stub;
         last = stub;
     }
@@ -41,16 +49,19 @@ internal sealed unsafe class ReadAhead(ColdValues owner, NativeLedger ledger)
     public void Follow(ValueStub* stub)
     {
         (ReadDirection direction, stub->Expected) = (stub->Expected, ReadDirection.None);
-        if (direction == ReadDirection.None)
+        if (direction == ReadDirection.None || (byte)(Epoch - stub->MarkedEpoch) > 1)
         {
-            Mark(stub, ReadDirection.Forward, MarkedNeighbours, cold: null);
-            Mark(stub, ReadDirection.Backward, MarkedNeighbours, cold: null);
+            misses++;
+            Mark(stub, ReadDirection.Forward, MarkedNeighbours, long.MaxValue, cold: null);
+            Mark(stub, ReadDirection.Backward, MarkedNeighbours, long.MaxValue, cold: null);
             return;
         }
 
-        if (!Mark(stub, direction, NearNeighbours, cold: null) || batches.Exists(static batch => !batch.IsAwaited)) return;
+        // More values than the memory for recent ones holds would be dropped before their turn.
+        long nearBytes = owner.RecentBytesMax / 4;
+        if (!Mark(stub, direction, NearNeighbours, nearBytes, cold: null) || batches.Exists(static batch => !batch.IsAwaited)) return;
         List<LargeBytes> cold = [];
-        Mark(stub, direction, LoadedNeighbours, cold);
+        Mark(stub, direction, 2 * NearNeighbours, 2 * nearBytes, cold);
         Load(cold, isAwaited: false);
     }
 
@@ -92,14 +103,15 @@ internal sealed unsafe class ReadAhead(ColdValues owner, NativeLedger ledger)
         batches.Clear();
     }
 
-    /// <summary>Marks the cold ones among some neighbours, and lists them. Returns true if there is one.</summary>
-    private static bool Mark(ValueStub* stub, ReadDirection direction, int neighbours, List<LargeBytes>? cold)
+    /// <summary>Marks the cold ones among so many neighbours or bytes, and lists them. Returns true if there is one.</summary>
+    private bool Mark(ValueStub* stub, ReadDirection direction, int neighbours, long bytes, List<LargeBytes>? cold)
     {
         bool isAny = false;
-        while (neighbours-- > 0 && (stub = direction == ReadDirection.Forward ? stub->Next : stub->Previous) != null)
+        while (neighbours-- > 0 && bytes >= 0 && (stub = direction == ReadDirection.Forward ? stub->Next : stub->Previous) != null)
         {
+            bytes -= ValueStub.ValueOf(stub).Length;
             if (stub->Body != 0) continue;
-            (stub->Expected, isAny) = (direction, true);
+            (stub->Expected, stub->MarkedEpoch, isAny) = (direction, Epoch, true);
             cold?.Add(ValueStub.ValueOf(stub));
         }
 

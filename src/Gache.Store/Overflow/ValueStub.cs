@@ -20,7 +20,7 @@ internal unsafe struct ValueStub
     /// <summary>The neighbours in the <see cref="StubList"/> of its state.</summary>
     public ValueStub* Older, Newer;
 
-    /// <summary>The neighbours in the order of writing, or of the snapshot that was loaded.</summary>
+    /// <summary>The neighbours in the order of writing.</summary>
     public ValueStub* Previous, Next;
 
     /// <summary>The value's place, and its place in a later snapshot. Only <see cref="StubFiles"/> knows which one counts.</summary>
@@ -35,6 +35,7 @@ internal unsafe struct ValueStub
 
     /// <summary>The direction in which a reader seems to come; see <see cref="ReadAhead"/>.</summary>
     public ReadDirection Expected;
+    public byte MarkedEpoch;
 
     public readonly CollectionSize Size => new(Kind, Count);
 

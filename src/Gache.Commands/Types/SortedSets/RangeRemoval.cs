@@ -44,12 +44,18 @@ internal static class RangeRemoval
 
     private static bool TryCopyRest(DatabaseKeys keys, MemberRange range)
     {
-        (SortedSetItems set, long end, long bytes) = (range.Set, range.First + range.Count, 0);
+        (SortedSetItems set, long end, long bytes, long cold) = (range.Set, range.First + range.Count, 0, 0);
         MemberRange[] rest = [new(set, 0, range.First), new(set, end, set.Count - end)];
         foreach (MemberRange part in rest)
-            foreach (ScoredMember one in part.Read(isBackwards: false)) bytes += MemberBytes + (2 * one.Written.Length) + one.Rest.Length;
+        {
+            foreach (ScoredMember one in part.Read(isBackwards: false))
+            {
+                if (one.StoredRest.IsCold) cold++;
+                bytes += MemberBytes + (2 * one.Written.Length) + one.StoredRest.Length;
+            }
+        }
 
-        if (set.Items.Renew(2 * range.Count, bytes) is not { } old) return false;
+        if (set.Items.Renew(2 * range.Count, bytes, cold) is not { } old) return false;
         var writer = new SortedSetWriter(keys, set);
         foreach (MemberRange part in rest) writer.Add(part with { Set = new SortedSetItems(keys, old) });
         writer.Finish();

@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using Gache.Store;
 using Gache.Store.Items;
 
 namespace Gache.Commands.Types.SortedSets;
@@ -11,6 +12,9 @@ internal readonly ref struct ScoredMember(Item item)
 
     /// <summary>The part of the name that no key holds.</summary>
     public ReadOnlySpan<byte> Rest => item.IsCompact ? default : item.Value;
+
+    /// <summary>The same part, for a caller that must not wait for the disk.</summary>
+    public StoredBytes StoredRest => item.IsCompact ? default : item.Bytes;
 
     /// <summary>The part of the name that the keys hold.</summary>
     public ReadOnlySpan<byte> Written => item.IsCompact ? item.Key : item.Key[SortedSetItems.NameInOrderKey..];
