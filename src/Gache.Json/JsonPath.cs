@@ -66,6 +66,24 @@ public sealed class JsonPath
     public bool TryFindFirst(ReadOnlySpan<byte> document, out JsonMatch match, JsonBudget? budget = null) =>
         Count(document, 0, limit: 1, budget ?? JsonBudget.Unlimited, out match) == 1;
 
+    /// <summary>Finds the only match of a path such as <c>$.name</c> in one of the members that follow an earlier such match.</summary>
+    /// <remarks>Most schemas list their fields in the order of their documents. One pass then finds all of them.</remarks>
+    /// <param name="document">Canonical text.</param>
+    /// <param name="member">The last member that was passed; the default at first. It moves on, also without a match.</param>
+    /// <returns>False if the path has another form, or no later member has its name.</returns>
+    public bool TryFindMemberAfter(ReadOnlySpan<byte> document, ref JsonMatch member)
+    {
+        if (selectors is not [NameSelector only] || document[0] != '{') return false;
+        while (document[member.End] != '}' && document[member.End + 1] == '"')
+        {
+            int name = member.End + 1, value = ValueEnds.OfString(document, name) + 1;
+            member = new JsonMatch(value, ValueEnds.Of(document, value) - value);
+            if (document[name..(value - 1)].SequenceEqual(only.Name)) return true;
+        }
+
+        return false;
+    }
+
     /// <summary>Appends all matches in canonical text to a list. They may repeat, and may contain each other.</summary>
     public void Find(ReadOnlySpan<byte> document, List<JsonMatch> matches, JsonBudget? budget = null)
     {

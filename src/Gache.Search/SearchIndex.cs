@@ -66,6 +66,15 @@ public sealed class SearchIndex
     /// <summary>Returns the key of a document. It is valid until the index changes, and may be passed to that change.</summary>
     public ReadOnlySpan<byte> KeyOf(int id) => records.NameOf(id);
 
+    /// <summary>Reads the records of the next 16 keys into the processor's cache, all at once. This is only a hint.</summary>
+    public void Expect(ReadOnlySpan<ReadOnlyMemory<byte>> keys)
+    {
+        Span<uint> hashes = stackalloc uint[NameTable.MaxPrefetched];
+        int count = Math.Min(keys.Length, hashes.Length);
+        for (int i = 0; i < count; i++) hashes[i] = NameTable.HashOf(keys[i].Span);
+        records.Prefetch(hashes[..count]);
+    }
+
     /// <summary>Adds, replaces or removes a key, as its present state demands. No content makes it throw.</summary>
     /// <param name="key">The key.</param>
     /// <param name="documents">Has its present state.</param>
@@ -123,7 +132,7 @@ public sealed class SearchIndex
 
     internal int IdOf(ReadOnlySpan<byte> key) => records.Find(key);
 
-    /// <inheritdoc cref="NameTable.Prefetch"/>
+    /// <inheritdoc cref="NameTable.Prefetch(ReadOnlySpan{int})"/>
     internal void Prefetch(ReadOnlySpan<int> ids) => records.Prefetch(ids);
 
     internal Record RecordOf(int id) => new(records, id);
@@ -171,11 +180,12 @@ public sealed class SearchIndex
         ShowToSearches(id, isNew);
         Record old = RecordOf(id);
         draft.Extend(fields.Length + Definition.SortTextFields.Length + 1);
-        int section = 0;
+        int section = 0, words = 0;
         for (; section < fields.Length; section++)
         {
-            draft.Span[section] = draft.Length;
+            int start = draft.Span[section] = draft.Length;
             fields[section].Replace(id, isNew ? [] : old.Section(section), reader.ValuesOf(section), draft);
+            if (Definition.Fields[section].Type == FieldType.Text) words += TermIndex.SequenceIn(draft.Span[start..]).Length;
         }
 
         foreach (Field field in Definition.SortTextFields)
@@ -190,8 +200,6 @@ public sealed class SearchIndex
         draft.Clear();
         sortText.Clear();
 
-        int words = 0;
-        foreach (Field field in Definition.TextFields) words += TermIndex.SequenceIn(RecordOf(id).Section(field.Number)).Length;
         records[id].Count = words;
         wordCount += words - old.WordCount;
         Measure();

@@ -26,6 +26,24 @@ public sealed class PathTests
     public void Paths_have_these_matches(string paths, string matches) =>
         Assert.All(paths.Split(" | "), path => Assert.Equal(matches, string.Join(' ', Find(Shop, path))));
 
+    [Fact]
+    public void One_pass_over_the_members_finds_what_each_path_finds()
+    {
+        var random = new Random(1);
+        for (int round = 0; round < 2_000; round++)
+        {
+            byte[] document = Bytes(Canonical(Value(random, depth: round % 5)));
+            JsonMatch member = default;
+            for (int field = 0; field < 4; field++)
+            {
+                JsonPath path = PathOf(random.Pick("$.a", "$.b", "$.c", "$['é']"));
+                bool isAhead = path.TryFindFirst(document, out JsonMatch match) && match.Offset > member.Offset;
+                Assert.Equal(isAhead, path.TryFindMemberAfter(document, ref member));
+                if (isAhead) Assert.Equal(match, member);
+            }
+        }
+    }
+
     [Theory]
     [InlineData("", 0)]
     [InlineData("$.", 2)]

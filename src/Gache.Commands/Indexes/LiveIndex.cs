@@ -29,6 +29,7 @@ internal sealed class LiveIndex
     private readonly Queue<ReadOnlyMemory<byte>> marks = new();
     private readonly HashSet<ReadOnlyMemory<byte>> marked = new(ByteKeys.Instance);
     private readonly HashSet<ReadOnlyMemory<byte>> large = new(ByteKeys.Instance);
+    private readonly ReadOnlyMemory<byte>[] expected = new ReadOnlyMemory<byte>[KeyValueStore.MaxExpected];
     private readonly WaitingKeys waiting = new(); // the index has none of them
     private readonly byte[][] prefixes; // in byte order, and none begins with another
     private readonly SlotSet unscanned = new(); // these slots may have keys that are neither indexed nor waiting
@@ -134,8 +135,10 @@ internal sealed class LiveIndex
     /// <summary>Indexes marked keys.</summary>
     public void UpdateKeys(ref long left)
     {
-        while (left > 0 && marks.TryDequeue(out ReadOnlyMemory<byte> name))
+        for (int done = 0; left > 0 && marks.Count > 0; done++)
         {
+            if (done % expected.Length == 0 && marks.Count > 1) ExpectMarks();
+            ReadOnlyMemory<byte> name = marks.Dequeue();
             marked.Remove(name);
             MarkBytes -= BytesOfMark + name.Length;
             Update(name.Span, MaxWorkInStep, ref left);
@@ -172,6 +175,20 @@ internal sealed class LiveIndex
     {
         if (left <= 0 || large.Count == 0) return;
         Update(large.First().Span, long.MaxValue, ref left);
+    }
+
+    /// <summary>Tells the store and the index which keys come next, so that they wait for memory once for all of them.</summary>
+    private void ExpectMarks()
+    {
+        int count = 0;
+        foreach (ReadOnlyMemory<byte> name in marks)
+        {
+            expected[count++] = name;
+            if (count == expected.Length) break;
+        }
+
+        store.Expect(expected.AsSpan(0, count));
+        Index.Expect(expected.AsSpan(0, count));
     }
 
     private void Update(ReadOnlySpan<byte> name, long maxWork, ref long left)

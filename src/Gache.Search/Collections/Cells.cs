@@ -24,6 +24,10 @@ internal sealed class Cells(int size)
 
     public ArraySegment<byte> SegmentOf(int cell) => new(pages[cell >> pageShift], (cell & (PageCells - 1)) * size, size);
 
+    /// <summary>Asks the processor for the start of a cell.</summary>
+    public void Prefetch(int cell) =>
+        CacheLines.Prefetch(pages[cell >> pageShift], (cell & (PageCells - 1)) * size, Math.Min(2 * size, 4 * CacheLines.Bytes));
+
     /// <summary>Returns a list with the present pages, for another thread. It may read nonsense from a cell that changes later.</summary>
     public Cells Share() => new(size) { pages = [.. pages], Count = Count };
 

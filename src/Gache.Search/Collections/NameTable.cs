@@ -10,7 +10,9 @@ namespace Gache.Search.Collections;
 /// </summary>
 internal sealed class NameTable
 {
-    public const int CacheLineBytes = 64;
+    /// <summary>A processor can wait for about this many cache misses at once.</summary>
+    public const int MaxPrefetched = 16;
+
     private const int MinSlots = 8;
     private const int MaxSlots = 2048;
 
@@ -30,6 +32,8 @@ internal sealed class NameTable
 
     public ref Entry this[int id] => ref entries[id];
 
+    public static uint HashOf(ReadOnlySpan<byte> name) => Math.Max(1, (uint)BytesComparer.Hash(name));
+
     public bool Has(int id) => entries.Has(id);
 
     public ArraySegment<byte> ContentOf(in Entry entry) => sizeClasses[entry.SizeClass]!.SegmentOf(entry.Cell)[sizeof(int)..];
@@ -37,9 +41,11 @@ internal sealed class NameTable
     public ReadOnlySpan<byte> NameOf(int id) => NameOf(entries[id]);
 
     /// <summary>Returns the id of a name, or -1.</summary>
-    public int Find(ReadOnlySpan<byte> name)
+    public int Find(ReadOnlySpan<byte> name) => Find(name, HashOf(name));
+
+    /// <summary>Does the same for a caller that has the name's hash.</summary>
+    public int Find(ReadOnlySpan<byte> name, uint hash)
     {
-        uint hash = HashOf(name);
         Segment segment = SegmentOf(hash);
         for (int at = segment.Home(hash); segment.Slots[at].IsUsed; at = segment.After(at))
         {
@@ -56,9 +62,21 @@ internal sealed class NameTable
         foreach (int id in ids) _ = Volatile.Read(in entries[id].Cell);
         foreach (int id in ids)
         {
-            Span<byte> cell = sizeClasses[entries[id].SizeClass]![entries[id].Cell];
-            _ = Volatile.Read(in cell[0]) + Volatile.Read(in cell[Math.Min(cell.Length - 1, CacheLineBytes)]);
+            ref Entry entry = ref entries[id];
+            sizeClasses[entry.SizeClass]!.Prefetch(entry.Cell);
         }
+    }
+
+    /// <summary>Does the same for up to <see cref="MaxPrefetched"/> names that will be looked up, given their hashes.</summary>
+    public void Prefetch(ReadOnlySpan<uint> hashes)
+    {
+        foreach (uint hash in hashes) SegmentOf(hash).Prefetch(hash);
+        Span<int> ids = stackalloc int[MaxPrefetched];
+        int count = 0;
+        foreach (uint hash in hashes)
+            if (SegmentOf(hash).FirstWith(hash) is { IsUsed: true } slot) ids[count++] = slot.Id;
+
+        Prefetch(ids[..count]);
     }
 
     /// <summary>Adds a name that the table lacks.</summary>
@@ -96,8 +114,6 @@ internal sealed class NameTable
         int shift = Math.Max(3, BitOperations.Log2((uint)last) - 3);
         return (((shift - 3) * 8) + (last >> shift), ((last >> shift) + 1) << shift);
     }
-
-    private static uint HashOf(ReadOnlySpan<byte> name) => Math.Max(1, (uint)BytesComparer.Hash(name));
 
     private Segment SegmentOf(uint hash) => directory[hash & (uint)(directory.Length - 1)];
 
@@ -172,6 +188,16 @@ internal sealed class NameTable
         public int Home(uint hash) => (int)(((long)hash * Slots.Length) >> 32);
 
         public int After(int at) => (at + 1) & (Slots.Length - 1);
+
+        public void Prefetch(uint hash) => CacheLines.Prefetch(Slots, Home(hash));
+
+        /// <summary>Returns the first slot with a hash, or an unused one.</summary>
+        public Slot FirstWith(uint hash)
+        {
+            int at = Home(hash);
+            while (Slots[at].IsUsed && Slots[at].Hash != hash) at = After(at);
+            return Slots[at];
+        }
 
         public void Add(Slot slot)
         {

@@ -129,12 +129,11 @@ internal sealed class SortedPairs
     private (int Leaf, int At) Locate<TProbe>(scoped TProbe place, bool passesEqual) where TProbe : IComparable<Pair>, allows ref struct
     {
         int number = CountBefore(CollectionsMarshal.AsSpan(lasts)[..^1], place, passesEqual);
-        ReadOnlySpan<Pair> pairs = leaves[number].Used;
+        Leaf leaf = leaves[number];
 
-        // A binary search would wait for one cache miss after the other. These reads fetch all lines of the leaf at the same time.
-        ReadOnlySpan<byte> bytes = MemoryMarshal.AsBytes(pairs);
-        for (int at = 0; at < bytes.Length; at += NameTable.CacheLineBytes) _ = Volatile.Read(in bytes[at]);
-        return (number, CountBefore(pairs, place, passesEqual));
+        // A binary search would wait for one cache miss after the other. This fetches all lines of the leaf at the same time.
+        CacheLines.Prefetch(leaf.Pairs, first: 0, leaf.Count);
+        return (number, CountBefore(leaf.Used, place, passesEqual));
     }
 
     private void Split(int number, int kept)

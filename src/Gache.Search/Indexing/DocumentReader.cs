@@ -51,6 +51,8 @@ internal sealed class DocumentReader(IndexDefinition definition)
     public Field? Read(IDocuments documents)
     {
         ReadOnlySpan<byte> json = definition.IsOnJson ? documents.Json : default;
+        JsonMatch member = default;
+        WorkLeft -= json.Length; // for the pass over the members
         foreach (Field field in definition.Fields)
         {
             int first = values.Length;
@@ -61,6 +63,11 @@ internal sealed class DocumentReader(IndexDefinition definition)
             {
                 isPresent = documents.TryGetField(field.Identifier, out ReadOnlySpan<byte> value);
                 if (isPresent && !TryAdd(field, value)) return field;
+            }
+            else if (field.Path.TryFindMemberAfter(json, ref member))
+            {
+                if (!TryAdd(field, json, [member])) return field;
+                isPresent = true;
             }
             else
             {

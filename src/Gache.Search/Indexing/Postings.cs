@@ -12,6 +12,7 @@ namespace Gache.Search.Indexing;
 internal sealed class Postings(NameTable terms, NameTable records)
 {
     private const int MinSlots = 4;
+    private const int MaxPrefetchedTerms = 128;
 
     /// <summary>Tables are about half full. Bitmaps are smaller, but the estimate must not depend on the history.</summary>
     private const int BytesPerPosting = 8;
@@ -61,6 +62,17 @@ internal sealed class Postings(NameTable terms, NameTable records)
         else if (entry.Count * 8 < set.Items.Length)
         {
             sets[entry.Head] = Rebuilt(set.Documents(), entry.Count, term);
+        }
+    }
+
+    /// <summary>Reads the places of a document in some terms into the cache, so that their cache misses overlap.</summary>
+    public void Prefetch(ReadOnlySpan<int> sequence, int document)
+    {
+        foreach (int term in sequence[..Math.Min(sequence.Length, MaxPrefetchedTerms)])
+        {
+            if (term == TermIndex.Gap) continue;
+            ref NameTable.Entry entry = ref terms[term];
+            if (entry.Count > 1) sets[entry.Head].Prefetch(document);
         }
     }
 
@@ -121,7 +133,12 @@ internal sealed class Postings(NameTable terms, NameTable records)
     /// <summary>A bitmap, or a table with linear probing whose slots have an id plus one.</summary>
     private readonly record struct Set(int[] Items, bool IsBitmap)
     {
+        /// <summary>The array has its length in another cache line, which a prefetch would have to wait for.</summary>
+        private readonly int length = Items.Length;
+
         public Span<ulong> Words => MemoryMarshal.Cast<int, ulong>(Items.AsSpan());
+
+        public void Prefetch(int document) => CacheLines.Prefetch(Items, IsBitmap ? document / 32 : HomeOf(document + 1));
 
         public bool Add(int document)
         {
@@ -170,7 +187,7 @@ internal sealed class Postings(NameTable terms, NameTable records)
             return word != before;
         }
 
-        private int HomeOf(int item) => (int)(((ulong)((uint)item * 0x9E3779B1) * (uint)Items.Length) >> 32);
+        private int HomeOf(int item) => (int)(((ulong)((uint)item * 0x9E3779B1) * (uint)length) >> 32);
 
         /// <summary>Returns the slot of an item, or the free one in which it belongs.</summary>
         private int Find(int item)

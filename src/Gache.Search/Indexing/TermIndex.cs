@@ -52,10 +52,12 @@ internal sealed class TermIndex : FieldIndex
             return;
         }
 
+        ReadOnlySpan<int> oldSequence = SequenceIn(old);
+        Postings.Prefetch(oldSequence, document);
         int start = draft.Length;
         if (values.IsPresent) AddSequence(values, draft);
         ReadOnlySpan<int> sequence = SequenceIn(draft.Span[start..]);
-        ReadOnlySpan<int> oldSequence = SequenceIn(old);
+        Postings.Prefetch(sequence, document);
         bool compares = Math.Max(sequence.Length, oldSequence.Length) <= MaxComparedTerms;
         bool hasUnused = false;
         foreach (int term in oldSequence)
@@ -96,9 +98,20 @@ internal sealed class TermIndex : FieldIndex
 
     private void AddWords(ReadOnlySpan<byte> text, Scratch<int> draft)
     {
-        foreach (ReadOnlySpan<byte> word in new Tokenizer(Characters.ToLower(text, lowerCase)))
+        Span<byte> lowered = Characters.ToLower(text, lowerCase);
+        Span<Range> words = stackalloc Range[NameTable.MaxPrefetched];
+        Span<uint> hashes = stackalloc uint[NameTable.MaxPrefetched];
+        var tokenizer = new Tokenizer(lowered);
+        for (int count = words.Length; count == words.Length;)
         {
-            if (!stopWords.Contains(word)) draft.Add(Vocabulary.GetOrAdd(word));
+            for (count = 0; count < words.Length && tokenizer.MoveNext();)
+            {
+                (words[count], hashes[count]) = (tokenizer.Place, NameTable.HashOf(tokenizer.Current));
+                if (!stopWords.Contains(tokenizer.Current, hashes[count])) count++;
+            }
+
+            Vocabulary.Terms.Prefetch(hashes[..count]);
+            for (int i = 0; i < count; i++) draft.Add(Vocabulary.GetOrAdd(lowered[words[i]], hashes[i]));
         }
     }
 
@@ -110,6 +123,7 @@ internal sealed class TermIndex : FieldIndex
     private void AddWhole(ReadOnlySpan<byte> term, Scratch<int> draft)
     {
         if (term.IsEmpty && !definition.Has(FieldFlags.IndexEmpty)) return;
-        draft.Add(Vocabulary.GetOrAdd(definition.Has(FieldFlags.CaseSensitive) ? term : Characters.ToLower(term, lowerCase)));
+        if (!definition.Has(FieldFlags.CaseSensitive)) term = Characters.ToLower(term, lowerCase);
+        draft.Add(Vocabulary.GetOrAdd(term, NameTable.HashOf(term)));
     }
 }

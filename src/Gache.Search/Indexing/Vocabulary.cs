@@ -21,9 +21,9 @@ internal sealed class Vocabulary(bool hasStems)
 
     public long Bytes => Terms.Bytes + ByStart.Bytes + byStem.Bytes;
 
-    public int GetOrAdd(ReadOnlySpan<byte> term)
+    public int GetOrAdd(ReadOnlySpan<byte> term, uint hash)
     {
-        int id = Terms.Find(term);
+        int id = Terms.Find(term, hash);
         if (id >= 0) return id;
         id = Terms.Add(term);
         ByStart.Add(new Pair(StartOf(term, 0), id));

@@ -12,18 +12,17 @@ internal sealed class StopWords
     public static readonly StopWords English = new(EnglishWords.Split(' ').Select(Encoding.ASCII.GetBytes));
     public static readonly StopWords None = new([]);
 
-    private readonly HashSet<byte[]>.AlternateLookup<ReadOnlySpan<byte>> lookup;
-    private readonly int maxLength;
+    private readonly NameTable table = new();
 
     public StopWords(IEnumerable<byte[]> words)
     {
-        HashSet<byte[]> set = words.Select(word => Characters.ToLower(word)).ToHashSet(BytesComparer.Instance);
-        lookup = set.GetAlternateLookup<ReadOnlySpan<byte>>();
-        maxLength = set.Select(word => word.Length).DefaultIfEmpty().Max();
-        Words = [.. set.Order(BytesComparer.Instance)];
+        Words = [.. words.Select(word => Characters.ToLower(word)).Distinct(BytesComparer.Instance).Order(BytesComparer.Instance)];
+        foreach (byte[] word in Words) table.Add(word);
     }
 
     public byte[][] Words { get; }
 
-    public bool Contains(ReadOnlySpan<byte> lowerCaseWord) => lowerCaseWord.Length <= maxLength && lookup.Contains(lowerCaseWord);
+    public bool Contains(ReadOnlySpan<byte> lowerCaseWord) => table.Find(lowerCaseWord) >= 0;
+
+    public bool Contains(ReadOnlySpan<byte> lowerCaseWord, uint hash) => table.Find(lowerCaseWord, hash) >= 0;
 }

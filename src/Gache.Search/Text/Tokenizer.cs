@@ -11,6 +11,9 @@ internal ref struct Tokenizer(Span<byte> text)
 
     public ReadOnlySpan<byte> Current { get; private set; }
 
+    /// <summary>Gets where the current word stands now. Later words do not overwrite it.</summary>
+    public Range Place { get; private set; }
+
     /// <summary>Gets where the current word stood in the text, with its backslashes.</summary>
     public Range Source { get; private set; }
 
@@ -43,6 +46,7 @@ internal ref struct Tokenizer(Span<byte> text)
         }
 
         Current = text[start..end];
+        Place = start..end;
         Source = sourceStart..sourceEnd;
         return end > start;
     }
