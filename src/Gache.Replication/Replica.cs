@@ -135,7 +135,7 @@ public sealed class Replica : ITransportEvents
         answers = new Answers(limits, Counters, Stages);
         writes = new WriteQueue(Stages, limits.OfWrites);
         waits = new ConditionWaits(state, limits, answers, writes, ServeAgain);
-        ItemWaits = new ItemWaits(state, answers, PostAfterPoll);
+        ItemWaits = new ItemWaits(state, answers, parts.Pacer, PostAfterPoll);
 
         taker = new SnapshotTaker(parts.Snapshots, parts.Background, Post)
         {
@@ -186,7 +186,7 @@ public sealed class Replica : ITransportEvents
             parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, parts.Options.MaxReceiptBytes, answers.AfterStep);
         applier = new Applier(
             state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, past, parts.RememberAdopted);
-        indexes = new IndexUpkeep(state, space, loan, parts.HandOver);
+        indexes = new IndexUpkeep(state, space, loan, answers, parts.HandOver);
         quiet = new QuietTime(state, expiry);
         status = new StatusSource(
             state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads, past, indexes,

@@ -36,6 +36,44 @@ public sealed class ShardIndexesTests : IDisposable
         Assert.Equal(0, keys.Store.Indexes.Bytes);
     }
 
+    [Theory]
+    [InlineData(false, 8)]
+    [InlineData(true, 0)]
+    public void Writes_go_on_during_the_last_slices_unless_a_search_waits(bool searches, int slicesBesideWrites)
+    {
+        Fill(new());
+        Finish(limitBytes: 1 << 30);
+        DerivedIndexes indexes = keys.Store.Indexes!;
+        for (int i = 1_000; i < 7_000; i++) keys.Ask($"HSET key{i} t v{i}");
+        if (searches) Assert.Equal($":{(int)PartOutcome.NotReady}\r\n", Search(0));
+        else indexes.Work(IndexWork.Keys);
+        Assert.True(indexes.HoldWrites);
+
+        int slices = 0;
+        for (; indexes.AreBehind; indexes.Work(IndexWork.Keys)) slices += indexes.HoldWrites ? 0 : 1;
+        Assert.Equal((slicesBesideWrites, false), (slices, indexes.HoldWrites));
+    }
+
+    [Fact]
+    public void Steady_writes_are_held_now_and_then_until_the_index_has_caught_up()
+    {
+        Fill(new());
+        Finish(limitBytes: 1 << 30);
+        DerivedIndexes indexes = keys.Store.Indexes!;
+        string tag = new('x', 20_000); // a slice indexes one such document
+        int written = 0;
+        do
+        {
+            do keys.Ask($"HSET key{written++} t {tag}");
+            while (written < 3);
+            indexes.Work(IndexWork.Keys);
+            Assert.True(indexes.AreBehind);
+        }
+        while (!indexes.HoldWrites && written < 200);
+
+        Assert.InRange(written, 60, 70);
+    }
+
     [Fact]
     public void Changes_beyond_the_memory_of_marks_are_found_by_their_slots()
     {

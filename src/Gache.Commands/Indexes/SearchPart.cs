@@ -81,6 +81,7 @@ public readonly record struct SearchPart(PartOutcome Outcome, SlotSet Slots, Rea
         else
         {
             context.Search?.HasMetChanges = index.Left.HasFlag(IndexWork.Keys);
+            indexes.CatchUp();
             context.Reply.Number((int)PartOutcome.NotReady);
         }
     }

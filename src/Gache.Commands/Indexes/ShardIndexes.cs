@@ -31,6 +31,12 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
     /// <summary>The work of a slice: about 1 ms.</summary>
     private const long WorkOfSlice = 2_500_000;
 
+    /// <summary>The next writes are proposed when this many slices are left. The index then has work during their sync.</summary>
+    private const int SlicesDuringSync = 8;
+
+    /// <summary>After this many slices the index catches up. The pause in the writes lets followers do that, too, and search.</summary>
+    private const int MaxSlicesBehind = 64;
+
     private readonly KeyValueStore store;
     private readonly IndexOptions options;
     private readonly StoredDocuments documents;
@@ -41,6 +47,8 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
     private bool mayListDiffer;
     private bool hasChanges = true;
     private long markBytes;
+    private long markBytesOfSlice; // the last slice has indexed so much
+    private long slicesBehind; // since no key was marked
     private IReadOnlyList<ulong>? allowedHashes; // of the store's settings, at the last slice
     private CacheCensus? census;
     private long? keptDataBytes; // the data that cannot be evicted, once the census has ended
@@ -80,6 +88,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         long ofKeys = allowed.HasFlag(IndexWork.Keys) ? WorkOfSlice : 0;
         long ofSlots = allowed.HasFlag(IndexWork.Slots) && !ContinueCensus() ? WorkOfSlice : 0;
         long ofLarge = allowed.HasFlag(IndexWork.LargeDocument) ? WorkOfSlice : 0;
+        long markBytesBefore = markBytes;
         bool isListing = indexes.Exists(static index => index.IsListing); // that goes first, or FT.INFO could wait for another build
         for (int i = indexes.Count - 1; i >= 0; i--)
         {
@@ -100,6 +109,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
 
         (store.Reads, hasChanges) = (reads, false);
         Measure();
+        if (allowed.HasFlag(IndexWork.Keys)) markBytesOfSlice = Math.Max(0, markBytesBefore - markBytes);
         while (FindTooLarge() is { } tooLarge) GiveUp(tooLarge, bug: null);
         Failure = failed.FirstOrDefault()?.Reason;
         foreach (LiveIndex index in indexes)
@@ -109,6 +119,16 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         }
 
         if (mayListDiffer) CompareWithList();
+        if (markBytes == 0) slicesBehind = 0;
+        else if (allowed.HasFlag(IndexWork.Keys)) slicesBehind++;
+        bool isEndNear = markBytes <= SlicesDuringSync * markBytesOfSlice && !Left.HasFlag(IndexWork.LargeDocument);
+        HoldWrites = AreBehind && (slicesBehind >= MaxSlicesBehind || !isEndNear);
+    }
+
+    /// <inheritdoc/>
+    public override void CatchUp()
+    {
+        if (AreBehind) (HoldWrites, slicesBehind) = (true, MaxSlicesBehind);
     }
 
     /// <inheritdoc/>

@@ -70,6 +70,7 @@ internal sealed class ShardRequest : StoreRequest
         if (mayUseLease && level == ReadLevel.Linearizable) Level = ReadLevel.Leased;
         if (mayUseLease && level == ReadLevel.LinearizableAtAnyMember) Level = ReadLevel.LeasedAtAnyMember;
         if (calls is [{ Slot: >= 0 and var slot }, ..]) FirstSlot = slot;
+        MayBlock = Array.TrueForAll(calls, CommandWait.IsBlocking);
         if (Array.Exists(calls, static call => call.Options.Arrival != 0))
             Arrivals = [.. calls.Select(static call => call.Options.Arrival)];
     }

@@ -1,4 +1,5 @@
 using Gache.Replication.Proposals;
+using Gache.Replication.Requests;
 using Gache.Replication.Space;
 using Gache.Store.Changes;
 
@@ -8,10 +9,17 @@ namespace Gache.Replication.Apply;
 /// <param name="state">The replica's state.</param>
 /// <param name="space">Knows the limit of the store.</param>
 /// <param name="loan">Lends the store for large documents.</param>
+/// <param name="answers">Its answers leave before the next slice.</param>
 /// <param name="handOver">Runs an action on another thread.</param>
-internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan loan, Action<Action> handOver)
+internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan loan, Answers answers, Action<Action> handOver)
 {
+    /// <summary>The other thread asks for this many slices, so the index stays in its cache. It has other work, too.</summary>
+    private const int SlicesInARow = 4;
+
     private static readonly long LongestPauseTicks = ReplicaOptions.InTicks(TimeSpan.FromSeconds(5));
+
+    [ThreadStatic]
+    private static int slicesLeft; // 0 unless this thread was handed the work
 
     private readonly DerivedIndexes? indexes = state.Store.Indexes;
     private IndexWork left;
@@ -56,7 +64,7 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
         {
             // This thread may have clients to answer. So it does not loop, and their steps do no further slice.
             isResting = true;
-            handOver(() => state.Post(() => isResting = false));
+            answers.AfterStep(AskForSlice);
         }
 
         return space.Indexes.TryRelease() || (wasFarBehind && !IsFarBehind) || (hadNothingToAllow && ToAllow is not null);
@@ -68,5 +76,23 @@ internal sealed class IndexUpkeep(StepState state, SpaceWatch space, StoreLoan l
         if (state.IsLoading || !left.HasFlag(IndexWork.LargeDocument)) return false;
         loan.Begin(() => indexes!.Work(IndexWork.LargeDocument));
         return true;
+    }
+
+    /// <summary>Runs after the answers of a step. An earlier request would make that step repeat, and keep them waiting.</summary>
+    private void AskForSlice()
+    {
+        if (slicesLeft > 0)
+        {
+            slicesLeft--;
+            state.Post(() => isResting = false);
+            return;
+        }
+
+        handOver(() =>
+        {
+            slicesLeft = SlicesInARow;
+            AskForSlice();
+            slicesLeft = 0;
+        });
     }
 }

@@ -23,7 +23,7 @@ internal sealed class Pacer
     private int callerTicks; // since a caller was left the last batch
     private bool isLeftToCaller;
     private volatile int returnedAt; // at this many waiting writes, most clients of the last batch are back; set when it is applied
-    private int waiting; // writes queued and not proposed
+    private int waiting; // writes queued and not proposed, plus the clients that have blocked, minus the woken ones
     private int wakeAt;  // the log writer waits for this many writes; 0 while it does not wait
 
     /// <summary>Creates a pacer that holds no write back before <see cref="Start"/>.</summary>
@@ -57,6 +57,12 @@ internal sealed class Pacer
         lock (gate) Monitor.Pulse(gate);
     }
 
+    /// <summary>Records that a client has begun to wait for items. The next batch need not wait for it. Any thread may call it.</summary>
+    public void ClientBlocked() => Arrived(1);
+
+    /// <summary>Records that such a client was woken. Its try must not count as the return of another client.</summary>
+    public void ClientWoken() => Interlocked.Decrement(ref waiting);
+
     /// <summary>Leaves the queued writes to a caller's thread, which proposes and syncs them after it has polled its sockets.</summary>
     /// <returns>False if they need a step now.</returns>
     public bool TryLeaveToCaller()
@@ -87,7 +93,7 @@ internal sealed class Pacer
         if (returnedAt != Unknown) return;
         lock (gate)
         {
-            returnedAt = Volatile.Read(ref waiting) + WriteGathering.ReturningOf(lastBatch);
+            returnedAt = Math.Max(0, Volatile.Read(ref waiting)) + WriteGathering.ReturningOf(lastBatch);
             if (wakeAt == Unknown) Interlocked.Exchange(ref wakeAt, returnedAt);
             if (wakeAt != 0 && Volatile.Read(ref waiting) >= wakeAt) Monitor.Pulse(gate);
         }
@@ -158,7 +164,7 @@ internal sealed class Pacer
 
     private void Wait(int enough, TimeSpan most)
     {
-        if (Volatile.Read(ref waiting) >= enough) return;
+        if (enough <= 0 || Volatile.Read(ref waiting) >= enough) return;
         lock (gate)
         {
             Interlocked.Exchange(ref wakeAt, enough); // a write that arrives from here on sees it; earlier ones are counted below

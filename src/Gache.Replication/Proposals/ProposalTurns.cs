@@ -31,6 +31,7 @@ internal sealed class ProposalTurns(
     {
         (Source first, ulong lastIndex, long arrivedAt) = (turn, core.LastIndex, writes.Count > 0 ? writes.OldestSince : 0);
         state.Evictor?.Look();
+        if (rehearser.IsLongWaiting) state.Store.Indexes?.CatchUp(); // it gets its turn only then
         batch = default;
         NextProposal? stop = null;
         while (stop is null && turn < Source.End)

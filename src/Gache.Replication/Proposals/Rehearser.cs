@@ -47,6 +47,9 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     /// <summary>True if requests wait for a rehearsal.</summary>
     public bool IsWaiting => waiting.Count > 0 || (behindIndexes.Count > 0 && space.Indexes.AdmitRehearsal() is not { BatchBytes: 0 });
 
+    /// <summary>True if a long request waits for its turn.</summary>
+    public bool IsLongWaiting => waitingLong.Count > 0;
+
     /// <summary>True if a long request may take its turn.</summary>
     public bool IsLongDue => waitingLong.Count > 0 && state.NowTick >= restsUntilTick && !space.Indexes.AreBehind
         && waitingLong.Peek().Request.MayStopShard(state.Store);
@@ -164,8 +167,11 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
                 break;
             }
 
+            // A request that has read only the applied state need not wait for the disk. But a blocking command waits anyway, and an
+            // entry of other requests saves it the messages of a read round.
+            bool takesReadRound = rehearsal.DependentCommands == dependent && !next.Request.MayBlock;
             if (!next.HasChanged && Planted.Is(PlantedFault.UnchangedAnsweredEarly)) answers.Add(waiting.Dequeue());
-            else if (rehearsal.DependentCommands == dependent) reads.Start(waiting.Dequeue()); // it has read only the applied state
+            else if (takesReadRound) reads.Start(waiting.Dequeue());
             else rehearsed.Add(waiting.Dequeue());
         }
 

@@ -46,7 +46,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         for (int taken = 0; taken < options.MaxBatchEntries && bytes < options.MaxBatchBytes && core.TakesProposals;)
         {
             if (!writes.TryTakePassing(out WriteOperation? write)) break;
-            long? growth = indexed is null ? null : space.Indexes.GrowthOf(write.Command);
+            long? growth = indexed is { } limits ? space.Indexes.GrowthOf(write.Command, limits) : null;
             if (growth is not null && indexedBytes >= indexed?.BatchBytes)
             {
                 writes.Hold(write); // the writes of other clients must not wait for an index (P18)

@@ -36,6 +36,9 @@ public abstract class StoreRequest
     /// <summary>The slot of the first command, 0 to 16,383. It is only a hint, by which the store reads ahead.</summary>
     public int FirstSlot { get; protected set; }
 
+    /// <summary>True if each command waits for items when it finds none.</summary>
+    public bool MayBlock { get; protected set; }
+
     /// <summary>The <see cref="Waiting.ItemWait.Arrival"/> of each command, or 0. Empty unless a blocking command tries again.</summary>
     public ImmutableArray<long> Arrivals { get; protected set; } = [];
 

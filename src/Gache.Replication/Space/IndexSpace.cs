@@ -14,8 +14,8 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
 
     private readonly KeyValueStore store = state.Store;
     private readonly DerivedIndexes? indexes = state.Store.Indexes;
-    private (long Bytes, ulong Term, ulong Index) pending; // growth of indexed keys that is proposed, up to an entry
-    private bool wasBusy; // at the last TryRelease
+    private (long Bytes, ulong Term, ulong Index) pending; // growth of indexed keys that is proposed or not indexed, up to an entry
+    private bool wereHeld; // at the last TryRelease, or since then
     private bool arePlainWritesFirst;
 
     /// <summary>True if a plain write had to wait for the indexes at the last turn of those writes.</summary>
@@ -59,8 +59,9 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
     public IndexedWrites? Admit()
     {
         if (indexes is not { Bytes: > 0 }) return null;
-        if (indexes.AreBehind) return new IndexedWrites(BatchBytes: 0, MaxGrowthBytes: long.MaxValue);
-        if (!IsPending) pending = default;
+        wereHeld |= indexes.HoldWrites;
+        if (indexes.HoldWrites) return new IndexedWrites(BatchBytes: 0, MaxGrowthBytes: long.MaxValue);
+        if (!IsPending && !AreBehind) pending = default;
         long freeBytes = LimitBytes - UsedBytes;
         long batchBytes = Math.Max(1, freeBytes / MaxIndexBytesOfByte) - pending.Bytes;
 
@@ -81,9 +82,9 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
     /// <summary>Returns true once when writes that have waited may go on. Call this after the indexes have had their slice.</summary>
     public bool TryRelease()
     {
-        bool hasWaited = wasBusy;
-        wasBusy = AreBehind || IsPending;
-        if (!hasWaited || wasBusy) return false;
+        bool hasWaited = wereHeld;
+        wereHeld = Admit() is { BatchBytes: 0 };
+        if (!hasWaited || wereHeld) return false;
         arePlainWritesFirst = !arePlainWritesFirst;
         return true;
     }
@@ -91,14 +92,17 @@ internal sealed class IndexSpace(StepState state, SpaceWatch space)
     /// <summary>Records that the entries proposed last grow indexed keys.</summary>
     public void Proposed(long growthBytes)
     {
-        if (growthBytes > 0) (pending, wasBusy) = ((pending.Bytes + growthBytes, state.Core.Term, state.Core.LastIndex), true);
+        if (growthBytes > 0) pending = (pending.Bytes + growthBytes, state.Core.Term, state.Core.LastIndex);
     }
 
-    /// <summary>Returns the bytes by which a plain write grows an indexed key; null if it stores no indexed document.</summary>
-    public long? GrowthOf(byte[] command)
+    /// <summary>Returns the most bytes by which a plain write grows an indexed key; null if it stores no indexed document.</summary>
+    /// <remarks>Finding the old document takes time. So its size is subtracted only near the limit.</remarks>
+    public long? GrowthOf(byte[] command, IndexedWrites limits)
     {
         if ((CommandKind)command[0] != CommandKind.SetDocument || !Command.TryParse(command, out CommandView view)) return null;
         if (!indexes!.Cover(view.Key, ValueKind.Json)) return null;
+        bool isFarFromLimit = command.Length <= Math.Min(limits.BatchBytes, limits.MaxGrowthBytes) / state.Options.MaxBatchEntries;
+        if (isFarFromLimit || limits.BatchBytes == 0) return command.Length;
         int oldBytes = store.TryGet(view.Key, out ValueRef old) && !old.Document.IsEmpty ? old.Document.Length : -view.Key.Length;
         return Math.Max(0, view.Value.Length - oldBytes);
     }

@@ -1,5 +1,6 @@
 using Gache.Primitives;
 using Gache.Replication.Node;
+using Gache.Replication.Proposals;
 using Gache.Replication.Requests;
 using Gache.Store.Effects;
 
@@ -29,6 +30,7 @@ public sealed class ItemWaits
 
     private readonly StepState state;
     private readonly Answers answers;
+    private readonly Pacer pacer;
     private readonly Action<Action> postAfterPoll;
     private readonly Action<object?> giveUp;
     private readonly AppliedKeys applied;
@@ -40,9 +42,9 @@ public sealed class ItemWaits
     private long lastTurn;
     private bool isObserving;
 
-    internal ItemWaits(StepState state, Answers answers, Action<Action> postAfterPoll)
+    internal ItemWaits(StepState state, Answers answers, Pacer pacer, Action<Action> postAfterPoll)
     {
-        (this.state, this.answers, this.postAfterPoll, applied) = (state, answers, postAfterPoll, new(state.Store));
+        (this.state, this.answers, this.pacer, this.postAfterPoll, applied) = (state, answers, pacer, postAfterPoll, new(state.Store));
         (answers.Tried, giveUp) = (EndTurn, wait => GiveUp((ItemWait)wait!));
     }
 
@@ -67,6 +69,7 @@ public sealed class ItemWaits
         if (state.HasEnded) return Task.FromResult(ItemWaitEnd.NotWoken);
         wait.GivingUp = gone.UnsafeRegister(giveUp, wait);
         postAfterPoll(() => Add(wait));
+        pacer.ClientBlocked();
         return wait.Ended.Task;
     }
 
@@ -224,6 +227,7 @@ public sealed class ItemWaits
             (ItemWait next, int indexOfKey) = line.FindFirst();
             End(next, isOrdered ? ItemWaitEnd.Woken : ItemWaitEnd.WokenInAnyOrder);
             EndTurn(next.Arrival); // two nodes may have chosen the same number
+            if (available != long.MaxValue) pacer.ClientWoken(); // a reader takes no item, and so writes nothing
 
             // The command may take from any of its keys. So no later command may pass it through the line of another key.
             ItemLine[] held = next.KeyCount is > 1 and <= KeysInOrder ? [.. next.Lines.OfType<ItemLine>()] : [line];

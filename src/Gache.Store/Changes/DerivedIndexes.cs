@@ -26,6 +26,9 @@ public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
     /// <summary>True if applied writes were not indexed yet after that call. A build does not count.</summary>
     public bool AreBehind { get; protected set; }
 
+    /// <summary>True if a leader must hold the writes to indexed keys: many slices are left, or the indexes catch up.</summary>
+    public bool HoldWrites { get; protected set; }
+
     /// <summary>True if the marked keys use half of the memory that they may have.</summary>
     public bool AreFarBehind { get; protected set; }
 
@@ -43,6 +46,9 @@ public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
 
     /// <summary>Does one slice of each of the given kinds of work. It is cheap if there is none.</summary>
     public abstract void Work(IndexWork allowed);
+
+    /// <summary>Sets <see cref="HoldWrites"/> until no key is marked. Under steady writes, that state could take long to come.</summary>
+    public abstract void CatchUp();
 
     /// <summary>Returns true if an index takes a stored key with a value of this type.</summary>
     public abstract bool Cover(ReadOnlySpan<byte> key, ValueKind kind);

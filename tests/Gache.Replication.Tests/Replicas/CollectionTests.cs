@@ -154,6 +154,27 @@ public sealed class CollectionTests
         }
     }
 
+    [Theory]
+    [InlineData(true, 0)]
+    [InlineData(false, 1)]
+    public void An_empty_try_is_confirmed_by_the_entry_of_its_batch_or_else_by_a_read_round(bool hasEntry, int rounds)
+    {
+        using var room = Room.OfVoters(3);
+        Push(room, 1);
+        Replica leader = room.Leader.Replica;
+        long before = leader.Counters.ReadRounds;
+        Task<bool> empty;
+        using (leader.Gather())
+        {
+            empty = new OneCommand(isReadOnly: false, static _ => false).Blocking().RunAtAsync(leader);
+            if (hasEntry) _ = leader.RunAsync(new Change(static list => list.RemoveRange(0, 1))).AsTask();
+        }
+
+        Assert.False(empty.IsCompleted); // a deposed leader must not say that the queue is empty (P6)
+        Assert.False(room.Answered(empty));
+        Assert.Equal(rounds, leader.Counters.ReadRounds - before);
+    }
+
     [Fact]
     public void Many_items_wake_many_waits_at_once()
     {

@@ -110,7 +110,8 @@ public sealed class IndexLimitTests
         room.Leader.HoldsOtherThreads = true; // they ask for each further slice
         Task<WriteAnswer>[] bulk = [.. Enumerable.Range(0, 100).Select(i => room.Leader.Replica.WriteAsync(Document(i)).AsTask())];
         room.Tick(5);
-        Assert.True(room.Leader.Store.Indexes!.AreBehind);
+        room.Leader.Store.Indexes!.CatchUp();
+        Assert.True(room.Leader.Store.Indexes.HoldWrites);
         Task<bool> indexed = Run(room, static keys => keys.PutDocument(Key(-1), Text(0), Expiry.Never));
         ulong revision = room.Leader.Store.Revision;
         _ = Run(room, static keys => keys.Put("lock"u8.ToArray(), "me"u8, Expiry.Never));
@@ -133,7 +134,8 @@ public sealed class IndexLimitTests
         room.Leader.HoldsOtherThreads = true; // they ask for each further slice
         Task<WriteAnswer>[] bulk = [.. Enumerable.Range(0, 100).Select(i => leader.WriteAsync(Document(i)).AsTask())];
         room.Tick(5);
-        Assert.True(room.Leader.Store.Indexes!.AreBehind);
+        room.Leader.Store.Indexes!.CatchUp();
+        Assert.True(room.Leader.Store.Indexes.HoldWrites);
         (object first, object second) = (new(), new());
         byte[] outside = Command.EncodeSet("outside"u8, "{}"u8);
         outside[0] = (byte)CommandKind.SetDocument;
@@ -150,15 +152,35 @@ public sealed class IndexLimitTests
         Task<WriteAnswer> Send(byte[] command, object pipeline) => leader.WriteThroughFailoverAsync(command, pipeline).AsTask();
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_document_is_proposed_during_the_last_slices_unless_a_long_request_waits_for_them(bool hasLongRequest)
+    {
+        using Room room = Start(voters: 1);
+        Restart(room, 16 * Limit);
+        Create(room);
+        room.Leader.HoldsOtherThreads = true;
+        Put(room, 0, 100);
+        Assert.True(room.Leader.Store.Indexes!.AreBehind);
+        if (hasLongRequest) _ = new OneCommand(isReadOnly: false, static _ => true).AsLong().RunAtAsync(room.Leader.Replica);
+        Task<WriteAnswer> next = room.Leader.Replica.WriteAsync(Document(100)).AsTask();
+
+        room.Tick(5);
+        Assert.Equal(!hasLongRequest, next.IsCompleted);
+        room.Leader.HoldsOtherThreads = false;
+        Assert.Null(room.Answered(next).Refusal);
+    }
+
     [Fact]
     public void A_stream_of_plain_documents_does_not_starve_a_rehearsed_one()
     {
         using Room room = Start(voters: 1);
         room.Leader.Options = room.Leader.Options with { MaxBatchEntries = 50 };
-        Restart(room, 4 * Limit);
+        Restart(room, 8 * Limit);
         Create(room);
         room.Leader.HoldsOtherThreads = true;
-        Task<WriteAnswer>[] bulk = [.. Enumerable.Range(0, 500).Select(i => room.Leader.Replica.WriteAsync(Document(i)).AsTask())];
+        Task<WriteAnswer>[] bulk = [.. Enumerable.Range(0, 999).Select(i => room.Leader.Replica.WriteAsync(Document(i)).AsTask())];
         room.Tick(5);
         long keysBefore = 0;
         Task<bool> rehearsed = Run(room, keys =>
@@ -170,7 +192,7 @@ public sealed class IndexLimitTests
         room.Leader.HoldsOtherThreads = false;
         room.Answered(rehearsed);
         Assert.All(room.Answered(bulk), static answer => Assert.Null(answer.Refusal));
-        Assert.InRange(keysBefore, 1, 400);
+        Assert.InRange(keysBefore, 1, 600); // the index may be eight slices behind
     }
 
     private static Room Start(int voters, IndexOptions? indexes = null, CacheKeys? cache = null, uint level = FeatureLevels.Latest)

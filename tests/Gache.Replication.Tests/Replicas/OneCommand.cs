@@ -19,6 +19,18 @@ internal sealed class OneCommand : StoreRequest
 
     public override int Bytes => 1;
 
+    public OneCommand AsLong()
+    {
+        IsLong = true;
+        return this;
+    }
+
+    public OneCommand Blocking()
+    {
+        MayBlock = true;
+        return this;
+    }
+
     public async Task<bool> RunAtAsync(Replica replica)
     {
         await replica.RunAsync(this).ConfigureAwait(false);
