@@ -39,6 +39,9 @@ internal sealed class PointSearch(WatchesOptions options, TickClock clock, Watch
     {
         var found = new FoundPlaces(filter);
         ShardId[] owners = OwnersOf(found);
+
+        // A follower without gossip knows its leader, but no owners of slots. That leader names only the slots that it serves.
+        if (owners is [{ IsNone: true }]) owners = [options.Status().Shard];
         foreach (ShardId shard in owners)
         {
             if (shard.IsNone || !CanAnswer(shard)) return null;

@@ -169,6 +169,19 @@ public sealed class WatchTests
     }
 
     [Fact]
+    public async Task A_listing_has_a_watch_position_at_each_member_of_a_shard_without_gossip()
+    {
+        await using Shard shard = await Shard.StartAsync();
+        foreach (Node node in shard.Nodes)
+        {
+            // The position is left out while the leader is slow to answer.
+            await Wait.UntilAsync($"{node.Url} gives a position", async () =>
+                (await node.Client.SendAsync(HttpMethod.Get, $"{node.Url}/keys", null, ("Gache-Routing", "proxy")))
+                    .Json.TryGetProperty("watch", out _));
+        }
+    }
+
+    [Fact]
     public async Task A_place_before_all_histories_is_410_and_an_incomplete_id_is_400()
     {
         await using Shard shard = await Shard.StartOfClusterAsync(size: 2, "--max-memory", "64MiB");
