@@ -262,7 +262,47 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
             return new(ErrorKind.Unsupported, $"ERR {command.Name} is not supported inside MULTI");
 
         Bytes += args.Length;
-        heldBytes += args.Length + CommandBytes + ((long)args.Count * ArgumentBytes);
+        if (Reserve(args.Length + CommandBytes + ((long)args.Count * ArgumentBytes)) is { } error) return error;
+        calls.Add(invocation with { Args = args.Keep() });
+        if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
+        Needs |= command.IsScriptInTransaction ? Rights.Read : command.NeedsWith(args);
+        reply.Status("QUEUED"u8);
+        return null;
+    }
+
+    /// <summary>Gives the commands their scripts. A script that is wrong or unknown fails only its own command.</summary>
+    /// <returns>The error if the transaction cannot run; else null.</returns>
+    public async Task<RespError?> FindScriptsAsync(RedisSession session)
+    {
+        // The node's cache may be too small for these scripts. Each call would then hold a compiled copy of its own (P10).
+        Dictionary<ScriptArgument, Dictionary<ReadOnlyMemory<byte>, Script>>? found = null;
+        HashSet<Script>? held = null;
+        long unreservedBytes = -session.Host.Scripts.LimitBytes; // the cache has a budget of its own
+        for (int i = 0; i < calls.Count; i++)
+        {
+            Invocation call = AtShard(calls[i], session.Host.Settings.Renamed);
+            if (call.Row.Script == ScriptArgument.None) continue;
+            if (found is null) await session.Host.Router.Yield(); // many texts take long together
+            if (!(found ??= []).TryGetValue(call.Row.Script, out var known)) found[call.Row.Script] = known = new(ByteKeys.Instance);
+            Script script = known.GetValueOrDefault(call.Args[1]) ?? await ScriptLookup.FindAsync(session, call).ConfigureAwait(false);
+            if (script != Script.Missing) known[call.Args[1]] = script; // a later EVAL may bring a missing one
+            if (script.Error is { IsTemporary: true } error) return error;
+            if ((held ??= []).Add(script)) unreservedBytes += script.Bytes;
+            if (unreservedBytes > 0 && Reserve(unreservedBytes) is { } noMemory) return noMemory;
+            unreservedBytes = Math.Min(unreservedBytes, 0);
+            calls[i] = calls[i] with { Script = script };
+        }
+
+        return null;
+    }
+
+    /// <inheritdoc/>
+    public void Dispose() => share.Dispose();
+
+    /// <summary>Counts more memory. Returns the error if the transaction may not hold it; else null.</summary>
+    private RespError? Reserve(long bytes)
+    {
+        heldBytes += bytes;
         if (Bytes > maxBytes || heldBytes > budget.LimitBytes - (budget.LimitBytes / WatchedKeys.ShareOfBudget))
         {
             return new(
@@ -274,38 +314,8 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
         if (heldBytes > SmallBytes && !share.TryGrow(heldBytes - share.Bytes))
             return new(ErrorKind.Overloaded, "TRYAGAIN too many large transactions are waiting for EXEC on this node");
 
-        calls.Add(invocation with { Args = args.Keep() });
-        if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
-        Needs |= command.IsScriptInTransaction ? Rights.Read : command.NeedsWith(args);
-        reply.Status("QUEUED"u8);
         return null;
     }
-
-    /// <summary>Gives the commands their scripts. A script that is wrong or unknown fails only its own command.</summary>
-    /// <returns>The error if the transaction must be tried again; else null.</returns>
-    public async Task<RespError?> FindScriptsAsync(RedisSession session)
-    {
-        bool hasLeftSocket = false;
-        Dictionary<ReadOnlyMemory<byte>, Script>? libraries = null; // by the names of their functions
-        for (int i = 0; i < calls.Count; i++)
-        {
-            Invocation call = AtShard(calls[i], session.Host.Settings.Renamed);
-            if (call.Row.Script == ScriptArgument.None) continue;
-            if (!hasLeftSocket) await session.Host.Router.Yield(); // many texts take long together
-            hasLeftSocket = true;
-            bool isFunction = call.Row.Script == ScriptArgument.Function;
-            Script script = (isFunction ? libraries?.GetValueOrDefault(calls[i].Args[1]) : null)
-                ?? await ScriptLookup.FindAsync(session, call).ConfigureAwait(false);
-            if (isFunction) (libraries ??= new(ByteKeys.Instance))[calls[i].Args[1]] = script;
-            if (script.Error is { IsTemporary: true } error) return error;
-            calls[i] = calls[i] with { Script = script };
-        }
-
-        return null;
-    }
-
-    /// <inheritdoc/>
-    public void Dispose() => share.Dispose();
 
     private static Invocation AsScript(Invocation call, RenamedCommands? renamed)
     {

@@ -24,6 +24,22 @@ public sealed class LargeRequestsTests
 
     private static readonly string[] Faults = ["OutOfMemory", "\"level\":\"error\"", "\"level\":\"fatal\""];
 
+    [Fact]
+    public async Task A_transaction_compiles_each_script_once_although_the_cache_cannot_hold_them()
+    {
+        await using var shard = Shard.NotStarted(1, "--request-timeout", "60s");
+        shard.First.Start("env", Heap);
+        await shard.First.ReadyAsync();
+        using RespClient client = await RespClient.OpenAsync(shard.First.Port);
+        string body = string.Concat(Enumerable.Repeat("a=a+a ", 3_000));
+        List<string> hashes = [];
+        for (int i = 0; i < 30; i++) hashes.Add((await client.AskAsync("SCRIPT", "LOAD", $"do return {i} end local a=1 {body}")).Trim('"'));
+
+        int[] calls = [.. Enumerable.Range(0, 2_000).Select(static call => call % 30)];
+        await client.AskLinesAsync(["MULTI", .. calls.Select(script => $"EVALSHA {hashes[script]} 0")]);
+        Assert.Equal($"[:{string.Join(" :", calls)}]", await client.AskAsync("EXEC"));
+    }
+
     [Fact(DisableParallelization = true)] // beside other tests, a collection of garbage may stop a leader for seconds
     public Task Random_large_commands_scripts_and_transactions_end_no_node_and_cause_no_election() =>
         StallMeter.RoundWithDiskAsync(ElectionTimeout, static async () =>
