@@ -3,6 +3,7 @@ using System.Globalization;
 using Gache.Compare.Report;
 using Gache.Compare.Subjects;
 using Gache.Compare.Wires;
+using Microsoft.Win32.SafeHandles;
 using static System.FormattableString;
 
 namespace Gache.Compare.Backlog;
@@ -14,6 +15,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
     private const string Waiting = "bull:backlog:wait";
 
     private static readonly TimeSpan BetweenSessions = TimeSpan.FromMilliseconds(5);
+    private static readonly TimeSpan BetweenSyncs = TimeSpan.FromMilliseconds(10);
 
     private readonly string program = Workbench.Built("GACHE_COMPARE_NODE");
     private readonly string slowFlag = Path.Combine(bench.Folder, "slow-reads");
@@ -47,16 +49,16 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         speed.Add("fill, jobs a second", Invariant($"{fill.Rate:N0}"), Invariant($"{heldFill.Rate:N0}"), Ratio(fill.Rate, heldFill.Rate));
         speed.Add("drain", Invariant($"{drain.Rate:N0}"), Invariant($"{heldDrain.Rate:N0}"), Ratio(drain.Rate, heldDrain.Rate));
         speed.Add("drain with 1 ms for each read", Invariant($"{drain.SlowRate:N0}"), "", "");
-        AddSessions("fill", fill, heldFill);
-        AddSessions("drain", drain, heldDrain);
+        AddP99("a session's `SET` during the fill", fill.P99Milliseconds, heldFill.P99Milliseconds);
+        AddP99("a session's `SET` during the drain", drain.P99Milliseconds, heldDrain.P99Milliseconds);
+        AddP99("a bare fsync of another process during the drain", drain.SyncP99Milliseconds, heldDrain.SyncP99Milliseconds);
         Console.Out.WriteLine(
             Invariant($"{circumstances}; one run. {jobs:N0} jobs of 20 kB on three nodes of {options.NodeMebibytes:N0} MiB ")
             + Invariant($"(`--max-memory {limitMebibytes}MiB`), and {heldJobs:N0} in memory. Each job came once.\n")
             + Invariant($"During the drain, the leader read {drain.ReadBytes / 1e6:N0} MB from the device.\n\n{speed}\n{needs}"));
 
-        void AddSessions(string name, Work cold, Work held) => speed.Add(
-            $"p99 of a session's `SET` during the {name}, ms", Invariant($"{cold.P99Milliseconds:0.0}"),
-            Invariant($"{held.P99Milliseconds:0.0}"), Invariant($"{cold.P99Milliseconds - held.P99Milliseconds:+0.0;-0.0} ms"));
+        void AddP99(string what, double cold, double held) => speed.Add(
+            $"p99 of {what}, ms", Invariant($"{cold:0.0}"), Invariant($"{held:0.0}"), Invariant($"{cold - held:+0.0;-0.0} ms"));
     }
 
     private async Task<(Work Fill, Work Drain)> RunInMemoryAsync(int jobs)
@@ -148,6 +150,9 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         string[] line = [Path.Combine(bench.Root, "bench/jobs/backlog.js"), address.Split(':')[1], Invariant($"{jobs}"), .. arguments];
         using Process script = Process.Start(new ProcessStartInfo("node", line) { RedirectStandardOutput = true })!;
         List<double> milliseconds = [];
+        using var ended = CancellationTokenSource.CreateLinkedTokenSource(stop);
+        Task<List<double>> syncs = Task.Factory.StartNew(
+            () => TimeSyncs(ended.Token), CancellationToken.None, TaskCreationOptions.LongRunning, TaskScheduler.Default);
         try
         {
             using RespConnection sessions = await RespConnection.OpenAsync(address, stop).ConfigureAwait(false);
@@ -163,6 +168,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         finally
         {
             script.Kill();
+            await ended.CancelAsync().ConfigureAwait(false);
             watch.DropsCache = false;
         }
 
@@ -170,8 +176,27 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         string output = await script.StandardOutput.ReadToEndAsync(stop).ConfigureAwait(false);
         double[] rates = [.. output.Split(' ').Select(static text => double.Parse(text, CultureInfo.InvariantCulture))];
         Say(Invariant($"{server.Name}: the {arguments[0]} took {rates[0]:N0} jobs a second"));
-        double p99 = milliseconds.Order().ElementAt(milliseconds.Count * 99 / 100);
-        return new Work(rates[0], rates[^1], p99, watch.Of(server).ReadBytes - readBefore);
+        long readBytes = watch.Of(server).ReadBytes - readBefore;
+        return new Work(rates[0], rates[^1], P99Of(milliseconds), P99Of(await syncs.ConfigureAwait(false)), readBytes);
+
+        static double P99Of(List<double> times) => times.Order().ElementAt(times.Count * 99 / 100);
+    }
+
+    /// <summary>Overwrites and syncs one block on the nodes' disk, again and again. That shows the stalls of the disk.</summary>
+    private List<double> TimeSyncs(CancellationToken ended)
+    {
+        using SafeFileHandle file = File.OpenHandle(Path.Combine(bench.Folder, "synced"), FileMode.Create, FileAccess.Write);
+        List<double> milliseconds = [];
+        for (byte[] block = new byte[4_096]; !ended.WaitHandle.WaitOne(BetweenSyncs);)
+        {
+            long began = Stopwatch.GetTimestamp();
+            RandomAccess.Write(file, block, fileOffset: 0);
+            RandomAccess.FlushToDisk(file);
+            double taken = Stopwatch.GetElapsedTime(began).TotalMilliseconds;
+            if (!File.Exists(slowFlag)) milliseconds.Add(taken);
+        }
+
+        return milliseconds;
     }
 
     private async Task RunToolAsync(string title, string folder, params string[] arguments)
@@ -215,5 +240,5 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
     }
 
     /// <summary>The figures of a fill or a drain. Rates are jobs a second. The bytes are the leader's reads from the device.</summary>
-    private readonly record struct Work(double Rate, double SlowRate, double P99Milliseconds, long ReadBytes);
+    private readonly record struct Work(double Rate, double SlowRate, double P99Milliseconds, double SyncP99Milliseconds, long ReadBytes);
 }
