@@ -194,6 +194,7 @@ public sealed class UiEditTests(UiCollectionTests.Three three) : IClassFixture<U
         Assert.Equal("\"Rome\"", await AskAsync("HGET ann city", db: 4));
         Assert.Empty(await Page.FindBarriersAsync());
         await Page.ClickAsync("#overwrite");
+        await Page.UntilAsync("editor.hidden"); // the watch may bring the new value before the save is answered
         await Page.ShowsAsync("[data-field=city] > bdi", "<b>Oslo");
         Assert.Matches(@":(5000|4\d{3})\b", await AskAsync("HTTL ann FIELDS 1 city", db: 4));
 

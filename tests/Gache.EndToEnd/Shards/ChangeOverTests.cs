@@ -78,6 +78,7 @@ public sealed class ChangeOverTests : IDisposable
             await WriteKeyAsync(next);
             await TrustAsync(next);
             await load.GoOnAsync(50);
+            await Wait.UntilAsync("over 100 requests are sent over TLS", () => Volatile.Read(ref answered) > 100 || asking.IsCompleted);
             await done.CancelAsync();
             await asking;
             Assert.True(answered > 100, $"only {answered} requests");

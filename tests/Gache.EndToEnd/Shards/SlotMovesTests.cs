@@ -30,6 +30,9 @@ public sealed class SlotMovesTests
             await cluster.MoveAsync(cluster.Nodes[move % 3], $"[[{slot},{slot}]]", shards[owner]);
             await DoneAsync(cluster, shards[owner], slot);
             user.ThrowIfWrong();
+
+            // The next move would delay the client again. Without this wait, quick moves could outnumber its writes.
+            await Wait.UntilAsync("there are more acknowledged writes than moves", () => user.Writes > move + 1);
         }
 
         await user.StopAsync();
