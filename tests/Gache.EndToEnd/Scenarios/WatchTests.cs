@@ -33,7 +33,7 @@ public sealed class WatchTests
         {
             Node leader = await cluster.LeaderAsync(shard);
             await leader.Process.KillAsync();
-            await writers.GoOnAsync(100, LongWait);
+            await Task.WhenAll(writers.GoOnAsync(100, LongWait), counting.GoOnAsync(10));
             await watching.CutAsync();
             if (shard == 1) await MoveAsync(cluster, "[[5100,5200]]", shards[2]);
             leader.Start();
@@ -81,7 +81,7 @@ public sealed class WatchTests
                 await one.CutAsync();
             }
 
-            await counting.GoOnAsync(20);
+            await counting.GoOnAsync(2);
         }
 
         await AllToldOnceAsync(cluster, writers, counting, watching, one);
@@ -254,7 +254,7 @@ public sealed class WatchTests
     {
         await cluster.ReadyAsync();
         await Wait.UntilAsync("no slot is moving", async () => await cluster.MovesLeftAsync() == 0, LongWait);
-        await writers.GoOnAsync(50, LongWait);
+        await Task.WhenAll(writers.GoOnAsync(50, LongWait), counting.GoOnAsync(10));
         await writers.StopAsync();
         await counting.StopAsync();
 
@@ -304,21 +304,25 @@ public sealed class WatchTests
         private readonly Client client = new();
         private readonly Dictionary<string, List<int>> acknowledged;
         private readonly Task[] tasks;
-        private int count;
+        private readonly int[] counts;
 
         public CountingWriters(IReadOnlyList<Node> nodes, string[] keys)
         {
             acknowledged = keys.ToDictionary(key => key, _ => new List<int>());
-            tasks = [.. keys.Select(key => Task.Run(() => RunAsync(nodes, key, acknowledged[key])))];
+            counts = new int[keys.Length];
+            tasks = [.. keys.Select((key, writer) => Task.Run(() => RunAsync(nodes, key, writer)))];
         }
 
-        public int Acknowledged => Volatile.Read(ref count);
+        public int Acknowledged => counts.Sum();
 
+        /// <summary>Waits until each key has this many more acknowledged writes. A sum could hide a key whose shard is slower.</summary>
         public Task GoOnAsync(int more)
         {
-            int goal = Volatile.Read(ref count) + more;
+            int[] goals = [.. counts.Select(count => count + more)];
             return speed.HurryUntilAsync(
-                $"{more} more writes are acknowledged", () => Task.FromResult(Volatile.Read(ref count) >= goal), LongWait);
+                $"{more} more writes of each key are acknowledged",
+                () => Task.FromResult(counts.Zip(goals).All(pair => pair.First >= pair.Second)),
+                LongWait);
         }
 
         public async Task StopAsync()
@@ -353,15 +357,15 @@ public sealed class WatchTests
 
         private static string Text(int number) => number.ToString(CultureInfo.InvariantCulture);
 
-        private async Task RunAsync(IReadOnlyList<Node> nodes, string key, List<int> done)
+        private async Task RunAsync(IReadOnlyList<Node> nodes, string key, int writer)
         {
             for (int number = 0; !stop.IsCancellationRequested; number++)
             {
                 Answer answer = await client.FollowAsync(HttpMethod.Post, nodes[number % nodes.Count].Key(key), Encoding.UTF8.GetBytes(Text(number)));
                 if (answer.Outcome == RequestOutcome.Done)
                 {
-                    done.Add(number);
-                    Interlocked.Increment(ref count);
+                    acknowledged[key].Add(number);
+                    Interlocked.Increment(ref counts[writer]);
                 }
                 else await Task.Delay(TimeSpan.FromMilliseconds(5)); // a stopped node refuses at once: leave the processors to the others
                 await speed.RestAsync();
