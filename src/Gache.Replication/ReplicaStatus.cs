@@ -187,6 +187,9 @@ public sealed record ReplicaStatus
     /// <summary>The memory of the search indexes, in bytes; 0 only if there are none.</summary>
     public long IndexBytes { get; init; }
 
+    /// <summary>The prefixes of the keys that the search indexes take.</summary>
+    public IReadOnlyList<byte[]> IndexedPrefixes { get; init; } = [];
+
     /// <summary>The large values of the keys in <c>--overflow</c>, in bytes. They are no part of <see cref="StoreBytes"/>.</summary>
     public long OverflowBytes { get; init; }
 

@@ -129,6 +129,7 @@ internal sealed class StatusSource(
             IsStopped = state.IsBusyWithLargeCommand && core.IsLeaderHeard,
             IsLoading = state.IsLoading,
             IndexBytes = store.Indexes?.Bytes ?? 0,
+            IndexedPrefixes = store.Indexes?.Prefixes ?? [],
             MaxIndexBytes = indexSpace.LimitBytes,
             IsRebuildingIndexes = indexes.IsRebuilding,
             SnapshotIndex = core.SnapshotIndex,
@@ -313,7 +314,7 @@ internal sealed class StatusSource(
         string limit = ByteSize.Describe(shard.LimitBytes);
         string ofCache = state.Evictor?.Keys is { } cache ? $"No key that matches --evict {cache} can be evicted. " : "";
         string ofIndexes = store.Indexes?.Bytes is > 0 and long bytes ? $"Search indexes use {ByteSize.Describe(bytes)}. " : "";
-        if (ofIndexes.Length > 0 && !shard.IsMemoryFull) ofIndexes += "Their keys cannot grow beyond 90 %. ";
+        if (ofIndexes.Length > 0 && !shard.IsMemoryFull) ofIndexes += "Writes that grow indexed keys fail from 90 % on. ";
         return shard.IsMemoryFull
             ? new Alarm(
                 AlarmCode.MemoryFull,

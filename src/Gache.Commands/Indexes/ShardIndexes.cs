@@ -211,6 +211,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
         bool isStored = StoredCatalog.TryFind(store, out ReadOnlySpan<byte> bytes);
         if (isStored) stored = stored.UpdatedTo(bytes);
         (Version, mayCatalogDiffer, mayListDiffer) = (isStored ? stored.Version : StoredCatalog.NoCopy, false, true);
+        Prefixes = [.. Catalog.Indexes.SelectMany(static definition => definition.Prefixes)];
         indexes.RemoveAll(index => IsDropped(index.Definition));
         failed.RemoveAll(index => IsDropped(index.Definition));
         foreach (IndexDefinition definition in Catalog.Indexes)

@@ -21,7 +21,7 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
     private const int MaxBytes = 10 * 1024;
 
     private readonly Lock gate = new();
-    private readonly Dictionary<(CallerThread? Caller, IShard Own), List<Part>> gathering = [];
+    private readonly Dictionary<Gathering, List<Part>> gathering = [];
 
     /// <summary>Sends a connection's operations once, with those that others bring meanwhile, if they are few and of this shard.</summary>
     /// <param name="own">This node's shard.</param>
@@ -32,38 +32,57 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
         if (own.Status is not { Role: not ReplicaRole.Leader, FeatureLevel: >= FeatureLevels.Fifth }) return;
         if (operations.Count > ManyLimits.LinesAtOnce || replies.Taken > replies.LimitBytes) return;
         long bytes = 0;
+        bool isIndexed = false;
         foreach (CommandOperation operation in operations)
         {
             if (operation.MustRunLong || router.RouteOf(operation.Slot).Kind != RouteKind.Here) return;
             if (operation.MayBeHeld) return; // the other connections must not wait with it
             if ((bytes += operation.Bytes) > MaxBytes) return;
             if (SplitCall.ByLeader(router, own, operation.Call!) is not null) return;
+            isIndexed = isIndexed || MayWaitForIndexes(operation.Call!, own.Status.IndexedPrefixes);
         }
 
-        Memory<ShardResult> ends = await SendAsync(own, operations, (int)bytes).ConfigureAwait(false);
+        var group = new Gathering(CallerThread.Current, own, isIndexed);
+        Memory<ShardResult> ends = await SendAsync(group, operations, (int)bytes).ConfigureAwait(false);
         _ = CommandOperation.DeferHandedBack(operations, ends.Span, out _);
         if (BatchRun.Settle(operations, ends.Span, mayGoElsewhere: true) is not Declined why) return;
         foreach (CommandOperation operation in operations) operation.WaitsBecause = why;
     }
 
     /// <summary>Adds operations to the next request, and returns a result for each.</summary>
-    private Task<Memory<ShardResult>> SendAsync(IShard own, List<CommandOperation> operations, int bytes)
+    private Task<Memory<ShardResult>> SendAsync(Gathering group, List<CommandOperation> operations, int bytes)
     {
         var part = new Part(operations, bytes);
-        CallerThread? caller = CallerThread.Current;
         lock (gate)
         {
-            if (gathering.TryGetValue((caller, own), out List<Part>? parts))
+            if (gathering.TryGetValue(group, out List<Part>? parts))
             {
                 parts.Add(part);
                 return part.Task;
             }
 
-            gathering.Add((caller, own), [part]);
+            gathering.Add(group, [part]);
         }
 
-        _ = GatherAsync(caller, own);
+        _ = GatherAsync(group);
         return part.Task;
+    }
+
+    /// <summary>Returns true if a call may write a hash or a document with one of the prefixes.</summary>
+    private static bool MayWaitForIndexes(CommandCall call, IReadOnlyList<byte[]> prefixes)
+    {
+        for (int i = 0; prefixes.Count > 0 && i < call.Commands.Count; i++)
+        {
+            (CommandRow row, RespArgs args) = call.Commands[i];
+            if (row.Group is not (CommandGroup.Hashes or CommandGroup.Json or CommandGroup.Keys or CommandGroup.Scripts)) continue;
+            foreach (int key in row.Keys.In(args))
+            {
+                for (int prefix = 0; prefix < prefixes.Count; prefix++)
+                    if (args.Span(key).StartsWith(prefixes[prefix])) return true;
+            }
+        }
+
+        return false;
     }
 
     /// <summary>Returns true if the leader has refused the whole request, perhaps for the script or the size of only one part.</summary>
@@ -79,11 +98,11 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
             if (ends[i].Value.Length < bytes / 2) ends[i] = ends[i] with { Value = ends[i].Value.ToArray() };
     }
 
-    private async Task GatherAsync(CallerThread? caller, IShard own)
+    private async Task GatherAsync(Gathering group)
     {
-        await router.Gather(caller);
+        await router.Gather(group.Caller);
         List<Part>? gathered;
-        lock (gate) gathering.Remove((caller, own), out gathered);
+        lock (gate) gathering.Remove(group, out gathered);
         (List<Part> parts, List<CommandCall> calls, int bytes) = ([], [], 0);
         foreach (Part part in gathered!)
         {
@@ -96,7 +115,7 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
 
             if (bytes + part.Bytes > MaxBytes || calls.Count + part.Operations.Count > ManyLimits.LinesAtOnce)
             {
-                _ = RunAsync(own, parts, calls);
+                _ = RunAsync(group.Own, parts, calls);
                 (parts, calls, bytes) = ([], [], 0);
             }
 
@@ -105,7 +124,7 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
             foreach (CommandOperation operation in part.Operations) calls.Add(operation.Call!);
         }
 
-        if (parts.Count > 0) _ = RunAsync(own, parts, calls);
+        if (parts.Count > 0) _ = RunAsync(group.Own, parts, calls);
     }
 
     private async Task RunAsync(IShard own, List<Part> parts, List<CommandCall> calls)
@@ -131,6 +150,9 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
             foreach (Part part in parts) part.TrySetException(fault);
         }
     }
+
+    /// <summary>Names the parts that may share a request. A lock must not wait with a write that is held for an index (P18).</summary>
+    private readonly record struct Gathering(CallerThread? Caller, IShard Own, bool IsIndexed);
 
     /// <summary>The operations of one connection.</summary>
     private sealed class Part(List<CommandOperation> operations, int bytes) : TaskCompletionSource<Memory<ShardResult>>

@@ -31,12 +31,12 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
 
     private readonly RaftCore core = state.Core;
     private readonly Rehearsal rehearsal = new(state.Store, (int)Math.Min(state.Log.MaxEntryBytes, state.Options.MaxEffectsBytes));
-    private readonly Queue<RequestOperation> waiting = new();
     private readonly List<RequestOperation> rehearsed = []; // by the present rehearsal
     private readonly Queue<(RequestOperation Request, ulong Index, ulong Term)> proposed = new();
     private readonly Queue<RequestOperation> waitingLong = new();
-    private readonly Queue<RequestOperation> behindIndexes = new(); // they write indexed keys, and others pass them meanwhile
     private readonly List<RequestOperation> heldTries = []; // of blocking commands, until those of older commands have come
+    private Queue<RequestOperation> waiting = new();
+    private Queue<RequestOperation> behindIndexes = new(); // they write indexed keys, and came before those in waiting
     private bool awaitsApply; // the next rehearsal begins only when the whole log is applied
     private long rehearsedTick;
     private LongRun? lent;
@@ -144,7 +144,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     {
         Refusal? noSpace = Begin(isLong: false);
         FollowLog();
-        while (rehearsal.Indexed is not { BatchBytes: 0 } && behindIndexes.TryDequeue(out RequestOperation? held)) waiting.Enqueue(held);
+        if (behindIndexes.Count > 0 && rehearsal.Indexed is not { BatchBytes: 0 }) ReleaseIndexed();
         for (int taken = 0; !rehearsal.IsFull && waiting.TryPeek(out RequestOperation? next); taken++)
         {
             if (taken % KeyValueStore.MaxExpected == 0) ExpectWaiting();
@@ -307,6 +307,13 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
         rehearsal.Indexed = space.Indexes.AdmitRehearsal();
         rehearsal.Begin(state.Now);
         return noSpace;
+    }
+
+    /// <summary>Puts the requests that waited for the indexes before all others. Later ones could take the space again and again.</summary>
+    private void ReleaseIndexed()
+    {
+        while (waiting.TryDequeue(out RequestOperation? later)) behindIndexes.Enqueue(later);
+        (waiting, behindIndexes) = (behindIndexes, waiting);
     }
 
     private void FollowLog()

@@ -17,6 +17,9 @@ public abstract class DerivedIndexes(KeyValueStore store, long maxBytes)
     /// <summary>The most memory that the node can give to indexes, in bytes.</summary>
     public long MaxBytes => maxBytes;
 
+    /// <summary>The prefixes of the keys of all indexes. The list never changes, so any thread may read it.</summary>
+    public IReadOnlyList<byte[]> Prefixes { get; protected set; } = [];
+
     /// <summary>The limits that <see cref="Work"/> obeys.</summary>
     public IndexMemory Memory { get; set; } = new(long.MaxValue);
 

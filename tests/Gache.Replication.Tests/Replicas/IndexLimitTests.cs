@@ -30,6 +30,7 @@ public sealed class IndexLimitTests
         for (; Put(room, count, 20)[^1].Refusal is null; count += 20) seen.UnionWith(AlarmsOf(room, room.Leader));
 
         Assert.Contains(AlarmCode.IndexLow, seen);
+        Assert.Equal("d:"u8.ToArray(), Assert.Single(room.Leader.Replica.Status.IndexedPrefixes));
         Assert.Same(Refusal.IndexesFull, Put(room, count + 20, 1)[0].Refusal);
         Assert.Contains(AlarmCode.IndexFull, AlarmsOf(room, room.Leader));
         Assert.Contains(cause, room.Leader.Replica.Status.Alarms.First(IsFull).Text, StringComparison.Ordinal);
@@ -123,6 +124,32 @@ public sealed class IndexLimitTests
         room.Answered(indexed);
         Assert.All(room.Answered(bulk), static answer => Assert.Null(answer.Refusal));
         Assert.True(room.Leader.Store.TryGet(Key(-1), out _));
+    }
+
+    [Fact]
+    public void A_request_that_has_waited_for_the_index_goes_before_a_later_one()
+    {
+        using Room room = Start(voters: 1);
+        Create(room);
+        room.Leader.HoldsOtherThreads = true;
+        Put(room, 0, 100);
+        room.Leader.Store.Indexes!.CatchUp();
+        Task<bool> held = Run(room, static keys => keys.PutDocument(Key(-1), Text(1), Expiry.Never));
+        room.Tick(2);
+
+        // The index catches up during a sync, and the later request arrives meanwhile.
+        room.Leader.HoldsLog = true;
+        _ = room.Leader.Replica.WriteAsync(Command.EncodeSet("lock"u8, "me"u8)).AsTask();
+        room.Tick(2);
+        Task<bool> later = Run(room, static keys => keys.PutDocument(Key(-1), Text(2), Expiry.Never));
+        room.Leader.HoldsOtherThreads = false;
+        room.Until("the index has caught up", () => !room.Leader.Store.Indexes.HoldWrites);
+        Assert.False(held.IsCompleted);
+        room.Leader.HoldsLog = false;
+
+        room.Answered([held, later]);
+        Assert.True(room.Leader.Store.TryGet(Key(-1), out ValueRef last));
+        Assert.Equal(Text(2), last.Document.ToArray());
     }
 
     [Fact]

@@ -29,6 +29,26 @@ public sealed class SharedRequestTests
         Assert.Equal(1, node.Leader!.Count);
     }
 
+    [Theory]
+    [InlineData("HSET doc:2 f v", 1)]
+    [InlineData("EVAL return 1 doc:2", 1)]
+    [InlineData("HSET lock owner me", 2)]
+    [InlineData("SET doc:lock me", 2)]
+    public async Task Only_other_writes_to_indexed_keys_share_a_request_that_may_wait_for_the_index(string other, int requests)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(Way.Follower);
+        node.Node.Shard.Status = node.Node.Shard.Status with { IndexedPrefixes = ["user:"u8.ToArray(), "doc:"u8.ToArray()] };
+        await TryTogetherAsync(node, [Pipeline("EVAL return 1 known")]); // the leader asks for a script's text only once
+        int before = node.Leader!.Count;
+        List<CommandOperation>[] pipelines = [Pipeline("INCR a", "HSET doc:1 f v"), Pipeline(other)];
+
+        await TryTogetherAsync(node, pipelines);
+
+        Assert.Equal(":1 :1", RepliesOf(pipelines[0]));
+        Assert.True(pipelines[1][0].IsDone);
+        Assert.Equal(requests, node.Leader.Count - before);
+    }
+
     [Fact]
     public async Task A_full_request_parts_no_pipeline()
     {
