@@ -23,6 +23,7 @@ using Gache.Redis.Search;
 using Gache.Redis.Sentinel;
 using Gache.Redis.Sessions;
 using Gache.Redis.Tracking;
+using Gache.Redis.Transactions;
 using Gache.Replication;
 using Gache.Replication.Node;
 
@@ -85,6 +86,7 @@ internal sealed class RedisHost : IDisposable
         began = NowMilliseconds;
         if (settings.IsJoinable) sessionIdBase = random.NextInt64(MaxSessionIdBase); // no other process has these ids
         (Queued, Running, Answers) = (NewBudget(), NewBudget(), NewBudget());
+        HeldScripts = new HeldScripts(Queued);
         (Flushes, UserChanges) = (new(Router, ManyLimits.MaxDeletions), new(Router, maxRunning: 1));
         Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         Runner = new CommandRunner(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, node.Commands);
@@ -149,6 +151,9 @@ internal sealed class RedisHost : IDisposable
 
     /// <summary>Limits the memory of commands that wait for their EXEC, and of watched keys.</summary>
     public ByteBudget Queued { get; }
+
+    /// <summary>Takes the memory of the scripts of transactions from <see cref="Queued"/>.</summary>
+    public HeldScripts HeldScripts { get; }
 
     /// <summary>Limits the memory that long pipelines, and commands with many arguments, need while they run.</summary>
     public ByteBudget Running { get; }

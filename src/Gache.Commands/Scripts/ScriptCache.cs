@@ -29,9 +29,6 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
     /// <summary>Their memory, in bytes.</summary>
     public long Bytes => budget.Taken;
 
-    /// <summary>The most memory that they may have, in bytes.</summary>
-    public long LimitBytes => budget.LimitBytes;
-
     /// <summary>Finds a script or a library by its hash, in upper or lower case. Returns null if it is not here.</summary>
     public Script? Find(ReadOnlySpan<byte> hash, bool isLibrary = false)
     {

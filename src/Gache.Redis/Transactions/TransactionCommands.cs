@@ -35,7 +35,8 @@ internal static class TransactionCommands
                     return;
                 }
 
-                session.Queue = new CommandQueue(session.Host.Queued, session.Host.Settings.MaxCommandBytes, session.Database);
+                RedisHost host = session.Host;
+                session.Queue = new CommandQueue(host.Queued, host.HeldScripts, host.Settings.MaxCommandBytes, session.Database);
                 reply.Ok();
             },
         },
@@ -211,9 +212,10 @@ internal static class TransactionCommands
 
 /// <summary>The commands of a transaction that was not carried out yet.</summary>
 /// <param name="budget">Limits the memory of all large transactions together (P10).</param>
+/// <param name="scripts">Counts the memory of their compiled scripts.</param>
 /// <param name="maxBytes">The most bytes of the commands.</param>
 /// <param name="database">The database of the connection.</param>
-internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database) : IDisposable
+internal sealed class CommandQueue(ByteBudget budget, HeldScripts scripts, int maxBytes, int database) : IDisposable
 {
     /// <summary>A transaction that is larger than this takes its memory from the budget.</summary>
     public const int SmallBytes = 16 * 1024;
@@ -221,12 +223,16 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
     private const int CommandBytes = 72; // what a command takes beside its own bytes
     private const int ArgumentBytes = 8;
 
+    private static readonly RespError NoMemory =
+        new(ErrorKind.Overloaded, "TRYAGAIN too many large transactions are waiting for EXEC on this node");
+
     private static readonly CommandRow ReadingScript = CommandTable.Find("EVAL_RO"u8)!;
     private static readonly ReadOnlyMemory<byte>[] ScriptOfOneCommand =
         ["EVAL_RO"u8.ToArray(), "return redis.pcall(unpack(ARGV))"u8.ToArray(), "0"u8.ToArray()];
 
     private readonly List<Invocation> calls = [];
     private readonly BudgetShare share = new(budget);
+    private HashSet<Script>? heldScripts;
     private long heldBytes;
 
     /// <summary>The bytes of the commands.</summary>
@@ -262,7 +268,8 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
             return new(ErrorKind.Unsupported, $"ERR {command.Name} is not supported inside MULTI");
 
         Bytes += args.Length;
-        if (Reserve(args.Length + CommandBytes + ((long)args.Count * ArgumentBytes)) is { } error) return error;
+        if (Count(args.Length + CommandBytes + ((long)args.Count * ArgumentBytes)) is { } tooLarge) return tooLarge;
+        if (heldBytes > SmallBytes && !share.TryGrow(heldBytes - share.Bytes)) return NoMemory;
         calls.Add(invocation with { Args = args.Keep() });
         if (command.Has(SelectsDatabase) && CommandErrors.OfDatabase(args.Span(1), out int chosen) is null) Database = chosen;
         Needs |= command.IsScriptInTransaction ? Rights.Read : command.NeedsWith(args);
@@ -276,8 +283,6 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
     {
         // The node's cache may be too small for these scripts. Each call would then hold a compiled copy of its own (P10).
         Dictionary<ScriptArgument, Dictionary<ReadOnlyMemory<byte>, Script>>? found = null;
-        HashSet<Script>? held = null;
-        long unreservedBytes = -session.Host.Scripts.LimitBytes; // the cache has a budget of its own
         for (int i = 0; i < calls.Count; i++)
         {
             Invocation call = AtShard(calls[i], session.Host.Settings.Renamed);
@@ -287,9 +292,7 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
             Script script = known.GetValueOrDefault(call.Args[1]) ?? await ScriptLookup.FindAsync(session, call).ConfigureAwait(false);
             if (script != Script.Missing) known[call.Args[1]] = script; // a later EVAL may bring a missing one
             if (script.Error is { IsTemporary: true } error) return error;
-            if ((held ??= []).Add(script)) unreservedBytes += script.Bytes;
-            if (unreservedBytes > 0 && Reserve(unreservedBytes) is { } noMemory) return noMemory;
-            unreservedBytes = Math.Min(unreservedBytes, 0);
+            if (Hold(script) is { } noMemory) return noMemory;
             calls[i] = calls[i] with { Script = script };
         }
 
@@ -297,10 +300,26 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
     }
 
     /// <inheritdoc/>
-    public void Dispose() => share.Dispose();
+    public void Dispose()
+    {
+        share.Dispose();
+        if (heldScripts is null) return;
+        foreach (Script script in heldScripts) scripts.Release(script);
+        heldScripts = null;
+    }
 
-    /// <summary>Counts more memory. Returns the error if the transaction may not hold it; else null.</summary>
-    private RespError? Reserve(long bytes)
+    /// <summary>Reserves the memory of a script, once. Returns the error if the transaction may not hold it; else null.</summary>
+    private RespError? Hold(Script script)
+    {
+        if ((heldScripts ??= []).Contains(script)) return null;
+        if (Count(script.Bytes) is { } tooLarge) return tooLarge;
+        if (!scripts.TryHold(script)) return NoMemory;
+        heldScripts.Add(script);
+        return null;
+    }
+
+    /// <summary>Counts more memory. Returns the error if the transaction is too large even for an idle node; else null.</summary>
+    private RespError? Count(long bytes)
     {
         heldBytes += bytes;
         if (Bytes > maxBytes || heldBytes > budget.LimitBytes - (budget.LimitBytes / WatchedKeys.ShareOfBudget))
@@ -310,9 +329,6 @@ internal sealed class CommandQueue(ByteBudget budget, int maxBytes, int database
                 "ERR the transaction is too large. "
                 + $"The limit is {maxBytes} bytes (less if it has many short commands) {RedisErrors.ByMemory}");
         }
-
-        if (heldBytes > SmallBytes && !share.TryGrow(heldBytes - share.Bytes))
-            return new(ErrorKind.Overloaded, "TRYAGAIN too many large transactions are waiting for EXEC on this node");
 
         return null;
     }

@@ -40,6 +40,37 @@ public sealed class LargeRequestsTests
         Assert.Equal($"[:{string.Join(" :", calls)}]", await client.AskAsync("EXEC"));
     }
 
+    [Fact]
+    public async Task Concurrent_transactions_with_many_scripts_do_not_exhaust_the_heap()
+    {
+        await using var shard = Shard.NotStarted(1, "--request-timeout", "60s");
+        shard.First.Start("env", Heap);
+        await shard.First.ReadyAsync();
+        using RespClient loader = await RespClient.OpenAsync(shard.First.Port);
+        string body = string.Concat(Enumerable.Repeat("a=a+a ", 660));
+        List<string> calls = [];
+        for (int i = 0; i < 600; i++)
+            calls.Add($"EVALSHA {(await loader.AskAsync("SCRIPT", "LOAD", $"do return {i} end local a=1 {body}")).Trim('"')} 0");
+
+        RespClient[] clients = await Task.WhenAll(Enumerable.Range(0, 96).Select(_ => RespClient.OpenAsync(shard.First.Port)));
+        try
+        {
+            var random = new Random(1);
+            foreach (RespClient client in clients) await client.AskLinesAsync(["MULTI", .. random.GetItems<string>([.. calls], 150)]);
+            string[] replies = await Task.WhenAll(clients.Select(static client => client.AskAsync("EXEC")));
+            Assert.All(replies, static reply => Assert.Matches(@"^(\[:\d|-TRYAGAIN)", reply));
+        }
+        finally
+        {
+            foreach (RespClient client in clients) client.Dispose();
+        }
+
+        // The refused transactions have returned their memory.
+        await loader.AskLinesAsync(["MULTI", .. calls[..60]]);
+        Assert.Equal($"[:{string.Join(" :", Enumerable.Range(0, 60))}]", await loader.AskAsync("EXEC"));
+        Assert.DoesNotContain(Faults, shard.First.Process.Log.Contains);
+    }
+
     [Fact(DisableParallelization = true)] // beside other tests, a collection of garbage may stop a leader for seconds
     public Task Random_large_commands_scripts_and_transactions_end_no_node_and_cause_no_election() =>
         StallMeter.RoundWithDiskAsync(ElectionTimeout, static async () =>
