@@ -61,6 +61,9 @@ public readonly ref struct ValueRef
     /// <summary>True if key and value together are longer than 2 KiB. The value then has memory of its own and can be pinned instead of copied.</summary>
     public bool IsLarge => large != 0;
 
+    /// <summary>True if the value may leave memory, and so does not count against the store's limit.</summary>
+    public bool MayLeaveMemory => IsLarge && new LargeBytes(large).CountedLength < stored.Length;
+
     /// <summary>Pins a large value, so that it can be sent while the store changes.</summary>
     /// <returns>The pinned value. The caller must release it once, on any thread.</returns>
     public LargeValue Pin()

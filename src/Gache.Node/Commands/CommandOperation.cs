@@ -121,6 +121,15 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         End(new ShardResult(ShardResultKind.Read, new(null, read.Revision, read.IsFound), read.Value) { Collection = read.Collection });
     }
 
+    /// <summary>Copies a value of <c>--overflow</c> out of the store. A slow client must not keep a backlog in memory (P10).</summary>
+    public void CopyIfListed()
+    {
+        if (!held.MayLeaveMemory) return;
+        Result = Result with { Value = Result.Value.ToArray() };
+        held.Dispose();
+        held = default;
+    }
+
     /// <summary>Writes the reply of an operation that has no <see cref="Error"/>.</summary>
     public void WriteReply(RespWriter reply)
     {

@@ -361,6 +361,7 @@ internal sealed class CommandRun(RedisHost host) : IDisposable
     private void HoldReplies(List<CommandOperation> open)
     {
         ReleaseCopies();
+        foreach (CommandOperation operation in open) operation.CopyIfListed();
         long held = HeldBytes();
         if (session.ReplyMemory.Bytes > held) session.ReplyMemory.Become(held);
         if (held <= host.FlushAt || session.TryReserve(held)) return;

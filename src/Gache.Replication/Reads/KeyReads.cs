@@ -175,7 +175,7 @@ public sealed class KeyReads
         if (value.IsLarge)
         {
             LargeValue large = value.Pin();
-            return new ReadAnswer(true, value.Revision, large.Memory, large, expiresIn);
+            return new ReadAnswer(true, value.Revision, large.Memory, large, expiresIn) { MayLeaveMemory = value.MayLeaveMemory };
         }
 
         return new ReadAnswer(true, value.Revision, Copy(value.Bytes), null, expiresIn);

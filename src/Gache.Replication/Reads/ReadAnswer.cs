@@ -71,6 +71,9 @@ public readonly struct ReadAnswer : IDisposable, IEquatable<ReadAnswer>
         init => (kind, count) = value.GetValueOrDefault();
     }
 
+    /// <summary>True if the value may leave the store's memory. Holding it then takes memory from other keys.</summary>
+    public bool MayLeaveMemory { get; init; }
+
     /// <summary>True if <see cref="Dispose"/> does something.</summary>
     public bool MustDispose => owner is not null;
 

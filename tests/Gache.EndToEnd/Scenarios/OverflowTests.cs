@@ -60,13 +60,43 @@ public sealed class OverflowTests
         await DrainAsync(node);
     }
 
+    [Fact]
+    public async Task Workers_that_stop_reading_their_jobs_take_no_memory_from_sessions()
+    {
+        const int Workers = 40, JobsOfWorker = 30;
+        await using Shard shard = await Shard.StartAsync(1, [.. Small, "--overflow", "queue:"]);
+        await HasListAsync(shard.First);
+        using RespClient client = await RespClient.OpenAsync(shard.First.Port);
+        string job = new('j', 500_000);
+        for (int i = 0; i < 4 * JobsOfWorker; i++) Assert.Equal("OK", await client.AskAsync("SET", $"queue:{i}", job));
+
+        List<RespClient> workers = [];
+        try
+        {
+            for (int worker = 0; worker < Workers; worker++)
+            {
+                workers.Add(await RespClient.OpenAsync(shard.First.Port));
+                IEnumerable<int> numbers = Enumerable.Range(worker % 4 * JobsOfWorker, JobsOfWorker);
+                await workers[^1].SendAllAsync([.. numbers.Select(static i => RespClient.Encode("GET", $"queue:{i}"))]);
+                Assert.True(await workers[^1].ReadAsync() == $"\"{job}\"", "the first job is wrong");
+                Assert.Equal("OK", await client.AskAsync("SET", $"session:{worker}", "ann"));
+            }
+        }
+        finally
+        {
+            workers.ForEach(static worker => worker.Dispose());
+        }
+    }
+
+    private static Task HasListAsync(Node node) => Wait.UntilAsync("the log has the list", async () =>
+    {
+        Answer head = await node.Client.SendAsync(HttpMethod.Head, $"{node.Url}/backup");
+        return Convert.FromBase64String(head.Headers.GetValueOrDefault("Gache-Settings", "")).AsSpan().IndexOf("queue:"u8) >= 0;
+    });
+
     private static async Task FillAsync(Node node)
     {
-        await Wait.UntilAsync("the log has the list", async () =>
-        {
-            Answer head = await node.Client.SendAsync(HttpMethod.Head, $"{node.Url}/backup");
-            return Convert.FromBase64String(head.Headers.GetValueOrDefault("Gache-Settings", "")).AsSpan().IndexOf("queue:"u8) >= 0;
-        });
+        await HasListAsync(node);
         using var producer = new RedisCaller(node);
         Assert.True(await producer.TryConnectAsync());
         for (int first = 0; first < Jobs; first += Batch)
