@@ -19,6 +19,12 @@ public readonly record struct BacklogChange(long GrowthBytes, bool AddsItems, bo
     /// <summary>True if their lists have more items afterwards, taken together. A worker only moves or removes such items.</summary>
     public bool Pushes { get; init; }
 
+    /// <summary>The net growth of the large values that may leave memory. It is a part of <see cref="GrowthBytes"/>.</summary>
+    public long OverflowBytes { get; init; }
+
+    /// <summary>The growth that meets the memory limit. A large value that goes frees no memory for small ones.</summary>
+    public long CountedBytes => GrowthBytes - Math.Min(0, OverflowBytes);
+
     /// <summary>The share of the memory limit up to which the command may run, in percent.</summary>
     /// <remarks>
     /// Workers write, too: they register, take locks and store results. No sign is proof, because a producer may trim a stream of

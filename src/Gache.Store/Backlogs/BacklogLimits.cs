@@ -1,6 +1,7 @@
 using Gache.Store.Commands;
 using Gache.Store.Effects;
 using Gache.Store.Eviction;
+using Gache.Store.Overflow;
 using Gache.Store.Transactions;
 
 namespace Gache.Store.Backlogs;
@@ -15,9 +16,9 @@ public readonly record struct BacklogLimits(CacheKeys Keys, long UsedBytes, long
 {
     /// <summary>Returns <see cref="CommandEnd.Done"/> if a change is allowed, or else why it is refused.</summary>
     public CommandEnd Check(BacklogChange change) =>
-        change.GrowthBytes <= 0 ? CommandEnd.Done
-        : UsedBytes + change.GrowthBytes > LimitBytes / 100 * change.LimitPercent ? CommandEnd.NoBacklogMemory
-        : IsDiskShort && !change.IsOfWorker ? CommandEnd.NoBacklogDisk
+        change.CountedBytes <= 0 ? CommandEnd.Done
+        : UsedBytes + change.CountedBytes > LimitBytes / 100 * change.LimitPercent ? CommandEnd.NoBacklogMemory
+        : IsDiskShort && change.GrowthBytes > 0 && !change.IsOfWorker ? CommandEnd.NoBacklogDisk
         : CommandEnd.Done;
 
     /// <summary>Returns what a plain write or an HTTP transaction would do to the listed keys; null if it stores none of them.</summary>
@@ -30,18 +31,28 @@ public readonly record struct BacklogLimits(CacheKeys Keys, long UsedBytes, long
         if (view.Kind == CommandKind.Txn) return TxnView.TryParse(view.Value, out TxnView txn) ? ChangeOf(txn, store) : null;
         if (!view.Kind.IsOfKey() || !Keys.Contains(view.Key)) return null;
         bool hasExpiry = !view.Options.IsEmpty && WriteOptionsView.TryParse(view.Options, out WriteOptionsView options) && options.Ttl > 0;
-        long growthBytes = view.Kind == CommandKind.Touch ? 0 : GrowthOf(view.Key, view.Value.Length, store);
-        return new BacklogChange(growthBytes, AddsItems: false, hasExpiry, Removes: false);
+        var change = new BacklogChange(GrowthBytes: 0, AddsItems: false, hasExpiry, Removes: false);
+        return view.Kind == CommandKind.Touch ? change : Add(change, view.Key, view.Value.Length, store);
     }
 
-    private static long GrowthOf(ReadOnlySpan<byte> key, int valueBytes, KeyValueStore store) =>
-        KeyMemory.OfKey(key.Length, valueBytes, expires: false) - store.MemoryOf(key);
+    /// <summary>Adds the write of a key to a change. The length of the value is null for a removal.</summary>
+    private static BacklogChange Add(BacklogChange change, ReadOnlySpan<byte> key, int? valueBytes, KeyValueStore store)
+    {
+        long newBytes = valueBytes is { } length ? KeyMemory.OfKey(key.Length, length, expires: false) : 0;
+        int oldOverflowBytes = store.TryGet(key, out ValueRef old) && old.MayLeaveMemory ? old.Value.Length : 0;
+        return change with
+        {
+            GrowthBytes = change.GrowthBytes + newBytes - store.MemoryOf(key),
+            OverflowBytes = change.OverflowBytes + ColdValues.BytesThatMayLeave(valueBytes ?? 0) - oldOverflowBytes,
+            Removes = change.Removes || valueBytes is null,
+        };
+    }
 
     /// <summary>Either branch may run, so the one that grows more counts.</summary>
     private BacklogChange? ChangeOf(in TxnView txn, KeyValueStore store)
     {
         (BacklogChange? then, BacklogChange? otherwise) = (ChangeOf(txn, txn.Then, store), ChangeOf(txn, txn.Else, store));
-        return then is null || otherwise?.GrowthBytes > then.Value.GrowthBytes ? otherwise : then;
+        return then is null || otherwise?.CountedBytes > then.Value.CountedBytes ? otherwise : then;
     }
 
     private BacklogChange? ChangeOf(in TxnView txn, TxnOperationAt[] branch, KeyValueStore store)
@@ -51,10 +62,8 @@ public readonly record struct BacklogLimits(CacheKeys Keys, long UsedBytes, long
         {
             ReadOnlySpan<byte> key = txn.KeyOf(operation);
             if (operation.Kind is TxnOperationKind.Get or TxnOperationKind.Touch || !Keys.Contains(key)) continue;
-            bool removes = operation.Kind == TxnOperationKind.Delete;
-            BacklogChange before = change ?? default;
-            long growthBytes = before.GrowthBytes + (removes ? -store.MemoryOf(key) : GrowthOf(key, operation.ValueLength, store));
-            change = new BacklogChange(growthBytes, AddsItems: false, before.HasExpiry || operation.Ttl > 0, before.Removes || removes);
+            BacklogChange before = (change ?? default) with { HasExpiry = change?.HasExpiry is true || operation.Ttl > 0 };
+            change = Add(before, key, operation.Kind == TxnOperationKind.Delete ? null : operation.ValueLength, store);
         }
 
         return change;

@@ -1,14 +1,20 @@
+using System.Runtime.CompilerServices;
 using Gache.Store.Backlogs;
 using Gache.Store.Blocks;
 using Gache.Store.Items;
+using Gache.Store.Overflow;
+using Gache.Store.Slots;
 
 namespace Gache.Store.Effects;
 
 /// <summary>The limits of writes to the keys of <c>--overflow</c>.</summary>
 public sealed partial class Rehearsal
 {
+    /// <summary>So many items of a dropped collection tell which share of it was in large values.</summary>
+    private const int MaxSampledItems = 64;
+
     private (long Bytes, long Items, long ListItems) listed; // the growth of the listed keys, by the present command
-    private long unlistedBytes; // the growth of all other keys
+    private long overflowBytes; // the part of that in values that may leave memory
     private bool isOfWorker; // the present command moves or claims items, as only a worker does
     private bool removes;
 
@@ -16,20 +22,45 @@ public sealed partial class Rehearsal
     public BacklogLimits? Backlog { get; set; }
 
     /// <summary>Returns true if the large values of a key may leave memory. The log must then have each of them whole.</summary>
-    private bool MayBeCold(ReadOnlyMemory<byte> key) => Store.Cold.Keys?.Contains(key.Span) is true;
+    private bool MayBeCold(ReadOnlySpan<byte> key) => Store.Cold.Keys?.Contains(key) is true;
 
     /// <summary>Notes the record that a key has before the present command changes it.</summary>
     private void NoteListed(int slot, ReadOnlySpan<byte> key)
     {
-        if (Backlog is not { } limits || !table.Blocks.TryFind(slot, key, out BlockRecord old)) return;
-        if (limits.Keys.Contains(key)) CountListed(slot, old, sign: -1);
-        else unlistedBytes -= KeyMemory.Of(table, slot, old);
+        if (Backlog is not { } limits || !limits.Keys.Contains(key)) return;
+        if (table.Blocks.TryFind(slot, key, out BlockRecord old)) CountListed(slot, old, sign: -1);
+    }
+
+    /// <summary>Notes that an item of a key has changed its length. A missing one has the length 0.</summary>
+    private void NoteOverflow(ReadOnlySpan<byte> key, int oldLength, int newLength)
+    {
+        int bytes = ColdValues.BytesThatMayLeave(newLength) - ColdValues.BytesThatMayLeave(oldLength);
+        if (bytes != 0 && MayBeCold(key)) overflowBytes += bytes;
+    }
+
+    /// <summary>Notes the large values of a key's collection that is dropped. For one with many items, this is an estimate.</summary>
+    [SkipLocalsInit]
+    private void NoteDroppedOverflow(int slot, ReadOnlySpan<byte> key, in CollectionHead head)
+    {
+        if (head.IsCompact || head.Bytes <= BlockRecord.InlineBytesMax || !MayBeCold(key)) return;
+        Span<byte> prefix = ItemKeys.Prefix(head.Id, stackalloc byte[ItemKeys.MaxPrefixBytes]);
+        Unsafe.SkipInit(out BlockCursor cursor);
+        cursor.SeekFrom(table.Blocks, Trees.ItemsOf(slot), prefix);
+        (long sampledBytes, long largeBytes) = (0, 0);
+        for (int left = MaxSampledItems; left > 0 && cursor.IsAtPrefix(prefix); left--, cursor.MoveNext())
+        {
+            sampledBytes += CollectionHead.BytesOfItem(cursor.Record.Key.Length, cursor.Record.ValueLength);
+            largeBytes += ColdValues.BytesThatMayLeave(cursor.Record.ValueLength);
+        }
+
+        if (largeBytes > 0) overflowBytes -= (long)(largeBytes * (head.Bytes / (double)sampledBytes));
     }
 
     private void CountListed(int slot, BlockRecord record, int sign)
     {
         CollectionSize size = record.IsHead ? CollectionHead.Parse(record.Value).Size : new StoredBytes(record).Size(out _);
         listed.Bytes += sign * KeyMemory.Of(table, slot, record);
+        if (!record.IsHead && MayBeCold(record.Key)) overflowBytes += sign * ColdValues.BytesThatMayLeave(record.ValueLength);
         if (size is { Kind: ValueKind.List or ValueKind.SortedSet or ValueKind.Stream } jobs) listed.Items += sign * jobs.Count;
         if (size is { Kind: ValueKind.List } list) listed.ListItems += sign * list.Count;
     }
@@ -41,15 +72,9 @@ public sealed partial class Rehearsal
         (bool hasExpiry, bool isListed) = (false, false);
         foreach ((ReadOnlyMemory<byte> key, ChangedKey changedKey) in changed)
         {
-            bool exists = table.Blocks.TryFind(changedKey.Slot, key.Span, out BlockRecord now);
-            if (!limits.Keys.Contains(key.Span))
-            {
-                if (exists) unlistedBytes += KeyMemory.Of(table, changedKey.Slot, now);
-                continue;
-            }
-
+            if (!limits.Keys.Contains(key.Span)) continue;
             isListed = true;
-            if (!exists) continue;
+            if (!table.Blocks.TryFind(changedKey.Slot, key.Span, out BlockRecord now)) continue;
             CountListed(changedKey.Slot, now, sign: 1);
             hasExpiry |= now.Expires;
         }
@@ -60,18 +85,9 @@ public sealed partial class Rehearsal
         var change = new BacklogChange(Math.Min(listed.Bytes, growth), listed.Items > 0, hasExpiry, removes)
         {
             Pushes = listed.ListItems > 0,
+            OverflowBytes = overflowBytes,
         };
         if (!isOfWorker && limits.Check(change) is not CommandEnd.Done and var refusal) Refuse(refusal);
         return limits.HasDiskReserve && (isOfWorker || change.IsOfWorker || growth <= 0);
-    }
-
-    /// <summary>Returns the growth of the memory that counts against the limit. Call this after <see cref="AdmitToBacklog"/>.</summary>
-    /// <remarks>The large values of listed keys do not count. So a job that moves to another key needs memory, and frees none.</remarks>
-    private long CountedGrowth()
-    {
-        if (listed.Bytes >= 0 || unlistedBytes <= BlockRecord.InlineBytesMax) return growth;
-        long maxUncountedBytes = 0;
-        foreach (ChangedKey key in changed.Values) maxUncountedBytes += Store.Cold.ListedBytesOf(key.Slot);
-        return Math.Max(growth, Math.Min(unlistedBytes, growth + maxUncountedBytes));
     }
 }

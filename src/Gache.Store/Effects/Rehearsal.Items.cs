@@ -78,7 +78,7 @@ public sealed partial class Rehearsal
 
         // Items that enter or leave the list of --overflow are written anew. So they count for the memory at once.
         bool isSame = source.Span.SequenceEqual(target.Span);
-        bool takesItems = isSame || (removesSource && slot == from.Slot && MayBeCold(source) == MayBeCold(target));
+        bool takesItems = isSame || (removesSource && slot == from.Slot && MayBeCold(source.Span) == MayBeCold(target.Span));
         if (takesItems && !Planted.Is(PlantedFault.RenamedHeadDropped))
         {
             Close(source);
@@ -140,6 +140,7 @@ public sealed partial class Rehearsal
         Spend(old is null ? WorkOfChange / 2 : WorkOfKeptByte * old.Value.Length); // a new record costs more than a replaced one
         long added = old is { } replaced ? value.Length - replaced.ValueLength : CollectionHead.BytesOfItem(key.Length, value.Length);
         if (old is { Expires: true }) growth -= DueFields.BytesOf(key.Length);
+        NoteOverflow(collection.Key.Span, old?.ValueLength ?? 0, value.Length);
         table.Set(ref path, key, ItemKeys.Revision, effects.Written[^value.Length..]); // the value may have been in the store
         Note(collection, old is null ? 1 : 0, added);
         stores = true;
@@ -201,6 +202,7 @@ public sealed partial class Rehearsal
                 BlockRecord old = cursor.Path.Leaf[cursor.Path.IndexAt(0) + i];
                 Spend(WorkOfKeptByte * old.LengthWithKey);
                 Note(collection, -1, -CollectionHead.BytesOfItem(old.Key.Length, old.ValueLength));
+                NoteOverflow(collection.Key.Span, old.ValueLength, newLength: 0);
             }
 
             undo.KeepRange(in cursor.Path, range);
@@ -270,7 +272,10 @@ public sealed partial class Rehearsal
     /// <summary>Lets apply drop the items of a head. They stay in the table until then, so no command reuses their id.</summary>
     private void Drop(int slot, BlockRecord record)
     {
-        if (record.IsHead && !IsRefused) Drop(slot, CollectionHead.Parse(record.Value));
+        if (!record.IsHead || IsRefused) return;
+        var head = CollectionHead.Parse(record.Value);
+        NoteDroppedOverflow(slot, record.Key, head);
+        Drop(slot, head);
     }
 
     private void Drop(int slot, in CollectionHead head)

@@ -120,7 +120,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         (before, writtenBytes, growth, stores, reserveShare) = ((undo.Count, effects.Length, changes), 0, 0, false, 0);
         (hasPadding, mayFillGroup) = (false, IsLarge && EntryBytes == EffectsEntry.EmptyBytes && parts.Count == 0);
         (unloggedBytes, hasCopiedValues, HasRenamedAcrossSlots) = (0, false, false);
-        (listed, unlistedBytes, isOfWorker, removes) = (default, 0, false, false);
+        (listed, overflowBytes, isOfWorker, removes) = (default, 0, false, false);
     }
 
     /// <inheritdoc/>
@@ -274,7 +274,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (Store.FeatureLevel < FeatureLevels.Sixth || !PackedValue.HasMagic(value)) return null;
         if (!TryFind(slot, key, out BlockRecord old) || old.IsHead) return null;
         bool isLarge = Math.Max(old.ValueLength, value.Length) > BlockRecord.InlineBytesMax;
-        return isLarge && MayBeCold(key) ? null : ValueSplice.Between(old.Value, value);
+        return isLarge && MayBeCold(key.Span) ? null : ValueSplice.Between(old.Value, value);
     }
 
     /// <summary>Keeps the old record if the command changes it for the first time. Returns false if the command is refused.</summary>
@@ -350,7 +350,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         WriteMessages();
         if (mayFillGroup && EntryBytes + reservedBytes > MaxEntryBytes / 2) EndPart(); // the last entry needs space for the receipt
         bool usesDiskReserve = Backlog is { } backlog && !IsRefused && AdmitToBacklog(backlog);
-        growth = CountedGrowth();
+        growth -= Math.Min(0, overflowBytes); // those values did not count, so their removal frees no memory
         if (growth > Math.Max(MaxGrowthBytes, MaxEntryBytes) && mayFillGroup) Refuse(CommandEnd.NoSpace);
         bool fits = growth == 0 ? HasDiskSpace : growth < 0 || UsedReserve < reserveShare; // the holder of a lock can always renew it
         if (stores && !HasSpace && !fits && !usesDiskReserve) Refuse(CommandEnd.NoSpace);

@@ -117,6 +117,9 @@ public sealed unsafe class ColdValues
     /// <summary>Returns the part of <see cref="ListedBytes"/> in a slot.</summary>
     public long ListedBytesOf(int slot) => listedBytesOfSlots?[slot] ?? 0;
 
+    /// <summary>Returns the bytes of a listed value with this length that may leave memory: all or none.</summary>
+    internal static int BytesThatMayLeave(int length) => length > BlockRecord.InlineBytesMax ? length : 0;
+
     /// <summary>Takes the list that is in force. Stubs that exist keep this object on.</summary>
     internal void Follow(bool isOn, CacheKeys? keys)
     {
@@ -134,7 +137,7 @@ public sealed unsafe class ColdValues
     internal LargeBytes Wrap(LargeBytes body, ValuePlace? place)
     {
         bool isOfUser = Trees.IsOfItems(body.Tree) || (Trees.IsOfKeys(body.Tree) && Databases.Of(body.Key) != Databases.None);
-        if (!IsOn || !isOfUser || body.Length <= BlockRecord.InlineBytesMax) return body;
+        if (!IsOn || !isOfUser || BytesThatMayLeave(body.Length) == 0) return body;
         if (stubs++ == 0) handle = new GCHandle<ColdValues>(this);
         LargeBytes value = body.AllocateStub(ledger);
         ValueStub* stub = value.Stub;
