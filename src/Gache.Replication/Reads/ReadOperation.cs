@@ -64,7 +64,7 @@ internal sealed class ReadOperation : RoundOperation, IValueTaskSource<ReadAnswe
         if (value.IsLarge)
         {
             large = value.Pin();
-            answer = new ReadAnswer(true, value.Revision, large.Memory, this, expiresIn);
+            answer = new ReadAnswer(true, value.Revision, large.Memory, this, expiresIn) { MayLeaveMemory = value.MayLeaveMemory };
             return;
         }
 

@@ -1,4 +1,7 @@
 using System.Globalization;
+using System.Net;
+using System.Net.Sockets;
+using System.Text;
 using Gache.EndToEnd.Harness;
 
 namespace Gache.EndToEnd.Scenarios;
@@ -85,6 +88,36 @@ public sealed class OverflowTests
         finally
         {
             workers.ForEach(static worker => worker.Dispose());
+        }
+    }
+
+    [Fact]
+    public async Task Downloads_of_jobs_that_stand_still_take_no_memory_from_sessions()
+    {
+        const int Downloads = 8;
+        await using Shard shard = await Shard.StartAsync(1, [.. Small, "--overflow", "queue:", "--max-value", "4MiB"]);
+        Node node = shard.First;
+        await HasListAsync(node);
+        for (int i = 0; i < Downloads; i++)
+            Assert.Equal(200, (await node.Client.SendAsync(HttpMethod.Post, node.Key($"queue:{i}"), new byte[4 << 20])).Status);
+
+        TcpClient[] clients = [.. Enumerable.Range(0, Downloads).Select(static _ => new TcpClient { ReceiveBufferSize = 4_096 })];
+        try
+        {
+            CancellationToken cancel = TestContext.Current.CancellationToken;
+            for (int i = 0; i < Downloads; i++)
+            {
+                await clients[i].ConnectAsync(IPAddress.Loopback, node.Port, cancel);
+                await clients[i].GetStream().WriteAsync(Encoding.ASCII.GetBytes($"GET /key/queue:{i} HTTP/1.0\r\n\r\n"), cancel);
+                byte[] start = new byte["HTTP/1.1 200".Length];
+                await clients[i].GetStream().ReadExactlyAsync(start, cancel);
+                Assert.EndsWith(" 200", Encoding.ASCII.GetString(start), StringComparison.Ordinal);
+                Assert.Equal(200, (await node.Client.SendAsync(HttpMethod.Post, node.Key($"session:{i}"), [1])).Status);
+            }
+        }
+        finally
+        {
+            foreach (TcpClient client in clients) client.Dispose();
         }
     }
 

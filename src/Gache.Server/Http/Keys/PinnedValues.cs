@@ -6,16 +6,26 @@ using Gache.Server.Hosting.Clients;
 namespace Gache.Server.Http.Keys;
 
 /// <summary>Sends large values from the store's own memory. A write cannot free such a value until its last client has it (P10).</summary>
-/// <param name="answers">The values may take as much as this budget before slow clients are cut off. They are not taken from it.</param>
+/// <param name="answers">The values may take as much as this budget before slow clients are cut off. Only copies take from it.</param>
 /// <param name="clients">Cuts them off.</param>
 internal sealed class PinnedValues(ByteBudget answers, SlowClients clients)
 {
     private readonly Dictionary<(ulong Revision, int Length), int> readers = []; // also the lock
     private long bytes;
 
-    /// <summary>Sends the value as the body of an answer.</summary>
+    /// <summary>Sends the value as the body of an answer. Disposes the answer.</summary>
     public async Task SendAsync(HttpContext context, ReadAnswer answer)
     {
+        // A value of --overflow would take the store's memory from other keys while it is pinned.
+        using var share = new BudgetShare(answers);
+        if (answer.MayLeaveMemory && share.TryGrow(answer.Value.Length))
+        {
+            byte[] copy;
+            using (answer) copy = answer.Value.ToArray();
+            await clients.SendAsync(context, copy, answers).ConfigureAwait(false);
+            return;
+        }
+
         (ulong, int) value = (answer.Revision, answer.Value.Length);
         try
         {
@@ -25,6 +35,7 @@ internal sealed class PinnedValues(ByteBudget answers, SlowClients clients)
         finally
         {
             Count(value, -1);
+            answer.Dispose();
         }
     }
 

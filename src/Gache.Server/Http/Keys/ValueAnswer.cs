@@ -42,7 +42,7 @@ internal static class ValueAnswer
     private static async Task SendSlicesAsync(HttpContext context, ReadAnswer answer, PinnedValues pinned)
     {
         long began = RequestTime.Now;
-        using (answer) await pinned.SendAsync(context, answer).ConfigureAwait(false);
+        await pinned.SendAsync(context, answer).ConfigureAwait(false);
         RequestTime.Note(context, RequestTime.Spent.ByClient, began);
     }
 }
