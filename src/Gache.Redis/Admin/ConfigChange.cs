@@ -146,7 +146,7 @@ internal sealed class ConfigChange(RedisSession session)
 
         if (await exchange.Overflow.WhyNotAsync(changes).ConfigureAwait(false) is { } needed)
         {
-            reply.Error(Failed("overflow", $"{needed}. Let the workers drain the queues before you shorten the list"));
+            reply.Error(Failed("overflow", $"{needed}. Keep each present prefix in the list until the workers have drained the queues"));
             return;
         }
 

@@ -39,7 +39,9 @@ internal sealed record RefusalKind(string Label, string Remedy, params ErrorKind
             "the node has too many subscriptions or patterns. After OOM, reduce their number, or give the node more memory. "
             + "After ERR, use patterns that differ before their first wildcard",
             ErrorKind.TooManySubscriptions),
-        new("memory-full", "the memory limit is reached. Delete keys, give them a TTL, allow eviction with --evict, or raise --max-memory",
+        new("memory-full",
+            "the memory limit is reached, or the lower one of indexed keys or of --overflow; /readyz shows which. "
+            + "Delete keys, give them a TTL, allow eviction with --evict, or raise --max-memory",
             ErrorKind.MemoryFull),
         new("disk-full",
             "a disk in the shard is nearly full. /readyz shows which node is affected; free some space on that node", ErrorKind.DiskFull),

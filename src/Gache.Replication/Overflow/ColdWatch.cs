@@ -33,7 +33,8 @@ internal sealed class ColdWatch
     /// <summary>Returns the end of a node that needs a value that cannot be read.</summary>
     public static NodeEnd EndOf(ColdValueException failure) => new(
         NodeEndReason.DiskFailed,
-        $"{failure.Message}. Check the disk, then start the node again: it recovers from its older files or from the other members");
+        $"{failure.Message}. Check the disk, then start the node again: it recovers from its older files or from the other members. "
+        + "If the start fails with a read error, replace the node");
 
     /// <summary>Gives a store this node's limit and option. It needs them already while it loads a snapshot.</summary>
     public static void Follow(KeyValueStore store, long limitBytes, LiveSettings? settings, RaftCore core)

@@ -70,7 +70,7 @@ public sealed class CacheKeys
     {
         string[] items = [.. texts.Where(static item => !item.Replace('_', '-').Equals(VolatileLru, StringComparison.OrdinalIgnoreCase))];
         (int Database, string Prefix)[] parts = [.. items.Select(Split).Distinct()];
-        error = texts.Count == 0 || parts.Length > MaxPrefixes ? $"give 1 to {MaxPrefixes} prefixes or databases, as in cache:,db2"
+        error = texts.Count == 0 || parts.Length > MaxPrefixes ? $"give 1 to {MaxPrefixes} prefixes or databases, as in app:,db2, or none"
             : items.Select(ErrorOf).FirstOrDefault(static one => one is not null);
         return error is null ? new CacheKeys(parts, needExpiry: items.Length < texts.Count) : null;
     }
