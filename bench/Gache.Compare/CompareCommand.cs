@@ -44,7 +44,7 @@ internal static class CompareCommand
             HelpName = "NAMES",
             Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]; "
                 + "with three nodes [set,get,get16,get1,zrange,hgetall,getlarge,setlarge,window]; backup [writes,dump]; "
-                + "search [build,writes,broad,vectors]; "
+                + "search [build,writes,broad,vectors]; backlog [sessions,large]; "
                 + "web [disk,slowdisk,near]; leases [get,set,faults]; failover [kill,pause]; commands [keys,strings,hashes,…]",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
@@ -77,7 +77,7 @@ internal static class CompareCommand
             Command word = name switch
             {
                 "builds" => new(name, what) { other, rounds, seconds },
-                "backlog" => new(name, what) { backlog, memory },
+                "backlog" => new(name, what) { backlog, memory, rounds, works },
                 _ => new(name, what) { rounds, seconds, only, dry },
             };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
@@ -144,7 +144,7 @@ internal static class CompareCommand
             "failover",
             "Measures the longest gap between acknowledged writes when the leader of three nodes is killed, and when it is paused.",
             10, FailoverMode.RunAsync, 3));
-        compare.Subcommands.Add(Word("backlog", "Measures a queue that is larger than the memory. Only prints.", 1, BacklogMode.RunAsync));
+        compare.Subcommands.Add(Word("backlog", "Measures a queue that is larger than the memory. Only prints.", 7, BacklogMode.RunAsync));
         compare.Subcommands.Add(Word("queue", "Draws a job queue through a killed leader, for the README.", 5, QueueMode.RunAsync, 4));
         compare.Subcommands.Add(Word(
             "network", "Compares gache, etcd and Redis with Sentinel on three distant hosts. Needs root.", 3, NetworkMode.RunAsync, 1));

@@ -12,6 +12,7 @@ namespace Gache.Compare.Backlog;
 internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, CancellationToken stop)
 {
     private const int JobBytes = 20_000;
+    private const int JobsOfRound = 10_000;
     private const string Waiting = "bull:backlog:wait";
 
     private static readonly TimeSpan BetweenSessions = TimeSpan.FromMilliseconds(5);
@@ -21,18 +22,53 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
     private readonly string slowFlag = Path.Combine(bench.Folder, "slow-reads");
     private readonly MarkdownTable needs = new("process", "seconds", "peak resident memory, MiB", "peak disk space, MB");
 
-    /// <summary>Runs both shards, one after the other, and prints the tables.</summary>
+    /// <summary>Runs the works, and prints their tables.</summary>
     public static async Task RunAsync(Workbench bench, CompareOptions options, CancellationToken stop)
     {
+        options.CheckWorks(["large", "sessions"]);
         using var watch = new ResourceWatch();
-        await new BacklogMode(bench, watch, stop).RunAsync(options).ConfigureAwait(false);
+        var mode = new BacklogMode(bench, watch, stop);
+        if (options.Works?.Contains("sessions") ?? true) await mode.CompareSessionsAsync(options).ConfigureAwait(false);
+        if (options.Works?.Contains("large") ?? true) await mode.RunLargeAsync(options).ConfigureAwait(false);
     }
 
     private static void Say(string text) => Console.Error.WriteLine($"bench/compare: {text}");
 
     private static string Ratio(double rate, double other) => Invariant($"{rate / other:0.00}");
 
-    private async Task RunAsync(CompareOptions options)
+    /// <summary>Fills and drains two shards in turns. A p99 follows the machine's speed, which drifts between two long runs.</summary>
+    private async Task CompareSessionsAsync(CompareOptions options)
+    {
+        string circumstances = bench.Circumstances(options).Split(';')[0];
+        GacheNodes[] shards =
+        [
+            await StartAsync("small-overflow", ["--max-memory", "64MiB", "--overflow", "bull:"]).ConfigureAwait(false),
+            await StartAsync("small-memory", ["--max-memory", "1GiB"]).ConfigureAwait(false),
+        ];
+        List<Work>[] fills = [[], []], drains = [[], []];
+        for (int turn = 0; turn < 2 * options.Rounds; turn++)
+        {
+            int next = (turn + (turn / 2)) % 2; // each round begins with the other shard
+            fills[next].Add(await WorkAsync(shards[next], JobsOfRound, "fill").ConfigureAwait(false));
+            drains[next].Add(await WorkAsync(shards[next], JobsOfRound, "drain").ConfigureAwait(false));
+        }
+
+        foreach (GacheNodes nodes in shards) Remove(nodes);
+        var table = new MarkdownTable("p99, ms", "with `--overflow`", "all in memory", "difference");
+        Add("a session's `SET` during the fill", fills, static work => work.P99Milliseconds);
+        Add("a session's `SET` during the drain", drains, static work => work.P99Milliseconds);
+        Add("a bare fsync of another process during the drain", drains, static work => work.SyncP99Milliseconds);
+        Console.Out.WriteLine(Invariant($"{circumstances}; medians of {options.Rounds} interleaved rounds [least-most].\n\n{table}"));
+
+        void Add(string what, List<Work>[] works, Func<Work, double> figure) => table.Add(
+            what,
+            Spread.Of(works[0].Select(figure)).ShowMedian("0.0"),
+            Spread.Of(works[1].Select(figure)).ShowMedian("0.0"),
+            Spread.Of(works[0].Zip(works[1], (cold, held) => figure(cold) - figure(held))).Show("+0.0;-0.0"));
+    }
+
+    /// <summary>Runs two shards with the whole backlog, one after the other. The machine could not hold both.</summary>
+    private async Task RunLargeAsync(CompareOptions options)
     {
         string circumstances = bench.Circumstances(options).Split(';')[0];
         int jobs = (int)(options.BacklogMegabytes * 1_000_000L / JobBytes);
@@ -69,7 +105,7 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         Work fill = await WorkAsync(nodes, jobs, "fill").ConfigureAwait(false);
         Work drain = await WorkAsync(nodes, jobs, "drain").ConfigureAwait(false);
         AddNeeds("a node with all in memory", began, nodes.Processes);
-        for (int n = 0; n < nodes.Processes.Count; n++) Remove(nodes.Processes[n], nodes.FolderOf(n));
+        Remove(nodes);
         return (fill, drain);
     }
 
@@ -231,6 +267,11 @@ internal sealed class BacklogMode(Workbench bench, ResourceWatch watch, Cancella
         ];
         needs.Add(cells);
         Say($"{title}: {cells[1]} s, {cells[2]} MiB of memory, {cells[3]} MB on disk");
+    }
+
+    private void Remove(GacheNodes nodes)
+    {
+        for (int n = 0; n < nodes.Processes.Count; n++) Remove(nodes.Processes[n], nodes.FolderOf(n));
     }
 
     private void Remove(MeasuredServer process, string folder)
