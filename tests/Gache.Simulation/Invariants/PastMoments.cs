@@ -18,6 +18,8 @@ namespace Gache.Simulation.Invariants;
 /// </summary>
 internal sealed class PastMoments(World world, SeededRandom random)
 {
+    private const string ArchiveSource = "the archive";
+
     private static readonly TimeSpan MostPause = TimeSpan.FromSeconds(4);
 
     private readonly List<Proposal> proposals = [];
@@ -37,7 +39,7 @@ internal sealed class PastMoments(World world, SeededRandom random)
         var kind = (CommandKind)entry.Payload.Span[0];
         if (kind is CommandKind.Time or CommandKind.Level or CommandKind.Calendar) return; // no client has asked for these
         ulong date = (ulong)leader.Clock.UtcNow.ToUnixTimeMilliseconds();
-        proposals.Add(new Proposal(leader.Shard, entry.Index, entry.Term, kind, date));
+        proposals.Add(new Proposal(leader.Shard, entry.Index, entry.Term, kind, date, world.Scheduler.Now));
     }
 
     private void Continue() => world.Scheduler.After(random.Between(TimeSpan.Zero, MostPause), () =>
@@ -91,7 +93,7 @@ internal sealed class PastMoments(World world, SeededRandom random)
             if (world.Shards.Find(one => one.Id == archived.Id) is not { } shard) continue;
             shard.SeeReplayed(replay.Store, "the archive");
             ulong first = archivers.Archive.ListSnapshotsAsync(shard.Id, default).AsTask().Now()[0].Last;
-            if (date is { } wanted) CheckCut("the archive", shard, wanted, replay.Store.AppliedIndex, first, archived.Point.Index);
+            if (date is { } wanted) CheckCut(ArchiveSource, shard, wanted, replay.Store.AppliedIndex, first, archived.Point.Index);
         }
 
         if (date is null) AskBeyondMarks(whole);
@@ -156,10 +158,14 @@ internal sealed class PastMoments(World world, SeededRandom random)
         foreach (Proposal one in proposals.Where(one => one.Shard == shard && one.Index > first && one.Index <= last))
         {
             if (!one.Shard.HasCommitted(one.Index, one.Term) || one.Kind == CommandKind.EffectsPart) continue;
-            if (one.Index <= cut ? one.Date > date : one.Date + 1_000 <= date)
+
+            // Before a gap, an archive ends with the state that a read has found. It lacks the entries that were not committed then.
+            TimeSpan uncommitted = source == ArchiveSource ? shard.CommitTimeOf(one.Index) - one.ProposedAt : TimeSpan.Zero;
+            bool wasPending = one.Date + (ulong)uncommitted.TotalMilliseconds + PastMoment.MarginMilliseconds >= date;
+            if (one.Index <= cut ? one.Date > date : one.Date + 1_000 <= date && !wasPending)
                 world.Fail(new("the past", $"{source} gives entry {cut} for {date}, but {one.Kind} {one.Index} is of {one.Date}"));
         }
     }
 
-    private sealed record Proposal(SimulatedShard Shard, ulong Index, ulong Term, CommandKind Kind, ulong Date);
+    private sealed record Proposal(SimulatedShard Shard, ulong Index, ulong Term, CommandKind Kind, ulong Date, TimeSpan ProposedAt);
 }

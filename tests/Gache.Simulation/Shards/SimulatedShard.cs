@@ -19,6 +19,7 @@ internal sealed class SimulatedShard
     private readonly Dictionary<NodeId, RaftCore> cores = []; // the present or last core of each node
     private readonly ElectionSafety elections = new();
     private readonly CommittedLog committed = new();
+    private readonly List<TimeSpan> commitTimes = []; // of each entry, from index 1 on
     private readonly StateChecksums checksums = new();
     private readonly RefusedProposals refused;
 
@@ -136,6 +137,9 @@ internal sealed class SimulatedShard
     /// <summary>Returns true if this entry was committed.</summary>
     public bool HasCommitted(ulong index, ulong term) => committed.TermAt(index) == term;
 
+    /// <summary>Returns the time at which a replica first called an entry committed.</summary>
+    public TimeSpan CommitTimeOf(ulong index) => commitTimes[(int)index - 1];
+
     /// <summary>Checks a state that was replayed from a member's past, as if a replica had it.</summary>
     public void SeeReplayed(KeyValueStore store, string member)
     {
@@ -185,6 +189,7 @@ internal sealed class SimulatedShard
                     "an old term's entry committed by counting",
                     $"{run.Process.Name} leads term {core.Term} and commits {core.CommitIndex} of term {core.TermAt(core.CommitIndex)}"));
             if (committed.See(core, seen.Commit + 1) is Violation different) world.Fail(different);
+            while ((ulong)commitTimes.Count < LastCommitted) commitTimes.Add(world.Scheduler.Now);
             foreach (Machine machine in Machines)
                 if (LeaseSafety.See(machine, LastCommitted) is Violation outlived) world.Fail(outlived);
 
