@@ -18,6 +18,7 @@ public sealed class SearchIndex
     private readonly Scratch<byte> sortText = new();
     private readonly List<PartSearch> searches = [];
     private long wordCount;
+    private bool isFlushed;
 
     /// <summary>Creates an empty index.</summary>
     public SearchIndex(IndexDefinition definition)
@@ -32,7 +33,7 @@ public sealed class SearchIndex
             FieldType.Numeric or FieldType.Geo => new RangeIndex(),
             FieldType.Vector => new VectorIndex(field, records),
         });
-        Measure();
+        Flush();
     }
 
     /// <summary>Gets the definition.</summary>
@@ -69,13 +70,14 @@ public sealed class SearchIndex
     /// <summary>Reads the records of the next 16 keys into the processor's cache, all at once. This is only a hint.</summary>
     public void Expect(ReadOnlySpan<ReadOnlyMemory<byte>> keys)
     {
-        Span<uint> hashes = stackalloc uint[NameTable.MaxPrefetched];
+        Span<ulong> hashes = stackalloc ulong[NameTable.MaxPrefetched];
         int count = Math.Min(keys.Length, hashes.Length);
-        for (int i = 0; i < count; i++) hashes[i] = NameTable.HashOf(keys[i].Span);
+        for (int i = 0; i < count; i++) hashes[i] = BytesComparer.Hash(keys[i].Span);
         records.Prefetch(hashes[..count]);
     }
 
     /// <summary>Adds, replaces or removes a key, as its present state demands. No content makes it throw.</summary>
+    /// <remarks>Call <see cref="Flush"/> after the last one of several changes.</remarks>
     /// <param name="key">The key.</param>
     /// <param name="documents">Has its present state.</param>
     /// <param name="maxWork">The most work, as the bytes that could be copied in the same time.</param>
@@ -86,11 +88,12 @@ public sealed class SearchIndex
         reader.WorkLeft = maxWork;
         bool exists = TryOpen(key, documents);
         Field? invalid = exists ? reader.Read(documents) : null;
-        reader.WorkLeft -= WorkOfChange(id, isKept: exists && invalid is null);
+        Span<int> old = id < 0 ? [] : RecordOf(id).Body;
+        reader.WorkLeft -= WorkOfChange(old, isKept: exists && invalid is null);
         if (reader.WorkLeft >= 0)
         {
             if (invalid is not null) CountFailure(key, invalid);
-            if (exists && invalid is null) Put(key, id, documents.Revision);
+            if (exists && invalid is null) Put(key, id, old, documents.Revision);
             else Remove(key);
         }
 
@@ -109,18 +112,31 @@ public sealed class SearchIndex
     }
 
     /// <summary>Removes a key, if it is indexed.</summary>
+    /// <remarks>Call <see cref="Flush"/> after the last one of several changes.</remarks>
     public void Remove(ReadOnlySpan<byte> key)
     {
         int id = records.Find(key);
         if (id < 0) return;
-        ShowToSearches(id, isNew: false);
+        BeginChange(id, isNew: false);
         ByKey.Remove(id, key);
         Ids.Remove(id);
         Record old = RecordOf(id);
-        for (int number = 0; number < fields.Length; number++) fields[number].Replace(id, old.Section(number), default, draft);
+        for (int number = 0; number < fields.Length; number++) fields[number].Replace(id, old.Section(number), FieldValues.None, draft);
         wordCount -= old.WordCount;
         records.Remove(id);
-        Measure();
+    }
+
+    /// <summary>Finishes all changes. Call it before a search begins or goes on, and before reading <see cref="Bytes"/>.</summary>
+    public void Flush()
+    {
+        long bytes = records.Bytes + ByKey.Pairs.Bytes;
+        foreach (FieldIndex field in fields)
+        {
+            field.Flush();
+            bytes += BaseBytesPerField + field.Bytes;
+        }
+
+        (Bytes, isFlushed) = (bytes, true);
     }
 
     /// <summary>Lets a search visit each record before it changes, for as long as that search reads.</summary>
@@ -128,6 +144,11 @@ public sealed class SearchIndex
     {
         searches.RemoveAll(other => other == search || !other.IsReading);
         searches.Add(search);
+    }
+
+    internal void CheckFlushed()
+    {
+        if (!isFlushed) throw new InvalidOperationException("A search reads an index whose changes are not flushed.");
     }
 
     internal int IdOf(ReadOnlySpan<byte> key) => records.Find(key);
@@ -142,23 +163,27 @@ public sealed class SearchIndex
     private bool TryOpen(ReadOnlySpan<byte> key, IDocuments documents) =>
         Definition.Covers(key) && documents.TryOpen(key, Definition.IsOnJson);
 
-    private long WorkOfChange(int id, bool isKept)
+    private long WorkOfChange(Span<int> old, bool isKept)
     {
         long work = 0;
-        Record old = id < 0 ? default : RecordOf(id);
         for (int number = 0; number < fields.Length; number++)
         {
-            work += fields[number].WorkOf(id < 0 ? [] : old.Section(number), isKept ? reader.ValuesOf(number) : default);
+            work += fields[number].WorkOf(Record.SectionIn(old, number), isKept ? reader.ValuesOf(number) : FieldValues.None);
         }
 
         return work;
     }
 
-    private void ShowToSearches(int id, bool isNew)
+    private void BeginChange(int id, bool isNew)
     {
-        if (searches.Count == 0) return;
-        searches.RemoveAll(static search => !search.IsReading);
-        foreach (PartSearch search in searches) search.BeforeChange(id, isNew);
+        if (searches.Count > 0)
+        {
+            Flush();
+            searches.RemoveAll(static search => !search.IsReading);
+            foreach (PartSearch search in searches) search.BeforeChange(id, isNew);
+        }
+
+        isFlushed = false;
     }
 
     private void CountFailure(ReadOnlySpan<byte> key, Field invalid)
@@ -167,7 +192,7 @@ public sealed class SearchIndex
         Failures[invalid.Number] = AllFailures with { Count = Failures[invalid.Number].Count + 1 };
     }
 
-    private void Put(ReadOnlySpan<byte> key, int id, ulong revision)
+    private void Put(ReadOnlySpan<byte> key, int id, Span<int> old, ulong revision)
     {
         bool isNew = id < 0;
         if (isNew)
@@ -177,39 +202,31 @@ public sealed class SearchIndex
             Ids.Add(id);
         }
 
-        ShowToSearches(id, isNew);
-        Record old = RecordOf(id);
+        BeginChange(id, isNew);
         draft.Extend(fields.Length + Definition.SortTextFields.Length + 1);
         int section = 0, words = 0;
         for (; section < fields.Length; section++)
         {
-            int start = draft.Span[section] = draft.Length;
-            fields[section].Replace(id, isNew ? [] : old.Section(section), reader.ValuesOf(section), draft);
-            if (Definition.Fields[section].Type == FieldType.Text) words += TermIndex.SequenceIn(draft.Span[start..]).Length;
+            int start = draft[section] = draft.Length;
+            fields[section].Replace(id, Record.SectionIn(old, section), reader.ValuesOf(section), draft);
+            if (Definition.Fields[section].Type == FieldType.Text) words += TermIndex.SequenceIn(draft.From(start)).Length;
         }
 
         foreach (Field field in Definition.SortTextFields)
         {
-            draft.Span[section++] = draft.Length;
+            draft[section++] = draft.Length;
             FieldValues values = reader.ValuesOf(field.Number);
             if (values.Count > 0) Record.AddText(field.Has(FieldFlags.Unf) ? values[0] : Characters.ToLower(values[0], sortText), draft);
         }
 
-        draft.Span[section] = draft.Length;
+        draft[section] = draft.Length;
         Record.Store(records, id, revision, draft.Span);
         draft.Clear();
         sortText.Clear();
 
-        records[id].Count = words;
-        wordCount += words - old.WordCount;
-        Measure();
-    }
-
-    private void Measure()
-    {
-        long bytes = records.Bytes + ByKey.Pairs.Bytes;
-        foreach (FieldIndex field in fields) bytes += BaseBytesPerField + field.Bytes;
-        Bytes = bytes;
+        ref NameTable.Entry entry = ref records[id];
+        wordCount += words - entry.Count;
+        entry.Count = words;
     }
 }
 

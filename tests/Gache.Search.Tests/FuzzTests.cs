@@ -95,7 +95,7 @@ public sealed partial class FuzzTests
     public void Any_hash_leaves_nothing_behind()
     {
         var index = new TestIndex(QueryTests.Schema);
-        long emptyBytes = index.Shards[0].Bytes;
+        long emptyBytes = index.MeasureBytes();
         byte[][] fields = TestIndex.Args(@"t `\'yes flying Über e\-mails` g `a, b` s ; n 1.5 p 13,52 v #1,2");
         for (int i = 0; i < Rounds; i++)
         {
@@ -104,7 +104,7 @@ public sealed partial class FuzzTests
 
         Assert.InRange(index.Shards[0].DocumentCount, 1, 19);
         for (int i = 0; i < 20; i++) index.Delete($"k{i}");
-        Assert.Equal(emptyBytes, index.Shards[0].Bytes);
+        Assert.Equal(emptyBytes, index.MeasureBytes());
     }
 
     [GeneratedRegex(@"'[^']*'|@\w|\b[\d.e]+\b")]

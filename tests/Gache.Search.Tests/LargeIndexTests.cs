@@ -100,7 +100,7 @@ public sealed class LargeIndexTests
     {
         SearchIndex shard = index.Shards[0];
         long emptyBytes = new SearchIndex(shard.Definition).Bytes;
-        Assert.InRange(shard.Bytes, Count * 200, Count * 500);
+        Assert.InRange(index.MeasureBytes(), Count * 200, Count * 500);
         for (int i = 0; i < Count; i++)
         {
             int id = i * 7919 % Count;
@@ -109,6 +109,6 @@ public sealed class LargeIndexTests
             Assert.False(shard.Has(id));
         }
 
-        Assert.Equal((0, emptyBytes), (shard.DocumentCount, shard.Bytes));
+        Assert.Equal((0, emptyBytes), (shard.DocumentCount, index.MeasureBytes()));
     }
 }

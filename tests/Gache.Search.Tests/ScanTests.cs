@@ -54,7 +54,7 @@ public sealed class ScanTests
             split.Json(key, JsonSerializer.Serialize(item));
         }
 
-        Assert.Equal(rebuilt.Shards[0].Bytes, index.Shards[0].Bytes);
+        Assert.Equal(rebuilt.MeasureBytes(), index.MeasureBytes());
         AssertSame(split, "FT.TAGVALS i g");
         for (int i = 0; i < 60; i++)
         {

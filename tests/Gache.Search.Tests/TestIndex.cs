@@ -46,6 +46,13 @@ internal sealed partial class TestIndex
             : Encoding.UTF8.GetBytes(found.Value.Trim('`'))),
     ];
 
+    /// <summary>Returns the memory of the first shard.</summary>
+    public long MeasureBytes()
+    {
+        Shards[0].Flush();
+        return Shards[0].Bytes;
+    }
+
     public TestIndex Hash(string key, string fields) => Hash(key, Args(fields));
 
     public TestIndex Hash(string key, byte[][] fields) =>
@@ -74,9 +81,14 @@ internal sealed partial class TestIndex
     public byte[] Search(IndexQuery query, SearchIndex shard)
     {
         using var search = new PartSearch(query, shard);
-        beforeChange = key => search.BeforeChange(key);
+        beforeChange = key =>
+        {
+            if (search.IsReading) shard.Flush();
+            search.BeforeChange(key);
+        };
         while (search.Next != SearchStep.Finish)
         {
+            shard.Flush(); // only now, so that many changes are pending together
             if (search.Next == SearchStep.Begin || search is { Next: SearchStep.CompareVectors, Vectors.IsDone: true })
             {
                 search.Begin(Documents, Shards.Length == 1, SliceUnits);

@@ -26,8 +26,8 @@ internal sealed class LiveIndex
 
     private readonly KeyValueStore store;
     private readonly StoredDocuments documents;
-    private readonly Queue<ReadOnlyMemory<byte>> marks = new();
-    private readonly HashSet<ReadOnlyMemory<byte>> marked = new(ByteKeys.Instance);
+    private readonly Queue<MarkedKey> marks = new();
+    private readonly HashSet<MarkedKey> marked = [];
     private readonly HashSet<ReadOnlyMemory<byte>> large = new(ByteKeys.Instance);
     private readonly ReadOnlyMemory<byte>[] expected = new ReadOnlyMemory<byte>[KeyValueStore.MaxExpected];
     private readonly WaitingKeys waiting = new(); // the index has none of them
@@ -114,10 +114,11 @@ internal sealed class LiveIndex
         waiting.CountIn(slots) + large.Count(name => slots.Contains(StoredDocuments.SlotOf(name.Span)));
 
     /// <summary>Marks a changed key. Returns the memory that this takes, in bytes.</summary>
-    public int Mark(byte[] name)
+    public int Mark(int slot, byte[] name)
     {
-        if (!marked.Add(name)) return 0;
-        marks.Enqueue(name);
+        var key = new MarkedKey(name, slot, ByteKeys.Instance.GetHashCode(name));
+        if (!marked.Add(key)) return 0;
+        marks.Enqueue(key);
         MarkBytes += BytesOfMark + name.Length;
         return BytesOfMark + name.Length;
     }
@@ -138,10 +139,10 @@ internal sealed class LiveIndex
         for (int done = 0; left > 0 && marks.Count > 0; done++)
         {
             if (done % expected.Length == 0 && marks.Count > 1) ExpectMarks();
-            ReadOnlyMemory<byte> name = marks.Dequeue();
-            marked.Remove(name);
-            MarkBytes -= BytesOfMark + name.Length;
-            Update(name.Span, MaxWorkInStep, ref left);
+            MarkedKey key = marks.Dequeue();
+            marked.Remove(key);
+            MarkBytes -= BytesOfMark + key.Name.Length;
+            Update(key.Name, MaxWorkInStep, ref left);
         }
 
         if (marks.Count > 0 || marks.Capacity <= KeptMarks) return;
@@ -166,8 +167,14 @@ internal sealed class LiveIndex
             else Update(waiting.First(), MaxWorkInStep, ref left);
         }
 
-        if (Index.DocumentCount >= 2 * laterSize.Documents) (earlierSize, laterSize) = (laterSize, (Index.DocumentCount, Index.Bytes));
         while (left > 0 && IsSweeping) Sweep(ref left);
+    }
+
+    /// <summary>Ends a slice of the methods that index. Only then may searches go on, and only then is <see cref="Bytes"/> right.</summary>
+    public void EndSlice()
+    {
+        Index.Flush();
+        if (Index.DocumentCount >= 2 * laterSize.Documents) (earlierSize, laterSize) = (laterSize, (Index.DocumentCount, Index.Bytes));
     }
 
     /// <summary>Indexes one large document. Call this outside the replica's step.</summary>
@@ -180,14 +187,15 @@ internal sealed class LiveIndex
     /// <summary>Tells the store and the index which keys come next, so that they wait for memory once for all of them.</summary>
     private void ExpectMarks()
     {
+        Span<int> slots = stackalloc int[expected.Length];
         int count = 0;
-        foreach (ReadOnlyMemory<byte> name in marks)
+        foreach (MarkedKey key in marks)
         {
-            expected[count++] = name;
-            if (count == expected.Length) break;
+            (expected[count], slots[count]) = (key.Name, key.Slot);
+            if (++count == expected.Length) break;
         }
 
-        store.Expect(expected.AsSpan(0, count));
+        store.Expect(expected.AsSpan(0, count), slots[..count]);
         Index.Expect(expected.AsSpan(0, count));
     }
 
@@ -252,5 +260,13 @@ internal sealed class LiveIndex
         }
 
         sweep = id < Index.IdLimit ? (slots, id) : null;
+    }
+
+    /// <summary>It keeps its hash code, because it enters and leaves a set for each write.</summary>
+    private readonly record struct MarkedKey(byte[] Name, int Slot, int HashCode)
+    {
+        public bool Equals(MarkedKey other) => Name == other.Name || Name.AsSpan().SequenceEqual(other.Name);
+
+        public override int GetHashCode() => HashCode;
     }
 }

@@ -100,6 +100,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
                 if (isListing) index.ListSlots(ref ofSlots);
                 else index.UpdateSlots(ref ofSlots);
                 index.UpdateLargeDocument(ref ofLarge);
+                index.EndSlice();
             }
             catch (Exception fault) when (fault is not InvariantBrokenException) // the same document would end every replica
             {
@@ -197,7 +198,7 @@ public sealed class ShardIndexes : DerivedIndexes, IChangeObserver
             hasChanges = true;
             if (markBytes < options.MaxMarkBytes)
             {
-                markBytes += index.Mark(copy ??= [.. name]);
+                markBytes += index.Mark(slot, copy ??= [.. name]);
                 continue;
             }
 

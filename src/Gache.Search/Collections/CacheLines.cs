@@ -9,6 +9,13 @@ internal static class CacheLines
 {
     public const int Bytes = 64;
 
+    /// <summary>Asks for the line in which a value begins. A read whose result is not used would be compiled to nothing.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static unsafe void Prefetch(ref int value)
+    {
+        if (Sse.IsSupported) Sse.Prefetch0(Unsafe.AsPointer(ref value));
+    }
+
     /// <summary>Asks for the length of an array and for some of its items. Without a prefetch instruction, it reads them.</summary>
     /// <remarks>
     /// Any checked access would first wait for the array's header. So this computes the addresses from the reference. A prefetch never
@@ -27,6 +34,7 @@ internal static class CacheLines
         byte* length = (byte*)Unsafe.As<T[], nint>(ref array) + sizeof(nint);
         byte* items = length + sizeof(nint) + ((long)first * sizeof(T));
         Sse.Prefetch0(length);
-        for (int at = 0; at < count * sizeof(T); at += Bytes) Sse.Prefetch0(items + at);
+        Sse.Prefetch0(items);
+        for (byte* line = items + Bytes, end = items + (count * sizeof(T)); line < end; line += Bytes) Sse.Prefetch0(line);
     }
 }

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 
 namespace Gache.Search.Collections;
 
@@ -22,7 +23,10 @@ internal sealed class Cells(int size)
 
     public Span<byte> this[int cell] => SegmentOf(cell);
 
-    public ArraySegment<byte> SegmentOf(int cell) => new(pages[cell >> pageShift], (cell & (PageCells - 1)) * size, size);
+    /// <summary>Returns a cell without some of its first bytes.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public ArraySegment<byte> SegmentOf(int cell, int skipped = 0) =>
+        new(pages[cell >> pageShift], ((cell & (PageCells - 1)) * size) + skipped, size - skipped);
 
     /// <summary>Asks the processor for the start of a cell.</summary>
     public void Prefetch(int cell) =>

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace Gache.Search.Collections;
@@ -17,7 +18,7 @@ internal sealed class NameTable
     private const int MaxSlots = 2048;
 
     /// <summary>Two slots, since segments are about half full.</summary>
-    private const int OverheadBytes = 16;
+    private const int OverheadBytes = 24;
 
     private readonly Pool<Entry> entries = new();
     private Segment[] directory = [new Segment(MinSlots, 0)];
@@ -32,34 +33,41 @@ internal sealed class NameTable
 
     public ref Entry this[int id] => ref entries[id];
 
-    public static uint HashOf(ReadOnlySpan<byte> name) => Math.Max(1, (uint)BytesComparer.Hash(name));
-
     public bool Has(int id) => entries.Has(id);
 
-    public ArraySegment<byte> ContentOf(in Entry entry) => sizeClasses[entry.SizeClass]!.SegmentOf(entry.Cell)[sizeof(int)..];
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public ArraySegment<byte> ContentOf(in Entry entry) => sizeClasses[entry.SizeClass]!.SegmentOf(entry.Cell, skipped: sizeof(int));
 
     public ReadOnlySpan<byte> NameOf(int id) => NameOf(entries[id]);
 
     /// <summary>Returns the id of a name, or -1.</summary>
-    public int Find(ReadOnlySpan<byte> name) => Find(name, HashOf(name));
+    public int Find(ReadOnlySpan<byte> name) => Find(name, BytesComparer.Hash(name));
 
-    /// <summary>Does the same for a caller that has the name's hash.</summary>
-    public int Find(ReadOnlySpan<byte> name, uint hash)
+    /// <summary>Does the same for a caller that has the name's hash. A short name costs one cache miss, and a longer one three.</summary>
+    public int Find(ReadOnlySpan<byte> name, ulong hash)
     {
-        Segment segment = SegmentOf(hash);
-        for (int at = segment.Home(hash); segment.Slots[at].IsUsed; at = segment.After(at))
+        Slot[] slots = SegmentOf(hash).Slots;
+        for (int at = Segment.Home(slots, hash); slots[at].IsUsed; at = Segment.After(slots, at))
         {
-            Slot slot = segment.Slots[at];
-            if (slot.Hash == hash && NameOf(slot.Id).SequenceEqual(name)) return slot.Id;
+            if (slots[at].Hash != hash) continue;
+            if (name.Length <= BytesComparer.MaxExactBytes || NameOf(slots[at].Id).SequenceEqual(name)) return slots[at].Id;
         }
 
         return -1;
     }
 
+    /// <summary>Asks the processor for the slot of a hash. That is all that a short name needs.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void Prefetch(ulong hash)
+    {
+        Slot[] slots = SegmentOf(hash).Slots;
+        CacheLines.Prefetch(slots, Segment.Home(slots, hash));
+    }
+
     /// <summary>Reads the start of some contents into the processor's cache. In loops this short, the cache misses overlap.</summary>
     public void Prefetch(ReadOnlySpan<int> ids)
     {
-        foreach (int id in ids) _ = Volatile.Read(in entries[id].Cell);
+        foreach (int id in ids) CacheLines.Prefetch(ref entries[id].Cell);
         foreach (int id in ids)
         {
             ref Entry entry = ref entries[id];
@@ -68,12 +76,12 @@ internal sealed class NameTable
     }
 
     /// <summary>Does the same for up to <see cref="MaxPrefetched"/> names that will be looked up, given their hashes.</summary>
-    public void Prefetch(ReadOnlySpan<uint> hashes)
+    public void Prefetch(ReadOnlySpan<ulong> hashes)
     {
-        foreach (uint hash in hashes) SegmentOf(hash).Prefetch(hash);
+        foreach (ulong hash in hashes) Prefetch(hash);
         Span<int> ids = stackalloc int[MaxPrefetched];
         int count = 0;
-        foreach (uint hash in hashes)
+        foreach (ulong hash in hashes)
             if (SegmentOf(hash).FirstWith(hash) is { IsUsed: true } slot) ids[count++] = slot.Id;
 
         Prefetch(ids[..count]);
@@ -82,7 +90,7 @@ internal sealed class NameTable
     /// <summary>Adds a name that the table lacks.</summary>
     public int Add(ReadOnlySpan<byte> name)
     {
-        uint hash = HashOf(name);
+        ulong hash = BytesComparer.Hash(name);
         while (SegmentOf(hash).IsFull) Grow(hash);
         int id = entries.Add(new Entry { NameLength = name.Length });
         Place(id, name, name.Length);
@@ -101,7 +109,7 @@ internal sealed class NameTable
 
     public void Remove(int id)
     {
-        uint hash = HashOf(NameOf(id));
+        ulong hash = BytesComparer.Hash(NameOf(id));
         SegmentOf(hash).Remove(new Slot(hash, id));
         Free(entries[id]);
         entries.Remove(id);
@@ -115,9 +123,10 @@ internal sealed class NameTable
         return (((shift - 3) * 8) + (last >> shift), ((last >> shift) + 1) << shift);
     }
 
-    private Segment SegmentOf(uint hash) => directory[hash & (uint)(directory.Length - 1)];
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private Segment SegmentOf(ulong hash) => directory[(int)hash & (directory.Length - 1)];
 
-    private ReadOnlySpan<byte> NameOf(in Entry entry) => sizeClasses[entry.SizeClass]![entry.Cell].Slice(sizeof(int), entry.NameLength);
+    private ReadOnlySpan<byte> NameOf(in Entry entry) => ContentOf(entry).AsSpan(0, entry.NameLength);
 
     private void Place(int id, ReadOnlySpan<byte> name, int length)
     {
@@ -138,7 +147,7 @@ internal sealed class NameTable
         contentBytes -= cells.Size;
     }
 
-    private void Grow(uint hash)
+    private void Grow(ulong hash)
     {
         Segment full = SegmentOf(hash);
         if (full.Slots.Length < MaxSlots)
@@ -151,7 +160,7 @@ internal sealed class NameTable
         if (bit == directory.Length) directory = [.. directory, .. directory];
         var low = new Segment(MaxSlots, full.Depth + 1);
         var high = new Segment(MaxSlots, full.Depth + 1);
-        for (int at = (int)(hash & (bit - 1)); at < directory.Length; at += bit) directory[at] = (at & bit) == 0 ? low : high;
+        for (int at = (int)hash & (bit - 1); at < directory.Length; at += bit) directory[at] = (at & bit) == 0 ? low : high;
         foreach (Slot slot in full.Slots)
             if (slot.IsUsed) SegmentOf(slot.Hash).Add(slot);
     }
@@ -169,7 +178,8 @@ internal sealed class NameTable
         public int Count;
     }
 
-    private readonly record struct Slot(uint Hash, int Id)
+    [StructLayout(LayoutKind.Sequential, Pack = 4)]
+    private readonly record struct Slot(ulong Hash, int Id)
     {
         public bool IsUsed => Hash != 0;
     }
@@ -185,38 +195,36 @@ internal sealed class NameTable
 
         public bool IsFull => count * 4 >= Slots.Length * 3;
 
-        public int Home(uint hash) => (int)(((long)hash * Slots.Length) >> 32);
+        public static int Home(Slot[] slots, ulong hash) => (int)(((hash >> 32) * (uint)slots.Length) >> 32);
 
-        public int After(int at) => (at + 1) & (Slots.Length - 1);
-
-        public void Prefetch(uint hash) => CacheLines.Prefetch(Slots, Home(hash));
+        public static int After(Slot[] slots, int at) => (at + 1) & (slots.Length - 1);
 
         /// <summary>Returns the first slot with a hash, or an unused one.</summary>
-        public Slot FirstWith(uint hash)
+        public Slot FirstWith(ulong hash)
         {
-            int at = Home(hash);
-            while (Slots[at].IsUsed && Slots[at].Hash != hash) at = After(at);
+            int at = Home(Slots, hash);
+            while (Slots[at].IsUsed && Slots[at].Hash != hash) at = After(Slots, at);
             return Slots[at];
         }
 
         public void Add(Slot slot)
         {
-            int at = Home(slot.Hash);
-            while (Slots[at].IsUsed) at = After(at);
+            int at = Home(Slots, slot.Hash);
+            while (Slots[at].IsUsed) at = After(Slots, at);
             Slots[at] = slot;
             count++;
         }
 
         public void Remove(Slot slot)
         {
-            int gap = Home(slot.Hash);
-            while (Slots[gap] != slot) gap = After(gap);
+            int gap = Home(Slots, slot.Hash);
+            while (Slots[gap] != slot) gap = After(Slots, gap);
 
             // A later slot moves into the gap if a search for it would otherwise stop there.
             int mask = Slots.Length - 1;
-            for (int at = After(gap); Slots[at].IsUsed; at = After(at))
+            for (int at = After(Slots, gap); Slots[at].IsUsed; at = After(Slots, at))
             {
-                if (((at - Home(Slots[at].Hash)) & mask) < ((at - gap) & mask)) continue;
+                if (((at - Home(Slots, Slots[at].Hash)) & mask) < ((at - gap) & mask)) continue;
                 Slots[gap] = Slots[at];
                 gap = at;
             }

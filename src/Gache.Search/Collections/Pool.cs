@@ -24,7 +24,11 @@ internal sealed class Pool<T> where T : struct
     /// <summary>Gets the size of the present items. Free places do not count, because new items take them first.</summary>
     public long Bytes => (long)Count * Unsafe.SizeOf<T>();
 
-    public ref T this[int id] => ref pages[id >> PageShift]![id & (PageSize - 1)];
+    public ref T this[int id]
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => ref pages[id >> PageShift]![id & (PageSize - 1)];
+    }
 
     public bool Has(int id) => (uint)id < (uint)IdLimit && (usedBits[id >> PageShift] & BitOf(id)) != UInt128.Zero;
 

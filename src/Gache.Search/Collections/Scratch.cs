@@ -1,3 +1,5 @@
+using System.Runtime.CompilerServices;
+
 namespace Gache.Search.Collections;
 
 /// <summary>A growing buffer that is used again for each document. It does not keep the space of an unusually large one.</summary>
@@ -11,16 +13,32 @@ internal sealed class Scratch<T> where T : unmanaged
 
     public Span<T> Span => items.AsSpan(0, Length);
 
-    public void Add(T item) => Extend(1)[0] = item;
+    public ref T this[int at] => ref items[at];
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public Span<T> Slice(int start, int length) => items.AsSpan(start, length);
+
+    /// <summary>Returns the items that were added since the buffer had this length.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public Span<T> From(int start) => items.AsSpan(start, Length - start);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void Add(T item)
+    {
+        if (Length == items.Length) Grow(1);
+        items[Length++] = item;
+    }
 
     public void Add(ReadOnlySpan<T> more) => more.CopyTo(Extend(more.Length));
 
     /// <summary>Appends space with any content, and returns it.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public Span<T> Extend(int count)
     {
-        if (Length + count > items.Length) Array.Resize(ref items, Math.Max(Length + count, items.Length * 2));
-        Length += count;
-        return items.AsSpan(Length - count, count);
+        int start = Length;
+        if (start + count > items.Length) Grow(count);
+        Length = start + count;
+        return items.AsSpan(start, count);
     }
 
     public void Clear()
@@ -28,4 +46,7 @@ internal sealed class Scratch<T> where T : unmanaged
         Length = 0;
         if (items.Length > MaxKeptLength) items = [];
     }
+
+    [MethodImpl(MethodImplOptions.NoInlining)]
+    private void Grow(int count) => Array.Resize(ref items, Math.Max(Length + count, items.Length * 2));
 }

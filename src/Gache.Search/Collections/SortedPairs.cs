@@ -1,9 +1,18 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
 namespace Gache.Search.Collections;
 
+/// <summary>A place in the order of pairs.</summary>
+internal interface IPlace
+{
+    /// <summary>Returns true if a pair comes before this place.</summary>
+    bool Follows(Pair pair);
+}
+
+/// <summary>A key and an id. As a place, it stands directly before itself.</summary>
 [StructLayout(LayoutKind.Sequential, Pack = 4)]
-internal readonly record struct Pair(ulong Key, int Id) : IComparable<Pair>
+internal readonly record struct Pair(ulong Key, int Id) : IPlace
 {
     /// <summary>Returns the place before all pairs with a key.</summary>
     public static Pair Below(ulong key) => new(key, -1);
@@ -11,12 +20,13 @@ internal readonly record struct Pair(ulong Key, int Id) : IComparable<Pair>
     /// <summary>Returns the place after all pairs with a key.</summary>
     public static Pair Above(ulong key) => new(key, int.MaxValue);
 
-    public int CompareTo(Pair other) => Key < other.Key ? -1 : Key > other.Key ? 1 : Id.CompareTo(other.Id);
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public bool Follows(Pair pair) => pair.Key == Key ? pair.Id < Id : pair.Key < Key;
 }
 
 /// <summary>
-/// Holds distinct pairs in their order, as a B+ tree of two levels. A probe stands for a place in that order, and compares itself
-/// with pairs. A reader remembers a probe and no position, so it can go on after any change.
+/// Holds distinct pairs in their order, as a B+ tree of two levels.
+/// A reader remembers a place and no position, so it can go on after any change.
 /// </summary>
 internal sealed class SortedPairs
 {
@@ -32,13 +42,16 @@ internal sealed class SortedPairs
     private readonly List<Pair> lasts = [];
     private long count;
 
+    /// <summary>The leaf of the last search. The next one often needs it too: times rise, and a counter moves only a little.</summary>
+    private int recent;
+
     public long Bytes => count * BytesPerPair;
 
     public void Add(Pair pair) => Add(pair, pair);
 
     public void Remove(Pair pair) => Remove(pair, pair);
 
-    public void Add<TProbe>(Pair pair, TProbe place) where TProbe : IComparable<Pair>, allows ref struct
+    public void Add<TPlace>(Pair pair, TPlace place) where TPlace : IPlace, allows ref struct
     {
         if (count++ == 0)
         {
@@ -46,7 +59,7 @@ internal sealed class SortedPairs
             lasts.Add(pair);
         }
 
-        (int number, int at) = Locate(place, passesEqual: false);
+        (int number, int at) = Locate(place);
         if (leaves[number].Count == LeafSize)
         {
             // Rising keys, such as times, would leave all leaves half empty after even splits.
@@ -61,9 +74,9 @@ internal sealed class SortedPairs
         if (at == leaf.Count++) lasts[number] = pair;
     }
 
-    public void Remove<TProbe>(Pair pair, TProbe place) where TProbe : IComparable<Pair>, allows ref struct
+    public void Remove<TPlace>(Pair pair, TPlace place) where TPlace : IPlace, allows ref struct
     {
-        (int number, int at) = Locate(place, passesEqual: false);
+        (int number, int at) = Locate(place);
         ref Leaf leaf = ref CollectionsMarshal.AsSpan(leaves)[number];
         if (leaf.Used[at] != pair) throw new InvalidOperationException("A record names a pair that its index lacks.");
         leaf.Used[(at + 1)..].CopyTo(leaf.Pairs.AsSpan(at));
@@ -76,29 +89,29 @@ internal sealed class SortedPairs
         }
 
         if (at == leaf.Count) lasts[number] = leaf.Pairs[at - 1];
-        MergeIfSparse(number);
-        MergeIfSparse(number - 1);
+        if (IsSparse(number)) Merge(number);
+        if (IsSparse(number - 1)) Merge(number - 1);
     }
 
     /// <summary>Returns some of the next pairs, up to a key; none only at their end. They are valid until a change.</summary>
     public ReadOnlySpan<Pair> After(Pair place, ulong max = ulong.MaxValue)
     {
-        (int number, int at) = PositionAfter(place);
+        (int number, int at) = PositionOf(place with { Id = Math.Min(place.Id, int.MaxValue - 1) + 1 });
         ReadOnlySpan<Pair> pairs = PairsOf(number)[at..];
-        return pairs.IsEmpty || pairs[^1].Key <= max ? pairs : pairs[..~pairs.BinarySearch(Pair.Above(max))];
+        return pairs.IsEmpty || pairs[^1].Key <= max ? pairs : pairs[..CountBefore(pairs, Pair.Above(max))];
     }
 
     /// <summary>Returns some of the pairs that directly precede a place, in the same way.</summary>
     public ReadOnlySpan<Pair> Before(Pair place)
     {
         if (count == 0) return [];
-        (int number, int at) = Locate(place, passesEqual: false);
+        (int number, int at) = Locate(place);
         return at == 0 && number > 0 ? leaves[number - 1].Used : leaves[number].Used[..at];
     }
 
     /// <summary>Returns the position of the pairs that follow a place. It is valid until a change.</summary>
-    public (int Leaf, int At) PositionAfter<TProbe>(scoped TProbe place) where TProbe : IComparable<Pair>, allows ref struct =>
-        count == 0 ? default : Locate(place, passesEqual: true);
+    public (int Leaf, int At) PositionOf<TPlace>(scoped TPlace place) where TPlace : IPlace, allows ref struct =>
+        count == 0 ? default : Locate(place);
 
     /// <summary>Returns the pairs of a leaf; none behind the last one.</summary>
     public ReadOnlySpan<Pair> PairsOf(int leaf) => leaf < leaves.Count ? leaves[leaf].Used : [];
@@ -107,33 +120,37 @@ internal sealed class SortedPairs
     public long Estimate(Pair low, Pair high)
     {
         if (count == 0) return 0;
-        (int first, int from) = Locate(low, passesEqual: false);
-        (int last, int to) = Locate(high, passesEqual: false);
+        (int first, int from) = Locate(low);
+        (int last, int to) = Locate(high);
         return Math.Max(0, first >= last ? to - from : leaves[first].Count - from + to + ((last - first - 1) * count / leaves.Count));
     }
 
-    private static int CountBefore<TProbe>(ReadOnlySpan<Pair> pairs, scoped TProbe place, bool passesEqual)
-        where TProbe : IComparable<Pair>, allows ref struct
+    private static int CountBefore<TPlace>(ReadOnlySpan<Pair> pairs, scoped TPlace place) where TPlace : IPlace, allows ref struct
     {
-        int low = 0, high = pairs.Length, least = passesEqual ? 0 : 1;
-        while (low < high)
+        int low = 0;
+        for (int left = pairs.Length; left > 0; left >>= 1)
         {
-            int middle = (low + high) >> 1;
-            if (place.CompareTo(pairs[middle]) >= least) low = middle + 1;
-            else high = middle;
+            // A mask chooses the half, because the processor would guess every other branch wrong.
+            int half = left >> 1;
+            low += -Unsafe.BitCast<bool, byte>(place.Follows(pairs[low + half])) & (left - half);
         }
 
         return low;
     }
 
-    private (int Leaf, int At) Locate<TProbe>(scoped TProbe place, bool passesEqual) where TProbe : IComparable<Pair>, allows ref struct
+    private (int Leaf, int At) Locate<TPlace>(scoped TPlace place) where TPlace : IPlace, allows ref struct
     {
-        int number = CountBefore(CollectionsMarshal.AsSpan(lasts)[..^1], place, passesEqual);
-        Leaf leaf = leaves[number];
+        ReadOnlySpan<Pair> bounds = CollectionsMarshal.AsSpan(lasts)[..^1];
+        int number = Math.Min(recent, bounds.Length);
+        if ((number > 0 && !place.Follows(bounds[number - 1])) || (number < bounds.Length && place.Follows(bounds[number])))
+        {
+            recent = number = CountBefore(bounds, place);
 
-        // A binary search would wait for one cache miss after the other. This fetches all lines of the leaf at the same time.
-        CacheLines.Prefetch(leaf.Pairs, first: 0, leaf.Count);
-        return (number, CountBefore(leaf.Used, place, passesEqual));
+            // A binary search would wait for one cache miss after the other. This fetches all lines of the leaf at the same time.
+            CacheLines.Prefetch(leaves[number].Pairs, first: 0, leaves[number].Count);
+        }
+
+        return (number, CountBefore(leaves[number].Used, place));
     }
 
     private void Split(int number, int kept)
@@ -146,12 +163,15 @@ internal sealed class SortedPairs
         lasts.Insert(number, left.Pairs[kept - 1]);
     }
 
-    private void MergeIfSparse(int number)
+    /// <summary>Returns true if a leaf and the next one should become one.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private bool IsSparse(int number) =>
+        number >= 0 && number + 1 < leaves.Count && leaves[number].Count + leaves[number + 1].Count <= LeafSize * 3 / 4;
+
+    private void Merge(int number)
     {
-        if (number < 0 || number + 1 >= leaves.Count) return;
         Leaf left = leaves[number];
         Leaf right = leaves[number + 1];
-        if (left.Count + right.Count > LeafSize * 3 / 4) return;
         right.Used.CopyTo(left.Pairs.AsSpan(left.Count));
         leaves[number] = left with { Count = left.Count + right.Count };
         leaves.RemoveAt(number + 1);

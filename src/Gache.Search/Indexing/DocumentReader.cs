@@ -6,26 +6,8 @@ using Gache.Search.Text;
 
 namespace Gache.Search.Indexing;
 
-/// <summary>The values of one field: texts, keys of numbers or places, or stored vectors. A JSON null is present without a value.</summary>
-internal readonly ref struct FieldValues(ReadOnlySpan<byte> bytes, ReadOnlySpan<Range> ranges, ulong hash)
-{
-    private readonly ReadOnlySpan<byte> bytes = bytes;
-    private readonly ReadOnlySpan<Range> ranges = ranges;
-
-    public bool IsPresent { get; } = true;
-
-    public int Count => ranges.Length;
-
-    public int Bytes => ranges.IsEmpty ? 0 : ranges[^1].End.Value - ranges[0].Start.Value;
-
-    /// <summary>Gets a hash of all texts or tags.</summary>
-    public ulong Hash { get; } = hash;
-
-    public ReadOnlySpan<byte> this[int number] => bytes[ranges[number]];
-}
-
 /// <summary>Reads and checks all fields of a document before the index changes, so that an update cannot fail halfway.</summary>
-internal sealed class DocumentReader(IndexDefinition definition)
+internal sealed class DocumentReader
 {
     /// <summary>Paths that overlap can read the same value many times.</summary>
     private const int MaxValueBytes = 64 * 1024 * 1024;
@@ -34,11 +16,17 @@ internal sealed class DocumentReader(IndexDefinition definition)
     private const int WorkOfCopiedByte = 2;
     private const int WorkOfNumberByte = 24;
 
+    private readonly IndexDefinition definition;
     private readonly Scratch<byte> bytes = new();
-    private readonly Scratch<Range> values = new();
-    private readonly Range?[] fields = new Range?[definition.Fields.Length];
-    private readonly ulong[] hashes = new ulong[definition.Fields.Length];
+    private readonly Scratch<(int Start, int Length)> places = new();
+    private readonly FieldValues[] fields;
     private readonly PathFinder finder = new();
+
+    public DocumentReader(IndexDefinition definition)
+    {
+        this.definition = definition;
+        fields = Array.ConvertAll(definition.Fields, _ => new FieldValues(bytes, places));
+    }
 
     /// <summary>Gets or sets the work that reading and indexing may still take. If it is negative, the last read does not count.</summary>
     public long WorkLeft
@@ -55,59 +43,40 @@ internal sealed class DocumentReader(IndexDefinition definition)
         WorkLeft -= json.Length; // for the pass over the members
         foreach (Field field in definition.Fields)
         {
-            int first = values.Length;
-            bool isPresent;
-            hashes[field.Number] = 0;
             if (field.Has(FieldFlags.NoIndex) && !field.Has(FieldFlags.Sortable)) continue;
+            FieldValues values = fields[field.Number];
+            values.Reset();
             if (field.Path is null)
             {
-                isPresent = documents.TryGetField(field.Identifier, out ReadOnlySpan<byte> value);
-                if (isPresent && !TryAdd(field, value)) return field;
+                values.IsPresent = documents.TryGetField(field.Identifier, out ReadOnlySpan<byte> value);
+                if (values.IsPresent && !TryAdd(field, value)) return field;
             }
             else if (field.Path.TryFindMemberAfter(json, ref member))
             {
-                if (!TryAdd(field, json, [member])) return field;
-                isPresent = true;
+                if (!TryAddOnlyMatch(field, member.In(json))) return field;
+                values.IsPresent = true;
             }
             else
             {
                 if (!finder.TryFind(field.Path, json, out ReadOnlySpan<JsonMatch> matches) || !TryAdd(field, json, matches)) return field;
-                isPresent = !matches.IsEmpty;
+                values.IsPresent = !matches.IsEmpty;
             }
-
-            fields[field.Number] = isPresent ? first..values.Length : null;
         }
 
         return null;
     }
 
-    public FieldValues ValuesOf(int field) =>
-        fields[field] is { } range ? new FieldValues(bytes.Span, values.Span[range], hashes[field]) : default;
+    public FieldValues ValuesOf(int field) => fields[field];
 
     public void Clear()
     {
         bytes.Clear();
-        values.Clear();
+        places.Clear();
     }
 
     private bool TryAdd(Field field, ReadOnlySpan<byte> json, ReadOnlySpan<JsonMatch> matches)
     {
-        if (matches.Length == 1)
-        {
-            ReadOnlySpan<byte> value = matches[0].In(json);
-            JsonKind kind = JsonText.KindOf(value);
-            if (kind == JsonKind.Boolean && field.Type == FieldType.Tag) return TryAdd(field, value);
-            if (kind == JsonKind.List && field.Type != FieldType.Vector)
-            {
-                for (var items = new JsonChildren(value); items.MoveNext();)
-                {
-                    if (!TryAddJson(field, items.Value)) return false;
-                }
-
-                return true;
-            }
-        }
-
+        if (matches.Length == 1) return TryAddOnlyMatch(field, matches[0].In(json));
         foreach (JsonMatch match in matches)
         {
             if (!TryAddJson(field, match.In(json))) return false;
@@ -116,13 +85,28 @@ internal sealed class DocumentReader(IndexDefinition definition)
         return true;
     }
 
+    private bool TryAddOnlyMatch(Field field, ReadOnlySpan<byte> value)
+    {
+        if (value[0] == '"' || JsonText.IsNumber(value)) return TryAddJson(field, value);
+        JsonKind kind = JsonText.KindOf(value);
+        if (kind == JsonKind.Boolean && field.Type == FieldType.Tag) return TryAdd(field, value);
+        if (kind != JsonKind.List || field.Type == FieldType.Vector) return TryAddJson(field, value);
+        for (var items = new JsonChildren(value); items.MoveNext();)
+        {
+            if (!TryAddJson(field, items.Value)) return false;
+        }
+
+        return true;
+    }
+
     private bool TryAddJson(Field field, ReadOnlySpan<byte> value)
     {
+        if (field.Type == FieldType.Numeric && JsonText.IsNumber(value)) return TryAdd(field, value);
         JsonKind kind = JsonText.KindOf(value);
         if (kind == JsonKind.Null) return true;
-        if (bytes.Length > MaxValueBytes) return false;
-        if (field.Space is { } space) return TrySpend(value, WorkOfNumberByte) && space.TryFromJson(value, Append(space.StoredBytes));
-        if (field.Type == FieldType.Numeric) return kind is JsonKind.Whole or JsonKind.Fraction && TryAdd(field, value);
+        if (bytes.Length > MaxValueBytes || field.Type == FieldType.Numeric) return false;
+        if (field.Space is { } space)
+            return TrySpend(value, WorkOfNumberByte) && space.TryFromJson(value, fields[field.Number].Append(space.StoredBytes));
         return kind == JsonKind.Text && TryAdd(field, JsonText.StringOf(value));
     }
 
@@ -130,20 +114,20 @@ internal sealed class DocumentReader(IndexDefinition definition)
     {
         if (value.Length > MaxValueBytes - bytes.Length) return false;
         if (!TrySpend(value, field.Type is FieldType.Numeric or FieldType.Geo ? WorkOfNumberByte : WorkOfCopiedByte)) return false;
+        FieldValues values = fields[field.Number];
         switch (field.Type)
         {
             case FieldType.Numeric when Numbers.TryParse(value, out double number):
-                MemoryMarshal.Write(Append(sizeof(ulong)), Numbers.ToKey(number));
+                MemoryMarshal.Write(values.Append(sizeof(ulong)), Numbers.ToKey(number));
                 return true;
             case FieldType.Geo when GeoPoint.TryParse(value, out GeoPoint point):
-                MemoryMarshal.Write(Append(sizeof(ulong)), point.ToKey());
+                MemoryMarshal.Write(values.Append(sizeof(ulong)), point.ToKey());
                 return true;
             case FieldType.Vector when value.Length == field.Space!.BlobBytes:
-                field.Space.FromBlob(value, Append(field.Space.StoredBytes));
+                field.Space.FromBlob(value, values.Append(field.Space.StoredBytes));
                 return true;
             case FieldType.Text or FieldType.Tag:
-                value.CopyTo(Append(value.Length));
-                hashes[field.Number] = BytesComparer.Hash(value, hashes[field.Number]);
+                values.AppendText(value);
                 return true;
             default:
                 return false;
@@ -151,10 +135,4 @@ internal sealed class DocumentReader(IndexDefinition definition)
     }
 
     private bool TrySpend(ReadOnlySpan<byte> value, long workOfByte) => (WorkLeft -= WorkOfValue + (workOfByte * value.Length)) >= 0;
-
-    private Span<byte> Append(int length)
-    {
-        values.Add(new Range(bytes.Length, bytes.Length + length));
-        return bytes.Extend(length);
-    }
 }

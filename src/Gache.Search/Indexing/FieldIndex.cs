@@ -17,4 +17,9 @@ internal abstract class FieldIndex
     /// For a missing field, it only removes, and appends nothing.
     /// </summary>
     public abstract void Replace(int document, Span<int> old, FieldValues values, Scratch<int> draft);
+
+    /// <summary>Finishes all that <see cref="Replace"/> has put off.</summary>
+    public virtual void Flush()
+    {
+    }
 }

@@ -17,17 +17,17 @@ internal sealed class KeyOrder(NameTable records, IReadOnlyList<byte[]> prefixes
     public void Remove(int id, ReadOnlySpan<byte> key) => Pairs.Remove(new Pair(StartOf(key), id), PlaceOf(key));
 
     /// <summary>Returns the position in <see cref="Pairs"/> of the documents that follow a key, or of the first ones.</summary>
-    public (int Leaf, int At) PositionAfter(byte[]? key) => key is null ? default : Pairs.PositionAfter(PlaceOf(key));
+    /// <remarks>The first key that can follow is the same one with a further byte of 0.</remarks>
+    public (int Leaf, int At) PositionAfter(byte[]? key) => key is null ? default : Pairs.PositionOf(PlaceOf([.. key, 0]));
 
     private ulong StartOf(ReadOnlySpan<byte> key) => Vocabulary.StartOf(key[commonBytes..], padding: 0);
 
     private Place PlaceOf(ReadOnlySpan<byte> key) => new(records, key, StartOf(key));
 
-    private readonly ref struct Place(NameTable records, ReadOnlySpan<byte> key, ulong start) : IComparable<Pair>
+    private readonly ref struct Place(NameTable records, ReadOnlySpan<byte> key, ulong start) : IPlace
     {
         private readonly ReadOnlySpan<byte> key = key;
 
-        public int CompareTo(Pair other) =>
-            start != other.Key ? start.CompareTo(other.Key) : key.SequenceCompareTo(records.NameOf(other.Id));
+        public bool Follows(Pair pair) => start != pair.Key ? start > pair.Key : key.SequenceCompareTo(records.NameOf(pair.Id)) > 0;
     }
 }

@@ -1,4 +1,5 @@
 using System.Numerics;
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Search.Collections;
 
@@ -12,68 +13,49 @@ namespace Gache.Search.Indexing;
 internal sealed class Postings(NameTable terms, NameTable records)
 {
     private const int MinSlots = 4;
-    private const int MaxPrefetchedTerms = 128;
+
+    /// <summary>Small documents have too few terms to overlap their cache misses. So the changes of several are applied together.</summary>
+    private const int MaxPendingChanges = 32;
 
     /// <summary>Tables are about half full. Bitmaps are smaller, but the estimate must not depend on the history.</summary>
     private const int BytesPerPosting = 8;
     private const int BytesPerArray = 32;
 
     private readonly Pool<Set> sets = new();
+    private readonly Scratch<Change> pending = new();
 
     public long Count { get; private set; }
 
     public long Bytes => sets.Bytes + ((long)sets.Count * BytesPerArray) + (Count * BytesPerPosting);
 
-    /// <summary>Adds a document to a term, unless the term has it.</summary>
-    public void Add(int term, int document)
+    /// <summary>Gets the terms that have lost their last document, even if only for a while. The owner clears this.</summary>
+    public Scratch<int> Emptied { get; } = new();
+
+    /// <summary>Adds a document to a term, unless the term has it. That happens at the next <see cref="Flush"/> at the latest.</summary>
+    public void Add(int term, int document) => Enqueue(new Change(term, document, IsAdded: true));
+
+    /// <summary>Removes a document from a term in the same way, if the term has it.</summary>
+    public void Remove(int term, int document) => Enqueue(new Change(term, document, IsAdded: false));
+
+    /// <summary>Applies the pending changes in their order.</summary>
+    public void Flush()
     {
-        ref NameTable.Entry entry = ref terms[term];
-        if (entry.Count == 1 && entry.Head == document) return;
-        if (entry.Count == 1) entry.Head = sets.Add(Rebuilt([entry.Head], count: 1, term));
-        if (entry.Count == 0)
+        // A change reads an entry, a set and a slot, each through the one before. In loops this short, the cache misses overlap.
+        ReadOnlySpan<Change> changes = pending.Span;
+        foreach (Change change in changes) CacheLines.Prefetch(ref terms[change.Term].Count);
+        foreach (Change change in changes)
         {
-            entry.Head = document;
-        }
-        else
-        {
-            ref Set set = ref sets[entry.Head];
-            bool isFull = set.IsBitmap ? document / 32 >= set.Items.Length : entry.Count * 4 >= set.Items.Length * 3;
-            if (isFull) set = Grown(set, entry.Count, term);
-            if (!set.Add(document)) return;
+            ref NameTable.Entry entry = ref terms[change.Term];
+            if (entry.Count > 1) sets[entry.Head].Prefetch(change.Document);
         }
 
-        entry.Count++;
-        Count++;
-    }
+        foreach (Change change in changes)
+        {
+            if (change.IsAdded) AddNow(change.Term, change.Document);
+            else RemoveNow(change.Term, change.Document);
+        }
 
-    /// <summary>Removes a document from a term, if the term has it.</summary>
-    public void Remove(int term, int document)
-    {
-        ref NameTable.Entry entry = ref terms[term];
-        if (entry.Count == 0 || !(entry.Count == 1 ? entry.Head == document : sets[entry.Head].Remove(document))) return;
-        Count--;
-        if (--entry.Count == 0) return;
-        Set set = sets[entry.Head];
-        if (entry.Count == 1)
-        {
-            sets.Remove(entry.Head);
-            entry.Head = set.Documents().First();
-        }
-        else if (entry.Count * 8 < set.Items.Length)
-        {
-            sets[entry.Head] = Rebuilt(set.Documents(), entry.Count, term);
-        }
-    }
-
-    /// <summary>Reads the places of a document in some terms into the cache, so that their cache misses overlap.</summary>
-    public void Prefetch(ReadOnlySpan<int> sequence, int document)
-    {
-        foreach (int term in sequence[..Math.Min(sequence.Length, MaxPrefetchedTerms)])
-        {
-            if (term == TermIndex.Gap) continue;
-            ref NameTable.Entry entry = ref terms[term];
-            if (entry.Count > 1) sets[entry.Head].Prefetch(document);
-        }
+        pending.Clear();
     }
 
     /// <summary>Lists the documents of a term, while the index does not change.</summary>
@@ -104,6 +86,66 @@ internal sealed class Postings(NameTable terms, NameTable records)
         return 1 + (set.Items.Length / 16);
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private void Enqueue(Change change)
+    {
+        pending.Add(change);
+        if (pending.Length == MaxPendingChanges) Flush();
+    }
+
+    private void AddNow(int term, int document)
+    {
+        ref NameTable.Entry entry = ref terms[term];
+        if (entry.Count == 1 && entry.Head == document) return;
+        if (entry.Count == 1) entry.Head = sets.Add(Rebuilt([entry.Head], count: 1, term));
+        if (entry.Count == 0)
+        {
+            entry.Head = document;
+        }
+        else
+        {
+            ref Set set = ref sets[entry.Head];
+            bool isFull = set.IsBitmap ? document / 32 >= set.Items.Length : entry.Count * 4 >= set.Items.Length * 3;
+            if (isFull) set = Grown(set, entry.Count, term);
+            if (!set.Add(document)) return;
+        }
+
+        entry.Count++;
+        Count++;
+    }
+
+    private void RemoveNow(int term, int document)
+    {
+        ref NameTable.Entry entry = ref terms[term];
+        if (entry.Count <= 1)
+        {
+            if (entry.Count == 0 || entry.Head != document) return;
+            entry.Count = 0;
+            Count--;
+            Emptied.Add(term);
+            return;
+        }
+
+        ref Set set = ref sets[entry.Head];
+        if (!set.Remove(document)) return;
+        Count--;
+        if (--entry.Count == 1 || entry.Count * 8 < set.Items.Length) Shrink(ref entry, term);
+    }
+
+    private void Shrink(ref NameTable.Entry entry, int term)
+    {
+        IEnumerable<int> documents = sets[entry.Head].Documents();
+        if (entry.Count > 1)
+        {
+            sets[entry.Head] = Rebuilt(documents, entry.Count, term);
+            return;
+        }
+
+        int only = documents.First();
+        sets.Remove(entry.Head);
+        entry.Head = only;
+    }
+
     /// <summary>Returns an empty set for at least one more document than a count.</summary>
     private Set Empty(int count, int term)
     {
@@ -130,6 +172,8 @@ internal sealed class Postings(NameTable terms, NameTable records)
         return set;
     }
 
+    private readonly record struct Change(int Term, int Document, bool IsAdded);
+
     /// <summary>A bitmap, or a table with linear probing whose slots have an id plus one.</summary>
     private readonly record struct Set(int[] Items, bool IsBitmap)
     {
@@ -138,8 +182,10 @@ internal sealed class Postings(NameTable terms, NameTable records)
 
         public Span<ulong> Words => MemoryMarshal.Cast<int, ulong>(Items.AsSpan());
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public void Prefetch(int document) => CacheLines.Prefetch(Items, IsBitmap ? document / 32 : HomeOf(document + 1));
 
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         public bool Add(int document)
         {
             if (IsBitmap) return TrySetBit(document, isSet: true);
@@ -190,10 +236,12 @@ internal sealed class Postings(NameTable terms, NameTable records)
         private int HomeOf(int item) => (int)(((ulong)((uint)item * 0x9E3779B1) * (uint)length) >> 32);
 
         /// <summary>Returns the slot of an item, or the free one in which it belongs.</summary>
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
         private int Find(int item)
         {
+            int[] items = Items;
             int at = HomeOf(item);
-            while (Items[at] != 0 && Items[at] != item) at = (at + 1) & (Items.Length - 1);
+            while (items[at] != 0 && items[at] != item) at = (at + 1) & (items.Length - 1);
             return at;
         }
     }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Search.Collections;
 
@@ -10,6 +11,7 @@ internal sealed class RangeIndex : FieldIndex
 
     public override long Bytes => Pairs.Bytes;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ReadOnlySpan<ulong> KeysIn(ReadOnlySpan<int> section) =>
         section.IsEmpty ? [] : MemoryMarshal.Cast<int, ulong>(section[1..]);
 
@@ -20,12 +22,13 @@ internal sealed class RangeIndex : FieldIndex
         HashSet<ulong>? seen = values.Count > 1 ? [] : null;
         for (int i = 0; i < values.Count; i++)
         {
-            if (seen is null || seen.Add(MemoryMarshal.Read<ulong>(values[i]))) draft.Add(MemoryMarshal.Cast<byte, int>(values[i]));
+            ulong key = MemoryMarshal.Read<ulong>(values[i]);
+            if (seen is null || seen.Add(key)) Record.AddUInt64(key, draft);
         }
 
-        Span<int> section = draft.Span[start..];
-        if (section.SequenceEqual(old)) return;
-        foreach (ulong key in KeysIn(old)) Pairs.Remove(new Pair(key, document));
-        foreach (ulong key in KeysIn(section)) Pairs.Add(new Pair(key, document));
+        ReadOnlySpan<ulong> oldKeys = KeysIn(old), keys = KeysIn(draft.From(start));
+        if (keys.SequenceEqual(oldKeys)) return;
+        foreach (ulong key in oldKeys) Pairs.Remove(new Pair(key, document));
+        foreach (ulong key in keys) Pairs.Add(new Pair(key, document));
     }
 }

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Search.Collections;
 
@@ -27,9 +28,19 @@ internal readonly struct Record
 
     public ulong Revision => MemoryMarshal.Read<ulong>(content.AsSpan(Padded(keyLength)));
 
+    /// <summary>Gets the offsets and the sections.</summary>
+    public Span<int> Body
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => MemoryMarshal.Cast<byte, int>(content.AsSpan(BodyAt));
+    }
+
     private int BodyAt => Padded(keyLength) + sizeof(ulong);
 
-    private Span<int> Body => MemoryMarshal.Cast<byte, int>(content.AsSpan(BodyAt));
+    /// <summary>Returns a section of a <see cref="Body"/>. An empty body stands for a missing document.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static Span<int> SectionIn(Span<int> body, int number) =>
+        body.IsEmpty ? [] : body.Slice(body[number], body[number + 1] - body[number]);
 
     /// <summary>Replaces the revision, offsets and sections of a document.</summary>
     public static void Store(NameTable records, int id, ulong revision, ReadOnlySpan<int> body)
@@ -47,11 +58,11 @@ internal readonly struct Record
         text.CopyTo(MemoryMarshal.AsBytes(draft.Extend(Padded(text.Length) / sizeof(int))));
     }
 
-    public Span<int> Section(int number)
-    {
-        Span<int> body = Body;
-        return body[body[number]..body[number + 1]];
-    }
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public static void AddUInt64(ulong value, Scratch<int> draft) =>
+        MemoryMarshal.Write(MemoryMarshal.AsBytes(draft.Extend(sizeof(ulong) / sizeof(int))), value);
+
+    public Span<int> Section(int number) => SectionIn(Body, number);
 
     public bool TryGetText(int number, out ReadOnlyMemory<byte> text)
     {

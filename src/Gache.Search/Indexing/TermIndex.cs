@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using Gache.Search.Collections;
 using Gache.Search.Schema;
@@ -7,7 +8,7 @@ namespace Gache.Search.Indexing;
 
 /// <summary>
 /// Indexes a TEXT or TAG field. A section has a hash of the values, and then the sequence of term ids as in the text.
-/// Values with the same hash are not tokenized again. The hash has 64 bits, and a secret of the process.
+/// Values with the same hash are not tokenized again. The hash has 63 bits, and a secret of the process.
 /// </summary>
 internal sealed class TermIndex : FieldIndex
 {
@@ -37,6 +38,7 @@ internal sealed class TermIndex : FieldIndex
 
     public override long Bytes => Postings.Bytes + Vocabulary.Bytes;
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public static ReadOnlySpan<int> SequenceIn(ReadOnlySpan<int> section) => section.IsEmpty ? [] : section[HashInts..];
 
     public int CountOf(int term) => Vocabulary.Terms[term].Count;
@@ -52,45 +54,48 @@ internal sealed class TermIndex : FieldIndex
             return;
         }
 
-        ReadOnlySpan<int> oldSequence = SequenceIn(old);
-        Postings.Prefetch(oldSequence, document);
         int start = draft.Length;
         if (values.IsPresent) AddSequence(values, draft);
-        ReadOnlySpan<int> sequence = SequenceIn(draft.Span[start..]);
-        Postings.Prefetch(sequence, document);
+        ReadOnlySpan<int> oldSequence = SequenceIn(old), sequence = SequenceIn(draft.From(start));
         bool compares = Math.Max(sequence.Length, oldSequence.Length) <= MaxComparedTerms;
-        bool hasUnused = false;
         foreach (int term in oldSequence)
         {
-            if (term == Gap || (compares && sequence.Contains(term))) continue;
-            Postings.Remove(term, document);
-            hasUnused |= CountOf(term) == 0;
+            if (term != Gap && !(compares && sequence.Contains(term))) Postings.Remove(term, document);
         }
 
         foreach (int term in sequence)
         {
             if (term != Gap && !(compares && oldSequence.Contains(term))) Postings.Add(term, document);
         }
+    }
 
-        // Unused terms go last, because the new sequence may name a term that only the old one had.
-        foreach (int term in hasUnused ? oldSequence : [])
+    public override void Flush()
+    {
+        Postings.Flush();
+
+        // Unused terms go last, because a later change may name a term that an earlier one has left.
+        foreach (int term in Postings.Emptied.Span)
         {
             if (Vocabulary.Terms.Has(term) && CountOf(term) == 0) Vocabulary.Remove(term);
         }
+
+        Postings.Emptied.Clear();
     }
 
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private bool IsUnchanged(ReadOnlySpan<int> old, FieldValues values) => definition.Has(FieldFlags.NoIndex)
         || (values.IsPresent && !old.IsEmpty && MemoryMarshal.Cast<int, ulong>(old)[0] == values.Hash);
 
     private void AddSequence(FieldValues values, Scratch<int> draft)
     {
-        MemoryMarshal.Cast<int, ulong>(draft.Extend(HashInts))[0] = values.Hash;
+        Record.AddUInt64(values.Hash, draft);
         for (int i = 0; i < values.Count; i++)
         {
+            ReadOnlySpan<byte> value = values[i];
             if (i > 0 && definition.Type == FieldType.Text) draft.Add(Gap);
-            if (definition.Type == FieldType.Text && !values[i].IsEmpty) AddWords(values[i], draft);
-            else if (definition.Separator == 0) AddWhole(values[i], draft);
-            else AddTags(values[i], draft);
+            if (definition.Type == FieldType.Text && !value.IsEmpty) AddWords(value, draft);
+            else if (definition.Separator == 0) AddWhole(value, draft);
+            else AddTags(value, draft);
         }
 
         lowerCase.Clear();
@@ -99,19 +104,29 @@ internal sealed class TermIndex : FieldIndex
     private void AddWords(ReadOnlySpan<byte> text, Scratch<int> draft)
     {
         Span<byte> lowered = Characters.ToLower(text, lowerCase);
-        Span<Range> words = stackalloc Range[NameTable.MaxPrefetched];
-        Span<uint> hashes = stackalloc uint[NameTable.MaxPrefetched];
+        NameTable terms = Vocabulary.Terms;
+        Span<(int Start, int Length, ulong Hash)> words = stackalloc (int, int, ulong)[NameTable.MaxPrefetched];
+        Span<ulong> longHashes = stackalloc ulong[NameTable.MaxPrefetched];
         var tokenizer = new Tokenizer(lowered);
         for (int count = words.Length; count == words.Length;)
         {
-            for (count = 0; count < words.Length && tokenizer.MoveNext();)
+            int longCount = 0;
+            for (count = 0; count < words.Length && tokenizer.MoveNext(); count++)
             {
-                (words[count], hashes[count]) = (tokenizer.Place, NameTable.HashOf(tokenizer.Current));
-                if (!stopWords.Contains(tokenizer.Current, hashes[count])) count++;
+                ulong hash = BytesComparer.Hash(tokenizer.Current);
+                words[count] = (tokenizer.Start, tokenizer.Length, hash);
+                if (tokenizer.Length <= BytesComparer.MaxExactBytes) terms.Prefetch(hash);
+                else longHashes[longCount++] = hash;
             }
 
-            Vocabulary.Terms.Prefetch(hashes[..count]);
-            for (int i = 0; i < count; i++) draft.Add(Vocabulary.GetOrAdd(lowered[words[i]], hashes[i]));
+            if (longCount > 0) terms.Prefetch(longHashes[..longCount]);
+            foreach ((int start, int length, ulong hash) in words[..count])
+            {
+                // No stop word ever becomes a term, so only an unknown word needs that test.
+                ReadOnlySpan<byte> word = lowered.Slice(start, length);
+                if (terms.Find(word, hash) is >= 0 and int id) draft.Add(id);
+                else if (!stopWords.Contains(word, hash)) draft.Add(Vocabulary.Add(word));
+            }
         }
     }
 
@@ -123,7 +138,7 @@ internal sealed class TermIndex : FieldIndex
     private void AddWhole(ReadOnlySpan<byte> term, Scratch<int> draft)
     {
         if (term.IsEmpty && !definition.Has(FieldFlags.IndexEmpty)) return;
-        if (!definition.Has(FieldFlags.CaseSensitive)) term = Characters.ToLower(term, lowerCase);
-        draft.Add(Vocabulary.GetOrAdd(term, NameTable.HashOf(term)));
+        if (!definition.Has(FieldFlags.CaseSensitive)) term = Characters.InLowerCase(term, lowerCase);
+        draft.Add(Vocabulary.Terms.Find(term) is >= 0 and int id ? id : Vocabulary.Add(term));
     }
 }

@@ -21,11 +21,10 @@ internal sealed class Vocabulary(bool hasStems)
 
     public long Bytes => Terms.Bytes + ByStart.Bytes + byStem.Bytes;
 
-    public int GetOrAdd(ReadOnlySpan<byte> term, uint hash)
+    /// <summary>Adds a term that the field lacks, and returns its id.</summary>
+    public int Add(ReadOnlySpan<byte> term)
     {
-        int id = Terms.Find(term, hash);
-        if (id >= 0) return id;
-        id = Terms.Add(term);
+        int id = Terms.Add(term);
         ByStart.Add(new Pair(StartOf(term, 0), id));
         if (StemKeyOf(term) is { } key) byStem.Add(new Pair(key, id));
         if (scans.Count > 0) scans.RemoveAll(static scan => scan.HasEnded);

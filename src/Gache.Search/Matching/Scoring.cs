@@ -54,7 +54,7 @@ internal sealed class Scoring(Plan plan, MatchContext context, Matcher filter)
             foreach (int id in TermsIn(record, field))
             {
                 if (id == TermIndex.Gap) continue;
-                ulong word = BytesComparer.Hash(terms.NameOf(id), 0);
+                ulong word = BytesComparer.Hash(terms.NameOf(id));
                 highest = Math.Max(highest, CollectionsMarshal.GetValueRefOrAddDefault(frequencies, word, out _) += field.Weight);
             }
         }

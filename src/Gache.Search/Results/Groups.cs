@@ -91,7 +91,7 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
         for (int remaining = part.Length(); remaining > 0; remaining--)
         {
             ReadOnlySpan<byte> key = part.Bytes().Span;
-            int group = (uint)(BytesComparer.Hash(key, seed: 1) >> 32) % passes == pass ? GroupOf(key) : -1;
+            int group = (ushort)(BytesComparer.Hash(key) >> 32) % passes == pass ? GroupOf(key) : -1;
             for (int i = 0; i < stage.Reducers.Count; i++)
             {
                 (long rows, Value number) = (part.Count(), Value.Read(part));

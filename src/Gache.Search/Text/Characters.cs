@@ -7,6 +7,11 @@ namespace Gache.Search.Text;
 /// <summary>Classifies and converts the characters of UTF-8 text. Invalid bytes stay as they are.</summary>
 internal static class Characters
 {
+    /// <summary>All bytes that are no <see cref="IsWordPart"/>.</summary>
+    public static readonly SearchValues<byte> NoWordParts = Where(static c => !IsWordPart(c));
+
+    private static readonly SearchValues<byte> LowerCaseAscii = Where(static c => c < 128 && !char.IsAsciiLetterUpper((char)c));
+
     public static ReadOnlySpan<byte> Blanks => " \t\n\v\f\r"u8;
 
     public static bool IsControl(byte c) => c is < 32 or 127;
@@ -35,6 +40,10 @@ internal static class Characters
 
     public static byte[] ToLower(ReadOnlySpan<byte> text) => ToLower(text, new Scratch<byte>()).ToArray();
 
+    /// <summary>Returns the text in lower case. It uses the buffer only if the text may change.</summary>
+    public static ReadOnlySpan<byte> InLowerCase(ReadOnlySpan<byte> text, Scratch<byte> buffer) =>
+        text.ContainsAnyExcept(LowerCaseAscii) ? ToLower(text, buffer) : text;
+
     /// <summary>Replaces the content of a buffer by the text in lower case.</summary>
     public static Span<byte> ToLower(ReadOnlySpan<byte> text, Scratch<byte> buffer)
     {
@@ -55,4 +64,7 @@ internal static class Characters
 
         return buffer.Span;
     }
+
+    private static SearchValues<byte> Where(Func<byte, bool> has) =>
+        SearchValues.Create([.. Enumerable.Range(0, 256).Select(static c => (byte)c).Where(has)]);
 }

@@ -8,6 +8,7 @@ internal static class Numbers
 {
     private const NumberStyles Style = NumberStyles.AllowLeadingSign | NumberStyles.AllowDecimalPoint | NumberStyles.AllowExponent;
     private const ulong SignBit = 1UL << 63;
+    private const int MaxDigitsOfLong = 18;
 
     public static bool TryParseCount(ReadOnlySpan<byte> text, out long count) =>
         long.TryParse(text, NumberStyles.None, CultureInfo.InvariantCulture, out count);
@@ -15,7 +16,11 @@ internal static class Numbers
     /// <summary>Reads a decimal number or an infinity, but not NaN.</summary>
     public static bool TryParse(ReadOnlySpan<byte> text, out double number)
     {
-        if (TryParseCount(text, out long whole))
+        // Most numbers are short integers, which take the library five times as long.
+        long whole = 0;
+        int digits = 0;
+        for (; digits < text.Length && char.IsAsciiDigit((char)text[digits]); digits++) whole = (10 * whole) + (text[digits] - '0');
+        if (digits == text.Length && digits is > 0 and <= MaxDigitsOfLong)
         {
             number = whole;
             return true;

@@ -24,5 +24,5 @@ internal sealed class StopWords
 
     public bool Contains(ReadOnlySpan<byte> lowerCaseWord) => table.Find(lowerCaseWord) >= 0;
 
-    public bool Contains(ReadOnlySpan<byte> lowerCaseWord, uint hash) => table.Find(lowerCaseWord, hash) >= 0;
+    public bool Contains(ReadOnlySpan<byte> lowerCaseWord, ulong hash) => table.Find(lowerCaseWord, hash) >= 0;
 }

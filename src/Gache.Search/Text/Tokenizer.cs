@@ -7,36 +7,42 @@ namespace Gache.Search.Text;
 internal ref struct Tokenizer(Span<byte> text)
 {
     private readonly Span<byte> text = text;
-    private int at;
+    private int next;
+    private int sourceEnd;
 
-    public ReadOnlySpan<byte> Current { get; private set; }
+    public readonly ReadOnlySpan<byte> Current => text.Slice(Start, Length);
 
-    /// <summary>Gets where the current word stands now. Later words do not overwrite it.</summary>
-    public Range Place { get; private set; }
+    /// <summary>Gets where the current word begins. Later words do not overwrite it.</summary>
+    public int Start { get; private set; }
+
+    public int Length { get; private set; }
 
     /// <summary>Gets where the current word stood in the text, with its backslashes.</summary>
-    public Range Source { get; private set; }
+    public readonly Range Source => Start..sourceEnd;
 
     public readonly Tokenizer GetEnumerator() => this;
 
     public bool MoveNext()
     {
-        int start = at;
-        int end = at;
-        int sourceStart = at;
-        int sourceEnd = at;
-        while (at < text.Length)
+        Span<byte> all = text;
+        int at = next, start = at, end = at;
+        while (at < all.Length)
         {
-            if (end == start) sourceStart = at;
-            byte c = text[at++];
-            if (Characters.IsWordPart(c))
+            if (end == start) start = end = at;
+            Span<byte> rest = all[at..];
+            int run = rest.IndexOfAny(Characters.NoWordParts) is >= 0 and int found ? found : rest.Length;
+            if (run > 0)
             {
-                text[end++] = c;
-                sourceEnd = at;
+                if (end < at) rest[..run].CopyTo(all[end..]);
+                end += run;
+                sourceEnd = at += run;
+                if (at == all.Length) break;
             }
-            else if (c == '\\')
+
+            byte c = all[at++];
+            if (c == '\\')
             {
-                if (at < text.Length && !Characters.IsControl(text[at])) text[end++] = text[at++];
+                if (at < all.Length && !Characters.IsControl(all[at])) all[end++] = all[at++];
                 sourceEnd = at;
             }
             else if (end > start && Characters.EndsWord(c))
@@ -45,9 +51,7 @@ internal ref struct Tokenizer(Span<byte> text)
             }
         }
 
-        Current = text[start..end];
-        Place = start..end;
-        Source = sourceStart..sourceEnd;
+        (next, Start, Length) = (at, start, end - start);
         return end > start;
     }
 }
