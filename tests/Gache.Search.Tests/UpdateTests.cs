@@ -3,7 +3,7 @@ using Xunit;
 
 namespace Gache.Search.Tests;
 
-/// <summary>Checks the shortcuts of an update: changes that are applied together, and names that are known by their hash.</summary>
+/// <summary>Checks the shortcuts of an update: changes in groups, cells that move, and names that are known by their hash.</summary>
 public sealed class UpdateTests
 {
     [Fact]
@@ -17,6 +17,35 @@ public sealed class UpdateTests
         index.Hash("d", "t yellow g last"); // it gets the id of c
         Assert.Equal(("b", "a", "", "d"), (index.Find("red"), index.Find("blue"), index.Find("green"), index.Find("yellow")));
         Assert.Equal("[last new old]", index.Run("FT.TAGVALS i g"));
+    }
+
+    [Fact]
+    public void Postings_and_ranges_stay_right_while_their_cells_grow_shrink_and_move()
+    {
+        const int Keys = 20_000; // more than two pages of entries
+        var random = new Random(1);
+        var index = new TestIndex("SCHEMA g TAG n NUMERIC") { SliceUnits = 1_000 };
+        var documents = new SortedDictionary<string, (int Tag, int Number)>(StringComparer.Ordinal);
+        foreach ((int first, int end, double deletions) in (ReadOnlySpan<(int, int, double)>)
+            [(0, Keys, 0), (0, Keys / 2, 1), (0, Keys, 0.5), (0, Keys, 0.995), (Keys / 2, Keys, 0.1)])
+        {
+            for (int i = first; i < end; i++)
+            {
+                // Low tags are common, and high ones are rare.
+                (string key, int tag, int number) = ($"k{i}", (int)Math.Pow(200, random.NextDouble()), random.Next(1_000));
+                documents[key] = (tag, number);
+                if (random.NextDouble() >= deletions) index.Hash(key, $"g {NameOf(tag)} n {number}");
+                else if (documents.Remove(key)) index.Delete(key);
+            }
+
+            ILookup<int, string> byTag = documents.ToLookup(one => one.Value.Tag, one => one.Key);
+            for (int tag = 1; tag < 200; tag++) Assert.Equal(string.Join(' ', byTag[tag]), index.Find($"@g:{{{NameOf(tag)}}}"));
+            IEnumerable<string> inRange = documents.Where(one => one.Value.Number is >= 100 and <= 300).Select(one => one.Key);
+            Assert.Equal(string.Join(' ', inRange), index.Find("@n:[100 300]"));
+            Assert.Equal($"[{documents.Count} {string.Join(' ', documents.Keys.Take(10))}]", index.Run("FT.SEARCH i * NOCONTENT"));
+        }
+
+        static string NameOf(int tag) => $"{new string('t', tag % 7 == 0 ? 300 : tag % 11)}{tag}";
     }
 
     [Fact]

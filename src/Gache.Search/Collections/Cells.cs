@@ -21,16 +21,20 @@ internal sealed class Cells(int size)
 
     private int PageCells => 1 << pageShift;
 
-    public Span<byte> this[int cell] => SegmentOf(cell);
+    public Span<byte> this[int cell]
+    {
+        [MethodImpl(MethodImplOptions.AggressiveInlining)]
+        get => pages[cell >> pageShift].AsSpan((cell & (PageCells - 1)) * size, size);
+    }
 
     /// <summary>Returns a cell without some of its first bytes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ArraySegment<byte> SegmentOf(int cell, int skipped = 0) =>
         new(pages[cell >> pageShift], ((cell & (PageCells - 1)) * size) + skipped, size - skipped);
 
-    /// <summary>Asks the processor for the start of a cell.</summary>
-    public void Prefetch(int cell) =>
-        CacheLines.Prefetch(pages[cell >> pageShift], (cell & (PageCells - 1)) * size, Math.Min(2 * size, 4 * CacheLines.Bytes));
+    /// <summary>Asks the processor for some bytes from the start of a cell on.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public void Prefetch(int cell, int bytes) => CacheLines.Prefetch(pages[cell >> pageShift], (cell & (PageCells - 1)) * size, bytes);
 
     /// <summary>Returns a list with the present pages, for another thread. It may read nonsense from a cell that changes later.</summary>
     public Cells Share() => new(size) { pages = [.. pages], Count = Count };

@@ -14,8 +14,11 @@ internal sealed class NameTable
     /// <summary>A processor can wait for about this many cache misses at once.</summary>
     public const int MaxPrefetched = 16;
 
+    private const int IdBytes = sizeof(int);
     private const int MinSlots = 8;
-    private const int MaxSlots = 2048;
+
+    /// <summary>A segment of this size is in the large object heap, so the garbage collector does not copy it.</summary>
+    private const int MaxSlots = 8192;
 
     /// <summary>Two slots, since segments are about half full.</summary>
     private const int OverheadBytes = 24;
@@ -24,6 +27,7 @@ internal sealed class NameTable
     private Segment[] directory = [new Segment(MinSlots, 0)];
     private Cells?[] sizeClasses = [];
     private long contentBytes;
+    private long nameBytes;
 
     public int Count => entries.Count;
 
@@ -31,12 +35,22 @@ internal sealed class NameTable
 
     public long Bytes => entries.Bytes + contentBytes + ((long)Count * OverheadBytes);
 
+    /// <summary>Gets the bytes that the table would have if each content were only its name.</summary>
+    public long BytesOfNames => Bytes - contentBytes + nameBytes;
+
     public ref Entry this[int id] => ref entries[id];
+
+    /// <summary>Returns the first multiple of four that is behind the name in a content.</summary>
+    public static int RestAt(in Entry entry) => (entry.NameLength + 3) & ~3;
 
     public bool Has(int id) => entries.Has(id);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    public ArraySegment<byte> ContentOf(in Entry entry) => sizeClasses[entry.SizeClass]!.SegmentOf(entry.Cell, skipped: sizeof(int));
+    public ArraySegment<byte> ContentOf(in Entry entry) => sizeClasses[entry.SizeClass]!.SegmentOf(entry.Cell, skipped: IdBytes);
+
+    /// <summary>Returns a content from <see cref="RestAt"/> on.</summary>
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    public Span<byte> RestOf(in Entry entry) => sizeClasses[entry.SizeClass]![entry.Cell][(IdBytes + RestAt(entry))..];
 
     public ReadOnlySpan<byte> NameOf(int id) => NameOf(entries[id]);
 
@@ -71,7 +85,8 @@ internal sealed class NameTable
         foreach (int id in ids)
         {
             ref Entry entry = ref entries[id];
-            sizeClasses[entry.SizeClass]!.Prefetch(entry.Cell);
+            Cells cells = sizeClasses[entry.SizeClass]!;
+            cells.Prefetch(entry.Cell, Math.Min(2 * cells.Size, 4 * CacheLines.Bytes));
         }
     }
 
@@ -94,6 +109,7 @@ internal sealed class NameTable
         while (SegmentOf(hash).IsFull) Grow(hash);
         int id = entries.Add(new Entry { NameLength = name.Length });
         Place(id, name, name.Length);
+        nameBytes += SizeClassOf(name.Length).CellBytes;
         SegmentOf(hash).Add(new Slot(hash, id));
         return id;
     }
@@ -101,16 +117,30 @@ internal sealed class NameTable
     /// <summary>Gives a content at least this length. Only its name is kept.</summary>
     public void Resize(int id, int length)
     {
+        if (SizeClassOf(length).Number != entries[id].SizeClass) Free(Move(id, length));
+    }
+
+    /// <summary>Gives a name a new content of at least this length. The old one stays readable until it is freed.</summary>
+    /// <returns>The old entry. Pass it to <see cref="Free"/> before any other change.</returns>
+    public Entry Move(int id, int length)
+    {
         Entry old = entries[id];
-        if (SizeClassOf(length).Number == old.SizeClass) return;
         Place(id, NameOf(old), length);
-        Free(old);
+        return old;
+    }
+
+    public void Free(Entry old)
+    {
+        Cells cells = sizeClasses[old.SizeClass]!;
+        if (cells.RemoveAt(old.Cell)) entries[MemoryMarshal.Read<int>(cells[old.Cell])].Cell = old.Cell;
+        contentBytes -= cells.Size;
     }
 
     public void Remove(int id)
     {
         ulong hash = BytesComparer.Hash(NameOf(id));
         SegmentOf(hash).Remove(new Slot(hash, id));
+        nameBytes -= SizeClassOf(entries[id].NameLength).CellBytes;
         Free(entries[id]);
         entries.Remove(id);
     }
@@ -118,7 +148,7 @@ internal sealed class NameTable
     /// <summary>Rounds an id and a content up to a multiple of 8 bytes. Above 128 bytes, each doubling has eight sizes.</summary>
     private static (int Number, int CellBytes) SizeClassOf(int length)
     {
-        int last = sizeof(int) + length - 1;
+        int last = IdBytes + length - 1;
         int shift = Math.Max(3, BitOperations.Log2((uint)last) - 3);
         return (((shift - 3) * 8) + (last >> shift), ((last >> shift) + 1) << shift);
     }
@@ -135,16 +165,9 @@ internal sealed class NameTable
         Cells cells = sizeClasses[number] ??= new Cells(cellBytes);
         int cell = cells.Add();
         MemoryMarshal.Write(cells[cell], id);
-        name.CopyTo(cells[cell][sizeof(int)..]);
+        name.CopyTo(cells[cell][IdBytes..]);
         entries[id] = entries[id] with { SizeClass = number, Cell = cell };
         contentBytes += cellBytes;
-    }
-
-    private void Free(Entry entry)
-    {
-        Cells cells = sizeClasses[entry.SizeClass]!;
-        if (cells.RemoveAt(entry.Cell)) entries[MemoryMarshal.Read<int>(cells[entry.Cell])].Cell = entry.Cell;
-        contentBytes -= cells.Size;
     }
 
     private void Grow(ulong hash)
@@ -171,7 +194,7 @@ internal sealed class NameTable
         public int Cell;
         public int NameLength;
 
-        /// <summary>For a term, its only document, or the id of its set of several.</summary>
+        /// <summary>For a term, its only document, or the form of its set of several.</summary>
         public int Head;
 
         /// <summary>For a term, its number of documents. For a document, its number of words.</summary>

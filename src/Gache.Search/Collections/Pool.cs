@@ -3,15 +3,20 @@ using System.Runtime.CompilerServices;
 
 namespace Gache.Search.Collections;
 
-/// <summary>Holds structs under stable ids. It grows by small pages, so it never copies its items, and it frees empty pages.</summary>
+/// <summary>
+/// Holds structs under stable ids. It grows by pages, and frees empty ones. A full page is in the large object heap, as in
+/// <see cref="Cells"/>. The first page doubles until it is full, so a reference to an item is valid only until the next addition.
+/// </summary>
 internal sealed class Pool<T> where T : struct
 {
-    private const int PageShift = 7;
+    private const int PageShift = 13;
     private const int PageSize = 1 << PageShift;
+    private const int PageWords = PageSize / 64;
 
     private readonly Stack<int> pagesWithSpace = new();
     private T[]?[] pages = [];
-    private UInt128[] usedBits = [];
+    private int[] counts = [];
+    private ulong[] usedBits = [];
 
     /// <summary>The last freed page. Without it, adding and removing one item could allocate a page each time.</summary>
     private T[]? spare;
@@ -30,21 +35,17 @@ internal sealed class Pool<T> where T : struct
         get => ref pages[id >> PageShift]![id & (PageSize - 1)];
     }
 
-    public bool Has(int id) => (uint)id < (uint)IdLimit && (usedBits[id >> PageShift] & BitOf(id)) != UInt128.Zero;
+    public bool Has(int id) => (uint)id < (uint)IdLimit && (usedBits[id / 64] & (1UL << id)) != 0;
 
     public int Add(T item)
     {
         if (pagesWithSpace.Count == 0) AddPage();
-        int page = pagesWithSpace.Peek();
-        if (pages[page] is null)
-        {
-            pages[page] = spare ?? new T[PageSize];
-            spare = null;
-        }
-
-        int id = (page << PageShift) + (int)UInt128.TrailingZeroCount(~usedBits[page]);
-        usedBits[page] |= BitOf(id);
-        if (usedBits[page] == UInt128.MaxValue) pagesWithSpace.Pop();
+        int page = pagesWithSpace.Peek(), id = Count == IdLimit ? Count : FirstFreeIn(page);
+        ref T[]? items = ref pages[page];
+        if (items is null) (items, spare) = (spare ?? new T[page == 0 ? 1 : PageSize], null);
+        if (id % PageSize == items.Length) Array.Resize(ref items, 2 * items.Length);
+        usedBits[id / 64] |= 1UL << id;
+        if (++counts[page] == PageSize) pagesWithSpace.Pop();
         this[id] = item;
         IdLimit = Math.Max(IdLimit, id + 1);
         Count++;
@@ -54,23 +55,26 @@ internal sealed class Pool<T> where T : struct
     public void Remove(int id)
     {
         int page = id >> PageShift;
-        if (usedBits[page] == UInt128.MaxValue) pagesWithSpace.Push(page);
-        usedBits[page] &= ~BitOf(id);
+        if (counts[page] == PageSize) pagesWithSpace.Push(page);
+        usedBits[id / 64] &= ~(1UL << id);
         this[id] = default;
         Count--;
-        if (usedBits[page] != UInt128.Zero) return;
-        spare = pages[page];
-        pages[page] = null;
+        if (--counts[page] == 0) (spare, pages[page]) = (pages[page], null);
     }
 
-    private static UInt128 BitOf(int id) => UInt128.One << (id & (PageSize - 1));
+    private int FirstFreeIn(int page)
+    {
+        int word = (page * PageWords) + usedBits.AsSpan(page * PageWords, PageWords).IndexOfAnyExcept(ulong.MaxValue);
+        return (64 * word) + BitOperations.TrailingZeroCount(~usedBits[word]);
+    }
 
     private void AddPage()
     {
         int page = IdLimit >> PageShift;
         int capacity = (int)BitOperations.RoundUpToPowerOf2((uint)page + 1);
         Array.Resize(ref pages, capacity);
-        Array.Resize(ref usedBits, capacity);
+        Array.Resize(ref counts, capacity);
+        Array.Resize(ref usedBits, capacity * PageWords);
         pagesWithSpace.Push(page);
     }
 }

@@ -35,10 +35,11 @@ internal sealed class SortedPairs
     /// <summary>A pair has 12 bytes, and leaves are about two thirds full.</summary>
     private const int BytesPerPair = 19;
 
-    /// <summary>No leaf is empty.</summary>
-    private readonly List<Leaf> leaves = [];
+    private readonly Cells leaves = new(LeafSize * Unsafe.SizeOf<Pair>());
 
-    /// <summary>The last pair of each leaf.</summary>
+    /// <summary>The cell, the size and the last pair of each leaf, in their order. No leaf is empty.</summary>
+    private readonly List<int> cells = [];
+    private readonly List<int> sizes = [];
     private readonly List<Pair> lasts = [];
     private long count;
 
@@ -53,14 +54,9 @@ internal sealed class SortedPairs
 
     public void Add<TPlace>(Pair pair, TPlace place) where TPlace : IPlace, allows ref struct
     {
-        if (count++ == 0)
-        {
-            leaves.Add(new Leaf(new Pair[LeafSize], 0));
-            lasts.Add(pair);
-        }
-
+        if (count++ == 0) InsertLeaf(0, size: 0, last: pair);
         (int number, int at) = Locate(place);
-        if (leaves[number].Count == LeafSize)
+        if (sizes[number] == LeafSize)
         {
             // Rising keys, such as times, would leave all leaves half empty after even splits.
             int kept = at == LeafSize ? LeafSize * 7 / 8 : LeafSize / 2;
@@ -68,27 +64,28 @@ internal sealed class SortedPairs
             if (at >= kept) (number, at) = (number + 1, at - kept);
         }
 
-        ref Leaf leaf = ref CollectionsMarshal.AsSpan(leaves)[number];
-        leaf.Used[at..].CopyTo(leaf.Pairs.AsSpan(at + 1));
-        leaf.Pairs[at] = pair;
-        if (at == leaf.Count++) lasts[number] = pair;
+        Span<Pair> leaf = LeafAt(number);
+        int size = CollectionsMarshal.AsSpan(sizes)[number]++;
+        leaf[at..size].CopyTo(leaf[(at + 1)..]);
+        leaf[at] = pair;
+        if (at == size) lasts[number] = pair;
     }
 
     public void Remove<TPlace>(Pair pair, TPlace place) where TPlace : IPlace, allows ref struct
     {
         (int number, int at) = Locate(place);
-        ref Leaf leaf = ref CollectionsMarshal.AsSpan(leaves)[number];
-        if (leaf.Used[at] != pair) throw new InvalidOperationException("A record names a pair that its index lacks.");
-        leaf.Used[(at + 1)..].CopyTo(leaf.Pairs.AsSpan(at));
+        Span<Pair> used = UsedAt(number);
+        if (used[at] != pair) throw new InvalidOperationException("A record names a pair that its index lacks.");
+        used[(at + 1)..].CopyTo(used[at..]);
         count--;
-        if (--leaf.Count == 0)
+        int size = --CollectionsMarshal.AsSpan(sizes)[number];
+        if (size == 0)
         {
-            leaves.RemoveAt(number);
-            lasts.RemoveAt(number);
+            RemoveLeaf(number);
             return;
         }
 
-        if (at == leaf.Count) lasts[number] = leaf.Pairs[at - 1];
+        if (at == size) lasts[number] = used[at - 1];
         if (IsSparse(number)) Merge(number);
         if (IsSparse(number - 1)) Merge(number - 1);
     }
@@ -106,7 +103,7 @@ internal sealed class SortedPairs
     {
         if (count == 0) return [];
         (int number, int at) = Locate(place);
-        return at == 0 && number > 0 ? leaves[number - 1].Used : leaves[number].Used[..at];
+        return at == 0 && number > 0 ? UsedAt(number - 1) : LeafAt(number)[..at];
     }
 
     /// <summary>Returns the position of the pairs that follow a place. It is valid until a change.</summary>
@@ -114,7 +111,7 @@ internal sealed class SortedPairs
         count == 0 ? default : Locate(place);
 
     /// <summary>Returns the pairs of a leaf; none behind the last one.</summary>
-    public ReadOnlySpan<Pair> PairsOf(int leaf) => leaf < leaves.Count ? leaves[leaf].Used : [];
+    public ReadOnlySpan<Pair> PairsOf(int leaf) => leaf < leaves.Count ? UsedAt(leaf) : [];
 
     /// <summary>Estimates the number of pairs between two places, in logarithmic time.</summary>
     public long Estimate(Pair low, Pair high)
@@ -122,7 +119,7 @@ internal sealed class SortedPairs
         if (count == 0) return 0;
         (int first, int from) = Locate(low);
         (int last, int to) = Locate(high);
-        return Math.Max(0, first >= last ? to - from : leaves[first].Count - from + to + ((last - first - 1) * count / leaves.Count));
+        return Math.Max(0, first >= last ? to - from : sizes[first] - from + to + ((last - first - 1) * count / leaves.Count));
     }
 
     private static int CountBefore<TPlace>(ReadOnlySpan<Pair> pairs, scoped TPlace place) where TPlace : IPlace, allows ref struct
@@ -147,39 +144,49 @@ internal sealed class SortedPairs
             recent = number = CountBefore(bounds, place);
 
             // A binary search would wait for one cache miss after the other. This fetches all lines of the leaf at the same time.
-            CacheLines.Prefetch(leaves[number].Pairs, first: 0, leaves[number].Count);
+            leaves.Prefetch(cells[number], sizes[number] * Unsafe.SizeOf<Pair>());
         }
 
-        return (number, CountBefore(leaves[number].Used, place));
+        return (number, CountBefore(UsedAt(number), place));
+    }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private Span<Pair> LeafAt(int number) => MemoryMarshal.Cast<byte, Pair>(leaves[cells[number]]);
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private Span<Pair> UsedAt(int number) => LeafAt(number)[..sizes[number]];
+
+    private void InsertLeaf(int number, int size, Pair last)
+    {
+        cells.Insert(number, leaves.Add());
+        sizes.Insert(number, size);
+        lasts.Insert(number, last);
+    }
+
+    private void RemoveLeaf(int number)
+    {
+        if (leaves.RemoveAt(cells[number])) cells[cells.IndexOf(leaves.Count)] = cells[number];
+        cells.RemoveAt(number);
+        sizes.RemoveAt(number);
+        lasts.RemoveAt(number);
     }
 
     private void Split(int number, int kept)
     {
-        Leaf left = leaves[number];
-        var right = new Leaf(new Pair[LeafSize], LeafSize - kept);
-        left.Used[kept..].CopyTo(right.Pairs);
-        leaves[number] = left with { Count = kept };
-        leaves.Insert(number + 1, right);
-        lasts.Insert(number, left.Pairs[kept - 1]);
+        InsertLeaf(number + 1, LeafSize - kept, lasts[number]);
+        Span<Pair> left = LeafAt(number);
+        left[kept..].CopyTo(LeafAt(number + 1));
+        (sizes[number], lasts[number]) = (kept, left[kept - 1]);
     }
 
     /// <summary>Returns true if a leaf and the next one should become one.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private bool IsSparse(int number) =>
-        number >= 0 && number + 1 < leaves.Count && leaves[number].Count + leaves[number + 1].Count <= LeafSize * 3 / 4;
+    private bool IsSparse(int number) => number >= 0 && number + 1 < sizes.Count && sizes[number] + sizes[number + 1] <= LeafSize * 3 / 4;
 
     private void Merge(int number)
     {
-        Leaf left = leaves[number];
-        Leaf right = leaves[number + 1];
-        right.Used.CopyTo(left.Pairs.AsSpan(left.Count));
-        leaves[number] = left with { Count = left.Count + right.Count };
-        leaves.RemoveAt(number + 1);
-        lasts.RemoveAt(number);
-    }
-
-    private record struct Leaf(Pair[] Pairs, int Count)
-    {
-        public readonly Span<Pair> Used => Pairs.AsSpan(0, Count);
+        UsedAt(number + 1).CopyTo(LeafAt(number)[sizes[number]..]);
+        (sizes[number], lasts[number]) = (sizes[number] + sizes[number + 1], lasts[number + 1]);
+        RemoveLeaf(number + 1);
     }
 }

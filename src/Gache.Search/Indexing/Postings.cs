@@ -6,9 +6,9 @@ using Gache.Search.Collections;
 namespace Gache.Search.Indexing;
 
 /// <summary>
-/// Holds the documents of each term of a field. One document stands in the term's entry. More are in a hash table, or in a bitmap
-/// if that is smaller. So a change takes constant time, and a term never has much more than a bit for each id of the index.
-/// A search can therefore copy a whole term at once, and never has to resume inside one.
+/// Holds the documents of each term of a field. One document stands in the term's entry. More are in a <see cref="PostingSet"/>
+/// behind its name: a hash table, or a bitmap if that is smaller. So a change takes constant time, and a term never has much more
+/// than a bit for each id of the index. A search can therefore copy a whole term at once, and never has to resume inside one.
 /// </summary>
 internal sealed class Postings(NameTable terms, NameTable records)
 {
@@ -19,14 +19,15 @@ internal sealed class Postings(NameTable terms, NameTable records)
 
     /// <summary>Tables are about half full. Bitmaps are smaller, but the estimate must not depend on the history.</summary>
     private const int BytesPerPosting = 8;
-    private const int BytesPerArray = 32;
 
-    private readonly Pool<Set> sets = new();
+    /// <summary>The head of a term with several documents is one of these.</summary>
+    private const int Table = 0, Bitmap = 1;
+
     private readonly Scratch<Change> pending = new();
 
     public long Count { get; private set; }
 
-    public long Bytes => sets.Bytes + ((long)sets.Count * BytesPerArray) + (Count * BytesPerPosting);
+    public long Bytes => Count * BytesPerPosting;
 
     /// <summary>Gets the terms that have lost their last document, even if only for a while. The owner clears this.</summary>
     public Scratch<int> Emptied { get; } = new();
@@ -40,13 +41,13 @@ internal sealed class Postings(NameTable terms, NameTable records)
     /// <summary>Applies the pending changes in their order.</summary>
     public void Flush()
     {
-        // A change reads an entry, a set and a slot, each through the one before. In loops this short, the cache misses overlap.
+        // A change reads an entry, and through it a slot. In loops this short, the cache misses overlap.
         ReadOnlySpan<Change> changes = pending.Span;
         foreach (Change change in changes) CacheLines.Prefetch(ref terms[change.Term].Count);
         foreach (Change change in changes)
         {
             ref NameTable.Entry entry = ref terms[change.Term];
-            if (entry.Count > 1) sets[entry.Head].Prefetch(change.Document);
+            if (entry.Count > 1) SetOf(entry).Prefetch(change.Document);
         }
 
         foreach (Change change in changes)
@@ -58,8 +59,19 @@ internal sealed class Postings(NameTable terms, NameTable records)
         pending.Clear();
     }
 
-    /// <summary>Lists the documents of a term, while the index does not change.</summary>
-    public IEnumerable<int> DocumentsOf(int term) => terms[term].Count == 1 ? [terms[term].Head] : sets[terms[term].Head].Documents();
+    /// <summary>Returns true if all documents of a term pass a test.</summary>
+    public bool All(int term, Func<int, bool> passes)
+    {
+        NameTable.Entry entry = terms[term];
+        if (entry.Count == 1) return passes(entry.Head);
+        PostingSet set = SetOf(entry);
+        for (int position = 0; set.TryNext(ref position, out int document);)
+        {
+            if (!passes(document)) return false;
+        }
+
+        return true;
+    }
 
     /// <summary>Adds the documents of a term to a set. Returns the units of work.</summary>
     public int CopyTo(int term, IdSet documents)
@@ -71,20 +83,20 @@ internal sealed class Postings(NameTable terms, NameTable records)
             return 1;
         }
 
-        Set set = sets[entry.Head];
+        PostingSet set = SetOf(entry);
         if (set.IsBitmap)
         {
             documents.UnionWith(set.Words);
             return 1 + (set.Words.Length * 64 / IdSet.PageIds);
         }
 
-        foreach (int item in set.Items)
-        {
-            if (item != 0) documents.Add(item - 1);
-        }
-
-        return 1 + (set.Items.Length / 16);
+        for (int position = 0; set.TryNext(ref position, out int document);) documents.Add(document);
+        return 1 + (set.Length / 16);
     }
+
+    [MethodImpl(MethodImplOptions.AggressiveInlining)]
+    private PostingSet SetOf(in NameTable.Entry entry) =>
+        new(MemoryMarshal.Cast<byte, int>(terms.RestOf(entry)), isBitmap: entry.Head == Bitmap);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Enqueue(Change change)
@@ -96,17 +108,15 @@ internal sealed class Postings(NameTable terms, NameTable records)
     private void AddNow(int term, int document)
     {
         ref NameTable.Entry entry = ref terms[term];
-        if (entry.Count == 1 && entry.Head == document) return;
-        if (entry.Count == 1) entry.Head = sets.Add(Rebuilt([entry.Head], count: 1, term));
         if (entry.Count == 0)
         {
             entry.Head = document;
         }
         else
         {
-            ref Set set = ref sets[entry.Head];
-            bool isFull = set.IsBitmap ? document / 32 >= set.Items.Length : entry.Count * 4 >= set.Items.Length * 3;
-            if (isFull) set = Grown(set, entry.Count, term);
+            if (entry.Count == 1 && entry.Head == document) return;
+            PostingSet set = entry.Count > 1 ? SetOf(entry) : default;
+            if (!set.HasSpaceFor(document, entry.Count)) set = Rebuild(term);
             if (!set.Add(document)) return;
         }
 
@@ -126,123 +136,42 @@ internal sealed class Postings(NameTable terms, NameTable records)
             return;
         }
 
-        ref Set set = ref sets[entry.Head];
+        PostingSet set = SetOf(entry);
         if (!set.Remove(document)) return;
         Count--;
-        if (--entry.Count == 1 || entry.Count * 8 < set.Items.Length) Shrink(ref entry, term);
+        if (--entry.Count == 1) KeepOnlyDocument(term);
+        else if (entry.Count * 8L < set.Length - entry.NameLength) Rebuild(term); // a long name gets a cell with many spare slots
     }
 
-    private void Shrink(ref NameTable.Entry entry, int term)
+    private void KeepOnlyDocument(int term)
     {
-        IEnumerable<int> documents = sets[entry.Head].Documents();
-        if (entry.Count > 1)
-        {
-            sets[entry.Head] = Rebuilt(documents, entry.Count, term);
-            return;
-        }
-
-        int only = documents.First();
-        sets.Remove(entry.Head);
-        entry.Head = only;
+        ref NameTable.Entry entry = ref terms[term];
+        int position = 0;
+        SetOf(entry).TryNext(ref position, out int document);
+        entry.Head = document;
+        terms.Resize(term, entry.NameLength);
     }
 
-    /// <summary>Returns an empty set for at least one more document than a count.</summary>
-    private Set Empty(int count, int term)
+    /// <summary>Moves the documents of a term into a set with space for more, and returns that. It fills its cell.</summary>
+    private PostingSet Rebuild(int term)
     {
-        int slots = Math.Max(MinSlots, (int)BitOperations.RoundUpToPowerOf2((uint)(count * 4L / 3) + 2));
+        ref NameTable.Entry entry = ref terms[term];
+        int start = NameTable.RestAt(entry), slots = Math.Max(MinSlots, (int)(entry.Count * 4L / 3) + 2);
+        int tableEnd = start + ((int)BitOperations.RoundUpToPowerOf2((uint)slots) * sizeof(int));
 
         // Terms get different reserves for new ids. Otherwise one new document would enlarge the bitmaps of all its words.
         int words = (records.IdLimit / 64) + 1;
-        words += words * (4 + (term % 8)) / 16;
-        return 2 * words <= slots ? new Set(new int[2 * words], IsBitmap: true) : new Set(new int[slots], IsBitmap: false);
-    }
+        int bitmapEnd = start + ((words + (words * (4 + (term % 8)) / 16)) * sizeof(ulong));
 
-    private Set Rebuilt(IEnumerable<int> documents, int count, int term)
-    {
-        Set set = Empty(count, term);
-        foreach (int document in documents) set.Add(document);
-        return set;
-    }
-
-    private Set Grown(Set old, int count, int term)
-    {
-        Set set = Empty(count, term);
-        if (old.IsBitmap && set.IsBitmap) old.Items.CopyTo(set.Items, 0);
-        else foreach (int document in old.Documents()) set.Add(document);
-        return set;
+        NameTable.Entry old = terms.Move(term, Math.Min(tableEnd, bitmapEnd));
+        entry.Head = bitmapEnd <= tableEnd ? Bitmap : Table;
+        PostingSet set = SetOf(entry);
+        set.Clear();
+        if (old.Count == 1) set.Add(old.Head);
+        else set.Fill(SetOf(old));
+        terms.Free(old);
+        return SetOf(entry); // freeing may have moved it
     }
 
     private readonly record struct Change(int Term, int Document, bool IsAdded);
-
-    /// <summary>A bitmap, or a table with linear probing whose slots have an id plus one.</summary>
-    private readonly record struct Set(int[] Items, bool IsBitmap)
-    {
-        /// <summary>The array has its length in another cache line, which a prefetch would have to wait for.</summary>
-        private readonly int length = Items.Length;
-
-        public Span<ulong> Words => MemoryMarshal.Cast<int, ulong>(Items.AsSpan());
-
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public void Prefetch(int document) => CacheLines.Prefetch(Items, IsBitmap ? document / 32 : HomeOf(document + 1));
-
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        public bool Add(int document)
-        {
-            if (IsBitmap) return TrySetBit(document, isSet: true);
-            int at = Find(document + 1);
-            if (Items[at] != 0) return false;
-            Items[at] = document + 1;
-            return true;
-        }
-
-        public bool Remove(int document)
-        {
-            if (IsBitmap) return document / 32 < Items.Length && TrySetBit(document, isSet: false);
-            int gap = Find(document + 1), mask = Items.Length - 1;
-            if (Items[gap] == 0) return false;
-
-            // A later slot moves into the gap if a search for it would otherwise stop there.
-            for (int at = (gap + 1) & mask; Items[at] != 0; at = (at + 1) & mask)
-            {
-                if (((at - HomeOf(Items[at])) & mask) < ((at - gap) & mask)) continue;
-                (Items[gap], gap) = (Items[at], at);
-            }
-
-            Items[gap] = 0;
-            return true;
-        }
-
-        public IEnumerable<int> Documents()
-        {
-            for (int at = 0; !IsBitmap && at < Items.Length; at++)
-            {
-                if (Items[at] != 0) yield return Items[at] - 1;
-            }
-
-            for (int at = 0; IsBitmap && at < Items.Length / 2; at++)
-            {
-                for (ulong rest = Words[at]; rest != 0; rest &= rest - 1) yield return (at * 64) + BitOperations.TrailingZeroCount(rest);
-            }
-        }
-
-        private bool TrySetBit(int document, bool isSet)
-        {
-            ref ulong word = ref Words[document / 64];
-            ulong before = word;
-            word = isSet ? word | (1UL << document) : word & ~(1UL << document);
-            return word != before;
-        }
-
-        private int HomeOf(int item) => (int)(((ulong)((uint)item * 0x9E3779B1) * (uint)length) >> 32);
-
-        /// <summary>Returns the slot of an item, or the free one in which it belongs.</summary>
-        [MethodImpl(MethodImplOptions.AggressiveInlining)]
-        private int Find(int item)
-        {
-            int[] items = Items;
-            int at = HomeOf(item);
-            while (items[at] != 0 && items[at] != item) at = (at + 1) & (items.Length - 1);
-            return at;
-        }
-    }
 }

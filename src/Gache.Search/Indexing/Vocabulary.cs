@@ -19,7 +19,8 @@ internal sealed class Vocabulary(bool hasStems)
     /// <summary>Gets the terms by their first eight bytes.</summary>
     public SortedPairs ByStart { get; } = new();
 
-    public long Bytes => Terms.Bytes + ByStart.Bytes + byStem.Bytes;
+    /// <summary>Gets the memory without the <see cref="Postings"/>, which lie behind the terms.</summary>
+    public long Bytes => Terms.BytesOfNames + ByStart.Bytes + byStem.Bytes;
 
     /// <summary>Adds a term that the field lacks, and returns its id.</summary>
     public int Add(ReadOnlySpan<byte> term)

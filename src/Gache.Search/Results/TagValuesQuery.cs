@@ -60,7 +60,7 @@ internal sealed class TagValuesQuery(IndexDefinition definition, Field field) : 
             for (int term = terms.IdLimit - 1; term >= 0; term--)
             {
                 Context.Meter.Spend(1);
-                if (terms.Has(term) && !taken.Has(term) && !tags.Postings.DocumentsOf(term).All(IsSettled)) TakeTerm(term);
+                if (terms.Has(term) && !taken.Has(term) && !tags.Postings.All(term, IsSettled)) TakeTerm(term);
                 if (Context.Meter.IsDue) yield return default;
             }
         }
