@@ -70,7 +70,7 @@ public sealed class PartSearch(IndexQuery query, SearchIndex index) : IDisposabl
         meter.Hold(-meter.HeldBytes);
         try
         {
-            index.CheckFlushed();
+            index.Flush();
             if (!query.Index.IsSameAs(index.Definition)) throw new RefusedException("TRYAGAIN the index was changed during the search");
             if ((Vectors ??= query.PrepareScan(index)) is { IsDone: false })
             {
@@ -148,7 +148,7 @@ public sealed class PartSearch(IndexQuery query, SearchIndex index) : IDisposabl
 
     private void Continue()
     {
-        index.CheckFlushed();
+        index.Flush();
         scan?.Resume();
         if (!slices!.MoveNext()) next = scan is null ? SearchStep.Begin : SearchStep.Finish;
     }

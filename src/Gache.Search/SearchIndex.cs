@@ -18,7 +18,6 @@ public sealed class SearchIndex
     private readonly Scratch<byte> sortText = new();
     private readonly List<PartSearch> searches = [];
     private long wordCount;
-    private bool isFlushed;
 
     /// <summary>Creates an empty index.</summary>
     public SearchIndex(IndexDefinition definition)
@@ -42,7 +41,7 @@ public sealed class SearchIndex
     /// <summary>Gets the number of indexed keys. A key with a value that does not fit its field is not indexed.</summary>
     public int DocumentCount => records.Count;
 
-    /// <summary>Gets an estimate of the heap that the index uses. It depends only on the present documents.</summary>
+    /// <summary>Gets an estimate of the heap at the last <see cref="Flush"/>. It depends only on the documents of that time.</summary>
     public long Bytes { get; private set; }
 
     /// <summary>Gets a bound above all ids. A key keeps its id for as long as it is indexed.</summary>
@@ -77,7 +76,6 @@ public sealed class SearchIndex
     }
 
     /// <summary>Adds, replaces or removes a key, as its present state demands. No content makes it throw.</summary>
-    /// <remarks>Call <see cref="Flush"/> after the last one of several changes.</remarks>
     /// <param name="key">The key.</param>
     /// <param name="documents">Has its present state.</param>
     /// <param name="maxWork">The most work, as the bytes that could be copied in the same time.</param>
@@ -112,12 +110,11 @@ public sealed class SearchIndex
     }
 
     /// <summary>Removes a key, if it is indexed.</summary>
-    /// <remarks>Call <see cref="Flush"/> after the last one of several changes.</remarks>
     public void Remove(ReadOnlySpan<byte> key)
     {
         int id = records.Find(key);
         if (id < 0) return;
-        BeginChange(id, isNew: false);
+        ShowToSearches(id, isNew: false);
         ByKey.Remove(id, key);
         Ids.Remove(id);
         Record old = RecordOf(id);
@@ -126,7 +123,7 @@ public sealed class SearchIndex
         records.Remove(id);
     }
 
-    /// <summary>Finishes all changes. Call it before a search begins or goes on, and before reading <see cref="Bytes"/>.</summary>
+    /// <summary>Does the work that changes have put off, and updates <see cref="Bytes"/>. Each slice of a search begins with it.</summary>
     public void Flush()
     {
         long bytes = records.Bytes + ByKey.Pairs.Bytes;
@@ -136,7 +133,7 @@ public sealed class SearchIndex
             bytes += BaseBytesPerField + field.Bytes;
         }
 
-        (Bytes, isFlushed) = (bytes, true);
+        Bytes = bytes;
     }
 
     /// <summary>Lets a search visit each record before it changes, for as long as that search reads.</summary>
@@ -144,11 +141,6 @@ public sealed class SearchIndex
     {
         searches.RemoveAll(other => other == search || !other.IsReading);
         searches.Add(search);
-    }
-
-    internal void CheckFlushed()
-    {
-        if (!isFlushed) throw new InvalidOperationException("A search reads an index whose changes are not flushed.");
     }
 
     internal int IdOf(ReadOnlySpan<byte> key) => records.Find(key);
@@ -174,16 +166,11 @@ public sealed class SearchIndex
         return work;
     }
 
-    private void BeginChange(int id, bool isNew)
+    private void ShowToSearches(int id, bool isNew)
     {
-        if (searches.Count > 0)
-        {
-            Flush();
-            searches.RemoveAll(static search => !search.IsReading);
-            foreach (PartSearch search in searches) search.BeforeChange(id, isNew);
-        }
-
-        isFlushed = false;
+        if (searches.Count == 0) return;
+        searches.RemoveAll(static search => !search.IsReading);
+        foreach (PartSearch search in searches) search.BeforeChange(id, isNew);
     }
 
     private void CountFailure(ReadOnlySpan<byte> key, Field invalid)
@@ -202,7 +189,7 @@ public sealed class SearchIndex
             Ids.Add(id);
         }
 
-        BeginChange(id, isNew);
+        ShowToSearches(id, isNew);
         draft.Extend(fields.Length + Definition.SortTextFields.Length + 1);
         int section = 0, words = 0;
         for (; section < fields.Length; section++)

@@ -81,14 +81,9 @@ internal sealed partial class TestIndex
     public byte[] Search(IndexQuery query, SearchIndex shard)
     {
         using var search = new PartSearch(query, shard);
-        beforeChange = key =>
-        {
-            if (search.IsReading) shard.Flush();
-            search.BeforeChange(key);
-        };
+        beforeChange = key => search.BeforeChange(key);
         while (search.Next != SearchStep.Finish)
         {
-            shard.Flush(); // only now, so that many changes are pending together
             if (search.Next == SearchStep.Begin || search is { Next: SearchStep.CompareVectors, Vectors.IsDone: true })
             {
                 search.Begin(Documents, Shards.Length == 1, SliceUnits);

@@ -49,15 +49,6 @@ public sealed class UpdateTests
     }
 
     [Fact]
-    public void A_search_refuses_an_index_that_is_not_flushed()
-    {
-        TestIndex index = new TestIndex("SCHEMA t TEXT").Hash("a", "t red");
-        using var search = new PartSearch(IndexQuery.Parse(TestIndex.Args("FT.SEARCH i red"), index.Catalog, out _)!, index.Shards[0]);
-        search.Begin(index.Documents, isOnlyPart: true, units: int.MaxValue);
-        Assert.IsType<InvalidOperationException>(search.Fault);
-    }
-
-    [Fact]
     public void Keys_that_differ_in_one_byte_or_in_their_length_are_different_documents()
     {
         List<string> keys = [];

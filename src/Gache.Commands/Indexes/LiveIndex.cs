@@ -170,7 +170,7 @@ internal sealed class LiveIndex
         while (left > 0 && IsSweeping) Sweep(ref left);
     }
 
-    /// <summary>Ends a slice of the methods that index. Only then may searches go on, and only then is <see cref="Bytes"/> right.</summary>
+    /// <summary>Ends a slice of the methods that index. Only then is <see cref="Bytes"/> right.</summary>
     public void EndSlice()
     {
         Index.Flush();
@@ -262,7 +262,7 @@ internal sealed class LiveIndex
         sweep = id < Index.IdLimit ? (slots, id) : null;
     }
 
-    /// <summary>It keeps its hash code, because it enters and leaves a set for each write.</summary>
+    /// <summary>A changed key. It keeps its hash code, because it enters and leaves a set for each write.</summary>
     private readonly record struct MarkedKey(byte[] Name, int Slot, int HashCode)
     {
         public bool Equals(MarkedKey other) => Name == other.Name || Name.AsSpan().SequenceEqual(other.Name);

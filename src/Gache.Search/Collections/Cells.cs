@@ -56,6 +56,7 @@ internal sealed class Cells(int size)
         // An empty page stays for a while, or adding and removing one cell could allocate a page each time.
         if (Count == 0) pages.Clear();
         else if (Count + (PageCells / 2) <= (pages.Count - 1) * PageCells) pages.RemoveAt(pages.Count - 1);
+        else if (Count * 4L * size <= pages[0].Length) pages[0] = pages[0][..(pages[0].Length / 2)];
         return cell < Count;
     }
 }

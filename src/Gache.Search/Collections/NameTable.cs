@@ -90,7 +90,7 @@ internal sealed class NameTable
         }
     }
 
-    /// <summary>Does the same for up to <see cref="MaxPrefetched"/> names that will be looked up, given their hashes.</summary>
+    /// <summary>Reads the contents of up to <see cref="MaxPrefetched"/> names into the cache, given their hashes.</summary>
     public void Prefetch(ReadOnlySpan<ulong> hashes)
     {
         foreach (ulong hash in hashes) Prefetch(hash);
@@ -194,7 +194,7 @@ internal sealed class NameTable
         public int Cell;
         public int NameLength;
 
-        /// <summary>For a term, its only document, or the form of its set of several.</summary>
+        /// <summary>For a term, its only document. With several, the words of their bitmap, or 0 if they are in a table.</summary>
         public int Head;
 
         /// <summary>For a term, its number of documents. For a document, its number of words.</summary>

@@ -5,7 +5,7 @@ namespace Gache.Search.Collections;
 
 /// <summary>
 /// Holds structs under stable ids. It grows by pages, and frees empty ones. A full page is in the large object heap, as in
-/// <see cref="Cells"/>. The first page doubles until it is full, so a reference to an item is valid only until the next addition.
+/// <see cref="Cells"/>. A page doubles until it is full, so a reference to an item is valid only until the next addition.
 /// </summary>
 internal sealed class Pool<T> where T : struct
 {
@@ -17,9 +17,6 @@ internal sealed class Pool<T> where T : struct
     private T[]?[] pages = [];
     private int[] counts = [];
     private ulong[] usedBits = [];
-
-    /// <summary>The last freed page. Without it, adding and removing one item could allocate a page each time.</summary>
-    private T[]? spare;
 
     public int Count { get; private set; }
 
@@ -41,9 +38,8 @@ internal sealed class Pool<T> where T : struct
     {
         if (pagesWithSpace.Count == 0) AddPage();
         int page = pagesWithSpace.Peek(), id = Count == IdLimit ? Count : FirstFreeIn(page);
-        ref T[]? items = ref pages[page];
-        if (items is null) (items, spare) = (spare ?? new T[page == 0 ? 1 : PageSize], null);
-        if (id % PageSize == items.Length) Array.Resize(ref items, 2 * items.Length);
+        int length = pages[page]?.Length ?? 0;
+        if (id % PageSize == length) Array.Resize(ref pages[page], Math.Max(1, 2 * length));
         usedBits[id / 64] |= 1UL << id;
         if (++counts[page] == PageSize) pagesWithSpace.Pop();
         this[id] = item;
@@ -59,7 +55,7 @@ internal sealed class Pool<T> where T : struct
         usedBits[id / 64] &= ~(1UL << id);
         this[id] = default;
         Count--;
-        if (--counts[page] == 0) (spare, pages[page]) = (pages[page], null);
+        if (--counts[page] == 0) pages[page] = null;
     }
 
     private int FirstFreeIn(int page)

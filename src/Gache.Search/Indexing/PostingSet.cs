@@ -17,7 +17,7 @@ internal readonly ref struct PostingSet(Span<int> items, bool isBitmap)
 
     public Span<ulong> Words => MemoryMarshal.Cast<int, ulong>(items);
 
-    /// <summary>Returns true if one more document can be added to so many.</summary>
+    /// <summary>Returns true if the set has space for a document, given the number that it holds.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public bool HasSpaceFor(int document, int count) => IsBitmap ? document >> 6 < items.Length >> 1 : count * 4L < items.Length * 3L;
 
@@ -44,8 +44,8 @@ internal readonly ref struct PostingSet(Span<int> items, bool isBitmap)
         int gap = Find(document + 1);
         if (items[gap] == 0) return false;
 
-        // A later slot moves into the gap if a search for it would otherwise stop there. A negative distance is one around the end,
-        // and is the longer one as an unsigned number.
+        // A later slot moves into the gap if a search for it would otherwise stop there.
+        // A distance that wraps around the end is negative, so it is larger as an unsigned number.
         for (int at = After(gap); items[at] != 0; at = After(at))
         {
             if ((uint)(at - HomeOf(items[at])) < (uint)(at - gap)) continue;

@@ -7,8 +7,8 @@ namespace Gache.Search.Indexing;
 
 /// <summary>
 /// Holds the documents of each term of a field. One document stands in the term's entry. More are in a <see cref="PostingSet"/>
-/// behind its name: a hash table, or a bitmap if that is smaller. So a change takes constant time, and a term never has much more
-/// than a bit for each id of the index. A search can therefore copy a whole term at once, and never has to resume inside one.
+/// behind its name: a hash table, or a bitmap if that is smaller. So a change takes constant time, and a term has at most two bits
+/// for each id of the index. A search can therefore copy a whole term at once, and never has to resume inside one.
 /// </summary>
 internal sealed class Postings(NameTable terms, NameTable records)
 {
@@ -19,9 +19,6 @@ internal sealed class Postings(NameTable terms, NameTable records)
 
     /// <summary>Tables are about half full. Bitmaps are smaller, but the estimate must not depend on the history.</summary>
     private const int BytesPerPosting = 8;
-
-    /// <summary>The head of a term with several documents is one of these.</summary>
-    private const int Table = 0, Bitmap = 1;
 
     private readonly Scratch<Change> pending = new();
 
@@ -95,8 +92,12 @@ internal sealed class Postings(NameTable terms, NameTable records)
     }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
-    private PostingSet SetOf(in NameTable.Entry entry) =>
-        new(MemoryMarshal.Cast<byte, int>(terms.RestOf(entry)), isBitmap: entry.Head == Bitmap);
+    private PostingSet SetOf(in NameTable.Entry entry)
+    {
+        // A table uses its whole cell. A bitmap must not, because cells have few sizes, and each term needs its own reserve.
+        Span<int> items = MemoryMarshal.Cast<byte, int>(terms.RestOf(entry));
+        return entry.Head == 0 ? new PostingSet(items, isBitmap: false) : new PostingSet(items[..(2 * entry.Head)], isBitmap: true);
+    }
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private void Enqueue(Change change)
@@ -139,8 +140,11 @@ internal sealed class Postings(NameTable terms, NameTable records)
         PostingSet set = SetOf(entry);
         if (!set.Remove(document)) return;
         Count--;
+
+        // The size of a cell is rounded up by an eighth at most. Behind a long name, even the smallest table may so have many slots.
+        int spareSlots = entry.NameLength / 8 / sizeof(int);
         if (--entry.Count == 1) KeepOnlyDocument(term);
-        else if (entry.Count * 8L < set.Length - entry.NameLength) Rebuild(term); // a long name gets a cell with many spare slots
+        else if (entry.Count * 8L < set.Length - spareSlots) Rebuild(term);
     }
 
     private void KeepOnlyDocument(int term)
@@ -152,7 +156,7 @@ internal sealed class Postings(NameTable terms, NameTable records)
         terms.Resize(term, entry.NameLength);
     }
 
-    /// <summary>Moves the documents of a term into a set with space for more, and returns that. It fills its cell.</summary>
+    /// <summary>Moves the documents of a term into a set with space for more. Returns the new set.</summary>
     private PostingSet Rebuild(int term)
     {
         ref NameTable.Entry entry = ref terms[term];
@@ -161,10 +165,11 @@ internal sealed class Postings(NameTable terms, NameTable records)
 
         // Terms get different reserves for new ids. Otherwise one new document would enlarge the bitmaps of all its words.
         int words = (records.IdLimit / 64) + 1;
-        int bitmapEnd = start + ((words + (words * (4 + (term % 8)) / 16)) * sizeof(ulong));
+        words += words * (4 + (term % 8)) / 16;
+        int bitmapEnd = start + (words * sizeof(ulong));
 
         NameTable.Entry old = terms.Move(term, Math.Min(tableEnd, bitmapEnd));
-        entry.Head = bitmapEnd <= tableEnd ? Bitmap : Table;
+        entry.Head = bitmapEnd <= tableEnd ? words : 0;
         PostingSet set = SetOf(entry);
         set.Clear();
         if (old.Count == 1) set.Add(old.Head);
