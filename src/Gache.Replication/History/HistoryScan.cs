@@ -16,7 +16,6 @@ internal sealed class HistoryScan(WatchFilter filter, List<HistoryPiece> pieces,
 {
     private ByteWriter? found;
     private ByteWriter? packedList;
-    private ulong reached;
     private int lookedBytes;
     private Point? entryStart; // null while the scan is in an entry that an earlier read has begun
     private int? unmarkedAt; // where the latest shown change of this entry is among the found bytes
@@ -45,7 +44,6 @@ internal sealed class HistoryScan(WatchFilter filter, List<HistoryPiece> pieces,
         HistoryChunk[] list = look.Chunks.List;
         int first = 0;
         while (first + 1 < list.Length && list[first + 1].Before <= from) first++;
-        reached = from;
         foreach (HistoryChunk chunk in list.AsSpan(first))
         {
             if (!chunk.TryLease(out HistoryLease lease)) return false;
@@ -68,7 +66,8 @@ internal sealed class HistoryScan(WatchFilter filter, List<HistoryPiece> pieces,
     /// <summary>Returns false if no later record can change the answer.</summary>
     private bool Visit(in HistoryRecord record, long offset)
     {
-        var here = new Point(reached, offset, found?.Length ?? 0);
+        // The previous change may be older: a slot that arrives skips revisions, and another slot's epoch can end among them.
+        var here = new Point(record.Revision - 1, offset, found?.Length ?? 0);
         if (!record.ContinuesEntry)
         {
             if (Cut is not null) return false;
@@ -108,7 +107,6 @@ internal sealed class HistoryScan(WatchFilter filter, List<HistoryPiece> pieces,
             : record;
         if (lookedBytes > HistoryReader.MaxLookedBytes || (isWanted && found?.Length + sent.Bytes > maxBytes)) return false;
         if (isWanted) WatchedChange.Write(found ??= new ByteWriter(Math.Min(4_096, sent.Bytes + 256)), sent);
-        reached = record.Revision;
         lookedBytes += sent.Bytes;
         return true;
     }

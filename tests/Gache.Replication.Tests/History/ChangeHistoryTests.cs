@@ -353,6 +353,27 @@ public sealed class ChangeHistoryTests : IDisposable
         Assert.Equal(reader.Told, late.Told);
     }
 
+    /// <summary>An arriving slot raises the shard's revision without a change. So an epoch can end at a revision that no change has.</summary>
+    [Fact]
+    public void A_reader_leaves_an_epoch_that_ended_after_the_arrival_of_another_slot()
+    {
+        int watched = Slot.Of("t"u8), arriving = Slot.Of("u"u8);
+        Shard a = NewShard(owned: SlotSet.Of(watched, watched));
+        Shard b = NewShard(owned: SlotSet.Of(arriving, arriving));
+        a.Set("t", "old");
+        var place = new SlotPlace(watched, watched, 1, a.Store.Revision);
+        for (int i = 0; i < 5; i++) b.Set("u", "");
+        Move(b, a, arriving, 1);
+        Move(a, b, watched, 1);
+        Move(b, a, watched, 2);
+        a.Set("t", "new");
+
+        HistoryAnswer answer = HistoryReader.Read(a.History, WatchFilter.OfKey("t"u8), [place], maxBytes: 1_000, marksEntries: true);
+
+        Assert.True(answer.Changes.IsEmpty); // the changes at the other shard come first
+        Assert.Equal(2UL, Assert.Single(answer.Pieces).EpochAfter);
+    }
+
     /// <summary>Otherwise each read of each watcher would check as many ranges as slots were moved.</summary>
     [Fact]
     public void Neighbouring_slots_that_arrived_one_by_one_are_one_piece_for_a_reader_that_is_past_all_arrivals()
