@@ -353,7 +353,7 @@ public sealed class ChangeHistoryTests : IDisposable
         Assert.Equal(reader.Told, late.Told);
     }
 
-    /// <summary>An arriving slot raises the shard's revision without a change. So an epoch can end at a revision that no change has.</summary>
+    /// <summary>An arriving slot raises the revision without a change. So an epoch can end at a revision that no change has.</summary>
     [Fact]
     public void A_reader_leaves_an_epoch_that_ended_after_the_arrival_of_another_slot()
     {
