@@ -6,6 +6,7 @@ using Gache.Compare.Backlog;
 using Gache.Compare.Commands;
 using Gache.Compare.Leases;
 using Gache.Compare.Modes;
+using Gache.Compare.Neighbours;
 using Gache.Compare.Network;
 using Gache.Compare.Search;
 using Gache.Compare.Shards;
@@ -44,7 +45,7 @@ internal static class CompareCommand
             HelpName = "NAMES",
             Description = $"the rows to measure [{string.Join(',', RedisServerMode.Works)}]; "
                 + "with three nodes [set,get,get16,get1,zrange,hgetall,getlarge,setlarge,window]; backup [writes,dump]; "
-                + "search [build,writes,broad,vectors]; backlog [sessions,large]; "
+                + "search [build,writes,broad,vectors]; backlog [sessions,large]; neighbours [neighbours,one,plain,slow,far,…]; "
                 + "web [disk,slowdisk,near]; leases [get,set,faults]; failover [kill,pause]; commands [keys,strings,hashes,…]",
         };
         var beside = new Option<string?>("--other") { HelpName = "PROGRAM", Description = "another build of gache, as one more column" };
@@ -78,6 +79,7 @@ internal static class CompareCommand
             {
                 "builds" => new(name, what) { other, rounds, seconds },
                 "backlog" => new(name, what) { backlog, memory, rounds, works },
+                "neighbours" => new(name, what) { rounds, seconds, works, beside },
                 _ => new(name, what) { rounds, seconds, only, dry },
             };
             if (name is "growth" or "collections") word.Options.Add(mostKeys);
@@ -122,6 +124,8 @@ internal static class CompareCommand
         compare.Subcommands.Add(Word("web", "Compares a web request in three zones with Valkey. Needs root.", 5, WebMode.RunAsync, 2));
         compare.Subcommands.Add(Word("leases", "Measures what follower leases give, and what they cost.", 5, LeasesMode.RunAsync, 1));
         compare.Subcommands.Add(Word("followers", "Compares clients at a follower and at the leader.", 5, FollowersMode.RunAsync, 1));
+        compare.Subcommands.Add(Word(
+            "neighbours", "Measures a lock beside deep pipelines, and their rates. Only prints.", 3, NeighboursMode.RunAsync, 1));
         compare.Subcommands.Add(Word("deployed", "Compares three nodes with Valkey and two replicas.", 5, DeployedMode.RunAsync, 1));
         compare.Subcommands.Add(Word("secured", "Like deployed, with TLS, a password and job queues.", 5, SecuredMode.RunAsync, 1));
         compare.Subcommands.Add(Word("slowdisk", "Like deployed, but each sync takes 2 ms more.", 5, DeployedMode.RunWithSlowDiskAsync, 1));

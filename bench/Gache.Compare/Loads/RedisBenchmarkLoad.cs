@@ -14,6 +14,9 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
     private double perSecond = work.Options.Contains("-k") ? 500 : Math.Min(500 * work.Clients, 10_000) * work.Pipeline;
     private string[] command = work.Command;
 
+    /// <summary>A command that starts the tool, for example on another host; empty for none.</summary>
+    public string[] Launcher { get; init; } = [];
+
     /// <summary>Returns the path of the tool.</summary>
     public static string FindTool() => Workbench.Find("redis-benchmark") ?? Workbench.Find("valkey-benchmark")
         ?? throw new CompareException("redis-benchmark is not installed. To install it: apt-get install redis-tools");
@@ -47,12 +50,12 @@ internal sealed class RedisBenchmarkLoad(string tool, string address, RedisWork 
         string[] server = address.Split(':');
         string[] arguments =
         [
-            "-h", server[0], "-p", server[1], "-c", $"{work.Clients}", "-P", $"{work.Pipeline}", "-r", $"{work.Range}",
+            .. Launcher, tool, "-h", server[0], "-p", server[1], "-c", $"{work.Clients}", "-P", $"{work.Pipeline}", "-r", $"{work.Range}",
             "-n", $"{requests}", "--csv", .. work.IsForCluster ? ["--cluster"] : (string[])[], .. work.Options, .. command,
         ];
 
         // The fields are the command, the rate and six latencies. The tool does not escape the quotes of a command.
-        string line = await LoadProgram.RunAsync(tool, arguments, stop).ConfigureAwait(false);
+        string line = await LoadProgram.RunAsync(arguments[0], arguments[1..], stop).ConfigureAwait(false);
         if (line.Split("\",\"") is not [.., string rate, _, _, _, _, _, _]
             || !double.TryParse(rate, CultureInfo.InvariantCulture, out perSecond))
             throw new CompareException($"{tool} printed no rate for {work.Name} at {address}: {line}");

@@ -99,6 +99,13 @@ internal sealed class Workbench : IDisposable
         processes.Remove(process);
     }
 
+    /// <summary>Ends all processes.</summary>
+    public void RemoveAll()
+    {
+        foreach (MeasuredServer process in processes) process.Dispose();
+        processes.Clear();
+    }
+
     /// <summary>Waits until a server answers a URL with success.</summary>
     /// <exception cref="CompareException">It did not in time.</exception>
     public Task AnswersAsync(MeasuredServer process, string url, CancellationToken stop) =>
@@ -154,7 +161,7 @@ internal sealed class Workbench : IDisposable
 
     public void Dispose()
     {
-        foreach (MeasuredServer process in processes) process.Dispose();
+        RemoveAll();
         Http.Dispose();
         Directory.Delete(Folder, recursive: true);
     }

@@ -1,0 +1,36 @@
+using Gache.Compare.Loads;
+
+namespace Gache.Compare.Neighbours;
+
+/// <summary>An application that asks much. Each connection sends its pipeline, reads all replies, and starts again.</summary>
+/// <param name="Name">Its name in <c>--works</c> and in the table.</param>
+/// <param name="Connections">The number of its connections to the leader.</param>
+/// <param name="Depth">The number of commands in a pipeline.</param>
+/// <param name="CommandOf">Returns the command for a connection's number and a position in its pipeline.</param>
+internal sealed record Neighbour(string Name, int Connections, int Depth, Func<int, int, string[]> CommandOf)
+{
+    private const string MillisecondScript = "local deadline = os.clock() + 0.001 redis.call('GET', KEYS[1]) "
+        + "repeat local sum = 0 for n = 1, 2000 do sum = sum + n end until os.clock() >= deadline return redis.call('INCR', KEYS[1])";
+
+    private static readonly Neighbour DeepWrites = new("deep-writes", 50, 1_000, static (c, i) => ["SET", $"w:{c}:{i}", LoadProgram.Value]);
+
+    /// <summary>All neighbours, in the order of the table.</summary>
+    public static IReadOnlyList<Neighbour> All { get; } =
+    [
+        new("idle", 0, 0, static (_, _) => []),
+        DeepWrites,
+        new("deep-hsets", 50, 1_000, static (c, i) => ["HSET", $"wh:{c}:{i}", "f", LoadProgram.Value]),
+        new("deep-reads", 50, 1_000, static (c, i) => ["EXISTS", $"w:{c}:{i}"]) { SetUp = DeepWrites.Pipelines.SelectMany(static p => p) },
+        new("deep-scripts", 50, 16, static (c, _) => ["EVAL", MillisecondScript, "1", $"n:{c}"]),
+    ];
+
+    /// <summary>The commands that store its data. Their replies must be short.</summary>
+    public IEnumerable<string[]> SetUp { get; init; } = [];
+
+    /// <summary>True if it destroys its data, as a flush does. Then each round sets the data up, and sends the pipeline once.</summary>
+    public bool RunsOnce { get; init; }
+
+    /// <summary>The commands of each connection.</summary>
+    public IEnumerable<IEnumerable<string[]>> Pipelines =>
+        Enumerable.Range(0, Connections).Select(c => Enumerable.Range(0, Depth).Select(i => CommandOf(c, i)));
+}
