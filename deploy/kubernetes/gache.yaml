@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 571791420a4f0e77
+# Written by ./render from ../helm. Checksum: e3431faa7378efe1
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.
@@ -155,7 +155,7 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [sleep, "10"]}
-          image: gache:0.7.0
+          image: gache:0.8.0
           resources:
             limits:
               memory: 2Gi

@@ -1,4 +1,4 @@
-# Written by ./render from ../helm. Checksum: 5a204d34344f6c80
+# Written by ./render from ../helm. Checksum: f4f3a013f78d1389
 ---
 # Source: gache/templates/network.yaml
 # Only the pods themselves reach the raft and cluster ports. Without the cluster's key these trust everybody.
@@ -160,7 +160,7 @@ spec:
           lifecycle:
             preStop:
               exec: {command: [sleep, "10"]}
-          image: gache:0.7.0
+          image: gache:0.8.0
           resources:
             limits:
               memory: 2Gi

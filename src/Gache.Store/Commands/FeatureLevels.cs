@@ -39,8 +39,11 @@ public static class FeatureLevels
     /// <summary>Adds the formats and the order of search results of version 0.7.</summary>
     public const uint Ninth = 9;
 
+    /// <summary>Adds the formats and messages of version 0.8.</summary>
+    public const uint Tenth = 10;
+
     /// <summary>The latest level that this version can apply.</summary>
-    public const uint Latest = Ninth;
+    public const uint Latest = Tenth;
 
     /// <summary>Returns the level that an encoded command needs.</summary>
     public static uint Of(ReadOnlySpan<byte> command) => (CommandKind)command[0] switch

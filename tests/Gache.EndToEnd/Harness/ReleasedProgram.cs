@@ -29,8 +29,11 @@ internal sealed class ReleasedProgram
     /// <summary>The name of the seventh released version, 0.5.0. It has the leader lease.</summary>
     public const string Seventh = "61648fe";
 
-    /// <summary>The name of the latest released version, 0.6.0. Only the long form <see cref="OlderVersions"/> builds the others.</summary>
-    public const string Latest = "7be513b";
+    /// <summary>The name of the eighth released version, 0.6.0. It has documents, search and follower leases.</summary>
+    public const string Eighth = "7be513b";
+
+    /// <summary>The name of the latest released version, 0.7.0. Only the long form <see cref="OlderVersions"/> builds the others.</summary>
+    public const string Latest = "c8e8947";
 
     private static readonly ReleasedProgram[] All =
     [
@@ -42,6 +45,7 @@ internal sealed class ReleasedProgram
         new("f12d37043347352a5f7a67f66fe5ee608d6d250b", FeatureLevels.Sixth, "src/Gache.Cli"),
         new("61648fe937847629e7b0d5f14c03d6246058b79e", FeatureLevels.Seventh, "src/Gache.Cli"),
         new("7be513bafff06e8db5a8233fa6c5fe21378aee99", FeatureLevels.Eighth, "src/Gache.Cli"),
+        new("c8e89470bfde563b164674a8170ec73f77824cd0", FeatureLevels.Ninth, "src/Gache.Cli"),
     ];
 
     private static readonly string[] Sources =

@@ -11,7 +11,7 @@ namespace Gache.EndToEnd.Shards;
 
 /// <summary>
 /// Checks that data folders and backups of the released versions open completely. Every key has its value and revision, at the first start
-/// and at the next. Those of 0.6.0 also have documents and search indexes.
+/// and at the next. From 0.6.0 on they also have documents and search indexes, and from 0.7.0 on large jobs under <c>--overflow</c>.
 /// </summary>
 /// <remarks>
 /// They are packed in <c>Released/</c>, with the list of their keys. A folder contains the raft and cluster addresses of its shard's
@@ -32,6 +32,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [InlineData(ReleasedProgram.Fifth)]
     [InlineData(ReleasedProgram.Sixth)]
     [InlineData(ReleasedProgram.Seventh)]
+    [InlineData(ReleasedProgram.Eighth)]
     [InlineData(ReleasedProgram.Latest)]
     public Task A_node_by_itself(string version) => OpensWholeAsync(version, "one", [Node(1)]);
 
@@ -43,6 +44,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.Fifth)]
     [ThoroughData(ReleasedProgram.Sixth)]
     [ThoroughData(ReleasedProgram.Seventh)]
+    [ThoroughData(ReleasedProgram.Eighth)]
     [ThoroughData(ReleasedProgram.Latest)]
     public async Task Three_nodes_of_one_shard(string version)
     {
@@ -51,7 +53,7 @@ public sealed class ReleasedFolderTests : IDisposable
         Node[] nodes = [.. Enumerable.Range(1, 3).Select(n => Node(n, "--raft-addr", $"127.50.193.{n}:7001", "--advertise", "127.0.0.1"))];
 
         // The latest folders were written with other addresses, so their members must be told where the others are.
-        if (version is ReleasedProgram.Seventh or ReleasedProgram.Latest)
+        if (version is ReleasedProgram.Seventh or ReleasedProgram.Eighth or ReleasedProgram.Latest)
         {
             foreach (Node node in nodes) node.More = ["--raft-join", string.Join(',', nodes.Select(static member => member.Api))];
         }
@@ -67,6 +69,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.Fifth)]
     [ThoroughData(ReleasedProgram.Sixth)]
     [ThoroughData(ReleasedProgram.Seventh)]
+    [ThoroughData(ReleasedProgram.Eighth)]
     [InlineData(ReleasedProgram.Latest)]
     public Task Three_shards_of_one_node(string version)
     {
@@ -86,6 +89,7 @@ public sealed class ReleasedFolderTests : IDisposable
     [ThoroughData(ReleasedProgram.Fifth)]
     [ThoroughData(ReleasedProgram.Sixth)]
     [ThoroughData(ReleasedProgram.Seventh)]
+    [ThoroughData(ReleasedProgram.Eighth)]
     [InlineData(ReleasedProgram.Latest)]
     public async Task A_backup_of_three_shards(string version)
     {
@@ -154,7 +158,10 @@ public sealed class ReleasedFolderTests : IDisposable
     [Theory]
     [InlineData(ReleasedProgram.Latest, "data", null, "after")]
     [InlineData(ReleasedProgram.Latest, "restored", null, "after")]
-    [ThoroughData(ReleasedProgram.Latest, "restored", "2027-01-03T06:19:20Z", "before")]
+    [ThoroughData(ReleasedProgram.Latest, "restored", "2027-01-04T10:39:01Z", "before")]
+    [ThoroughData(ReleasedProgram.Eighth, "data", null, "after")]
+    [ThoroughData(ReleasedProgram.Eighth, "restored", null, "after")]
+    [ThoroughData(ReleasedProgram.Eighth, "restored", "2027-01-03T06:19:20Z", "before")]
     [ThoroughData(ReleasedProgram.Seventh, "data", null, "after")]
     [ThoroughData(ReleasedProgram.Seventh, "restored", null, "after")]
     [ThoroughData(ReleasedProgram.Seventh, "restored", "2027-01-02T17:59:29Z", "before")]

@@ -47,6 +47,7 @@ public sealed partial class UpgradeTests
 
     [Theory]
     [InlineData(ReleasedProgram.Latest)]
+    [OlderVersionsData(ReleasedProgram.Eighth)]
     [OlderVersionsData(ReleasedProgram.Seventh)]
     [OlderVersionsData(ReleasedProgram.Sixth)]
     [OlderVersionsData(ReleasedProgram.Fifth)]
@@ -140,6 +141,7 @@ public sealed partial class UpgradeTests
     [OlderVersionsData(ReleasedProgram.Fifth, true)]
     [OlderVersionsData(ReleasedProgram.Sixth, true)]
     [OlderVersionsData(ReleasedProgram.Seventh, true)]
+    [OlderVersionsData(ReleasedProgram.Eighth, true)]
     [ThoroughData(ReleasedProgram.Latest, true)]
     public async Task Slots_move_between_nodes_of_a_released_and_the_present_version_under_load(string version, bool hasUsers)
     {
@@ -180,10 +182,12 @@ public sealed partial class UpgradeTests
     }
 
     /// <summary>Each node asks the shards of the other version. The first one then reads what the present version has written.</summary>
-    [ThoroughFact]
-    public async Task Documents_are_written_and_found_across_shards_of_the_released_and_the_present_version()
+    [Theory]
+    [OlderVersionsData(ReleasedProgram.Eighth)]
+    [ThoroughData(ReleasedProgram.Latest)]
+    public async Task Documents_are_written_and_found_across_shards_of_a_released_and_the_present_version(string version)
     {
-        var released = ReleasedProgram.Named(ReleasedProgram.Latest);
+        var released = ReleasedProgram.Named(version);
         await using ShardedCluster cluster = ShardedCluster.NotStarted(replicas: 1, []);
         foreach (Node node in cluster.Nodes) await released.StartAsync(node);
         await cluster.ReadyAsync();
