@@ -159,6 +159,46 @@ public sealed class DocumentTests
     }
 
     [Theory]
+    [InlineData("bytes 0-2/3", "123", true)]
+    [InlineData("bytes=0-3/3", "123", true)]
+    [InlineData("bytes */3", "123", true)]
+    [InlineData("bytes 0--1/0", "", true)]
+    [InlineData("items 0-9/100", "123", true)]
+    [InlineData("bytes 0-2/4", "123", false)]
+    [InlineData("bytes 1-3/4", "123", false)]
+    [InlineData("bytes 0-3/4", "123", false)]
+    [InlineData("bytes 0-2/*", "123", false)]
+    [InlineData("bytes */3", "", false)]
+    [InlineData("bytes", "123", false)]
+    public async Task A_range_is_stored_only_if_it_covers_the_whole_value(string range, string body, bool isStored)
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        string header = $"Content-Range: {range}\r\n";
+        foreach ((string method, string path) in ((string, string)[])[("PUT", "/key/k"), ("POST", "/key/k"), ("POST", "/redis/set/k")])
+        {
+            if (body == "" && path != "/key/k") continue; // that route takes an empty body for a missing argument
+            await node.AskAsync("POST", "/key/k", body: "old");
+            Assert.Equal(isStored, (await node.AskAsync(method, path, header, body)).Status != 400);
+            Assert.Equal(isStored ? body : "old", (await node.AskAsync("GET", "/key/k")).Text);
+        }
+
+        // These bodies are not values.
+        Assert.Equal("1", (await node.AskAsync("POST", "/key/n?add=1", header)).Text);
+        Assert.Equal(200, (await node.AskAsync("POST", "/redis", header, """["PING"]""")).Status);
+    }
+
+    [Fact]
+    public async Task A_whole_upload_from_a_pipe_is_stored()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RawConnection curl = await node.ConnectAsync();
+        await curl.SendAsync("PUT /key/k HTTP/1.1\r\nHost: localhost\r\nContent-Range: bytes 0--2/-1\r\n"
+            + "Transfer-Encoding: chunked\r\n\r\n3\r\n123\r\n0\r\n\r\n");
+        Assert.Equal(201, (await curl.ReadAsync()).Status);
+        Assert.Equal("123", (await node.AskAsync("GET", "/key/k")).Text);
+    }
+
+    [Theory]
     [InlineData("+json.get", true)]
     [InlineData("-json.get", false)]
     public async Task Only_documents_need_the_right_to_read_documents(string rule, bool isShown)

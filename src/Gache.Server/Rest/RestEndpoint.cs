@@ -90,7 +90,7 @@ internal sealed class RestEndpoint(RedisListener listener)
         IHeaderDictionary headers = context.Request.Headers;
         if (!IsRead(context) && ManyEndpoints.HeaderOfOneKey(headers, takesIdempotencyKey: false) is { } header)
             return new(ProblemTable.HeaderUnsupported, $"{header} has no effect on Redis commands: use a script, or /txn");
-        if (!IsRead(context) && WholeBody.RefusalOfPart(headers) is { } partial) return partial;
+        if (isSpelled && !IsRead(context) && ContentRangeHeader.RefusalOfPart(context.Request) is { } partial) return partial;
         bool isKnownForm = (!headers.ContainsKey(Headers.ReplyEncoding) || Has(context, Headers.ReplyEncoding, "base64"))
             && (!headers.ContainsKey(FormatHeader) || Has(context, FormatHeader, "json"));
         return isKnownForm

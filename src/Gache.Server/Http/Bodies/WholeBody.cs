@@ -9,13 +9,6 @@ namespace Gache.Server.Http.Bodies;
 /// <remarks>So a body that is cut off has no effect, and a client may send all of it before it reads anything.</remarks>
 internal static class WholeBody
 {
-    private static readonly Declined NoPart = new(
-        ProblemTable.HeaderUnsupported,
-        "the header Content-Range is not supported, because an upload cannot be resumed. Send the whole value");
-
-    /// <summary>Returns the refusal of a body that is a part of a value, or null. It would replace the whole (RFC 9110, 14.5).</summary>
-    public static Declined? RefusalOfPart(IHeaderDictionary headers) => headers.ContentRange.Count > 0 ? NoPart : null;
-
     /// <summary>Reads the body.</summary>
     /// <param name="context">The request.</param>
     /// <param name="share">The body's share of its budget.</param>

@@ -56,8 +56,8 @@ internal sealed class KeyEndpoint(
         if (isRead) return Read(context, permit, shard, key.ToArray(), query);
         if (!ConditionHeaders.TryParse(context.Request.Headers, out Condition? condition))
             return ProblemAnswer.SendAsync(context, ProblemTable.ConditionMalformed, ConditionHeaders.Words);
-        if (method != HttpMethods.Delete && WholeBody.RefusalOfPart(context.Request.Headers) is { } partial)
-            return partial.SendAsync(context);
+        bool storesBody = method != HttpMethods.Delete && !query.IsTouch && query.Counter is null;
+        if (storesBody && ContentRangeHeader.RefusalOfPart(context.Request) is { } partial) return partial.SendAsync(context);
         if (query.IsDocument || method == HttpMethods.Patch)
             return documentWrites.AnswerAsync(context, permit, shard, DocumentWriteOf(key, query, condition, isMerge: !query.IsDocument));
 
