@@ -2,6 +2,7 @@ using System.Buffers;
 using System.Net;
 using System.Net.Sockets;
 using System.Runtime.InteropServices;
+using System.Text;
 using Gache.Node.Clients;
 using Gache.Server.Hosting.Clients;
 using Gache.Server.Hosting.Sockets;
@@ -111,6 +112,38 @@ public sealed class SlowReadersTests : IDisposable
         isShort = true;
         await aborted.Task.WaitAsync(TimeSpan.FromMinutes(1), Cancel);
         Assert.Contains(space, Assert.Single(log.Of(Disconnected)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_full_store_ends_the_stalled_download_of_a_removed_value_but_not_that_of_a_stored_one()
+    {
+        const int ValueBytes = 7 << 20; // more than the kernel buffers
+        await using TestNode node = await TestNode.StartRealAsync(static all => all with { MaxValueBytes = ValueBytes });
+        using Socket stored = await BeginDownloadAsync("stored"), removed = await BeginDownloadAsync("removed");
+        Assert.Equal(200, (await node.AskAsync("POST", "/key/removed", body: "new")).Status);
+
+        await Polling.UntilAsync(() => node.Host.Parts.Clients.MakeRoom(Scarce.StoreMemory));
+
+        Assert.True(await ReadRestAsync(stored) > ValueBytes);
+        Assert.True(await ReadRestAsync(removed) < ValueBytes);
+
+        async Task<Socket> BeginDownloadAsync(string key)
+        {
+            await node.AskAsync("POST", $"/key/{key}", body: new string('v', ValueBytes));
+            var client = new Socket(SocketType.Stream, ProtocolType.Tcp) { ReceiveBufferSize = 16 * 1024 };
+            await client.ConnectAsync(node.EndPoint, Cancel);
+            await client.SendAsync(Encoding.ASCII.GetBytes($"GET /key/{key} HTTP/1.0\r\n\r\n"), Cancel);
+            await client.ReceiveAsync(new byte[1], Cancel);
+            return client;
+        }
+
+        static async Task<long> ReadRestAsync(Socket client)
+        {
+            var rest = new MemoryStream();
+            await using var stream = new NetworkStream(client);
+            await Task.WhenAny(stream.CopyToAsync(rest, Cancel)); // a reset ends it, too
+            return rest.Length;
+        }
     }
 
     [Fact]

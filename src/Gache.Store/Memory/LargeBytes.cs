@@ -64,7 +64,9 @@ internal readonly unsafe struct LargeBytes(nint address)
         set => At->SlabOffset = value;
     }
 
-    public bool HasOneReference => Volatile.Read(ref At->References) == 1;
+    public int References => Volatile.Read(ref At->References);
+
+    public bool HasOneReference => References == 1;
 
     private int StubBytes => sizeof(ValueStub) + HeadBytes + At->KeyLength;
 

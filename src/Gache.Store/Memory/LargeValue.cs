@@ -17,6 +17,12 @@ public sealed unsafe class LargeValue : MemoryManager<byte>
         bytes.AddReference();
     }
 
+    /// <summary>Identifies the bytes while they are pinned. All pins of one value have the same id.</summary>
+    public ulong Id => (ulong)bytes.Address;
+
+    /// <summary>The number of all that keep the bytes in memory: pins, the record, snapshots. Read it only before the release.</summary>
+    public int References => bytes.References;
+
     /// <summary>Releases the value. Do not use its memory after this call. A second call does nothing.</summary>
     public void Release()
     {

@@ -51,8 +51,10 @@ internal sealed class SlowClients(TimeProvider time, int pieceBytes = ApiSetting
     /// <param name="bytes">The bytes to send.</param>
     /// <param name="held">A resource of which the request holds a part meanwhile; null for none.</param>
     /// <param name="alsoHeld">A second such resource; null for none.</param>
+    /// <param name="holdsMore">Returns true for a further resource that the request holds at that moment. Any thread may call it.</param>
     /// <returns>False if the client is gone, or was cut off.</returns>
-    public async Task<bool> SendAsync(HttpContext context, ReadOnlyMemory<byte> bytes, object? held, object? alsoHeld = null)
+    public async Task<bool> SendAsync(
+        HttpContext context, ReadOnlyMemory<byte> bytes, object? held, object? alsoHeld = null, Predicate<object>? holdsMore = null)
     {
         PipeWriter writer = context.Response.BodyWriter;
         for (ReadOnlyMemory<byte> rest = bytes; !rest.IsEmpty;)
@@ -61,7 +63,7 @@ internal sealed class SlowClients(TimeProvider time, int pieceBytes = ApiSetting
             ValueTask<FlushResult> flush = writer.WriteAsync(rest[..count]);
             FlushResult taken = flush.IsCompletedSuccessfully
                 ? flush.Result
-                : await WaitAsync(context, flush, HolderOf(held, alsoHeld)).ConfigureAwait(false);
+                : await WaitAsync(context, flush, HolderOf(held, alsoHeld, holdsMore)).ConfigureAwait(false);
             if (taken.IsCompleted || taken.IsCanceled) return false;
             rest = rest[count..];
         }
@@ -197,8 +199,8 @@ internal sealed class SlowClients(TimeProvider time, int pieceBytes = ApiSetting
         return true;
     }
 
-    private static Predicate<object> HolderOf(object? held, object? alsoHeld) =>
-        resource => Frees(resource, held) || Frees(resource, alsoHeld);
+    private static Predicate<object> HolderOf(object? held, object? alsoHeld, Predicate<object>? holdsMore = null) =>
+        resource => Frees(resource, held) || Frees(resource, alsoHeld) || holdsMore?.Invoke(resource) is true;
 
     /// <summary>Returns the holder of a resource that has stood still longest, or one that is being cut off already.</summary>
     private Standstill? FindSlowest(object resource, TimeSpan least)

@@ -2,6 +2,7 @@ using System.Runtime.InteropServices;
 using Gache.Primitives;
 using Gache.Replication.Reads;
 using Gache.Server.Hosting.Clients;
+using Gache.Store.Memory;
 
 namespace Gache.Server.Http.Keys;
 
@@ -10,7 +11,7 @@ namespace Gache.Server.Http.Keys;
 /// <param name="clients">Cuts them off.</param>
 internal sealed class PinnedValues(ByteBudget answers, SlowClients clients)
 {
-    private readonly Dictionary<(ulong Revision, int Length), int> readers = []; // also the lock
+    private readonly Dictionary<(ulong Id, int Length), int> readers = []; // also the lock
     private long bytes;
 
     /// <summary>Sends the value as the body of an answer. Disposes the answer.</summary>
@@ -26,21 +27,28 @@ internal sealed class PinnedValues(ByteBudget answers, SlowClients clients)
             return;
         }
 
-        (ulong, int) value = (answer.Revision, answer.Value.Length);
+        MemoryMarshal.TryGetMemoryManager(answer.Value, out LargeValue? pin);
+        (ulong, int) value = (pin?.Id ?? answer.Revision, answer.Value.Length);
         try
         {
             if (Count(value, 1) > answers.LimitBytes) clients.MakeRoom(this);
-            await clients.SendAsync(context, answer.Value, this, Scarce.StoreMemory).ConfigureAwait(false);
+            await clients.SendAsync(context, answer.Value, this, holdsMore: HoldsStoreMemory).ConfigureAwait(false);
         }
         finally
         {
             Count(value, -1);
             answer.Dispose();
         }
+
+        // A stored value stays in memory without its readers. The store gains only if they are all that keeps it.
+        bool HoldsStoreMemory(object resource)
+        {
+            lock (readers) return resource == Scarce.StoreMemory && pin?.References <= readers[value];
+        }
     }
 
     /// <summary>Changes the number of a value's readers. Returns the bytes of all values, of which each counts once.</summary>
-    private long Count((ulong Revision, int Length) value, int change)
+    private long Count((ulong Id, int Length) value, int change)
     {
         lock (readers)
         {
