@@ -63,6 +63,9 @@ public ref struct JsonChildren
         return false;
     }
 
+    /// <summary>Returns a reader that stands before the first child of the value at an offset of the same text.</summary>
+    internal readonly JsonChildren Restarted(int offset) => new(text, offset);
+
     /// <summary>Moves over a number of children. Returns false if there are fewer.</summary>
     internal bool MoveBy(long count)
     {

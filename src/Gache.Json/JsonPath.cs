@@ -44,11 +44,17 @@ public sealed class JsonPath
         return path is not null || PathParser.TryParse(text, out path, out error);
     }
 
-    /// <summary>Parses a path of a schema or a search; null if it is invalid. RediSearch reads <c>$name</c> as <c>$.name</c>.</summary>
+    /// <summary>Parses a path of a schema or a search; null if it is invalid.</summary>
+    /// <remarks>
+    /// RediSearch reads <c>$name</c> as <c>$.name</c>. For RedisJSON it is the member <c>$name</c>, such as the <c>$type</c> of .NET.
+    /// Here it is that member if a document has it, and otherwise <c>name</c>.
+    /// </remarks>
     public static JsonPath? ParseForSearch(ReadOnlySpan<byte> text)
     {
         bool lacksDot = text is [(byte)'$', byte first, ..] && char.IsAsciiLetter((char)first);
-        return TryParse(lacksDot ? text[1..] : text, out JsonPath? path, out _) ? path : null;
+        if (!TryParse(lacksDot ? text[1..] : text, out JsonPath? path, out _)) return null;
+        if (!lacksDot || path.selectors is not [NameSelector { Name: var name }, .. var rest]) return path;
+        return new JsonPath([new FallbackNameSelector([.. "\"$"u8, .. name.AsSpan(1)], name), .. rest], path.IsLegacy);
     }
 
     /// <summary>Returns <see cref="IsLegacy"/> for a text, even an invalid one. A name such as <c>$ref</c> is a legacy path.</summary>

@@ -105,6 +105,20 @@ public sealed class QueryTests
         new TestIndex("ON JSON SCHEMA $t AS t TAG").Json("a", """{"t":"x","n":5}""").Run("FT.SEARCH i @t:{x} RETURN 1 $n"));
 
     [Theory]
+    [InlineData("$type", """{"n":1,"$type":"x"}""", true)]
+    [InlineData("$type", """{"type":"y","$type":"x"}""", true)]
+    [InlineData("$type", """{"type":"x","$type":"y"}""", false)]
+    [InlineData("$type", """{"type":"x","$type":null}""", false)]
+    [InlineData("$type", """{"type":"x","n":1}""", true)]
+    [InlineData("$type", """["x"]""", false)]
+    [InlineData("$type", "{}", false)]
+    [InlineData("$values[*].a", """{"$values":[{"a":"x"}]}""", true)]
+    [InlineData("$values[*].a", """{"values":[{"a":"x"}]}""", true)]
+    public void A_name_with_a_dollar_reads_that_member_if_the_document_has_it(string path, string document, bool isFound) => Assert.Equal(
+        isFound ? "[1 a [v x]]" : "[0]",
+        new TestIndex($"ON JSON SCHEMA {path} AS t TAG").Json("a", document).Run($"FT.SEARCH i @t:{{x}} RETURN 3 {path} AS v"));
+
+    [Theory]
     [InlineData("FT.SEARCH x *", "No such index x")]
     [InlineData("FT.INFO x", "Unknown index name. x: no such index")]
     [InlineData("FT.SEARCH i (walk", "Syntax error at offset 1 near walk")]

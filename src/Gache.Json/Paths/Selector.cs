@@ -37,6 +37,20 @@ internal sealed class NameSelector(byte[] name) : ChildSelector
     protected override bool TryFind(scoped in Search search, int offset, scoped ref JsonChildren children) => children.MoveTo(name);
 }
 
+/// <summary>Selects one member, or another one if an object lacks it. Both names are canonical strings.</summary>
+internal sealed class FallbackNameSelector(byte[] name, byte[] fallback) : ChildSelector
+{
+    protected override bool TryFind(scoped in Search search, int offset, scoped ref JsonChildren children)
+    {
+        if (children.MoveTo(name)) return true;
+
+        // The first pass has read the whole object. The caller counts only the work of the second.
+        if (children.Offset == 0 || !search.TryPass(children.Match.End - offset)) return false;
+        children = children.Restarted(offset);
+        return children.MoveTo(fallback);
+    }
+}
+
 /// <summary><c>[0]</c> or <c>[-1]</c>.</summary>
 internal sealed class IndexSelector(int index) : ChildSelector
 {
