@@ -120,7 +120,8 @@ public sealed class LiveSettings(SettingValues given, IReadOnlyList<ClusterOptio
     /// <summary>Gives each setting of an earlier run a later version without a value, so that it is never in force.</summary>
     /// <remarks>A lone node knows its own changes before its log has them. So it needs no clock to tell them from earlier ones.</remarks>
     private ClusterSettings WithoutEarlierRuns(ClusterSettings applied) => applied.Ids
-        .Where(id => id is not (SettingId.LastBackup or SettingId.Archive or SettingId.Json) && !ClusterOption.IsOption(id))
+        .Where(id => id is not (SettingId.LastBackup or SettingId.Archive or SettingId.Json or SettingId.LegacySearch))
+        .Where(id => !ClusterOption.IsOption(id))
         .Where(id => applied.TextOf(id) is not null && !known.Cluster.Includes(applied.Only(one => one == id)))
         .Aggregate(applied, static (all, id) => all.With(id, value: null, date: 0));
 

@@ -16,6 +16,7 @@ public sealed record CatalogChange(string? Error, Catalog? Catalog = null, Index
 public sealed class Catalog
 {
     private const byte FormatVersion = 1;
+    private const string UnknownIndex = "Unknown index name";
 
     private readonly IndexDefinition[] indexes;
     private readonly Alias[] aliases;
@@ -104,18 +105,14 @@ public sealed class Catalog
         foreach (IndexDefinition index in indexes) writer.Name(index.Name);
     }
 
-    /// <summary>Writes the reply to FT.ALIASLIST: the aliases of an index, or an error.</summary>
-    public void WriteAliases(byte[] indexName, IReplyWriter writer)
+    /// <summary>Writes the reply to FT.ALIASLIST: the aliases of an index. Returns the error instead, or null.</summary>
+    public string? WriteAliases(byte[] indexName, IReplyWriter writer)
     {
-        if (Named(indexName) is null)
-        {
-            writer.Error(ErrorOfMissing(indexName));
-            return;
-        }
-
+        if (Named(indexName) is null) return ErrorOfMissing(indexName);
         byte[][] found = [.. AliasesOf(indexName)];
         writer.Set(found.Length);
         foreach (byte[] alias in found) writer.Bulk(alias);
+        return null;
     }
 
     /// <summary>Runs FT.CREATE, ALTER, DROPINDEX, DROP, ALIASADD, ALIASUPDATE or ALIASDEL. The arguments begin with that name.</summary>
@@ -143,9 +140,13 @@ public sealed class Catalog
         }
     }
 
+    /// <summary>Returns an error as version 0.6 has it. Programs compare its whole text for a missing index.</summary>
+    public static string ToLegacyError(string error) =>
+        error.StartsWith($"{UnknownIndex}. ", StringComparison.Ordinal) ? UnknownIndex : error;
+
     /// <summary>Begins with the error of RediSearch 2, and ends with that of Redis 8. Clients look for one or the other.</summary>
     /// <remarks>FT.DROPINDEX has its own text, because Redis OM for Node.js compares all of it.</remarks>
-    internal static string ErrorOfMissing(byte[] name) => $"Unknown index name. {RefusedException.Show(name)}: no such index";
+    internal static string ErrorOfMissing(byte[] name) => $"{UnknownIndex}. {RefusedException.Show(name)}: no such index";
 
     private IndexDefinition? Named(byte[] name) => Find(name) is { } index && index.Name.SequenceEqual(name) ? index : null;
 

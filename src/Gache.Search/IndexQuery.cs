@@ -101,6 +101,10 @@ public abstract class IndexQuery
         IndexDefinition Described() => catalog.Find(args[1]) ?? throw new RefusedException(Catalog.ErrorOfMissing(args[1]));
     }
 
+    /// <summary>Returns the arguments that rank as this query did in version 0.6; null if it does so already.</summary>
+    /// <param name="args">The arguments of this query.</param>
+    public virtual byte[][]? ToLegacyScorer(byte[][] args) => null;
+
     /// <summary>Merges the parts of shards that have no key in common, and writes one reply. The error of any part is the reply.</summary>
     /// <param name="parts">The results of <see cref="PartSearch.Finish"/>.</param>
     /// <param name="writer">Takes the reply.</param>

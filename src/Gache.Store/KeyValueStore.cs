@@ -197,7 +197,11 @@ public sealed partial class KeyValueStore : IDisposable
     {
         uint level = FeatureLevels.Parse(view.Value);
         Invariant.Holds(level is > 0 and <= FeatureLevels.Latest, $"entry {AppliedIndex} switches to level {level}, which this version does not know: start the newer one that wrote it");
+        bool keepsLegacySearch = FeatureLevels.HasLegacySearch(FeatureLevel) && level >= FeatureLevels.Tenth;
         FeatureLevel = Math.Max(FeatureLevel, level);
+
+        // One entry changes both, so that no crash can separate them.
+        if (keepsLegacySearch) UseSettings(Settings with { Cluster = Settings.Cluster.Merge(ClusterSettings.OfLegacySearch) });
         FollowOverflow(FeatureLevel, Settings.Cluster);
         NoteLevel();
         return new ApplyResult(ApplyStatus.Done, Revision, false);

@@ -19,7 +19,7 @@ namespace Gache.Node.Settings;
 internal sealed class SettingsExchange : IDisposable
 {
     /// <summary>A node compares its settings with the same partner once in so many ticks.</summary>
-    private const int TicksBetweenComparisons = 10;
+    public const int TicksBetweenComparisons = 10;
 
     private static readonly TimeSpan Tick = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan RetryPause = TimeSpan.FromMilliseconds(100);
@@ -42,6 +42,7 @@ internal sealed class SettingsExchange : IDisposable
         Options = new OptionComparison(live, router, shard);
         Capacity = new StoreCapacity(live, nodes);
         Overflow = new OverflowChange(live, router, nodes, shard);
+        LegacySearch = new LegacySearch(live, () => shard()?.Status, () => router.Cluster?.Map.LowestLevel);
         nodes.ReplyLaterTo(NodeQuestion.MergeSettings, ReplyAsync);
     }
 
@@ -53,6 +54,9 @@ internal sealed class SettingsExchange : IDisposable
 
     /// <summary>Keeps the list of <c>--overflow</c> from becoming shorter while values need it.</summary>
     public OverflowChange Overflow { get; }
+
+    /// <summary>Decides whether searches reply as in version 0.6.</summary>
+    public LegacySearch LegacySearch { get; }
 
     /// <summary>True if some shard is known to be below feature level 4. Its log cannot hold settings.</summary>
     public bool HasEarlierLevels => Shards().Any(IsOfEarlierLevel);
@@ -171,6 +175,7 @@ internal sealed class SettingsExchange : IDisposable
 
     private async Task CompareAsync()
     {
+        LegacySearch.Tick();
         Options.PublishAgreed(kept: await Overflow.MustKeepOptionAsync().ConfigureAwait(false) ? ClusterOption.Overflow : null);
         if (FindPartner() is { } peer && IsDue(peer))
         {

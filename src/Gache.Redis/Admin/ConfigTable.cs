@@ -1,5 +1,6 @@
 using System.Globalization;
 using Gache.Node.Access;
+using Gache.Redis.Search;
 using Gache.Store;
 using Gache.Store.Settings;
 
@@ -47,7 +48,11 @@ internal static class ConfigTable
     public static IEnumerable<ConfigRow> RowsOf(RedisSession session)
     {
         RedisHost server = session.Host;
-        SettingValues values = server.Live.Values with { HasJson = server.HasJson };
+        SettingValues values = server.Live.Values with
+        {
+            HasJson = server.HasJson,
+            HasLegacySearch = SearchCommands.IsLegacy(session),
+        };
         session.Login.Identify(out Grant grant);
         yield return new("databases", Text(Databases.Count));
         string isCluster = session.SeenAs(grant).IsCluster ? "yes" : "no";

@@ -1,6 +1,8 @@
 using System.Globalization;
 using System.Text;
 using Gache.Commands;
+using Gache.Commands.Acl;
+using Gache.Node.Access;
 using Gache.Store.Settings;
 
 namespace Gache.Redis.Admin;
@@ -15,12 +17,18 @@ internal static class SearchSettings
     /// <summary>A search without LIMIT returns this many results.</summary>
     private const int LeastMaxResults = 10;
 
+    private static readonly AclCommand ConfigSet = AclCommand.Find("config|set")!;
+
     private static readonly (string Option, SettingRow Row)[] Obeyed =
     [
         ("DEFAULT_DIALECT", new(SettingId.SearchDialect, [$"{Prefix}default-dialect"], values => values.SearchDialect, ParseDialect)),
         ("MAXSEARCHRESULTS", Results(SettingId.MaxSearchResults, "max-search-results", values => values.MaxSearchResults)),
         ("MAXAGGREGATERESULTS", Results(SettingId.MaxAggregateResults, "max-aggregate-results", values => values.MaxAggregateResults)),
     ];
+
+    /// <summary>RediSearch has no such setting, so <c>FT.CONFIG</c> does not list it.</summary>
+    private static readonly SettingRow Legacy =
+        new(SettingId.LegacySearch, [$"{Prefix}legacy"], values => values.HasLegacySearch is true ? "yes" : "no", SettingTable.ParseSwitch);
 
     /// <summary>The position gives the id in the log, so add only at the end. An option of null is the name in upper case.</summary>
     private static readonly (string Name, string? Option, string Default, bool IsFixed)[] Others =
@@ -56,7 +64,7 @@ internal static class SearchSettings
 
     /// <summary>Returns all settings under the names of Redis 8.</summary>
     /// <param name="stored">Has the values of the tuning.</param>
-    public static IEnumerable<SettingRow> Rows(ClusterSettings stored) => Options(stored).Select(static one => one.Row);
+    public static IEnumerable<SettingRow> Rows(ClusterSettings stored) => Options(stored).Select(static one => one.Row).Append(Legacy);
 
     private static IEnumerable<(string Option, SettingRow Row)> Options(ClusterSettings stored) => Obeyed.Concat(Others.Select((one, i) => (
         one.Option ?? one.Name.Replace('-', '_').ToUpperInvariant(),
@@ -77,12 +85,27 @@ internal static class SearchSettings
         else if (args.Count != (isSet ? 4 : 3)) reply.Error(CommandErrors.WrongCount("FT.CONFIG"));
         else if (!isSet) Write(found, session.Host.Live.Values, isHelp, reply);
         else if (found is not [var only]) reply.Error("Invalid option");
+        else if (IsObeyed(only.Row) && ErrorOfConfigSet(session) is { } forbidden)
+        {
+            // Libraries send the value that they expect at each start. Nothing is stored for that, so the option still counts.
+            if (IsInForce(only.Row, args.Text(3), session.Host.Live.Values)) reply.Ok();
+            else reply.Error(forbidden);
+        }
         else
         {
             var change = RespArgs.Of("CONFIG"u8.ToArray(), args[1], Encoding.ASCII.GetBytes(only.Row.Names[0]), args[3]);
             await ConfigChange.AnswerAsync(session, change, reply).ConfigureAwait(false);
         }
     }
+
+    private static bool IsObeyed(SettingRow row) => Array.Exists(Obeyed, one => one.Row.Id == row.Id);
+
+    /// <summary>An obeyed setting changes the results of all users, so <c>FT.CONFIG</c> must be no way around an ACL rule.</summary>
+    private static string? ErrorOfConfigSet(RedisSession session) => session.Login.Identify(out Grant grant)
+        ?? (grant.FindForbidden([ConfigSet]) is null ? null : AclDenial.OfCommand(ConfigSet.Name).ToError(grant.Name));
+
+    private static bool IsInForce(SettingRow row, string text, SettingValues values) =>
+        row.Read(text.Trim(), out ClusterSettings change) is null && Equals(row.Show(values.With(change)), row.Show(values));
 
     private static void Write((string Option, SettingRow Row)[] options, SettingValues values, bool isHelp, RespWriter reply)
     {

@@ -58,7 +58,8 @@ internal static class SettingTable
         : new(Error: $"argument must be at least {SmallestMaxMemoryBytes >> 20}mb, "
             + "or 0 to use as much memory as the nodes allow");
 
-    private static ParsedSetting ParseSwitch(string text) => text.ToLowerInvariant() switch
+    /// <summary>Reads <c>yes</c> or <c>no</c> as 1 or 0.</summary>
+    public static ParsedSetting ParseSwitch(string text) => text.ToLowerInvariant() switch
     {
         "yes" or "on" => new(1),
         "no" or "off" => new(0),

@@ -48,6 +48,12 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
             (left, partBytes) = (SlotSet.All, 0);
             parts.Clear();
             var query = IndexQuery.Parse(command, used.Catalog, out string? wrong, tiesByRevision);
+            if (query?.ToLegacyScorer(command) is { } legacy && SearchCommands.IsLegacy(session))
+            {
+                command = legacy; // the shards get these arguments, so all of them use one formula
+                continue;
+            }
+
             wrong ??= SearchCommands.ErrorOfLimit(query, command[0], session.Host.Live.Values);
             RespError? error = SearchCommands.ErrorOfRights(grant, used.Catalog.Find(command[1]), KeyAccess.Read) ?? wrong;
             if (error is not null) error = await catalog.ReadAsync().ConfigureAwait(false) ?? error;

@@ -60,8 +60,10 @@ public sealed class BackupLoader
         ArgumentNullException.ThrowIfNull(backup);
         if (kind == BackupFrameKind.Records && wanted.Contains(backup.Slot)) TakeRecords(backup.Slot, backup.IsFirst, backup.Records.Span);
         if (kind == BackupFrameKind.Withdrawal) Withdraw(SlotSet.Of(backup.Withdrawn.First, backup.Withdrawn.Last));
-        if (kind == BackupFrameKind.Settings) Do((ShardSettings.None with { Cluster = backup.Settings.ForBackup() }).EncodeCommand());
+        if (kind == BackupFrameKind.Settings) Merge(backup.Settings.ForBackup());
         if (kind != BackupFrameKind.Slots) return;
+        bool isLegacy = restored is not null && FeatureLevels.HasLegacySearch(backup.Slots.Level);
+        if (isLegacy && !store.Settings.Cluster.Includes(ClusterSettings.OfLegacySearch)) Merge(ClusterSettings.OfLegacySearch);
         for (int slot = backup.Slots.First; slot <= backup.Slots.Last; slot++)
         {
             if (wanted.Contains(slot)) Complete(slot, backup.Slots);
@@ -129,6 +131,8 @@ public sealed class BackupLoader
         Do(new SlotCommand(CommandKind.TakeOver, slot, state.Epoch, Source, state.Transfer.Stream, revision, copied.Checksum, time)
             .Encode());
     }
+
+    private void Merge(ClusterSettings settings) => Do((ShardSettings.None with { Cluster = settings }).EncodeCommand());
 
     private void Do(byte[] command) => Invariant.Holds(
         store.Apply(store.AppliedIndex + 1, command).Status == ApplyStatus.Done,

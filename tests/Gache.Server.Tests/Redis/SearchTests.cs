@@ -4,6 +4,8 @@ using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Node.Commands;
 using Gache.Server.Tests.Access;
+using Gache.Store.Commands;
+using Gache.Store.Settings;
 using Xunit;
 
 namespace Gache.Server.Tests.Redis;
@@ -180,6 +182,59 @@ public sealed class SearchTests
         ];
         foreach ((string command, string reply) in steps)
             Assert.StartsWith(reply, await client.AskLineAsync(command), StringComparison.Ordinal);
+    }
+
+    [Theory]
+    [InlineData("+@all -@dangerous", false)]
+    [InlineData("+@search +@read +ft.config", false)]
+    [InlineData("+ft.config +config|set", true)]
+    public async Task Only_a_user_with_CONFIG_SET_changes_the_results_of_others(string rules, bool mayChange)
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient owner = await RespClient.OpenAsync(node.EndPoint), tenant = await RespClient.OpenAsync(node.EndPoint);
+        Assert.Equal("OK", await owner.AskLineAsync($"ACL SETUSER blog on >p ~blog:* {rules}"));
+        Assert.Equal("OK", await tenant.AskLineAsync("AUTH blog p"));
+        string[] harmless = ["DEFAULT_DIALECT 1", "MAXSEARCHRESULTS -1", "MAXAGGREGATERESULTS unlimited", "TIMEOUT 0", "MINPREFIX 2"];
+        foreach (string setting in harmless) Assert.Equal("OK", await tenant.AskLineAsync($"FT.CONFIG SET {setting}"));
+
+        string before = await owner.AskLineAsync("FT.CONFIG GET *");
+        foreach (string setting in (string[])["DEFAULT_DIALECT 3", "MAXSEARCHRESULTS 10", "MAXAGGREGATERESULTS 10"])
+            Assert.Matches(mayChange ? "^OK" : @"^-NOPERM .*'config\|set'", await tenant.AskLineAsync($"FT.CONFIG SET {setting}"));
+
+        Assert.Equal(mayChange, before != await owner.AskLineAsync("FT.CONFIG GET *"));
+        Assert.Equal("OK", await owner.AskLineAsync("FT.CONFIG SET DEFAULT_DIALECT 2"));
+        Assert.Matches(mayChange ? "^OK" : "^-NOPERM", await tenant.AskLineAsync("FT.CONFIG SET DEFAULT_DIALECT default"));
+    }
+
+    [Theory]
+    [InlineData(Way.Leader)]
+    [InlineData(Way.Follower)]
+    [InlineData(Way.TwoShards)]
+    public async Task The_legacy_setting_chooses_the_error_for_a_missing_index_and_the_formula_of_BM25(Way way)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way);
+        using RespClient client = await node.ConnectAsync();
+        if (way == Way.TwoShards)
+        {
+            node.Node.Shard.Status = node.Node.Shard.Status with { FeatureLevel = FeatureLevels.Latest };
+            node.AnnouncedLevel = FeatureLevels.Latest;
+            node.AnnounceUpperHalf(shard: 0, epoch: 2); // there and back, so that the node hears from both
+            node.AnnounceUpperHalf(shard: 1, epoch: 3);
+        }
+
+        await client.AskLinesAsync("CLIENT STANDALONE", "FT.CREATE i SCHEMA t TEXT", "HSET a t lamp", "HSET b t lamp", "HSET c t sofa");
+        string[] missing = ["FT.INFO x", "FT.TAGVALS x t", "FT.ALTER x SCHEMA ADD u TAG", "FT.ALIASLIST x"];
+        string[] scored = ["FT.SEARCH i lamp SCORER {0} WITHSCORES", "FT.AGGREGATE i lamp SCORER {0} ADDSCORES SORTBY 1 @__score"];
+        foreach (bool isLegacy in (bool[])[false, true])
+        {
+            if (isLegacy) node.Node.Host.Parts.Live.Merge(ClusterSettings.OfLegacySearch);
+            Assert.Equal($"[\"search-legacy\" \"{(isLegacy ? "yes" : "no")}\"]", await client.AskLineAsync("CONFIG GET search-legacy"));
+            string error = isLegacy ? "-Unknown index name" : "-Unknown index name. x: no such index";
+            Assert.All(await client.AskLinesAsync(missing), reply => Assert.Equal(error, reply));
+            foreach (string query in scored) Assert.Equal(isLegacy, await ScoreAsync(query, "bm25") == await ScoreAsync(query, "BM25STD"));
+        }
+
+        Task<string> ScoreAsync(string query, string scorer) => client.AskLineAsync(query.Replace("{0}", scorer, StringComparison.Ordinal));
     }
 
     [Fact]
