@@ -10,7 +10,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
     // or any of them (k), for a field or a member (f), for a number (n), and for a brief wait (b). No reply depends on the time.
     // Only the keys of strings (w) get values that may be long (v), so that every transaction fits into an entry.
     // No key expires while a world lasts: a time to live has more than a day, and a date is in 1970 or in 2070.
-    private static readonly string[] All =
+    public static readonly string[] All =
     [
         "GET s", "SET s n", "SET k n NX", "SET s n XX KEEPTTL", "SET s n GET", "SET s n EX 900000", "SET s n PXAT 3155760000000",
         "SETNX s n", "SETEX s 900000 n", "PSETEX s 900000000 n", "GETSET s n", "GETDEL s",
@@ -59,7 +59,7 @@ internal sealed class CommandSamples(RedisWorld redis, SeededRandom random)
     ];
 
     // The letter j stands for the key of a document.
-    private static readonly string[] OnDocuments =
+    public static readonly string[] OnDocuments =
     [
         .. Enumerable.Repeat("""JSON.SET j $ {"name":"long-enough-for-a-splice","n":1,"on":true,"list":[1,{"n":2.5},3]}""", 4),
         "JSON.SET j $.new n NX", "JSON.MSET j $.n n o $ n", """JSON.MERGE j $ {"on":false,"new":null}""", "JSON.GET j", "JSON.GET k $",
