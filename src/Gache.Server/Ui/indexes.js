@@ -2,6 +2,7 @@
 
 import { addressOf, inDatabase } from './database.js';
 import { byId, el, show } from './dom.js';
+import { isJson, scalarsOf } from './json.js';
 import { foldersOf, idOf, idOfName, jsonOf, nameOf, visible } from './keytext.js';
 import { pairsOf, pipeline } from './redis.js';
 import { bytes, number, t } from './text.js';
@@ -88,12 +89,16 @@ function infoOf(reply) {
   };
 }
 
+/** Joins the matches of a JSONPath. They come as a JSON array, except for the single value of a sortable field. */
+const matchesOf = value => (typeof value === 'string' && value[0] === '[' && isJson(value) ? scalarsOf(value).join(', ') : value);
+
 async function find(offset) {
   const mine = ++asked;
   const fields = infos.get(chosen).fields.filter(field => field.kind !== 'VECTOR').slice(0, COLUMNS);
+  const isOnJson = infos.get(chosen).type === 'JSON'; // dialect 2 would return only the first match of a JSONPath
   const command = [
     'FT.SEARCH', jsonOf(chosen), query || '*', 'RETURN', `${fields.length}`, ...fields.map(field => field.name),
-    ...(order ? ['SORTBY', jsonOf(order.field), order.direction] : []), 'LIMIT', `${offset}`, `${ROWS}`, 'DIALECT', '2'];
+    ...(order ? ['SORTBY', jsonOf(order.field), order.direction] : []), 'LIMIT', `${offset}`, `${ROWS}`, 'DIALECT', isOnJson ? '3' : '2'];
   const page = hits = { ...hits, command, isRunning: true };
   drawIndexes();
   const began = performance.now();
@@ -101,7 +106,7 @@ async function find(offset) {
   if (mine !== asked || hits !== page) return;
   const [total, ...found] = reply.error ? [] : reply;
   const rows = (fields.length > 0 ? pairsOf(found) : found.map(key => [key])).map(([key, list]) =>
-    ({ key, values: new Map(pairsOf(list ?? []).map(([name, value]) => [idOf(name), value])) }));
+    ({ key, values: new Map(pairsOf(list ?? []).map(([name, value]) => [idOf(name), isOnJson ? matchesOf(value) : value])) }));
   hits = { command, fields, offset, rows, total: Number(total), milliseconds: performance.now() - began, error: reply.error };
   drawIndexes();
 }

@@ -46,6 +46,10 @@ export const isJson = text => /^\s*[[{]/.test(text) && errorIn(text) < 0;
 /** Returns valid JSON without the spaces between its tokens. */
 export const minified = text => Array.from(tokensOf(text), ([token]) => token).join('');
 
+/** Returns the strings and the texts of the other scalars in a valid array, also from nested arrays. */
+export const scalarsOf = text => Array.from(tokensOf(text), ([token]) => token)
+  .filter(token => STRING.test(token) || SCALAR.test(token)).map(token => (token[0] === '"' ? JSON.parse(token) : token));
+
 /** Returns valid JSON with a line for each member and element. */
 export function indented(text) {
   let made = '';
