@@ -26,7 +26,11 @@ public sealed class PipelineTests
     [InlineData("* GROUPBY 0 REDUCE QUANTILE 2 @n 0.5 REDUCE STDDEV 1 @n AS s", "[1 [__generated_aliasquantilen,0.5 1.5 s 6.60176744011]]")]
     [InlineData("* GROUPBY 0 REDUCE FIRST_VALUE 4 @t BY @n DESC AS a REDUCE FIRST_VALUE 1 @c AS b", "[1 [a blue hat b boxes]]")]
     [InlineData("* SORTBY 1 @n GROUPBY 0 REDUCE FIRST_VALUE 1 @c AS first", "[1 [first blue]]")]
-    [InlineData("-red GROUPBY 0 REDUCE TOLIST 1 @n AS l REDUCE FIRST_VALUE 1 @n AS f REDUCE QUANTILE 2 @n 1 AS q", "[1 [l [] f nil q 0]]")]
+    [InlineData("-red GROUPBY 0 REDUCE TOLIST 1 @n AS l REDUCE FIRST_VALUE 1 @n AS f REDUCE QUANTILE 2 @n 1 AS q",
+        "[1 [l [] f nil q nan]]")]
+    [InlineData("* GROUPBY 0 REDUCE COUNT 0 AS rows REDUCE AVG 1 @n AS mean", "[1 [rows 4 mean 2.83333333333]]")]
+    [InlineData("-red GROUPBY 0 REDUCE AVG 1 @n AS a REDUCE MIN 1 @n AS l REDUCE MAX 1 @n AS h", "[1 [a nan l inf h -inf]]")]
+    [InlineData("-red GROUPBY 0 REDUCE SUM 1 @n AS s REDUCE STDDEV 1 @n AS d", "[1 [s 0 d 0]]")]
     [InlineData("red SORTBY 1 @n WITHCURSOR COUNT 2", "[[[2 [n -3] [n 1.5]] 1] [[1 [n 10]] 0]]")]
     [InlineData("`shoe ru* shoes` APPLY matched_terms() AS w", "[1 [w [shoes running]]]")]
     [InlineData("`red shoe` SORTBY 1 @n APPLY matched_terms(1) AS w", "[2 [n -3 w [red]] [n 1.5 w [red]]]")]

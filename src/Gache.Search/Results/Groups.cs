@@ -132,8 +132,8 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
 
     private void Reduce(ref Total total, Reducer reducer, Value[] row)
     {
-        // As in RediSearch 2.10, an average also counts the rows without a number.
-        total.Rows++;
+        // An average counts only its numbers.
+        if (reducer.Kind != ReducerKind.Average) total.Rows++;
         if (reducer.Kind == ReducerKind.Count) return;
         Value value = row[reducer.Column];
         bool isFirstOfAll = reducer is { Kind: ReducerKind.FirstValue, By: null };
@@ -166,6 +166,7 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
         {
             if (reducer.Kind is ReducerKind.Quantile or ReducerKind.Deviation) encoded.Number(number);
             else total.Add(reducer.Kind, number);
+            if (reducer.Kind == ReducerKind.Average) total.Rows++;
         }
 
         Spend();
@@ -223,10 +224,14 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
             _ => (Number ?? 0) + number,
         };
 
+        /// <summary>Returns the result. Without values it is that of RediSearch 8, except that a sum is 0.</summary>
         public readonly Value Result(ReducerKind kind) => Items is { Count: > 0 } ? Items.Result() : kind switch
         {
             ReducerKind.Count => Value.Of(Rows),
-            ReducerKind.Average => Value.Of((Number ?? 0) / Rows),
+            ReducerKind.Average => Value.Of((Number ?? double.NaN) / Rows),
+            ReducerKind.Quantile => Value.Of(double.NaN),
+            ReducerKind.Min => Value.Of(Number ?? double.PositiveInfinity),
+            ReducerKind.Max => Value.Of(Number ?? double.NegativeInfinity),
             ReducerKind.List or ReducerKind.Sample => Value.OfList([]),
             ReducerKind.FirstValue => Value.Null,
             _ => Value.Of(Number ?? 0),
