@@ -6,7 +6,8 @@ namespace Gache.Search;
 /// <summary>Holds the unread rows of a WITHCURSOR. They are encoded, so their memory is known. It is not thread-safe.</summary>
 public sealed class Cursor
 {
-    private const int ChunkBytes = 32 * 1024;
+    /// <summary>A chunk of this size is in the large object heap, so the garbage collector does not copy it.</summary>
+    private const int ChunkBytes = 96 * 1024;
 
     /// <summary>A page ends early at this size, so that it fits into a message between nodes.</summary>
     private const int PageBytes = 8 * 1024 * 1024;
@@ -23,7 +24,7 @@ public sealed class Cursor
     private readonly Plan shown;
     private long pageRows;
 
-    internal Cursor(Plan plan, CursorOptions options, List<Row> rows)
+    internal Cursor(Plan plan, CursorOptions options, IReadOnlyCollection<Row> rows)
     {
         (pageRows, MaxIdle) = (options.PageRows, options.MaxIdle);
         List<Column> columns = plan.Stages[^1].Columns;
@@ -34,10 +35,11 @@ public sealed class Cursor
         Bytes = FieldBytes + shown.First.Columns.Sum(static column => (long)FieldBytes + column.Name.Length);
 
         var chunk = new PartWriter();
-        for (int i = 0; i < rows.Count; i++)
+        int remaining = rows.Count;
+        foreach (Row row in rows)
         {
-            Write(rows[i], kept, chunk);
-            if (chunk.Written.Length < ChunkBytes && i < rows.Count - 1) continue;
+            Write(row, kept, chunk);
+            if (--remaining > 0 && chunk.Written.Length < ChunkBytes) continue;
             chunks.Enqueue(new PartReader(chunk.ToArray()));
             Bytes += FieldBytes + chunk.Written.Length;
             chunk.Clear();
@@ -77,17 +79,12 @@ public sealed class Cursor
         };
     }
 
-    /// <summary>Writes what <see cref="Row.Read"/> reads. An aggregation shows no keys.</summary>
+    /// <summary>Writes what <see cref="Row.Read(PartReader, Stage)"/> reads. An aggregation shows no keys.</summary>
     private static void Write(Row row, int[] columns, PartWriter chunk)
     {
         chunk.Bytes([]);
         foreach (int column in columns) row.Values[column].Write(chunk);
-        chunk.Count(row.Content.Length);
-        foreach ((ReadOnlyMemory<byte> name, ReadOnlyMemory<byte> text) in row.Content)
-        {
-            chunk.Bytes(name.Span);
-            chunk.Bytes(text.Span);
-        }
+        row.WriteContent(chunk);
     }
 
     private long ReplyBytesOf(Row row) => FieldBytes

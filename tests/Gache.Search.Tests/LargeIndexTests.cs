@@ -48,7 +48,7 @@ public sealed class LargeIndexTests
     {
         const string Groups = "FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0 SORTBY 2 @n DESC LIMIT 0";
         Assert.InRange(MostHeld($"{Groups} 1"), Count * 30, Count * 50);
-        Assert.InRange(MostHeld($"{Groups} {Count}"), Count * 250, Count * 500);
+        Assert.InRange(MostHeld($"{Groups} {Count}"), Count * 80, Count * 160);
         Assert.StartsWith("[10000 [n 9999 ", index.Run($"{Groups} 1"), StringComparison.Ordinal);
 
         IndexQuery query = IndexQuery.Parse(TestIndex.Args($"{Groups} 1"), index.Catalog, out _)!;

@@ -30,6 +30,8 @@ public sealed class PipelineTests
         "[1 [l [] f nil q nan]]")]
     [InlineData("* GROUPBY 0 REDUCE COUNT 0 AS rows REDUCE AVG 1 @n AS mean", "[1 [rows 4 mean 2.83333333333]]")]
     [InlineData("-red GROUPBY 0 REDUCE AVG 1 @n AS a REDUCE MIN 1 @n AS l REDUCE MAX 1 @n AS h", "[1 [a nan l inf h -inf]]")]
+    [InlineData("* GROUPBY 1 @c REDUCE AVG 1 @n AS a SORTBY 1 @a MAX 1", "[4 [c blue a -3]]")]
+    [InlineData("* GROUPBY 1 @c REDUCE AVG 1 @n AS a SORTBY 2 @a DESC MAX 1", "[4 [c red a 10]]")]
     [InlineData("-red GROUPBY 0 REDUCE SUM 1 @n AS s REDUCE STDDEV 1 @n AS d", "[1 [s 0 d 0]]")]
     [InlineData("red SORTBY 1 @n WITHCURSOR COUNT 2", "[[[2 [n -3] [n 1.5]] 1] [[1 [n 10]] 0]]")]
     [InlineData("`shoe ru* shoes` APPLY matched_terms() AS w", "[1 [w [shoes running]]]")]

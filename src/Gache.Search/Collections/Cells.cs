@@ -27,6 +27,14 @@ internal sealed class Cells(int size)
         get => pages[cell >> pageShift].AsSpan((cell & (PageCells - 1)) * size, size);
     }
 
+    /// <summary>Rounds a positive length up to a multiple of 8 bytes. Above 128 bytes, each doubling has eight sizes.</summary>
+    public static (int Number, int CellBytes) SizeClassOf(int length)
+    {
+        int last = length - 1;
+        int shift = Math.Max(3, BitOperations.Log2((uint)last) - 3);
+        return (((shift - 3) * 8) + (last >> shift), ((last >> shift) + 1) << shift);
+    }
+
     /// <summary>Returns a cell without some of its first bytes.</summary>
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     public ArraySegment<byte> SegmentOf(int cell, int skipped = 0) =>

@@ -37,7 +37,11 @@ internal sealed class IdSet
         return word != before;
     }
 
-    public void Remove(int id) => Open(id >> PageShift)[WordOf(id)] &= ~(1UL << id);
+    public void Remove(int id)
+    {
+        if (listed is not null) listed.Remove(id);
+        else Open(id >> PageShift)[WordOf(id)] &= ~(1UL << id);
+    }
 
     public int Count()
     {

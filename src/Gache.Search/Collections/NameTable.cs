@@ -1,4 +1,3 @@
-using System.Numerics;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 
@@ -145,13 +144,7 @@ internal sealed class NameTable
         entries.Remove(id);
     }
 
-    /// <summary>Rounds an id and a content up to a multiple of 8 bytes. Above 128 bytes, each doubling has eight sizes.</summary>
-    private static (int Number, int CellBytes) SizeClassOf(int length)
-    {
-        int last = IdBytes + length - 1;
-        int shift = Math.Max(3, BitOperations.Log2((uint)last) - 3);
-        return (((shift - 3) * 8) + (last >> shift), ((last >> shift) + 1) << shift);
-    }
+    private static (int Number, int CellBytes) SizeClassOf(int length) => Cells.SizeClassOf(IdBytes + length);
 
     [MethodImpl(MethodImplOptions.AggressiveInlining)]
     private Segment SegmentOf(ulong hash) => directory[(int)hash & (directory.Length - 1)];

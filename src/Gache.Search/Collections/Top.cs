@@ -1,24 +1,73 @@
 namespace Gache.Search.Collections;
 
-/// <summary>Keeps the items that come first in an order, up to a limit of at least one.</summary>
-internal sealed class Top<T>(int limit, Comparison<T> order)
+/// <summary>Keeps the items with the lowest keys, up to a limit of at least one. Keys and payloads are bytes, in large pages.</summary>
+/// <remarks>The items form a binary heap with the highest key at its root. No item may be added after one was taken.</remarks>
+internal sealed class Top(int limit)
 {
-    private readonly PriorityQueue<T, T> heap = new(Math.Min(limit, 16), Comparer<T>.Create((a, b) => order(b, a)));
+    private readonly Blobs blobs = new();
+    private readonly Pool<Item> items = new();
 
-    public int Count => heap.Count;
+    /// <summary>Gets the number of items that were not taken.</summary>
+    public int Count { get; private set; }
 
-    public bool IsFull => heap.Count == limit;
+    public bool IsFull => Count == limit;
 
-    /// <summary>Gets the item that the next better one would replace.</summary>
-    public T Last => heap.Peek();
+    public long Bytes => blobs.Bytes + items.Bytes;
 
-    /// <summary>Adds an item. Returns the one that drops out, if any, which may be the new one.</summary>
-    public T? Offer(T item)
+    /// <summary>Gets the key of the item that the next better one would replace.</summary>
+    public ReadOnlySpan<byte> LastKey => KeyAt(0);
+
+    public ReadOnlySpan<byte> LastPayload => PayloadAt(0).Span;
+
+    /// <summary>Returns true if no item can get in whose key begins with these bytes.</summary>
+    public bool Excludes(ReadOnlySpan<byte> start) => IsFull && start.SequenceCompareTo(LastKey) > 0;
+
+    /// <summary>Adds an item that is not excluded. It replaces the last one if the limit is reached.</summary>
+    public void Add(ReadOnlySpan<byte> key, ReadOnlySpan<byte> payload)
     {
-        if (IsFull) return heap.EnqueueDequeue(item, item);
-        heap.Enqueue(item, item);
-        return default;
+        if (IsFull) blobs.Free(items[0].Bytes);
+        var item = new Item(blobs.Add(key, payload), key.Length);
+        if (IsFull)
+        {
+            Sink(item);
+            return;
+        }
+
+        int at = items.Add(item);
+        Count++;
+        for (; at > 0 && KeyAt((at - 1) / 2).SequenceCompareTo(key) < 0; at = (at - 1) / 2) items[at] = items[(at - 1) / 2];
+        items[at] = item;
     }
 
-    public T TakeLast() => heap.Dequeue();
+    /// <summary>Takes the last item out. It stays readable at the position <see cref="Count"/>, so taking all items sorts them.</summary>
+    public void TakeLast()
+    {
+        Item last = items[0];
+        Sink(items[--Count]);
+        items[Count] = last;
+    }
+
+    public ReadOnlySpan<byte> KeyAt(int position) => KeyOf(items[position]);
+
+    public ReadOnlyMemory<byte> PayloadAt(int position) => blobs.MemoryOf(items[position].Bytes)[items[position].KeyLength..];
+
+    private ReadOnlySpan<byte> KeyOf(Item item) => blobs[item.Bytes][..item.KeyLength];
+
+    /// <summary>Puts an item in place of the root, and moves it down.</summary>
+    private void Sink(Item item)
+    {
+        ReadOnlySpan<byte> key = KeyOf(item);
+        int at = 0;
+        for (int child = 1; child < Count; child = (2 * at) + 1)
+        {
+            if (child + 1 < Count && KeyAt(child + 1).SequenceCompareTo(KeyAt(child)) > 0) child++;
+            if (KeyAt(child).SequenceCompareTo(key) <= 0) break;
+            items[at] = items[child];
+            at = child;
+        }
+
+        items[at] = item;
+    }
+
+    private readonly record struct Item(Blob Bytes, int KeyLength);
 }

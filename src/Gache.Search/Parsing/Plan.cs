@@ -178,6 +178,8 @@ internal sealed class Plan
 
     public bool HasSteps => Stages.Exists(static stage => stage.Steps.Count > 0);
 
+    public int MaxRows { get; set; } = Limits.Rows;
+
     public Scorer Scorer { get; set; } = Scorer.Default;
 
     /// <summary>Gets or sets the position of the scorer's name among the arguments; 0 if the query names none.</summary>

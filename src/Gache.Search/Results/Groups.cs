@@ -13,6 +13,7 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
     /// <summary>The encoded properties of each group. None is removed, so the ids count up from 0, as do those of its totals.</summary>
     private readonly NameTable groups = new();
     private readonly Pool<Total> totals = new();
+    private readonly Collected?[] collected = [.. stage.Reducers.Select(Collected.For)];
     private readonly Value[] properties = new Value[stage.GroupBy.Count];
     private readonly PartWriter encoded = new();
     private long heldBytes;
@@ -37,11 +38,11 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
             part.Bytes(groups.NameOf(group));
             for (int i = 0; i < stage.Reducers.Count; i++)
             {
-                Total total = TotalOf(group, i);
+                ref Total total = ref TotalOf(group, i);
                 part.Count(total.Rows);
                 (total.Number is { } number ? Value.Of(number) : default).Write(part);
-                part.Count(total.Items?.Count ?? 0);
-                total.Items?.WriteItems(part);
+                if (collected[i] is { } items) items.Write(ref total.Items, part);
+                else part.Count(0);
             }
         }
     }
@@ -71,7 +72,7 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
             var reader = new PartReader(row.Key);
             int column = 0;
             while (column < stage.GroupBy.Count) row.Values[column++] = Value.Read(reader);
-            for (int i = 0; i < stage.Reducers.Count; i++) row.Values[column++] = TotalOf(group, i).Result(stage.Reducers[i].Kind);
+            for (int i = 0; i < stage.Reducers.Count; i++) row.Values[column++] = ResultOf(group, i);
             yield return row;
         }
     }
@@ -100,7 +101,7 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
                 for (int items = part.Length(); items > 0; items--)
                 {
                     ReadOnlySpan<byte> item = part.Bytes().Span;
-                    if (group >= 0) Collect(ref TotalOf(group, i), stage.Reducers[i], item);
+                    if (group >= 0) Collect(group, i, item);
                 }
             }
         }
@@ -127,13 +128,15 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
         foreach (Value property in properties) (property.IsMissing ? Value.Null : property).Write(encoded);
         Spend();
         int group = GroupOf(encoded.Written);
-        for (int i = 0; i < stage.Reducers.Count; i++) Reduce(ref TotalOf(group, i), stage.Reducers[i], row);
+        for (int i = 0; i < stage.Reducers.Count; i++) Reduce(group, i, row);
     }
 
-    private void Reduce(ref Total total, Reducer reducer, Value[] row)
+    private void Reduce(int group, int number, Value[] row)
     {
+        Reducer reducer = stage.Reducers[number];
+
         // An average counts only its numbers.
-        if (reducer.Kind != ReducerKind.Average) total.Rows++;
+        if (reducer.Kind != ReducerKind.Average) TotalOf(group, number).Rows++;
         if (reducer.Kind == ReducerKind.Count) return;
         Value value = row[reducer.Column];
         bool isFirstOfAll = reducer is { Kind: ReducerKind.FirstValue, By: null };
@@ -144,47 +147,54 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
                 Value tie = reducer.TieColumn is int column ? row[column] : Value.Of(addedRows);
                 Value rank = reducer.By is int by && row[by].Kind != ValueKind.Null ? row[by] : default;
                 if (reducer.Kind == ReducerKind.Sample) rank = Shuffled(tie, reducer.Seed);
-                Collect(ref total, reducer, rank, tie, value.IsMissing ? Value.Null : value);
+                Collect(group, number, rank, tie, value.IsMissing ? Value.Null : value);
                 break;
             case ReducerKind.List or ReducerKind.Quantile or ReducerKind.Deviation when value.Kind == ValueKind.List:
-                foreach (Value item in value.Items()) ReduceValue(ref total, reducer, item);
+                foreach (Value item in value.Items()) ReduceValue(group, number, item);
                 break;
             default:
-                ReduceValue(ref total, reducer, value);
+                ReduceValue(group, number, value);
                 break;
         }
     }
 
-    private void ReduceValue(ref Total total, Reducer reducer, Value value)
+    private void ReduceValue(int group, int number, Value value)
     {
+        Reducer reducer = stage.Reducers[number];
         encoded.Clear();
         if (reducer.Kind == ReducerKind.List || (reducer.Kind == ReducerKind.CountDistinct && value.Kind != ValueKind.Null))
         {
             value.Write(encoded);
         }
-        else if (value.TryGetNumber(out double number))
+        else if (value.TryGetNumber(out double amount))
         {
-            if (reducer.Kind is ReducerKind.Quantile or ReducerKind.Deviation) encoded.Number(number);
-            else total.Add(reducer.Kind, number);
-            if (reducer.Kind == ReducerKind.Average) total.Rows++;
+            if (reducer.Kind is ReducerKind.Quantile or ReducerKind.Deviation) encoded.Number(amount);
+            else TotalOf(group, number).Add(reducer.Kind, amount);
+            if (reducer.Kind == ReducerKind.Average) TotalOf(group, number).Rows++;
         }
 
         Spend();
-        if (!encoded.Written.IsEmpty) Collect(ref total, reducer, encoded.Written);
+        if (!encoded.Written.IsEmpty) Collect(group, number, encoded.Written);
     }
 
-    private void Collect(ref Total total, Reducer reducer, Value rank, Value tie, Value value)
+    private void Collect(int group, int reducer, Value rank, Value tie, Value value)
     {
         encoded.Clear();
         rank.Write(encoded);
         tie.Write(encoded);
         value.Write(encoded);
         Spend();
-        Collect(ref total, reducer, encoded.Written);
+        Collect(group, reducer, encoded.Written);
     }
 
-    private void Collect(ref Total total, Reducer reducer, ReadOnlySpan<byte> item) =>
-        Hold((total.Items ??= Collected.For(reducer)).Add(item));
+    private void Collect(int group, int reducer, ReadOnlySpan<byte> item) =>
+        Hold(collected[reducer]!.Add(group, ref TotalOf(group, reducer).Items, item));
+
+    private Value ResultOf(int group, int reducer)
+    {
+        ref Total total = ref TotalOf(group, reducer);
+        return total.Items.Count > 0 ? collected[reducer]!.Result(ref total.Items) : total.Result(stage.Reducers[reducer].Kind);
+    }
 
     /// <summary>Lists multiply the work of one row, within which a search cannot pause.</summary>
     private void Spend() =>
@@ -215,7 +225,7 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
     {
         public long Rows;
         public double? Number;
-        public Collected? Items;
+        public Chain Items;
 
         public void Add(ReducerKind kind, double number) => Number = kind switch
         {
@@ -224,8 +234,8 @@ internal sealed class Groups(Stage stage, WorkMeter meter)
             _ => (Number ?? 0) + number,
         };
 
-        /// <summary>Returns the result. Without values it is that of RediSearch 8, except that a sum is 0.</summary>
-        public readonly Value Result(ReducerKind kind) => Items is { Count: > 0 } ? Items.Result() : kind switch
+        /// <summary>Returns the result if no item was collected. Without values it is that of RediSearch 8, but a sum is 0.</summary>
+        public readonly Value Result(ReducerKind kind) => kind switch
         {
             ReducerKind.Count => Value.Of(Rows),
             ReducerKind.Average => Value.Of((Number ?? double.NaN) / Rows),

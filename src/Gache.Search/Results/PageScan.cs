@@ -1,3 +1,4 @@
+using System.Runtime.InteropServices;
 using Gache.Search.Collections;
 using Gache.Search.Indexing;
 using Gache.Search.Matching;
@@ -13,19 +14,29 @@ internal sealed class PageScan : ShardScan
     /// <summary>A visit takes as long as passing this many documents in the order of an index.</summary>
     private const int StepsOfVisit = 16;
 
+    /// <summary>Writing this many bytes of a rank is one unit of work.</summary>
+    private const int BytesOfUnit = 128;
+
     private readonly Plan plan;
     private readonly bool isOnlyPart;
     private readonly RowLoader loader;
 
-    /// <summary>The columns of a row. With a KNN, the first is the distance, and only that chooses the rows.</summary>
-    private readonly SortKey[] columns;
-    private readonly Comparison<Row> order;
-    private readonly Top<Row>? best;
-    private readonly Row probe;
+    /// <summary>The order that chooses the rows. With a KNN, that is the distance.</summary>
+    private readonly RowOrder order;
+    private readonly RowOrder orderOfStage;
 
-    /// <summary>The ids of the kept rows. A document that has changed since has its encoded row here.</summary>
-    private readonly Dictionary<int, byte[]?> kept = new(Page.Default.Count + 1);
-    private readonly List<byte[]> written = [];
+    /// <summary>The payload of a row is its <see cref="Head"/>. With a KNN, its rank in the order of the stage follows.</summary>
+    private readonly Top? best;
+
+    /// <summary>The ids of the rows that may still reach the page.</summary>
+    private readonly IdSet kept = new();
+
+    /// <summary>The encoded rows of kept documents that have changed.</summary>
+    private readonly Dictionary<int, Blob> changed = [];
+
+    /// <summary>The encoded rows of the page, from the last to the first.</summary>
+    private readonly Pool<Blob> written = new();
+    private readonly Blobs encodedRows = new();
     private readonly PartWriter encoded = new();
     private long writtenBytes;
     private long sortBytes;
@@ -38,11 +49,10 @@ internal sealed class PageScan : ShardScan
     {
         (this.plan, this.isOnlyPart) = (plan, isOnlyPart);
         loader = new RowLoader(plan, context, Filter, documents);
-        columns = Knn is null ? Stage.Order : [new SortKey(Plan.KnnColumn, IsDescending: false), .. Stage.Order];
-        order = Knn is null ? OrderOfStage() : Row.OrderBy([new SortKey(0, IsDescending: false)], reversesTies: false);
+        orderOfStage = new RowOrder(Stage.Order, Stage.ReversesTies);
+        order = Knn is null ? orderOfStage : RowOrder.ByDistance;
         int limit = Knn?.Neighbors ?? Stage.Page.End;
-        best = limit > 0 ? new Top<Row>(limit, order) : null;
-        probe = new Row(columns.Length);
+        best = limit > 0 ? new Top(limit) : null;
     }
 
     private Stage Stage => plan.First;
@@ -59,7 +69,7 @@ internal sealed class PageScan : ShardScan
     {
         if (isLoading) Resume();
         else base.BeforeChange(id, isNew);
-        if (kept.TryGetValue(id, out byte[]? row) && row is null) kept[id] = Encode(id);
+        if (kept.Has(id) && !changed.ContainsKey(id)) changed.Add(id, Encode(id));
     }
 
     /// <summary>Writes whether the rows already are the page, the number of matches, and the rows.</summary>
@@ -69,37 +79,47 @@ internal sealed class PageScan : ShardScan
         part.Count(Knn is null ? Total : neighbors);
         part.Count(written.Count);
         part.Reserve(writtenBytes);
-        foreach (byte[] row in written) part.Raw(row);
+        for (int i = written.Count - 1; i >= 0; i--) part.Raw(encodedRows[written[i]]);
     }
 
     protected override bool Take(int id)
     {
         if (!loader.Passes(id)) return false;
         if (best is null) return true;
-        for (int i = 0; i < columns.Length; i++)
+        encoded.Clear();
+        int textBytes = 0;
+        foreach ((int column, bool isDescending) in order.Keys)
         {
-            Value value = probe.Values[i] = loader.Read(id, columns[i].Column);
-            if (i > 0) continue;
+            Value value = loader.Read(id, column);
             if (Knn is not null && value.IsMissing) return false;
-            if (best.IsFull && Value.Compare(value, best.Last.Values[0], columns[0].IsDescending) > 0) return true;
+            RowOrder.Write(value, isDescending, encoded);
+            Meter.Spend(value.Text.Length / BytesOfUnit);
+            if (best.Excludes(encoded.Written)) return true;
+            textBytes += value.Text.Length;
         }
 
-        probe.Key = Context.Index.RecordOf(id).Key;
-        if (best.IsFull && order(probe, best.Last) > 0) return true;
+        ReadOnlyMemory<byte> key = Context.Index.RecordOf(id).Key;
+        order.WriteTie(key, encoded);
+        if (best.Excludes(encoded.Written)) return true;
 
-        // The probe points into records, which move when the index changes.
-        var row = new Row(columns.Length) { Id = id, Key = probe.Key.ToArray() };
-        for (int i = 0; i < columns.Length; i++) row.Values[i] = probe.Values[i] with { Text = probe.Values[i].Text.ToArray() };
-        kept.Add(id, null);
-        Count(row, sign: 1);
-        if (best.Offer(row) is { } dropped) Drop(dropped);
-        Limits.Check(best.Count, Limits.Rows, "results");
-        Limits.Check(sortBytes, Limits.PartBytes, "bytes to sort by");
+        int rankBytes = encoded.Written.Length;
+        MemoryMarshal.Write(encoded.Extend(Head.Bytes), new Head(id, textBytes));
+        if (Knn is not null && isOnlyPart)
+        {
+            foreach ((int column, bool isDescending) in Stage.Order) RowOrder.Write(loader.Read(id, column), isDescending, encoded);
+            orderOfStage.WriteTie(key, encoded);
+            Limits.Check(best.Bytes, 4 * Limits.PartBytes, "bytes to sort by");
+        }
+
+        kept.Add(id);
+        Keep(best, encoded.Written[..rankBytes], encoded.Written[rankBytes..]);
+        Limits.Check(best.Count, plan.MaxRows, "results");
+        Limits.Check(sortBytes += textBytes, Limits.PartBytes, "bytes to sort by");
         return true;
     }
 
-    private Comparison<Row> OrderOfStage() =>
-        Row.OrderBy([.. Stage.Order.Select((key, at) => key with { Column = Knn is null ? at : 1 + at })], Stage.ReversesTies);
+    /// <summary>The part, and then the reply, get a copy.</summary>
+    private static long BytesOfEncoded(int length) => 16 + (3L * length);
 
     private IEnumerable<Pause> FindNeighbors(VectorClause knn)
     {
@@ -109,7 +129,7 @@ internal sealed class PageScan : ShardScan
             ? vectors.VisitWithin(Farthest, id => Visit(id, needsTest: true))
             : Filter.Collect(Found).Concat(VisitFound());
 
-        double Farthest() => best.IsFull ? best.Last.Values[0].Number : double.PositiveInfinity;
+        double Farthest() => best.IsFull ? RowOrder.DistanceIn(best.LastKey) : double.PositiveInfinity;
     }
 
     private IEnumerable<Pause> FindMatches()
@@ -142,16 +162,19 @@ internal sealed class PageScan : ShardScan
 
     private IEnumerable<Pause> Load()
     {
-        Top<Row>? rows = best;
+        Top? rows = best;
         (neighbors, isLoading) = (best?.Count ?? 0, true);
 
         // Other shards decide which of these neighbors stay, so any of them can reach the page.
         if (Knn is not null && isOnlyPart)
         {
-            rows = Stage.Page.End > 0 ? new Top<Row>(Stage.Page.End, OrderOfStage()) : null;
+            rows = Stage.Page.End > 0 ? new Top(Stage.Page.End) : null;
             while (rows is not null && best?.Count > 0)
             {
-                if (rows.Offer(best.TakeLast()) is { } dropped) Drop(dropped);
+                ReadOnlySpan<byte> payload = best.LastPayload;
+                if (rows.Excludes(payload[Head.Bytes..])) Drop(payload);
+                else Keep(rows, payload[Head.Bytes..], payload[..Head.Bytes]);
+                best.TakeLast();
                 Meter.Spend(4);
                 if (Meter.IsDue) yield return default;
             }
@@ -159,41 +182,49 @@ internal sealed class PageScan : ShardScan
 
         for (int skipped = isOnlyPart ? Stage.Page.Offset : 0; rows?.Count > skipped;)
         {
-            Row row = rows.TakeLast();
-            written.Add(kept[row.Id] ?? Encode(row.Id));
-            kept.Remove(row.Id);
-            Count(row, sign: -1);
-            Limits.Check(writtenBytes += written[^1].Length, Limits.PartBytes, "bytes in the result of one shard");
+            int id = MemoryMarshal.Read<Head>(rows.LastPayload).Id;
+            rows.TakeLast();
+            if (!changed.Remove(id, out Blob row)) row = Encode(id);
+            written.Add(row);
+            kept.Remove(id);
+            Meter.Spend(2);
+            Limits.Check(writtenBytes += row.Length, Limits.PartBytes, "bytes in the result of one shard");
             if (Meter.IsDue) yield return default;
         }
-
-        written.Reverse();
     }
 
-    private byte[] Encode(int id)
+    private Blob Encode(int id)
     {
         encoded.Clear();
         loader.Write(id, encoded);
         Meter.Hold(BytesOfEncoded(encoded.Written.Length));
-        return encoded.ToArray();
+        return encodedRows.Add(encoded.Written);
     }
 
-    /// <summary>The part, and then the reply, get a copy.</summary>
-    private static long BytesOfEncoded(int length) => 32 + (3L * length);
-
-    private void Drop(Row row)
+    private void Keep(Top rows, ReadOnlySpan<byte> rank, ReadOnlySpan<byte> payload)
     {
-        Count(row, sign: -1);
-        if (kept.Remove(row.Id, out byte[]? old) && old is not null) Meter.Hold(-BytesOfEncoded(old.Length));
-    }
-
-    private void Count(Row row, int sign)
-    {
-        long bytes = 0;
-        foreach (Value value in row.Values) bytes += value.Text.Length;
-        sortBytes += sign * bytes;
-        Meter.Hold(sign * (row.Bytes + row.Key.Length + bytes));
+        if (rows.IsFull) Drop(rows.LastPayload);
+        long before = rows.Bytes;
+        rows.Add(rank, payload);
+        Meter.Hold(rows.Bytes - before);
         Meter.Spend(2);
+    }
+
+    private void Drop(ReadOnlySpan<byte> payload)
+    {
+        (int id, int textBytes) = MemoryMarshal.Read<Head>(payload);
+        sortBytes -= textBytes;
+        kept.Remove(id);
+        Meter.Spend(2);
+        if (!changed.Remove(id, out Blob row)) return;
+        encodedRows.Free(row);
+        Meter.Hold(-BytesOfEncoded(row.Length));
+    }
+
+    /// <summary>A kept document, and the length of the texts that it is sorted by.</summary>
+    private readonly record struct Head(int Id, int TextBytes)
+    {
+        public const int Bytes = 2 * sizeof(int);
     }
 
     /// <summary>Passes the documents in the order of the page, until no later one can reach it.</summary>
@@ -203,13 +234,18 @@ internal sealed class PageScan : ShardScan
 
         public bool HasPage { get; protected set; }
 
-        /// <summary>Gets the last row of a full page.</summary>
-        protected Row? Last => scan.best!.IsFull ? scan.best.Last : null;
-
         protected SearchIndex Index => scan.Context.Index;
 
         /// <summary>Passes a few documents. Returns false at the end of the index.</summary>
         public abstract bool Continue();
+
+        /// <summary>Returns true if the page is full, and its last row comes before all rows that begin with this value.</summary>
+        protected bool IsBehindPage(Value first, bool isDescending)
+        {
+            scan.encoded.Clear();
+            RowOrder.Write(first, isDescending, scan.encoded);
+            return scan.best!.Excludes(scan.encoded.Written);
+        }
 
         protected bool IsOpenMatch(int id)
         {
@@ -241,7 +277,7 @@ internal sealed class PageScan : ShardScan
                 foreach ((_, int id) in Index.ByKey.Pairs.PairsOf(leaf)[at..])
                 {
                     if (!IsOpenMatch(passed = id)) continue;
-                    HasPage = Last is { } last && last.Key.Span.SequenceCompareTo(Index.KeyOf(id)) < 0;
+                    HasPage = IsBehindPage(Value.Of(Index.RecordOf(id).Key), isDescending: false);
                     isOver = HasPage || Visit(id);
                     if (isOver) break;
                 }
@@ -264,7 +300,7 @@ internal sealed class PageScan : ShardScan
             {
                 place = some[isDescending ? some.Length - 1 - i : i];
                 if (!IsOpenMatch(place.Id)) continue;
-                HasPage = Last is { } last && Value.Compare(last.Values[0], Value.Of(Numbers.FromKey(place.Key)), isDescending) < 0;
+                HasPage = IsBehindPage(Value.Of(Numbers.FromKey(place.Key)), isDescending);
                 if (HasPage || Visit(place.Id)) break;
             }
 

@@ -38,7 +38,14 @@ internal sealed class PartWriter
 
     public byte[] ToArray() => Written.ToArray();
 
-    private Span<byte> Extend(int count)
+    /// <summary>Flips all bits from a position on, which reverses the order of those bytes.</summary>
+    public void InvertFrom(int start)
+    {
+        foreach (ref byte one in buffer.AsSpan(start..length)) one = (byte)~one;
+    }
+
+    /// <summary>Appends so many bytes, which the caller must fill.</summary>
+    public Span<byte> Extend(int count)
     {
         if (count > buffer.Length - length) Resize((long)length + count, spare: (long)length + count);
         length += count;
@@ -59,8 +66,20 @@ internal sealed class PartReader(ReadOnlyMemory<byte> bytes)
 
     public bool HasMore => at < bytes.Length;
 
+    public int Position => at;
+
+    /// <summary>Begins to read other bytes, which spares a new reader for each row.</summary>
+    public PartReader Reset(ReadOnlyMemory<byte> other)
+    {
+        (bytes, at) = (other, 0);
+        return this;
+    }
+
     /// <summary>Returns another reader of the remaining bytes.</summary>
-    public PartReader Copy() => new(bytes[at..]);
+    public PartReader Copy() => CopyAt(at);
+
+    /// <summary>Returns another reader that begins at an earlier <see cref="Position"/>.</summary>
+    public PartReader CopyAt(int position) => new(bytes[position..]);
 
     public byte Byte() => at < bytes.Length ? bytes.Span[at++] : throw EndsEarly();
 

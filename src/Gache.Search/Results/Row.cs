@@ -3,37 +3,36 @@ using Gache.Search.Parsing;
 namespace Gache.Search.Results;
 
 /// <summary>A document or a group, with a value for each column of its stage. The key is unique, and decides ties.</summary>
+/// <remarks>A row lives only while it passes a stage. <see cref="KeptRows"/> holds rows for longer.</remarks>
 internal sealed class Row(int columns)
 {
-    /// <summary>Gets or sets the id of the document, which only its shard knows.</summary>
-    public int Id { get; set; }
-
-    public ReadOnlyMemory<byte> Key { get; set; }
+    public ReadOnlyMemory<byte> Key { get; init; }
 
     public Value[] Values { get; } = columns == 0 ? [] : new Value[columns];
 
     public (ReadOnlyMemory<byte> Name, ReadOnlyMemory<byte> Text)[] Content { get; private set; } = [];
 
-    /// <summary>Gets about the memory of a row that is kept, without its texts.</summary>
-    public int Bytes => 192 + (32 * (Values.Length + Content.Length));
+    /// <summary>Gets or sets where a part has this row. It must be null once a value has changed.</summary>
+    public (int Part, int Position)? Origin { get; set; }
 
     /// <summary>Reads what <see cref="RowLoader.Write"/> wrote.</summary>
-    public static Row Read(PartReader part, Stage stage)
+    public static Row Read(PartReader part, Stage stage) => Read(part, stage.Columns.Count, stage.HasContent);
+
+    public static Row Read(PartReader part, int columns, bool hasContent)
     {
-        var row = new Row(stage.Columns.Count) { Key = part.Bytes() };
+        var row = new Row(columns) { Key = part.Bytes() };
         for (int i = 0; i < row.Values.Length; i++) row.Values[i] = Value.Read(part);
-        if (stage.HasContent) row.Content = part.List(() => (part.Bytes(), part.Bytes()));
+        if (hasContent) row.Content = part.List(() => (part.Bytes(), part.Bytes()));
         return row;
     }
 
-    public static Comparison<Row> OrderBy(SortKey[] keys, bool reversesTies) => (a, b) =>
+    public void WriteContent(PartWriter part)
     {
-        foreach ((int column, bool isDescending) in keys)
+        part.Count(Content.Length);
+        foreach ((ReadOnlyMemory<byte> name, ReadOnlyMemory<byte> text) in Content)
         {
-            int order = Value.Compare(a.Values[column], b.Values[column], isDescending);
-            if (order != 0) return order;
+            part.Bytes(name.Span);
+            part.Bytes(text.Span);
         }
-
-        return reversesTies ? b.Key.Span.SequenceCompareTo(a.Key.Span) : a.Key.Span.SequenceCompareTo(b.Key.Span);
-    };
+    }
 }

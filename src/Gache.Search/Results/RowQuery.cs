@@ -22,42 +22,8 @@ internal sealed class RowQuery(IndexDefinition definition, Plan plan) : IndexQue
 
     private protected override void Merge(PartReader[] parts, IReplyWriter writer, WorkMeter meter)
     {
-        var stages = new LaterStages(meter);
-        List<Row> rows = plan.GroupsAtShards ? [] : MergeRows(parts, stages);
-        if (plan.Scorer.IsNormalized) NormalizeScores(rows);
-        rows = stages.Run(plan, parts, rows);
-        new RowReply(plan, writer).Write(stages.Total, rows);
-    }
-
-    private void NormalizeScores(List<Row> rows)
-    {
-        for (int column = 0; column < plan.First.Columns.Count && rows.Count > 0; column++)
-        {
-            double highest = plan.First.Columns[column].Source == ColumnSource.Score ? rows.Max(row => row.Values[column].Number) : 0;
-            if (highest > 0) rows.ForEach(row => row.Values[column] = Value.Of(row.Values[column].Number / highest));
-        }
-    }
-
-    private List<Row> MergeRows(PartReader[] parts, LaterStages stages)
-    {
-        Stage stage = plan.First;
-        bool isPage = false;
-        foreach (PartReader part in parts)
-        {
-            isPage |= part.Byte() != 0;
-            stages.Total += part.Count();
-        }
-
-        if (isPage && parts.Length > 1) throw new InvalidOperationException("A part that was made as the only one is not.");
-        IEnumerable<Row> rows = parts.SelectMany(part => Enumerable.Range(0, part.Length()).Select(_ => Row.Read(part, stage)));
-        if (isPage) return stages.KeepPage(rows, order: null, Page.All);
-        if (plan.Query.Knn is { Neighbors: int count })
-        {
-            Comparison<Row> byDistance = Row.OrderBy([new SortKey(Plan.KnnColumn, IsDescending: false)], reversesTies: false);
-            List<Row> nearest = stages.KeepPage(rows, byDistance, new Page(0, count));
-            (rows, stages.Total) = (nearest, nearest.Count);
-        }
-
-        return stages.KeepPage(rows, Row.OrderBy(stage.Order, stage.ReversesTies), stage.Page);
+        var merge = new RowMerge(plan, parts, meter);
+        IReadOnlyCollection<Row> rows = merge.Run();
+        new RowReply(plan, writer).Write(merge.Total, rows);
     }
 }

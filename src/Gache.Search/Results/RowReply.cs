@@ -13,7 +13,7 @@ internal sealed class RowReply(Plan plan, IReplyWriter writer)
     private int ItemsPerRow =>
         (plan.ShowsKeys ? 1 : 0) + (plan.ScoreColumn is null ? 0 : 1) + (plan.SortKeyColumn is null ? 0 : 1) + (plan.ShowsFields ? 1 : 0);
 
-    public void Write(long total, List<Row> rows)
+    public void Write(long total, IReadOnlyCollection<Row> rows)
     {
         if (plan.Cursor is { } options)
         {
@@ -25,7 +25,7 @@ internal sealed class RowReply(Plan plan, IReplyWriter writer)
         {
             writer.Array(1 + (rows.Count * ItemsPerRow));
             writer.Number(total);
-            rows.ForEach(WriteItems);
+            foreach (Row row in rows) WriteItems(row);
             return;
         }
 

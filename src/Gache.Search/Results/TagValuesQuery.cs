@@ -9,25 +9,30 @@ namespace Gache.Search.Results;
 /// <summary>Runs FT.TAGVALS, which lists the distinct tags of a field.</summary>
 internal sealed class TagValuesQuery(IndexDefinition definition, Field field) : IndexQuery(definition)
 {
-    private const int BytesOfTag = 80;
+    private const int BytesOfTag = 24;
 
     internal override ShardScan Bind(MatchContext context, IDocuments documents, bool isOnlyPart) => new TagScan(context, documents, field);
 
     private protected override void Merge(PartReader[] parts, IReplyWriter writer, WorkMeter meter)
     {
-        var tags = new SortedSet<byte[]>(BytesComparer.Instance);
+        var tags = new Top(int.MaxValue);
         foreach (PartReader part in parts)
         {
             for (int remaining = part.Length(); remaining > 0; remaining--)
             {
-                byte[] tag = part.Bytes().ToArray();
+                long before = tags.Bytes;
+                tags.Add(part.Bytes().Span, []);
+                meter.Hold(tags.Bytes - before);
                 meter.Spend(4);
-                if (tags.Add(tag)) meter.Hold(BytesOfTag + tag.Length);
             }
         }
 
-        writer.Set(tags.Count);
-        foreach (byte[] tag in tags) writer.Bulk(tag);
+        // Several shards may have the same tag.
+        IEnumerable<int> distinct =
+            Enumerable.Range(0, tags.Count).Where(at => at == 0 || !tags.KeyAt(at).SequenceEqual(tags.KeyAt(at - 1)));
+        while (tags.Count > 0) tags.TakeLast();
+        writer.Set(distinct.Count());
+        foreach (int at in distinct) writer.Bulk(tags.KeyAt(at));
     }
 
     private sealed class TagScan(MatchContext context, IDocuments documents, Field field)
@@ -38,14 +43,15 @@ internal sealed class TagValuesQuery(IndexDefinition definition, Field field) : 
 
         /// <summary>A term that an unsettled document has still has its id of the start.</summary>
         private readonly IdSet taken = new();
-        private readonly List<byte[]> names = [];
+        private readonly Blobs blobs = new();
+        private readonly Pool<Blob> names = new();
 
         public override IEnumerable<Pause> Read() => hidesKeys ? Filter.Collect(Found).Concat(VisitFound()) : ReadTerms();
 
         public override void Write(PartWriter part)
         {
             part.Count(names.Count);
-            foreach (byte[] name in names) part.Bytes(name);
+            for (int i = 0; i < names.Count; i++) part.Bytes(blobs[names[i]]);
         }
 
         protected override bool Take(int id)
@@ -68,10 +74,11 @@ internal sealed class TagValuesQuery(IndexDefinition definition, Field field) : 
         private void TakeTerm(int term)
         {
             if (!taken.Add(term)) return;
-            names.Add(tags.Vocabulary.Terms.NameOf(term).ToArray());
+            ReadOnlySpan<byte> name = tags.Vocabulary.Terms.NameOf(term);
+            names.Add(blobs.Add(name));
             Limits.Check(names.Count, Limits.Rows, "results");
-            Context.Meter.SpendOnBytes(names[^1].Length);
-            Context.Meter.Hold(BytesOfTag + (3L * names[^1].Length));
+            Context.Meter.SpendOnBytes(name.Length);
+            Context.Meter.Hold(BytesOfTag + (3L * name.Length));
         }
     }
 }

@@ -88,6 +88,9 @@ internal readonly record struct Value(ValueKind Kind, double Number = 0, ReadOnl
     public ReadOnlyMemory<byte> ToText() =>
         Kind == ValueKind.Number ? Encoding.ASCII.GetBytes(Numbers.Format(Number, "g12")) : Kind == ValueKind.List ? default : Text;
 
+    /// <summary>Returns the value by which a list or the matches of a path are sorted.</summary>
+    public Value First() => Kind != ValueKind.List ? Plain : Text.IsEmpty ? Null : Read(new PartReader(Text));
+
     /// <summary>Returns the items of a list.</summary>
     public IEnumerable<Value> Items()
     {
@@ -106,6 +109,4 @@ internal readonly record struct Value(ValueKind Kind, double Number = 0, ReadOnl
 
         return OfJson(json);
     }
-
-    private Value First() => Kind != ValueKind.List ? Plain : Text.IsEmpty ? Null : Read(new PartReader(Text));
 }
