@@ -1,3 +1,5 @@
+using Gache.Search.Cursors;
+
 namespace Gache.Search;
 
 /// <summary>Writes a reply. For RESP2, it writes maps and sets as arrays, and doubles as bulk strings.</summary>

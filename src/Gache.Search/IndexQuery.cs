@@ -31,11 +31,18 @@ public abstract class IndexQuery
     /// <summary>Gets whether <see cref="WriteReply"/> may take long even for small parts.</summary>
     public virtual bool IsCostlyToMerge => false;
 
+    /// <summary>Gets whether the query has a cursor that could keep only keys. See <see cref="Cursors.KeyCursor"/>.</summary>
+    public virtual bool CanKeepKeys => false;
+
     /// <summary>Gets the largest offset and the largest count that the query has in its limits.</summary>
     public virtual (int Offset, int Count) LargestPage => default;
 
     /// <summary>Gets whether the query may run while keys still wait for a build. See <see cref="WithProgress"/>.</summary>
     public bool RunsDuringBuild => this is InfoQuery;
+
+    /// <summary>Returns true if an error says that the rows of a query are too many or too large.</summary>
+    public static bool IsTooLarge(string error) =>
+        error == NoMemory || Limits.IsErrorOf(Limits.OfRows, error) || Limits.IsErrorOf(Limits.OfPartBytes, error);
 
     /// <summary>Appends the number of keys that wait for a build to a part. Nodes of version 0.6 do not read it.</summary>
     public static byte[] WithProgress(byte[] part, long waitingKeys)

@@ -26,6 +26,15 @@ internal static class Limits
     public const int Rows = 1_000_000;
     public const int PartBytes = 64 * 1024 * 1024;
 
+    /// <summary>A page of a cursor ends early at this size, so that it fits into a message between nodes.</summary>
+    public const int PageBytes = 8 * 1024 * 1024;
+
+    public const string OfRows = "results";
+    public const string OfPartBytes = "bytes in the result of one shard";
+
+    /// <summary>Returns true for the error of one limit. A part has only the text of an error.</summary>
+    public static bool IsErrorOf(string what, string error) => error.StartsWith($"ERR too many {what}:", StringComparison.Ordinal);
+
     /// <summary>Refuses a count above its limit.</summary>
     public static void Check(long count, int limit, string what)
     {

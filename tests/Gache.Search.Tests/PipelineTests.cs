@@ -1,4 +1,5 @@
 using System.Globalization;
+using Gache.Search.Cursors;
 using Xunit;
 
 namespace Gache.Search.Tests;
@@ -98,6 +99,20 @@ public sealed class PipelineTests
     }
 
     [Fact]
+    public void A_cursor_of_keys_gives_the_present_rows_that_still_match()
+    {
+        var index = new TestIndex("SCHEMA n NUMERIC g TAG", shards: 2);
+        for (int i = 0; i < 6; i++) index.Hash($"k{i}", $"n {i} g in");
+        KeyCursor keys = index.OpenKeys("FT.AGGREGATE i @g:{in} LOAD 1 @x FILTER @n<10 SORTBY 2 @n DESC MAX 5 WITHCURSOR COUNT 3")!;
+        index.Hash("k5", "n 5 g in x new").Hash("k4", "n 4 g out").Hash("k3", "n 30 g in").Hash("later", "n 2 g in").Delete("k2");
+        Assert.Equal("[[[1 [x new n 5]] 1] [[1 [n 1]] 0]]", index.ReadAll(keys));
+
+        var replaced = new TestIndex("PREFIX 1 other: SCHEMA n NUMERIC");
+        KeyPage page = index.OpenKeys("FT.AGGREGATE i * WITHCURSOR")!.Peek(0);
+        Assert.StartsWith("-Cursor not found", replaced.Run(page.Loading(1)), StringComparison.Ordinal);
+    }
+
+    [Fact]
     public void Options_that_save_memory_elsewhere_are_listed_and_cost_no_query()
     {
         TestIndex index = new TestIndex("NOOFFSETS NOFIELDS NOFREQS SCHEMA t TEXT u TEXT").Hash("a", "t `x y`").Hash("b", "u `y x`");
@@ -129,7 +144,7 @@ public sealed class PipelineTests
             Array.ForEach([one, three], index => index.Hash($"k{i:00}", fields));
         }
 
-        int answered = 0;
+        (int answered, int paged) = (0, 0);
         for (int round = 0; round < 500; round++)
         {
             string command = $"FT.AGGREGATE i {Any("*", "@n:[0 15]", "`*=>[KNN 12 @v $x]`")} {Pipeline()} PARAMS 2 x #3,1 DIALECT 2";
@@ -138,9 +153,16 @@ public sealed class PipelineTests
             // If several rows fail, the first one that a shard visits names the error.
             Assert.True(expected == actual || (expected[0] == '-' && actual[0] == '-'), $"{command}\n{expected}\n{actual}");
             answered += expected.Contains("]]", StringComparison.Ordinal) ? 1 : 0;
+
+            string withCursor = command + " LOAD * WITHCURSOR COUNT 4";
+            TestIndex any = round % 2 == 0 ? one : three;
+            if (any.OpenKeys(withCursor) is not { } keys) continue;
+            Assert.Equal((command, any.Run(withCursor)), (command, any.ReadAll(keys)));
+            paged++;
         }
 
         Assert.InRange(answered, 200, 499);
+        Assert.InRange(paged, 100, 499);
     }
 
     private string Any(params string[] choices) => choices[random.Next(choices.Length)];

@@ -1,6 +1,7 @@
 using System.Globalization;
 using System.Text;
 using System.Text.RegularExpressions;
+using Gache.Search.Cursors;
 using Xunit;
 
 namespace Gache.Search.Tests;
@@ -70,6 +71,29 @@ internal sealed partial class TestIndex
         if (IndexQuery.Parse(args, Catalog, out string? error, TiesByRevision) is { } query) query.WriteReply(PartsOf(query), reply);
         else reply.Error(error!);
         return reply.Finish();
+    }
+
+    /// <summary>Opens a cursor that keeps only keys. Returns null if the query is refused.</summary>
+    public KeyCursor? OpenKeys(string command)
+    {
+        var reply = new TextReply(isResp3: false);
+        var query = IndexQuery.Parse(KeyCursor.Opening(Args(command)), Catalog, out _, TiesByRevision);
+        query?.WriteReply(PartsOf(query), reply);
+        return reply.Keys;
+    }
+
+    /// <summary>Loads all remaining pages, and shows them as <see cref="Run(string, bool)"/> shows a cursor with rows.</summary>
+    public string ReadAll(KeyCursor cursor)
+    {
+        List<string> pages = [];
+        while (!cursor.IsDone)
+        {
+            KeyPage page = cursor.Peek(0);
+            pages.Add($"[{Run(page.Loading(page.Keys.Length))} {(page.IsLast ? 0 : 1)}]");
+            cursor.Skip(page.Keys.Length);
+        }
+
+        return $"[{string.Join(' ', pages)}]";
     }
 
     public ReadOnlyMemory<byte>[] PartsOf(IndexQuery query)

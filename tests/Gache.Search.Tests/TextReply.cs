@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Text;
+using Gache.Search.Cursors;
 using Xunit;
 
 namespace Gache.Search.Tests;
@@ -11,6 +12,9 @@ internal sealed class TextReply(bool isResp3) : IReplyWriter
     private readonly Stack<(int Remaining, char End)> open = new();
 
     public bool IsResp3 => isResp3;
+
+    /// <summary>A cursor that keeps only keys. The test must load its pages.</summary>
+    public KeyCursor? Keys { get; private set; }
 
     public void Array(int count) => Begin("[]", count);
 
@@ -31,8 +35,10 @@ internal sealed class TextReply(bool isResp3) : IReplyWriter
     /// <summary>Writes all pages as one array. The id is 1 while rows are left.</summary>
     public void Open(Cursor cursor)
     {
-        List<Action<IReplyWriter, long>> pages = [cursor.TakePage(0)];
-        while (!cursor.IsDone) pages.Add(cursor.TakePage(0));
+        Keys = cursor as KeyCursor;
+        if (cursor is not RowCursor rows) return;
+        List<Action<IReplyWriter, long>> pages = [rows.TakePage(0)];
+        while (!rows.IsDone) pages.Add(rows.TakePage(0));
         Array(pages.Count);
         for (int i = 0; i < pages.Count; i++) pages[i](this, i == pages.Count - 1 ? 0 : 1);
     }

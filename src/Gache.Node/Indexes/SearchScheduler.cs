@@ -160,7 +160,7 @@ internal sealed class SearchScheduler(Router router, NodeRuntime runtime, ByteBu
 
             do
             {
-                if (router.Time.GetElapsedTime(began) > MaxTime) return RedisErrors.TooManyValues;
+                if (router.Time.GetElapsedTime(began) > MaxTime) return TooMuchTime;
                 await Task.Delay(PauseForMemory, router.Time).ConfigureAwait(false);
             }
             while (memory.IsFreeHeapTaken);

@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Node.Access;
 using Gache.Node.Requests;
 using Gache.Primitives;
+using Gache.Search.Cursors;
 
 namespace Gache.Redis.Search;
 
@@ -25,6 +26,18 @@ internal static class CursorCommand
         if (error is not null) reply.Error(error);
     }
 
+    /// <summary>Answers a query with the first page of the cursor that it has opened. Returns the error, or null.</summary>
+    public static async Task<RespError?> ReadFirstAsync(RedisSession session, Grant grant, long id, RespWriter reply)
+    {
+        var read = new CursorRequest(id, grant.Name, Rows: 0, reply.IsVersion3);
+        if (await UseAsync(session, grant, read, reply).ConfigureAwait(false) is not { } error) return null;
+
+        // The client never learns the id.
+        ReadOnlyMemory<byte> deletion = (read with { Rows = CursorRequest.Delete }).Encode();
+        await session.Host.AllNodes.AskAsync(null, NodeQuestion.UseCursor, deletion, AllNodes.Timeout).ConfigureAwait(false);
+        return error;
+    }
+
     private static async Task<RespError?> UseAsync(RedisSession session, Grant grant, CursorRequest request, RespWriter reply)
     {
         AllNodes nodes = session.Host.AllNodes;
@@ -39,12 +52,26 @@ internal static class CursorCommand
         }
 
         if (outcome == CursorAnswer.TooLarge) return "ERR the cursor has ended, because a page exceeds 15 MiB. Load fewer fields";
+        if (outcome == CursorAnswer.Keys)
+        {
+            KeyPage page = CursorPages.Read(answer.Body.Span[1..]);
+            (int keys, RespError? error) = await CursorPages.LoadAsync(session, grant, request.Id, page, reply).ConfigureAwait(false);
+            body = (request with { Rows = error is null ? keys : CursorRequest.Failed }).Encode();
+
+            // After a failure the cursor still has these keys, so the client may read again.
+            if (error is null) session.BeforeReply = ConfirmAsync;
+            else await ConfirmAsync().ConfigureAwait(false);
+            return error;
+        }
+
+        // The cursor cannot give this page again, so the page may exceed the memory for replies. The memory of cursors bounds that.
+        if (answer.Body.Length > Math.Max(session.Host.FlushAt, session.ReplyMemory.Bytes)) session.ReplyMemory.Become(answer.Body.Length);
         if (isDeletion) reply.Ok();
         else if (WritePage(answer.Body.Span[1..], grant, reply) is { } forbidden) return forbidden;
-        if (outcome == CursorAnswer.Page)
-            session.BeforeReply = () => nodes.AskAsync(keeper, NodeQuestion.ConfirmCursor, body, session.Host.Settings.RedisTimeout);
-
+        if (outcome == CursorAnswer.Page) session.BeforeReply = ConfirmAsync;
         return null;
+
+        Task ConfirmAsync() => nodes.AskAsync(keeper, NodeQuestion.ConfirmCursor, body, session.Host.Settings.RedisTimeout);
     }
 
     /// <summary>Returns the node that has the cursor, where null is this one. If none has it, the answer names a silent node.</summary>
@@ -71,9 +98,7 @@ internal static class CursorCommand
     private static RespError? WritePage(ReadOnlySpan<byte> answer, Grant grant, RespWriter reply)
     {
         var reader = new ByteReader(answer);
-        List<byte[]> prefixes = [];
-        for (uint left = reader.ReadUInt32(); left > 0 && reader.IsValid; left--) prefixes.Add([.. reader.ReadBlob()]);
-        RespError? error = SearchCommands.ErrorOfRights(grant, prefixes, KeyAccess.Read);
+        RespError? error = SearchCommands.ErrorOfRights(grant, CursorPages.ReadList(ref reader), KeyAccess.Read);
         if (error is null) reply.Raw(reader.ReadBytes(reader.Remaining));
         return error;
     }

@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Search;
+using Gache.Search.Cursors;
 using Gache.Store.Slots;
 
 namespace Gache.Redis.Search;
@@ -21,17 +22,23 @@ internal enum CursorAnswer : byte
 
     /// <summary>The cursor has ended, because its next page does not fit into a message.</summary>
     TooLarge = 3,
+
+    /// <summary>The cursor has given the keys of its next page, and waits for the confirmation. It needs feature level 10.</summary>
+    Keys = 4,
 }
 
 /// <summary>A client's FT.CURSOR, as its node sends it to the cursor's node.</summary>
 /// <param name="Id">The cursor.</param>
 /// <param name="User">The name of the client's user.</param>
-/// <param name="Rows">The rows to read: 0 for as many as before, or <see cref="Delete"/>.</param>
+/// <param name="Rows">The rows to read: 0 for as many as before, or <see cref="Delete"/>. A confirmation of keys has their number.</param>
 /// <param name="IsResp3">True if the client speaks RESP3.</param>
 internal readonly record struct CursorRequest(long Id, string User, long Rows, bool IsResp3)
 {
     /// <summary>The <see cref="Rows"/> of a deletion.</summary>
     public const long Delete = -1;
+
+    /// <summary>The <see cref="Rows"/> of a confirmation of keys whose rows could not be loaded.</summary>
+    public const long Failed = -2;
 
     /// <summary>Reads the result of <see cref="Encode"/>. Too few bytes name no cursor.</summary>
     public static CursorRequest Decode(ReadOnlySpan<byte> bytes)
@@ -65,6 +72,9 @@ internal sealed class OpenCursors : IDisposable
     /// <summary>An id has 31 bits, as in RediSearch. Its remainder by this number tells which nodes may have the cursor.</summary>
     private const int NodeClasses = 64;
 
+    /// <summary>The time that a node has to load the rows of a page. It does not count as idle time.</summary>
+    private static readonly TimeSpan MaxLoadTime = TimeSpan.FromMinutes(5);
+
     private readonly Lock gate = new();
     private readonly Dictionary<long, Entry> open = [];
     private readonly RedisHost host;
@@ -75,20 +85,26 @@ internal sealed class OpenCursors : IDisposable
     {
         this.host = host;
         memory = host.Settings.Memory.Part(host.Settings.RedisBudgetBytes / 2);
+        TooLarge = $"ERR the rows of a cursor must not exceed {memory.LimitBytes / 2} bytes with this node's memory. "
+            + "Load fewer fields, or narrow the query";
         host.AllNodes.ReplyTo(NodeQuestion.UseCursor, body => Use(CursorRequest.Decode(body.Span)));
         host.AllNodes.ReplyTo(NodeQuestion.ConfirmCursor, body => Confirm(CursorRequest.Decode(body.Span)));
     }
 
+    /// <summary>The error of a cursor that this node can never keep.</summary>
+    public RespError TooLarge { get; }
+
     /// <summary>Returns true if the node with this API address can have made an id.</summary>
     public static bool MayHave(string address, long id) => id % NodeClasses == ClassOf(address);
 
-    /// <summary>Writes the first page of a cursor and keeps the rest, or writes an error.</summary>
-    public void Open(Cursor cursor, string user, RespWriter reply)
+    /// <summary>Writes the first page of a cursor, and keeps the rest. Returns the error, or null.</summary>
+    public RespError? Open(RowCursor cursor, string user, RespWriter reply)
     {
         Action<IReplyWriter, long> writePage = cursor.TakePage(0);
         long id = 0;
-        if (!cursor.IsDone && TryAdd(cursor, user, out id) is { } error) reply.Error(error);
-        else writePage(new SearchReply(reply), id);
+        if (!cursor.IsDone && TryAdd(cursor, user, out id) is { } error) return error;
+        writePage(new SearchReply(reply), id);
+        return null;
     }
 
     /// <inheritdoc/>
@@ -97,17 +113,11 @@ internal sealed class OpenCursors : IDisposable
         lock (gate) Array.ForEach([.. open.Values], Remove);
     }
 
-    private static int ClassOf(string address) => Slot.Of(Encoding.UTF8.GetBytes(address)) % NodeClasses;
-
-    private RespError? TryAdd(Cursor cursor, string user, out long id)
+    /// <summary>Keeps a cursor, and gives it an id. Returns the error, or null.</summary>
+    public RespError? TryAdd(Cursor cursor, string user, out long id)
     {
         id = 0;
-        if (cursor.Bytes > memory.LimitBytes / 2)
-        {
-            return $"ERR the rows of a cursor must not exceed {memory.LimitBytes / 2} bytes with this node's memory. "
-                + "Load fewer fields, or narrow the query";
-        }
-
+        if (cursor.Bytes > memory.LimitBytes / 2) return TooLarge;
         lock (gate)
         {
             // A user gets at most half of what the other users leave, so that one user never takes all.
@@ -124,13 +134,17 @@ internal sealed class OpenCursors : IDisposable
             do id = (host.Random.Next(1, int.MaxValue / NodeClasses) * NodeClasses) + ClassOf(host.Settings.AdvertisedApi);
             while (open.ContainsKey(id));
             var entry = new Entry(id, user, cursor);
-            entry.Expiry = host.Router.Time.CreateTimer(_ => Expire(entry), null, cursor.MaxIdle, Timeout.InfiniteTimeSpan);
+            entry.Expiry = host.Router.Time.CreateTimer(_ => Expire(entry), null, TimeoutOf(cursor), Timeout.InfiniteTimeSpan);
             open.Add(id, entry);
             return null;
         }
     }
 
-    /// <summary>Returns a <see cref="CursorAnswer"/>, the prefixes of the index, and the reply for the client.</summary>
+    private static int ClassOf(string address) => Slot.Of(Encoding.UTF8.GetBytes(address)) % NodeClasses;
+
+    private static TimeSpan TimeoutOf(Cursor cursor) => cursor is KeyCursor ? MaxLoadTime : cursor.MaxIdle;
+
+    /// <summary>Returns a <see cref="CursorAnswer"/>. Keys follow it, or the prefixes of the index and the client's reply.</summary>
     private ReadOnlyMemory<byte> Use(CursorRequest request)
     {
         Entry? entry;
@@ -145,12 +159,19 @@ internal sealed class OpenCursors : IDisposable
 
             if (entry.IsUnconfirmed) return default;
             entry.IsUnconfirmed = true; // no other thread reads the cursor from here on
-            entry.Expiry!.Change(entry.Cursor.MaxIdle, Timeout.InfiniteTimeSpan);
+            entry.Expiry!.Change(TimeoutOf(entry.Cursor), Timeout.InfiniteTimeSpan);
         }
 
-        Cursor cursor = entry.Cursor;
-        Action<IReplyWriter, long> writePage = cursor.TakePage(request.Rows);
         var answer = new ByteWriter();
+        if (entry.Cursor is KeyCursor keys)
+        {
+            answer.WriteByte((byte)CursorAnswer.Keys);
+            CursorPages.Write(keys.Peek(request.Rows), answer);
+            return answer.WrittenMemory;
+        }
+
+        var cursor = (RowCursor)entry.Cursor;
+        Action<IReplyWriter, long> writePage = cursor.TakePage(request.Rows);
         answer.WriteByte((byte)(cursor.IsDone ? CursorAnswer.Ended : CursorAnswer.Page));
         answer.WriteUInt32((uint)cursor.Index.Prefixes.Count);
         foreach (byte[] prefix in cursor.Index.Prefixes) answer.WriteBlob(prefix);
@@ -162,7 +183,16 @@ internal sealed class OpenCursors : IDisposable
 
     private ReadOnlyMemory<byte> Confirm(CursorRequest request)
     {
-        lock (gate) open.GetValueOrDefault(request.Id)?.IsUnconfirmed = false;
+        lock (gate)
+        {
+            if (open.GetValueOrDefault(request.Id) is not { IsUnconfirmed: true } entry) return default;
+            entry.IsUnconfirmed = false;
+            if (entry.Cursor is not KeyCursor keys) return default;
+            if (request.Rows != CursorRequest.Failed) keys.Skip(request.Rows);
+            if (keys.IsDone) Remove(entry);
+            else entry.Expiry!.Change(keys.MaxIdle, Timeout.InfiniteTimeSpan);
+        }
+
         return default;
     }
 

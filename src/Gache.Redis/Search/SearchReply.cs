@@ -1,14 +1,21 @@
 using Gache.Commands;
 using Gache.Search;
+using Gache.Search.Cursors;
 
 namespace Gache.Redis.Search;
 
 /// <summary>Lets the search library, which knows no protocol, write a reply.</summary>
 /// <param name="reply">Gets the reply.</param>
-/// <param name="cursors">Keeps the cursor of a query; null for other commands.</param>
+/// <param name="cursors">Keeps the cursor of a query; null for other commands. A query's error is not written.</param>
 /// <param name="user">The user to whom that cursor belongs.</param>
 internal sealed class SearchReply(RespWriter reply, OpenCursors? cursors = null, string user = "") : IReplyWriter
 {
+    /// <summary>The error of a query, or null. The caller may still try another way.</summary>
+    public RespError? Refusal { get; private set; }
+
+    /// <summary>The id of a cursor that keeps only keys, or null. The caller must load its first page.</summary>
+    public long? UnreadCursor { get; private set; }
+
     /// <inheritdoc/>
     public bool IsResp3 => reply.IsVersion3;
 
@@ -37,8 +44,16 @@ internal sealed class SearchReply(RespWriter reply, OpenCursors? cursors = null,
     public void Null() => reply.Null();
 
     /// <inheritdoc/>
-    public void Open(Cursor cursor) => cursors!.Open(cursor, user, reply);
+    public void Open(Cursor cursor)
+    {
+        if (cursor is RowCursor rows) Refusal = cursors!.Open(rows, user, reply);
+        else if ((Refusal = cursors!.TryAdd(cursor, user, out long id)) is null) UnreadCursor = id;
+    }
 
     /// <inheritdoc/>
-    public void Error(string message) => reply.Error(message);
+    public void Error(string message)
+    {
+        if (cursors is null) reply.Error(message);
+        else Refusal = message;
+    }
 }

@@ -7,6 +7,7 @@ using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Search;
+using Gache.Search.Cursors;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 
@@ -32,21 +33,42 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
     private SlotSet? left; // null once all slots were searched
     private long partBytes;
     private int rounds;
+    private bool canKeepKeys;
 
     private SearchScheduler Scheduler => session.Host.Node.Commands.Searches!;
 
-    /// <summary>Writes the reply, or returns the error.</summary>
+    /// <summary>True if all shards and all nodes know cursors that keep only keys.</summary>
+    private bool HasKeyCursors => session.Host.Settings.Levels is { AreKnown: true } all && !all.IsAnyBelow(FeatureLevels.Tenth);
+
+    /// <summary>Writes the reply, or returns the error. A cursor whose rows are too large begins again with only keys.</summary>
+    public async ValueTask<RespError?> RunAsync(RespWriter reply)
+    {
+        var writer = new SearchReply(reply, session.Host.SearchCursors, grant.Name);
+        RespError? error = await SearchAsync(writer).ConfigureAwait(false) ?? writer.Refusal;
+        bool needsKeys = error is not null && canKeepKeys && IsTooLarge(error) && HasKeyCursors;
+        if (!needsKeys && writer.UnreadCursor is null) return error;
+        DropParts();
+        session.Deadline.TryRenew();
+        return writer.UnreadCursor is long id
+            ? await CursorCommand.ReadFirstAsync(session, grant, id, reply).ConfigureAwait(false)
+            : await new SearchRun(session, grant, KeyCursor.Opening(command)).RunAsync(reply).ConfigureAwait(false);
+    }
+
+    /// <summary>Returns true if fewer or smaller rows would avoid an error.</summary>
+    public bool IsTooLarge(RespError error) =>
+        error.Kind == ErrorKind.ReplyTooLarge || error == session.Host.SearchCursors.TooLarge || IndexQuery.IsTooLarge(error.Text);
+
+    /// <summary>Searches and merges. Returns the error, unless the writer has it.</summary>
     /// <remarks>
     /// The query begins with the catalog that this node has seen last. The shard of the original takes part in each search, and so
     /// confirms that catalog without a further round trip. An error needs a read of its own.
     /// </remarks>
-    public async ValueTask<RespError?> RunAsync(RespWriter reply)
+    private async ValueTask<RespError?> SearchAsync(SearchReply writer)
     {
         while (true)
         {
             StoredCatalog used = catalog.Known;
-            (left, partBytes) = (SlotSet.All, 0);
-            parts.Clear();
+            DropParts();
             var query = IndexQuery.Parse(command, used.Catalog, out string? wrong, tiesByRevision);
             if (query?.ToLegacyScorer(command) is { } legacy && SearchCommands.IsLegacy(session))
             {
@@ -54,6 +76,7 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
                 continue;
             }
 
+            canKeepKeys = query?.CanKeepKeys is true;
             wrong ??= SearchCommands.ErrorOfLimit(query, command[0], session.Host.Live.Values);
             RespError? error = SearchCommands.ErrorOfRights(grant, used.Catalog.Find(command[1]), KeyAccess.Read) ?? wrong;
             if (error is not null) error = await catalog.ReadAsync().ConfigureAwait(false) ?? error;
@@ -61,7 +84,6 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
             if (catalog.Known != used) continue;
             if (error is not null) return error;
 
-            var writer = new SearchReply(reply, session.Host.SearchCursors, grant.Name);
             if (partBytes > MaxQuickMergeBytes || query!.IsCostlyToMerge)
             {
                 using CommandDeadline.SearchWork work = session.Deadline.BeginSearch();
@@ -147,6 +169,12 @@ internal sealed class SearchRun(RedisSession session, Grant grant, byte[][] comm
     /// <summary>Finds out whether this node or a shard has an old catalog, and replaces that one. Returns the error, or null.</summary>
     private async Task<RespError?> CompareCatalogsAsync(StoredCatalog used) => await catalog.ReadAsync().ConfigureAwait(false)
         ?? (catalog.Known == used ? await catalog.SpreadAsync().ConfigureAwait(false) : null);
+
+    private void DropParts()
+    {
+        (left, partBytes) = (SlotSet.All, 0);
+        parts.Clear();
+    }
 
     private RespError? Keep(in SearchPart part)
     {

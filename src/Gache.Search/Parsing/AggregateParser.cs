@@ -1,3 +1,4 @@
+using Gache.Search.Cursors;
 using Gache.Search.Expressions;
 
 namespace Gache.Search.Parsing;
@@ -18,16 +19,25 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
     private Stage? arranged;
     private int expressionTokens;
     private long seed;
+    private bool keepsKeys;
+    private byte[][]? pageKeys;
 
     public Plan Parse()
     {
         while (reader.HasMore) ReadOption(reader.Keyword("FT.AGGREGATE"));
         Limits.Check(steps.Count, MaxSteps, "steps");
-        var plan = new Plan(index, QueryParser.Parse(args[2], options)) { ShowsAllMatches = options.ShowsAllMatches };
+        ParsedQuery query = QueryParser.Parse(args[2], options);
+        if (pageKeys is not null) query = query with { Filter = new AndCondition([query.Filter, new KeysCondition(pageKeys)]) };
+        var plan = new Plan(index, query) { ShowsAllMatches = options.ShowsAllMatches };
         plan.ShowDistances();
         foreach (Action<Plan> step in steps) step(plan);
         if (plan.Query.Knn is not null && plan.First.Order is []) plan.First.Order = [new SortKey(Plan.KnnColumn, IsDescending: false)];
         options.SetScorer(plan);
+        if ((keepsKeys || pageKeys is not null) && !plan.CanKeepKeys) throw reader.Unknown();
+
+        // The pages name the index itself, because an alias may move.
+        if (keepsKeys) plan.KeepOnlyKeys([args[0], index.Name, .. args.Skip(2).SkipLast(1)]);
+        else if (pageKeys is not null) plan.LoadPageOf(pageKeys);
         return plan;
     }
 
@@ -177,6 +187,12 @@ internal sealed class AggregateParser(IndexDefinition index, IReadOnlyList<byte[
                 break;
             case IndexQuery.SeedOption:
                 seed = reader.Count(option);
+                break;
+            case KeyCursor.KeysOption when !reader.HasMore:
+                keepsKeys = true;
+                break;
+            case KeyCursor.PageOption:
+                pageKeys = reader.List(option);
                 break;
             case "ADDSCORES":
                 steps.Insert(0, plan => plan.First.Add(new Column("__score"u8.ToArray(), ColumnSource.Score)));

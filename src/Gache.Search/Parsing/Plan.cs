@@ -1,4 +1,5 @@
 using Gache.Json;
+using Gache.Search.Cursors;
 using Gache.Search.Expressions;
 using Gache.Search.Schema;
 
@@ -178,7 +179,20 @@ internal sealed class Plan
 
     public bool HasSteps => Stages.Exists(static stage => stage.Steps.Count > 0);
 
-    public int MaxRows { get; set; } = Limits.Rows;
+    /// <summary>Gets the command that loads the pages, if the cursor keeps only keys.</summary>
+    public byte[][]? QueryOfKeys { get; private set; }
+
+    /// <summary>Gets whether the reply is one page of a <see cref="KeyCursor"/>.</summary>
+    public bool IsPageOfCursor { get; private set; }
+
+    /// <summary>Gets whether each row of the cursor depends only on its own document. A normalized score depends on all matches.</summary>
+    public bool CanKeepKeys =>
+        Cursor is not null && QueryOfKeys is null && !Scorer.IsNormalized && !Stages.Exists(static stage => stage.IsGrouping);
+
+    /// <summary>Gets the most rows of a stage. Keys alone have only the limit of their bytes.</summary>
+    public int MaxRows => QueryOfKeys is null ? Limits.Rows : int.MaxValue;
+
+    public int MaxPartBytes { get; private set; } = Limits.PartBytes;
 
     public Scorer Scorer { get; set; } = Scorer.Default;
 
@@ -221,6 +235,25 @@ internal sealed class Plan
         bool isRanked = ShowsKeys && moved.Order is [SortKey key] && moved.Columns[key.Column].Source == ColumnSource.Score;
         if (isRanked) (First.Order, First.Page) = (moved.Order, new Page(0, moved.Page.End));
     }
+
+    /// <summary>Lets the cursor keep only keys.</summary>
+    /// <param name="query">The command that loads its pages.</param>
+    public void KeepOnlyKeys(byte[][] query) => (QueryOfKeys, First.HasContent) = (query, false);
+
+    /// <summary>Makes this the plan for one page. Its keys were already chosen by each LIMIT, and its filter has them.</summary>
+    public void LoadPageOf(byte[][] keys)
+    {
+        // An index of the same name but for other keys would silently give no rows.
+        if (!Array.TrueForAll(keys, key => index.Covers(key))) throw new RefusedException("Cursor not found: its index was replaced");
+        foreach (Stage stage in Stages) stage.Page = Page.All;
+        (Cursor, IsPageOfCursor, MaxPartBytes) = (null, true, keys.Length > 1 ? Limits.PageBytes : Limits.PartBytes);
+    }
+
+    /// <summary>Returns whether shards must send a column. For keys alone, the merge needs only what it sorts or computes by.</summary>
+    public bool IsSent(int column) => QueryOfKeys is null
+        || (Query.Knn is not null && column == KnnColumn)
+        || Stages.Exists(stage => Array.Exists(stage.Order, key => key.Column == column))
+        || Stages.Exists(stage => stage != First && stage.StepColumns.Contains(column));
 
     /// <summary>Adds a column for each distance that has a name.</summary>
     public void ShowDistances()

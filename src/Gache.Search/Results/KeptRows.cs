@@ -37,7 +37,7 @@ internal sealed class KeptRows : IReadOnlyCollection<Row>
             long before = kept.Bytes;
             kept.Add(rank.Written, Encode(row, payload));
             merge.Meter.Hold(kept.Bytes - before);
-            Limits.Check(kept.Count, plan.MaxRows, "results");
+            Limits.Check(kept.Count, plan.MaxRows, Limits.OfRows);
         }
 
         keptCount = kept.Count;

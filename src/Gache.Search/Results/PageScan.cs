@@ -113,7 +113,7 @@ internal sealed class PageScan : ShardScan
 
         kept.Add(id);
         Keep(best, encoded.Written[..rankBytes], encoded.Written[rankBytes..]);
-        Limits.Check(best.Count, plan.MaxRows, "results");
+        Limits.Check(best.Count, plan.MaxRows, Limits.OfRows);
         Limits.Check(sortBytes += textBytes, Limits.PartBytes, "bytes to sort by");
         return true;
     }
@@ -188,7 +188,7 @@ internal sealed class PageScan : ShardScan
             written.Add(row);
             kept.Remove(id);
             Meter.Spend(2);
-            Limits.Check(writtenBytes += row.Length, Limits.PartBytes, "bytes in the result of one shard");
+            Limits.Check(writtenBytes += row.Length, plan.MaxPartBytes, Limits.OfPartBytes);
             if (Meter.IsDue) yield return default;
         }
     }

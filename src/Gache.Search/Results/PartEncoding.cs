@@ -54,7 +54,7 @@ internal sealed class PartWriter
 
     private void Resize(long needed, long spare)
     {
-        Limits.Check(needed, Limits.PartBytes, "bytes in the result of one shard");
+        Limits.Check(needed, Limits.PartBytes, Limits.OfPartBytes);
         Array.Resize(ref buffer, (int)Math.Min(needed + spare, Limits.PartBytes));
     }
 }

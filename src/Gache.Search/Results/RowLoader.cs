@@ -18,6 +18,7 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
     private readonly List<KeyValuePair<byte[], byte[]>> fields = [];
     private readonly Scoring scoring = new(plan, context, filter);
     private readonly Highlighter? highlighter = plan.Markup is { } markup ? new Highlighter(markup, context, filter) : null;
+    private readonly bool[] isSent = [.. Enumerable.Range(0, plan.First.Columns.Count).Select(plan.IsSent)];
     private readonly PathFinder finder = new();
     private readonly Evaluation evaluation = new(plan.First.Steps, context.Meter);
 
@@ -58,7 +59,7 @@ internal sealed class RowLoader(Plan plan, MatchContext context, Matcher filter,
         part.Bytes(context.Index.KeyOf(id));
         for (int column = 0; column < plan.First.Columns.Count; column++)
         {
-            Value value = Read(id, column);
+            Value value = isSent[column] ? Read(id, column) : default;
 
             // The merge sorts by the plain value. The content replaces a sort column that is shown.
             bool mayChange = !plan.First.HasContent && plan.First.Columns[column].IsShown;

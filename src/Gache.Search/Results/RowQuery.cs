@@ -8,6 +8,8 @@ internal sealed class RowQuery(IndexDefinition definition, Plan plan) : IndexQue
 {
     public override bool IsCostlyToMerge => plan.HasSteps;
 
+    public override bool CanKeepKeys => plan.CanKeepKeys;
+
     public override (int Offset, int Count) LargestPage => (
         plan.Stages.Max(static stage => stage.Page.Offset), plan.Stages.Max(static stage => stage.Page == Page.All ? 0 : stage.Page.Count));
 
@@ -24,6 +26,6 @@ internal sealed class RowQuery(IndexDefinition definition, Plan plan) : IndexQue
     {
         var merge = new RowMerge(plan, parts, meter);
         IReadOnlyCollection<Row> rows = merge.Run();
-        new RowReply(plan, writer).Write(merge.Total, rows);
+        new RowReply(plan, writer).Write(plan.IsPageOfCursor ? rows.Count : merge.Total, rows);
     }
 }

@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Search.Cursors;
 using Gache.Search.Parsing;
 using Gache.Search.Text;
 
@@ -17,7 +18,8 @@ internal sealed class RowReply(Plan plan, IReplyWriter writer)
     {
         if (plan.Cursor is { } options)
         {
-            writer.Open(new Cursor(plan, options, rows));
+            writer.Open(
+                plan.QueryOfKeys is { } query ? new KeyCursor(plan.Index, options, query, rows) : new RowCursor(plan, options, rows));
             return;
         }
 

@@ -2,6 +2,7 @@ using System.Globalization;
 using Gache.EndToEnd.Harness;
 using Gache.Node.Access;
 using Gache.Node.Requests;
+using Gache.Primitives;
 using Gache.Redis.Search;
 using Gache.Server.Tests.Access;
 using Gache.Store.Commands;
@@ -13,6 +14,8 @@ namespace Gache.Server.Tests.Redis;
 public sealed class AggregationTests
 {
     private const string Open = "FT.AGGREGATE i * SORTBY 1 @n WITHCURSOR COUNT 1";
+
+    private static readonly string LargeText = new('x', 8_000);
 
     private static readonly string[] Filling =
         ["FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC", "HSET d:{a} n 1", "HSET d:{b} n 2", "HSET d:{c} n 3", "HSET d:{d} n 4"];
@@ -34,6 +37,91 @@ public sealed class AggregationTests
             ($"FT.CURSOR DEL i {deleted}", "OK"), ($"FT.CURSOR DEL i {deleted}", "-Cursor does not exist"),
         ];
         Assert.Equal(steps.Select(static step => step.Reply), await other.AskLinesAsync([.. steps.Select(static step => step.Command)]));
+    }
+
+    /// <summary>With this memory, the first rows exceed a cursor, and the second ones also a reply.</summary>
+    [Theory]
+    [InlineData(Way.Leader, 150)]
+    [InlineData(Way.Leader, 700)]
+    [InlineData(Way.Follower, 700)]
+    [InlineData(Way.TwoShards, 700)]
+    public async Task A_cursor_reads_each_document_of_a_result_that_is_too_large_to_keep(Way way, int count)
+    {
+        await using RedisNode node = await RedisNode.StartRealAsync(way, static usual => usual with { Memory = new(6 << 20) });
+        using RespClient client = await node.ConnectAsync();
+        if (way == Way.TwoShards)
+        {
+            node.Node.Shard.Status = node.Node.Shard.Status with { FeatureLevel = FeatureLevels.Latest };
+            node.AnnouncedLevel = FeatureLevels.Latest;
+            node.AnnounceUpperHalf(shard: 0, epoch: 2); // there and back, so that the node hears from both
+            node.AnnounceUpperHalf(shard: 1, epoch: 3);
+        }
+
+        await FillLargeAsync(client, count);
+        foreach (int rows in (int[])[40, 1_000])
+        {
+            List<int> seen = [];
+            string page = await client.AskLineAsync($"FT.AGGREGATE i * LOAD * SORTBY 2 @n DESC MAX 9999 WITHCURSOR COUNT {rows}");
+            for (string id = ""; ; page = await client.AskLineAsync($"FT.CURSOR READ i {id}"))
+            {
+                Assert.StartsWith("[[:", page, StringComparison.Ordinal);
+                seen.AddRange(page.Split("[\"n\" \"").Skip(1).Select(NumberOf));
+                if (!page.EndsWith(" :0]", StringComparison.Ordinal)) id = page[(page.LastIndexOf(':') + 1)..^1];
+                else break;
+            }
+
+            Assert.Equal(Enumerable.Range(0, count).Reverse(), seen);
+        }
+
+        static int NumberOf(string row)
+        {
+            Assert.Contains(LargeText, row, StringComparison.Ordinal);
+            return int.Parse(row.AsSpan(0, row.IndexOf('"', StringComparison.Ordinal)), CultureInfo.InvariantCulture);
+        }
+    }
+
+    [Fact]
+    public async Task A_page_that_cannot_be_loaded_stays_in_its_cursor_and_a_lost_one_is_not_skipped()
+    {
+        await using TestNode node = await TestNode.StartRealAsync(static usual => usual with { Memory = new(6 << 20) });
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await FillLargeAsync(client, 150);
+        string first = await client.AskLineAsync("FT.AGGREGATE i * LOAD * APPLY @n+@m AS sum SORTBY 1 @n MAX 999 WITHCURSOR COUNT 1");
+        long id = long.Parse(first.AsSpan()[(first.LastIndexOf(':') + 1)..^1], CultureInfo.InvariantCulture);
+        string[] replies = await client.AskLinesAsync("HSET d:1 m x", $"FT.CURSOR READ i {id}", "HSET d:1 m 7", $"FT.CURSOR READ i {id}");
+        Assert.StartsWith("-Could not convert", replies[1], StringComparison.Ordinal);
+        Assert.StartsWith("[[:1 [\"n\" \"1\" \"m\" \"7\" \"sum\" \"8\"", replies[3], StringComparison.Ordinal);
+
+        ReadOnlyMemory<byte> read = new CursorRequest(id, Grant.Open.Name, 0, IsResp3: false).Encode();
+        NodeReply lost = await node.Host.Parts.AllNodes.AskAsync(null, NodeQuestion.UseCursor, read, AllNodes.Timeout);
+        Assert.Equal((byte)CursorAnswer.Keys, lost.Body.Span[0]);
+        Assert.Equal("-Cursor not found", await client.AskLineAsync($"FT.CURSOR READ i {id}"));
+    }
+
+    [Fact]
+    public async Task A_page_is_not_lost_while_others_hold_the_memory_for_replies()
+    {
+        await using TestNode node = await TestNode.StartRealAsync();
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await FillLargeAsync(client, 100);
+        string first = await client.AskLineAsync("FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 1");
+        using var others = new BudgetShare(node.Host.Settings.Memory);
+        others.Become(node.Host.Settings.Memory.LimitBytes);
+        string rest = await client.AskLineAsync($"FT.CURSOR READ i {first[(first.LastIndexOf(':') + 1)..^1]} COUNT 100");
+        Assert.StartsWith("[[:99 ", rest, StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task A_cursor_keeps_only_keys_from_level_10_on()
+    {
+        await using RealShard shard = await RealShard.StartAsync(FeatureLevels.Ninth);
+        await using TestNode node =
+            await TestNode.StartAsync(RealShard.WithLongTimeout(static usual => usual with { Memory = new(6 << 20) }));
+        node.Host.Serve(shard.Node);
+        using RespClient client = await RespClient.OpenAsync(node.EndPoint);
+        await FillLargeAsync(client, 150);
+        string reply = await client.AskLineAsync("FT.AGGREGATE i * LOAD * WITHCURSOR COUNT 1");
+        Assert.StartsWith("-ERR the rows of a cursor must not exceed", reply, StringComparison.Ordinal);
     }
 
     [Fact]
@@ -110,6 +198,13 @@ public sealed class AggregationTests
         using RespClient client = await RespClient.OpenAsync(node.EndPoint);
         Assert.StartsWith(reply, await client.AskLineAsync("FT.CREATE i NOFREQS SCHEMA t TAG"), StringComparison.Ordinal);
         Assert.StartsWith(replyToAdd, await client.AskLineAsync("FT.ADD i k 1 FIELDS t x"), StringComparison.Ordinal);
+    }
+
+    private static async Task FillLargeAsync(RespClient client, int count)
+    {
+        await client.AskLinesAsync("CLIENT STANDALONE", Filling[0]);
+        foreach (int[] some in Enumerable.Range(0, count).Chunk(20))
+            await client.AskLinesAsync([.. some.Select(static n => $"HSET d:{n} n {n} m 0 text {LargeText}")]);
     }
 
     private static long IdOf(string reply)

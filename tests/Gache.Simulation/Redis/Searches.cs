@@ -144,6 +144,10 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
     {
         string command = $"FT.AGGREGATE {index} @owner:{{{own.Owner}}} LOAD 2 @__key @n FILTER exists(@n)&&@n>=3 "
             + "APPLY format('%s=%s',@__key,@n) AS row WITHCURSOR COUNT 1 MAXIDLE 2000";
+
+        // These documents are too small to exceed a limit, so the client itself asks for a cursor of keys.
+        bool keepsKeys = own.Owner[^1] % 2 == 0 && redis.HasLevel(FeatureLevels.Tenth);
+        if (keepsKeys) command += " _KEYS";
         TimeSpan began = redis.Now;
         RedisReply reply = (await connection.SendAsync(command).ConfigureAwait(false))[0];
         if (reply.IsError && IsAnswered(reply)) Fail("a query with a cursor has failed", $"{reply}");
@@ -159,6 +163,7 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
                 reply = (await asked.SendAsync($"FT.CURSOR READ {index} {page[1].Number}").ConfigureAwait(false))[0];
                 if (!reply.IsError && asked.Machine != connection.Machine) redis.Count(RedisCounts.Cursors);
                 if (!reply.IsError) break;
+                if (keepsKeys && !IsAnswered(reply)) return null; // a page is a search, which may be refused
 
                 // A fault can cut off or end the cursor's node, lose a page or its confirmation, or let the cursor expire.
                 bool isOfFault = !IsAnswered(reply) || reply.Wire.StartsWith("-Cursor not found", StringComparison.Ordinal);
