@@ -19,6 +19,9 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
     /// <summary>A leader keeps its log for a silent member for ten seconds.</summary>
     private static readonly TimeSpan LongCut = TimeSpan.FromSeconds(15);
 
+    /// <summary>A node that has just started needs this long to hear of the nodes of other shards, and so of their cursors.</summary>
+    private static readonly TimeSpan GossipTime = TimeSpan.FromSeconds(2);
+
     private readonly Dictionary<int, Documents> ofClients = [];
     private readonly HashSet<string> created = [];
     private int owners;
@@ -163,11 +166,13 @@ internal sealed class Searches(RedisWorld redis, SeededRandom random) : IRedisWo
                 reply = (await asked.SendAsync($"FT.CURSOR READ {index} {page[1].Number}").ConfigureAwait(false))[0];
                 if (!reply.IsError && asked.Machine != connection.Machine) redis.Count(RedisCounts.Cursors);
                 if (!reply.IsError) break;
+                if (reply.IsUnknown) return null; // the page may be lost on the client's own connection
                 if (keepsKeys && !IsAnswered(reply)) return null; // a page is a search, which may be refused
 
                 // A fault can cut off or end the cursor's node, lose a page or its confirmation, or let the cursor expire.
                 bool isOfFault = !IsAnswered(reply) || reply.Wire.StartsWith("-Cursor not found", StringComparison.Ordinal);
-                if (!isOfFault || began >= redis.World.CalmSince) Fail("a cursor has failed without a fault", $"{reply}");
+                bool isCalm = began - GossipTime >= redis.World.CalmSince && !(asked.Machine.RestartedAt > began - GossipTime);
+                if (!isOfFault || isCalm) Fail("a cursor has failed without a fault", $"{reply}");
             }
         }
 
