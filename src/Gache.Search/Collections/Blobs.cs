@@ -18,7 +18,7 @@ internal sealed class Blobs
 
     public Span<byte> this[Blob blob] => classes[blob.SizeClass].Cells![blob.Cell][..blob.Length];
 
-    public ReadOnlyMemory<byte> MemoryOf(Blob blob) => classes[blob.SizeClass].Cells!.SegmentOf(blob.Cell).AsMemory(0, blob.Length);
+    public ArraySegment<byte> SegmentOf(Blob blob) => classes[blob.SizeClass].Cells!.SegmentOf(blob.Cell)[..blob.Length];
 
     /// <summary>Adds a string, which may come in two pieces.</summary>
     public Blob Add(ReadOnlySpan<byte> first, ReadOnlySpan<byte> second = default)

@@ -38,6 +38,7 @@ internal sealed class DistinctValues(Reducer reducer) : Collected
     /// <summary>A name is a group's number and a value. The head of its entry is the group's next item.</summary>
     private readonly NameTable items = new();
     private readonly PartWriter name = new();
+    private readonly PartReader reader = new(default);
 
     public override int Add(int group, ref Chain chain, ReadOnlySpan<byte> item)
     {
@@ -61,17 +62,11 @@ internal sealed class DistinctValues(Reducer reducer) : Collected
     public override Value Result(ref Chain chain)
     {
         if (reducer.Kind == ReducerKind.CountDistinct) return Value.Of(chain.Count);
-        int[] ids = new int[chain.Count];
-        for (int i = 0, id = chain.First; i < ids.Length; i++, id = items[id].Head) ids[i] = id;
-        var reader = new PartReader(default);
-        Array.Sort(ids, (first, second) =>
-        {
-            (Value a, Value b) = (ValueOf(first), ValueOf(second));
-            return Value.Compare(a, b, isDescending: false) is not 0 and int order ? order : a.Text.Span.SequenceCompareTo(b.Text.Span);
-        });
-        return Value.OfList(ids.Select(ValueOf));
-
-        Value ValueOf(int id) => Value.Read(reader.Reset(ItemOf(id)));
+        var values = new Value[chain.Count];
+        for (int i = 0, id = chain.First; i < values.Length; i++, id = items[id].Head) values[i] = Value.Read(reader.Reset(ItemOf(id)));
+        Array.Sort(values, static (a, b) =>
+            Value.Compare(a, b, isDescending: false) is not 0 and int order ? order : a.Text.Span.SequenceCompareTo(b.Text.Span));
+        return Value.OfList(values);
     }
 
     private ReadOnlyMemory<byte> ItemOf(int id) => items.ContentOf(items[id]).AsMemory()[sizeof(int)..items[id].NameLength];
@@ -149,7 +144,7 @@ internal sealed class FirstRows(Reducer reducer) : Collected, IComparer<FirstRow
         best.Clear();
         for (int i = 0, id = chain.First; i < chain.Count; i++, id = items[id].Next)
         {
-            reader.Reset(blobs.MemoryOf(items[id].Encoded));
+            reader.Reset(blobs.SegmentOf(items[id].Encoded));
             best.Add(new Item(id, Value.Read(reader), Value.Read(reader), Value.Read(reader)));
         }
 

@@ -31,12 +31,18 @@ internal sealed record RowOrder(SortKey[] Keys, bool ReversesTies)
             return;
         }
 
+        if (value.Kind == ValueKind.Number)
+        {
+            ulong key = double.IsNaN(value.Number) ? 0 : Numbers.ToKey(value.Number);
+            Span<byte> bytes = rank.Extend(1 + sizeof(ulong));
+            bytes[0] = isDescending ? (byte)~(int)value.Kind : (byte)value.Kind;
+            BinaryPrimitives.WriteUInt64BigEndian(bytes[1..], isDescending ? ~key : key);
+            return;
+        }
+
         int start = rank.Written.Length;
         rank.Byte((byte)value.Kind);
         if (value.Kind == ValueKind.Text) WriteText(value.Text.Span, rank);
-        if (value.Kind == ValueKind.Number)
-            BinaryPrimitives.WriteUInt64BigEndian(rank.Extend(sizeof(ulong)), double.IsNaN(value.Number) ? 0 : Numbers.ToKey(value.Number));
-
         if (isDescending) rank.InvertFrom(start);
     }
 
