@@ -15,7 +15,7 @@ public sealed record LogOptions
     public int MaxBatchBytes { get; init; } = 4 << 20;
 
     /// <summary>The maximum number of entries in one batch.</summary>
-    public int MaxBatchEntries { get; init; } = 1024;
+    public int MaxBatchEntries { get; init; } = 4_096;
 
     /// <summary>The maximum payload of an entry in bytes: a value of 14 MiB with its key and head. At most 15 MiB.</summary>
     public int MaxEntryBytes { get; init; } = (14 << 20) + (128 << 10);

@@ -63,7 +63,7 @@ public sealed record ReplicaOptions
     public long MaxReceiptBytes { get; init; } = 4 << 20;
 
     /// <summary>The most commands that are proposed in one batch.</summary>
-    public int MaxBatchEntries { get; init; } = 1_024;
+    public int MaxBatchEntries { get; init; } = 4_096;
 
     /// <summary>The most bytes that are proposed in one batch. A single command may exceed it.</summary>
     public long MaxBatchBytes { get; init; } = 4 << 20;
