@@ -140,6 +140,19 @@ public sealed class ClientConnectionsTests : IAsyncLifetime
         Assert.Matches("""gache_http_connections_refused_total\{[^}]*\} [1-9]""", metrics);
     }
 
+    /// <summary>A pool or a benchmark closes all its connections, and opens new ones at once.</summary>
+    [Fact]
+    public Task New_clients_get_the_places_of_those_that_have_just_left() => StallMeter.RoundAsync(EndOfOldest, async () =>
+    {
+        for (int turnover = 0; turnover < 20; turnover++)
+        {
+            foreach (RawConnection connection in connected) connection.Dispose();
+            for (int n = 0; n < Most; n++) connected[n] = await RawConnection.OpenAsync(address);
+            foreach (RawConnection connection in connected)
+                TimeLimitException.ThrowIf((await AskAsync(connection, "GET", "/livez"))["Connection"] == "close", "it was refused");
+        }
+    });
+
     private static Task<ApiHost> StartHostAsync() => ApiHost.StartAsync(
         new ApiSettings { AdvertisedApi = "node1.test:8001", Version = "1.2.3" }, [IPAddress.Loopback], 0, NullLoggerFactory.Instance, mostConnections: Most);
 

@@ -1,4 +1,5 @@
 using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Diagnostics.Metrics;
 using Gache.Node.Problems;
 using Gache.Primitives;
@@ -35,6 +36,14 @@ internal sealed partial class ClientConnections : IDisposable
     /// <summary>How long the oldest refused client may take to end after it was disconnected.</summary>
     private static readonly TimeSpan EndOfOldest = TimeSpan.FromMilliseconds(100);
 
+    /// <summary>How long a new client may wait for the place of one that is leaving.</summary>
+    private static readonly TimeSpan LongestAdmission = TimeSpan.FromMilliseconds(200);
+
+    /// <summary>How long new clients may wait like that in a row. Health checks stand behind them.</summary>
+    private static readonly TimeSpan LongestTurnover = TimeSpan.FromSeconds(1);
+
+    private static readonly TimeSpan AdmissionPollInterval = TimeSpan.FromMilliseconds(1);
+
     /// <summary>A refusal is logged if the last one was longer ago than this.</summary>
     private static readonly TimeSpan BetweenBursts = TimeSpan.FromMinutes(1);
 
@@ -48,6 +57,8 @@ internal sealed partial class ClientConnections : IDisposable
     private long open;
     private long refused;
     private long lastRefusal;
+    private long fullSince;
+    private long lastFull;
 
     /// <summary>Creates the limit.</summary>
     /// <param name="meter">Shows how many were refused.</param>
@@ -75,7 +86,7 @@ internal sealed partial class ClientConnections : IDisposable
     /// <summary>The clients that may lose their connection to a new one; null for none.</summary>
     public SlowClients? Slow { get; set; }
 
-    /// <summary>Polls the connections that wait for their clients; null if nobody does.</summary>
+    /// <summary>Polls all connections; null if nobody does.</summary>
     public ClientSweep? Sweep { get; set; }
 
     /// <summary>The connections that have sent no line yet, with the <see cref="Environment.TickCount64"/> of their start.</summary>
@@ -105,7 +116,7 @@ internal sealed partial class ClientConnections : IDisposable
     public async ValueTask<bool> AdmitAsync(ConnectionContext connection)
     {
         if (OpenFiles.IsReserved(connection)) Slow?.MakeRoom(Scarce.Connections); // the next connection gets that client's file
-        else if (TryAdmit()) return true;
+        else if (TryAdmit() || await TryAdmitSoonAsync().ConfigureAwait(false)) return true;
         else if (Slow is not null && await Slow.TakePlaceAsync(Scarce.Connections, TryAdmit, EndOfOldest).ConfigureAwait(false))
             return true;
 
@@ -153,6 +164,23 @@ internal sealed partial class ClientConnections : IDisposable
         if (Interlocked.Increment(ref open) <= Limit && Memory?.TryTake(BytesOfEach) is not false) return true;
         Interlocked.Decrement(ref open);
         return false;
+    }
+
+    /// <summary>Waits a moment for a place, if the node has only just become full. No other client is accepted meanwhile.</summary>
+    /// <remarks>A pool may close all its connections, and open new ones at once. The old ones take a moment to end here.</remarks>
+    private async ValueTask<bool> TryAdmitSoonAsync()
+    {
+        long began = Stopwatch.GetTimestamp();
+        if (lastFull == 0 || Stopwatch.GetElapsedTime(lastFull) > LongestAdmission) fullSince = began;
+        bool isAdmitted = false;
+        while (!isAdmitted && Stopwatch.GetElapsedTime(began) < LongestAdmission && Stopwatch.GetElapsedTime(fullSince) < LongestTurnover)
+        {
+            await Task.Delay(AdmissionPollInterval).ConfigureAwait(false);
+            isAdmitted = TryAdmit();
+        }
+
+        lastFull = Stopwatch.GetTimestamp();
+        return isAdmitted;
     }
 
     private Task RefuseAsync(HttpContext context, RequestDelegate answer)
