@@ -97,9 +97,11 @@ public sealed class BudgetShare(ByteBudget budget) : IDisposable
     public long Bytes { get; private set; }
 
     /// <summary>Takes more from the budget. Returns false if the budget is used up.</summary>
-    public bool TryGrow(long bytes)
+    /// <param name="bytes">The number of bytes.</param>
+    /// <param name="keptFree">The bytes that a share that is not small must leave in the budget.</param>
+    public bool TryGrow(long bytes, long keptFree = 0)
     {
-        if (!(Bytes + bytes <= SmallBytes ? budget.TryTakeSmall(bytes) : budget.TryTake(bytes))) return false;
+        if (!(Bytes + bytes <= SmallBytes ? budget.TryTakeSmall(bytes) : budget.TryTake(bytes, keptFree))) return false;
         Bytes += bytes;
         return true;
     }

@@ -279,6 +279,12 @@ public enum PlantedFault
 
     /// <summary>A member forgets the applied writes of a request if the term ends before the other ones (breaks P11).</summary>
     PartOfRequestForgotten,
+
+    /// <summary>Clients get their turns in the order of their arrival, however little they ask (breaks P19).</summary>
+    TurnsInOrderOfArrival,
+
+    /// <summary>A Redis command that finds the leader's queue full is refused (breaks P19).</summary>
+    FullQueueRefusesCommand,
 }
 
 /// <summary>The fault that is planted on this thread. In a Release build there is none, and every check is the constant false.</summary>

@@ -10,6 +10,9 @@ internal interface IClientConnection
     /// <summary>The bytes of the command that is arriving, and the free bytes of its buffer.</summary>
     (int Used, int Free) Arriving { get; }
 
+    /// <summary>True while the next command waits for the memory to arrive or to run. Any thread may read it.</summary>
+    bool WaitsForMemory { get; }
+
     /// <summary>True while replies wait for the client to read earlier ones. Any thread may read it.</summary>
     bool WaitsForClient { get; }
 
@@ -18,6 +21,9 @@ internal interface IClientConnection
 
     /// <summary>True if no reply can reach the client any more. The commands that have arrived still run.</summary>
     bool IsGone { get; }
+
+    /// <summary>True if the client has gone or has closed its sending side, even if its last commands are still unread.</summary>
+    bool HasLeft { get; }
 
     /// <summary>True once a flush has found that the client is gone.</summary>
     bool DropsReplies { get; }

@@ -40,17 +40,17 @@ internal sealed class RedisHost : IDisposable
     /// <summary>How long a client may read nothing after <c>QUIT</c>, while replies wait for it.</summary>
     private const long MaxStandstillMilliseconds = 60_000;
 
-    private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
+    /// <summary>The time between two polls of the sessions.</summary>
+    public static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(250);
 
-    private readonly ConcurrentQueue<CommandRun> idleRuns = new();
+    private readonly RunPool shortRuns;
+    private readonly RunPool longRuns;
     private readonly ITimer timer;
     private readonly NodeParts node;
     private readonly Func<long> clock;
     private readonly CommandLog log;
     private readonly long began;
     private readonly long sessionIdBase;
-    private CommandRun? warmRun; // commands that never wait all use this one
-    private int freePlaces; // in idleRuns
     private long lastId;
     private int isPolling;
 
@@ -87,10 +87,12 @@ internal sealed class RedisHost : IDisposable
         if (settings.IsJoinable) sessionIdBase = random.NextInt64(MaxSessionIdBase); // no other process has these ids
         (Queued, Running, Answers) = (NewBudget(), NewBudget(), NewBudget());
         HeldScripts = new HeldScripts(Queued);
-        (Flushes, UserChanges) = (new(Router, ManyLimits.MaxDeletions), new(Router, maxRunning: 1));
+        UserChanges = new(Router, maxRunning: 1);
         Work = new ManyWork(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout));
         Runner = new CommandRunner(Router, CommandDeadline.CallTimeoutOf(settings.RedisTimeout), Answers, node.Commands);
-        freePlaces = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns) - 1; // an idle run may keep 32 KiB
+        int idleRuns = (int)Math.Clamp(settings.Memory.LimitBytes >> 20, 1, MaxIdleRuns);
+        shortRuns = new RunPool(this, keptCommands: 64, idleRuns); // each may keep 32 KiB
+        longRuns = new RunPool(this, ManyLimits.LinesAtOnce, Math.Max(1, idleRuns / 8));
         timer = Router.Time.CreateTimer(_ => Poll(), null, Timeout.InfiniteTimeSpan, Timeout.InfiniteTimeSpan);
         Tracking = new TrackingHub(Router, () => Shard, settings.Memory);
         Redirects = new Redirects(this, AllNodes);
@@ -181,9 +183,6 @@ internal sealed class RedisHost : IDisposable
 
     /// <summary>Asks all living nodes.</summary>
     public AllNodes AllNodes { get; }
-
-    /// <summary>Limits the flushes that run at once (P10).</summary>
-    public KeyedSemaphore<int> Flushes { get; }
 
     /// <summary>This node's part of a shard; null while it starts.</summary>
     public IShard? Shard => node.Shard;
@@ -306,23 +305,8 @@ internal sealed class RedisHost : IDisposable
     /// <summary>Returns the id of a new session.</summary>
     public long NextSessionId() => sessionIdBase + Interlocked.Increment(ref lastId);
 
-    /// <summary>Returns an empty run. Sessions share them, so that an idle one needs none.</summary>
-    public CommandRun RentRun()
-    {
-        if (warmRun is not null && Interlocked.Exchange(ref warmRun, null) is { } warm) return warm;
-        if (!idleRuns.TryDequeue(out CommandRun? run)) return new CommandRun(this);
-        Interlocked.Increment(ref freePlaces);
-        return run;
-    }
-
-    /// <summary>Takes a run back. Nothing may still be at work for its commands.</summary>
-    public void Return(CommandRun run)
-    {
-        run.Clear();
-        if (warmRun is null && Interlocked.CompareExchange(ref warmRun, run, null) is null) return;
-        if (Interlocked.Decrement(ref freePlaces) >= 0) idleRuns.Enqueue(run);
-        else Interlocked.Increment(ref freePlaces);
-    }
+    /// <summary>Returns an empty run for up to so many commands.</summary>
+    public CommandRun RentRun(int commands) => (commands <= shortRuns.KeptCommands ? shortRuns : longRuns).Rent();
 
     /// <summary>Starts the one timer that finds late commands and clients that have quit. It stops when nothing waits.</summary>
     public void StartPolling()
@@ -353,6 +337,7 @@ internal sealed class RedisHost : IDisposable
         Volatile.Write(ref isPolling, 0); // a command that begins after this line starts the timer again
         long now = NowMilliseconds;
         bool isAnyWaiting = false;
+        node.Gates.ObserveOwnShard();
         foreach (RedisSession session in Sessions.Values)
             isAnyWaiting |= session.Connection.Poll(now - (long)Settings.RedisTimeout.TotalMilliseconds, now - MaxStandstillMilliseconds);
 

@@ -7,6 +7,7 @@ using Gache.Node.Batches;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Commands.Admission;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Redis.Acl;
@@ -43,6 +44,7 @@ internal sealed class RedisSession : IDisposable
         (this.host, this.connection, this.reply, this.login, Id) = (host, connection, reply, login, host.NextSessionId());
         (Details, Deadline) = (new ClientDetails(this, remote, local), new SessionDeadline(this, host, connection, reply));
         (ReplyMemory, Watch, Written) = (new(host.Answers), new(host.Queued), new(host.Router));
+        Turns = new ClientTurns(host.Node.Gates, Deadline, host.StartPolling);
     }
 
     /// <summary>The parts that all sessions of the node share.</summary>
@@ -81,6 +83,9 @@ internal sealed class RedisSession : IDisposable
     /// <summary>The index of the first arrived command that has not ended.</summary>
     public int Next { get; set; }
 
+    /// <summary>The arrived commands from this index on wait for a later turn.</summary>
+    public int TurnEnd { get; private set; }
+
     /// <summary>The arrived commands before this index were given to MONITOR. Plain reads may be planned twice.</summary>
     public int Monitored { get; set; }
 
@@ -89,6 +94,9 @@ internal sealed class RedisSession : IDisposable
 
     /// <summary>The deadline of the running commands.</summary>
     public SessionDeadline Deadline { get; }
+
+    /// <summary>The turns that the session holds or waits for.</summary>
+    public ClientTurns Turns { get; }
 
     /// <summary>The memory of replies, until the client has read them (P10).</summary>
     public BudgetShare ReplyMemory { get; }
@@ -116,7 +124,7 @@ internal sealed class RedisSession : IDisposable
     /// <remarks>The commands of a client that has gone do not wait out an outage. It may write newer values meanwhile.</remarks>
     public bool IsEnding
     {
-        get => field || login.HasFailedTooOften || (IsStalled && connection.IsGone);
+        get => field || login.HasFailedTooOften || (IsStalled && (connection.IsGone || Turns.IsAbandoned));
         set;
     }
 
@@ -188,19 +196,19 @@ internal sealed class RedisSession : IDisposable
     /// <summary>Does <see cref="RunNextAsync"/> without sending invalidations.</summary>
     public ValueTask RunUntrackedAsync()
     {
-        if (connection.DropsReplies && IsOnlyForReply(RowAt(Next)))
+        RedisCommand? row = RowAt(Next);
+        if (connection.DropsReplies && IsOnlyForReply(row))
         {
             Next++;
             return default;
         }
 
-        run = host.RentRun();
-        bool isPlanned = run.TryPlan(this, foundScript);
-        foundScript = null;
-        if (isPlanned) return run.RunAsync();
-        EndRun();
-        RedisCommand command = RowAt(Next)!; // a run refuses unknown commands
-        return command.IsOnKeys && Queue is null ? FindScriptAsync(command) : NodeAnswer.RunAsync(this, command, Arrived[Next]);
+        // The turn comes before the plan, so that a waiting client holds nothing but its commands' bytes.
+        TurnEnd = row is { IsOnKeys: false } || Queue is not null ? Next + 1 : Arrived.Count;
+        if (!NextTurn.IsAtOwnShard(this, row, hasScript: foundScript is not null)) return RunTurnAsync(hasWaited: false);
+        TurnSize size = NextTurn.Measure(this, row, out int end);
+        if (!IsStalled) TurnEnd = end; // in an outage, each turn would wait for its own deadline
+        return Turns.TryBegin(Turns.Own, size) ? RunTurnAsync(hasWaited: false) : WaitAndRunTurnAsync(size);
     }
 
     /// <summary>Returns the promise that this client's reads need at the moment.</summary>
@@ -233,7 +241,8 @@ internal sealed class RedisSession : IDisposable
     /// <summary>Gives the finished run back to the host.</summary>
     public void EndRun()
     {
-        host.Return(run!);
+        Turns.End(Turns.Own);
+        run!.Pool.Return(run);
         run = null;
     }
 
@@ -341,9 +350,15 @@ internal sealed class RedisSession : IDisposable
     }
 
     /// <summary>Reserves memory for a reply that is in memory as a whole. Returns the error if the budget is full; else null.</summary>
-    public RespError? ReserveReply(long bytes) => bytes <= host.FlushAt || TryReserve(bytes)
-        ? null
-        : new(ErrorKind.Overloaded, "TRYAGAIN this node is sending too many large replies at once; nothing was changed");
+    /// <remarks>A <see cref="RedisCommand.Later"/> that answers with this error runs again when there is memory.</remarks>
+    public RespError? ReserveReply(long bytes) => bytes <= host.FlushAt || TryReserve(bytes) ? null : RedisErrors.TooManyReplies;
+
+    /// <summary>Waits until the memory of a reply is reserved. Returns false if the deadline has passed first.</summary>
+    public async ValueTask<bool> ReserveReplyAsync(long bytes) =>
+        ReserveReply(bytes) is null || await RetryForMemoryAsync(() => new(TryReserve(bytes))).ConfigureAwait(false);
+
+    /// <inheritdoc cref="ClientTurns.RetryAsync"/>
+    public Task<bool> RetryForMemoryAsync(Func<ValueTask<bool>> tryOnce) => Turns.RetryAsync(Turns.Gates.Own, tryOnce);
 
     /// <summary>Sends a reply, or a part of one, in pieces. So the connection holds no second copy of it.</summary>
     public async ValueTask SendAsync(ReadOnlyMemory<byte> written)
@@ -386,6 +401,7 @@ internal sealed class RedisSession : IDisposable
         Interlocked.MemoryBarrier(); // another thread may be redirecting to this session
         Tracking?.TurnOff();
         Tracking?.Inbox.Close();
+        Turns.End(Turns.Own);
         run?.Dispose(); // the connection has ended in the middle
         EndTransaction();
         EndSubscriptions();
@@ -404,6 +420,27 @@ internal sealed class RedisSession : IDisposable
     /// <summary>Returns true for a read that changes nothing for the commands after it.</summary>
     private bool IsOnlyForReply(RedisCommand? command) =>
         Queue is null && Watch.Count == 0 && command is { IsOnKeys: true, IsWrite: false, Blocking: null, Script: ScriptArgument.None };
+
+    private ValueTask RunTurnAsync(bool hasWaited)
+    {
+        run = host.RentRun(TurnEnd - Next);
+        bool isPlanned = run.TryPlan(this, foundScript, hasWaited);
+        foundScript = null;
+        if (isPlanned) return run.RunAsync();
+        EndRun();
+        RedisCommand command = RowAt(Next)!; // a run refuses unknown commands
+        return command.IsOnKeys && Queue is null ? FindScriptAsync(command) : NodeAnswer.RunAsync(this, command, Arrived[Next]);
+    }
+
+    private async ValueTask WaitAndRunTurnAsync(TurnSize size)
+    {
+        if (reply.Unflushed > 0) await connection.FlushAsync().ConfigureAwait(false); // the client sees progress
+        if (foundScript is null) Deadline.Start();
+        if (!await Turns.BeginAsync(Turns.Own, size).ConfigureAwait(false)) TurnEnd = Arrived.Count;
+        if (host.Access is { IsBehind: true } behind) await behind.CatchUpAsync().ConfigureAwait(false);
+        if (IsEnding) Turns.End(Turns.Own);
+        else await RunTurnAsync(hasWaited: true).ConfigureAwait(false);
+    }
 
     private async ValueTask RunAsync(IShard own, CommandOperation operation)
     {

@@ -190,7 +190,7 @@ public sealed class Replica : ITransportEvents
         quiet = new QuietTime(state, expiry);
         status = new StatusSource(
             state, members, limits, waits, reads, space, comparison, files, stall, slow, loan, overdueLoan, followerReads, past, indexes,
-            cold);
+            cold, writes);
 
         core.Applied(state.AppliedIndex);
         state.Clock.Applied(store.StoreTimeMilliseconds);

@@ -211,6 +211,12 @@ public sealed record ReplicaStatus
     /// <summary>True while this replica runs, receives or applies a large command, and its shard has a leader.</summary>
     public bool IsStopped { get; init; }
 
+    /// <summary>The time from proposal to commit of the quickest recent batch; zero if this node has never led.</summary>
+    public TimeSpan CommitTime { get; init; }
+
+    /// <summary>The time of the quickest read round; zero if there was none.</summary>
+    public TimeSpan ReadRoundTime { get; init; }
+
     /// <summary>True while a snapshot from the leader is replacing the store.</summary>
     public required bool IsLoading { get; init; }
 

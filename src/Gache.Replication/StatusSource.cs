@@ -25,7 +25,7 @@ namespace Gache.Replication;
 internal sealed class StatusSource(
     StepState state, MemberKeeper members, RequestLimits limits, ConditionWaits waits, ReadQueue reads, SpaceWatch space,
     StateComparison comparison, KeptFiles files, Stall stall, SlowLeader slow, StoreLoan loan, OverdueLoan overdueLoan,
-    FollowerReads followerReads, PastKeeper past, IndexUpkeep indexes, ColdWatch cold)
+    FollowerReads followerReads, PastKeeper past, IndexUpkeep indexes, ColdWatch cold, WriteQueue writes)
 {
     private const int MissingTicks = 6_000; // a minute: longer than a restart takes
     private const int LeaderlessTicks = 100; // a second
@@ -127,6 +127,8 @@ internal sealed class StatusSource(
             HasCaughtUp = reads.HasCaughtUp(),
             AnswersReadsAsFollower = followerReads.CanServe,
             IsStopped = state.IsBusyWithLargeCommand && core.IsLeaderHeard,
+            CommitTime = writes.CommitTime,
+            ReadRoundTime = reads.QuickestRound,
             IsLoading = state.IsLoading,
             IndexBytes = store.Indexes?.Bytes ?? 0,
             IndexedPrefixes = store.Indexes?.Prefixes ?? [],

@@ -29,14 +29,16 @@ public sealed class SmallMemoryTests
     {
         await using TestNode node = await StartAsync();
         memory.Take(Plan.RequestBytes);
-        Assert.Contains("TRYAGAIN", await RedisAsync(node, "SET", "a", Largest), StringComparison.Ordinal);
-        Assert.Contains("TRYAGAIN", await RedisAsync(node, ["DEL", .. Enumerable.Repeat("a", 500)]), StringComparison.Ordinal);
+
+        // One Redis client at a time may overdraw the memory for its command.
+        Assert.StartsWith("+OK", await RedisAsync(node, "SET", "a", Largest), StringComparison.Ordinal);
+        Assert.StartsWith(":1", await RedisAsync(node, ["DEL", .. Enumerable.Repeat("a", 500)]), StringComparison.Ordinal);
         Assert.Equal(429, (await node.AskAsync("POST", "/key/a", body: Largest[..100_000])).Status);
         Assert.StartsWith("+OK", await RedisAsync(node, "SET", "a", "small"), StringComparison.Ordinal);
         Assert.Equal(200, (await node.AskAsync("POST", "/batch", body: """{"op":"set","key":"a","value":"small"}""")).Status);
 
         memory.Return(Plan.RequestBytes);
-        Assert.StartsWith("+OK", await RedisAsync(node, "SET", "a", Largest), StringComparison.Ordinal);
+        Assert.Equal(200, (await node.AskAsync("POST", "/key/a", body: Largest[..100_000])).Status);
     }
 
     [Fact]

@@ -105,6 +105,7 @@ public class PlantedFaultsTests
         ScanSkipsUnservedSlot => NodeCommandSeedsTests.Options,
         >= SubscriberMissesWake and <= SettingNotAwaited => NodeCommandSeedsTests.Calm,
         LateHeartbeatTrusted => RedisSeedsTests.OfOutages,
+        TurnsInOrderOfArrival or FullQueueRefusesCommand => RedisSeedsTests.OfFloods(),
         DueItemsRemoved => RedisSeedsTests.OfLastItems,
         MovedSlotNotIndexed or SlotSearchedTwice or SearchSeesLaterWrite => RedisSeedsTests.OfSearches with { Faults = [] },
         IndexOutlivesSnapshot => RedisSeedsTests.OfSearchesAndSnapshots,

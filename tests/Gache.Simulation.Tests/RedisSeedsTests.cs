@@ -50,6 +50,27 @@ public class RedisSeedsTests
     public void Jobs_that_have_left_memory_are_read_as_they_were_written() =>
         PlayedSeeds.Play(MixedWorld.Of(Features.ColdValues | Features.Shards, seconds: 20), 1).HaveEach(20, RedisCounts.ColdJobs);
 
+    /// <summary>Returns a world without faults, whose gates and queues are far too small for its clients.</summary>
+    internal static WorldOptions OfFloods(Features layout = Features.None) => MixedWorld.Of(layout, seconds: 10) with
+    {
+        Faults = [],
+        MovesSlots = false,
+        Plot = RedisPlot.Floods,
+        HasTinyTurns = true,
+        Replica = Floods.WithTinyQueue(Options.Replica),
+    };
+
+    [Theory]
+    [InlineData(Features.None)]
+    [InlineData(Features.Shards)]
+    public void Load_refuses_no_command_and_single_commands_pass_deep_pipelines(Features layout) =>
+        PlayedSeeds.Play(OfFloods(layout), 2).HaveEach(2, RedisCounts.Floods, RedisCounts.Bystanders);
+
+    [Fact]
+    public void No_seed_breaks_a_Redis_command_that_waits_for_turns_and_meets_full_queues() =>
+        PlayedSeeds.Play(Options with { HasTinyTurns = true, Replica = Floods.WithTinyQueue(Options.Replica) }, 2)
+            .HaveEach(2, RedisCounts.Floods, RedisCounts.Jobs, RedisCounts.Orders);
+
     internal static WorldOptions OfLastItems { get; } =
         MixedWorld.Of(Features.Shards, seconds: 5) with { Faults = [], MovesSlots = false, Plot = RedisPlot.LastItems };
 

@@ -32,7 +32,7 @@ public static class MixedWorld
         KeepApart(Features.TakenOptions, Features.Notifications | Features.Eviction); // they need their option from the first moment
         if (drawn.HasFlag(Features.DefaultTimes) && random.Chance(0.5)) drawn &= ~Features.Deaths; // such a world lasts for minutes
         if (seed % 7 < 3 && (drawn & (Features.Eviction | Features.TakenOptions)) == 0) drawn |= Features.ColdValues;
-        return Of(drawn, seconds: 30) with { HasForeigners = random.Chance(0.2) };
+        return Of(drawn, seconds: 30) with { HasForeigners = random.Chance(0.2), HasTinyTurns = seed % 11 < 4 };
 
         void KeepApart(Features one, Features others)
         {

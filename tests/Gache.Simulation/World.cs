@@ -119,6 +119,9 @@ public sealed class World
     /// <inheritdoc cref="WorldOptions.HasBusyQueues"/>
     internal bool HasBusyQueues => options.HasBusyQueues;
 
+    /// <inheritdoc cref="WorldOptions.HasTinyTurns"/>
+    internal bool HasTinyTurns => options.HasTinyTurns;
+
     /// <inheritdoc cref="WorldOptions.HasDeaths"/>
     internal bool HasDeaths => options.HasDeaths || options.HasRollouts;
 

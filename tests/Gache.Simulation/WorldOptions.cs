@@ -81,6 +81,9 @@ public sealed record WorldOptions
     /// <summary>True if queues have many workers and frequent bursts of jobs. Woken workers then share a follower's request.</summary>
     internal bool HasBusyQueues { get; init; }
 
+    /// <summary>True if the nodes' gates let only a few Redis commands pass at once. Some clients then send floods of pipelines.</summary>
+    public bool HasTinyTurns { get; init; }
+
     /// <summary>Called on the world's thread for each entry that a replica appends to its log; null if nobody needs it.</summary>
     internal Action<Entry>? Logged { get; init; }
 

@@ -55,6 +55,10 @@ public sealed class PromiseSeedsTests(ITestOutputHelper output)
     [Fact]
     public void Searches_find_what_plain_reads_find() => Play(MixedWorld.Of(Features.Search, seconds: 20));
 
+    [Fact]
+    public void P19_Commands_that_wait_for_their_turns_keep_their_order() =>
+        Play(MixedWorld.Of(Features.Tallies | Features.Workers, seconds: 15) with { HasTinyTurns = true });
+
     private static WorldOptions OneShard(params FaultKind[] faults) =>
         new() { Machines = 3, Duration = TimeSpan.FromMinutes(4), Faults = faults };
 

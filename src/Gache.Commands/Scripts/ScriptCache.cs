@@ -12,6 +12,9 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
     /// <summary>A text of up to this many bytes is compiled in no time, and needs no budget for that.</summary>
     public const int SmallBytes = 4 * 1024;
 
+    /// <summary>The text of <see cref="Busy"/>, without its code.</summary>
+    public const string BusyDetail = "too many large scripts are being compiled; nothing was done";
+
     /// <summary>The most memory that compiling takes for a byte of text.</summary>
     private const int BytesOfCompiling = 100;
 
@@ -20,8 +23,7 @@ public sealed class ScriptCache(ByteBudget budget, ByteBudget compiling)
     private readonly Queue<Entry> oldestFirst = new();
 
     /// <summary>The error if other scripts hold the memory for compiling.</summary>
-    public static RespError Busy { get; } =
-        new(ErrorKind.Overloaded, "TRYAGAIN too many large scripts are being compiled; nothing was done");
+    public static RespError Busy { get; } = new(ErrorKind.Overloaded, $"TRYAGAIN {BusyDetail}");
 
     /// <summary>The number of scripts.</summary>
     public int Count => entries.Count;

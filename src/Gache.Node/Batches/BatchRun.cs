@@ -39,7 +39,8 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
             long began = router.Time.GetTimestamp();
             Attempt<bool> first = await TryRoundAsync(false).ConfigureAwait(false);
             bool goesOn = first.WantsRetry // no leader has taken a line
-                ? await router.Loop.RunAsync<bool>(TryRoundAsync, CancellationToken.None, (first, began)).ConfigureAwait(false)
+                ? await router.Loop.RunAsync<bool>(TryRoundAsync, CancellationToken.None, (first, began), isLimited: !followsLeader)
+                    .ConfigureAwait(false)
                 : first.Result;
             if (!goesOn) return;
             if (why is not null)
@@ -76,6 +77,7 @@ internal sealed class BatchRun(RunAtLeader runAtLeader, Router router, bool foll
             }
 
             await ShardOperation.AuthorizeAsync(all).ConfigureAwait(false); // also what was read in earlier rounds
+            if (open.Exists(static line => line is { IsDone: false, LacksMemory: true })) return new(false);
             why = open.RemoveAll(line => line.IsDone) > 0 ? null : why ?? NoLeader;
             return new(true, WantsRetry: why is not null && waitsForLeaders, MadeProgress: hasNewTimeout);
         }

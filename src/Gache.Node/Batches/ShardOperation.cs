@@ -76,6 +76,9 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
     /// <summary>Why no leader took the operation before its caller stopped it; null if it did not wait for one.</summary>
     public Declined? WaitsBecause { get; set; }
 
+    /// <summary>True if the last try has found no memory. The batch ends, because its caller may hold some in earlier replies.</summary>
+    public bool LacksMemory { get; set; }
+
     /// <summary>True if later operations may follow from this one. They are then refused with it when a right ends.</summary>
     protected virtual bool MayLeadToLaterOnes => false;
 
@@ -120,7 +123,7 @@ internal class ShardOperation(Permit permit, byte[]? write, ReadOnlyMemory<byte>
     public void Fail(Declined why) => (failure, IsDone) = (why, true);
 
     /// <summary>Forgets the result, so that the operation is executed again.</summary>
-    public virtual void Reopen() => (Result, failure, IsDone, WaitsBecause) = (default, null, false, null);
+    public virtual void Reopen() => (Result, failure, IsDone, WaitsBecause, LacksMemory) = (default, null, false, null, false);
 }
 
 /// <summary>How an operation ended.</summary>
@@ -177,7 +180,7 @@ internal readonly record struct ShardResult(
     /// <summary>True if the reply is an error after which a retry may succeed. Only code for earlier versions gives such replies.</summary>
     public bool IsTemporary { get; init; }
 
-    /// <summary>True if a large command has used up the time of a refused operation, and its next try gets the whole time.</summary>
+    /// <summary>True if the operation waits for load or a large command that refused it. Its next try gets the whole time.</summary>
     public bool HasNewTimeout { get; init; }
 
     /// <summary>The keys that the call of a tracking client has used; null if they are not known.</summary>
@@ -197,6 +200,16 @@ internal readonly record struct ShardResult(
 
     /// <summary>True if the operation was refused, but may have had an effect.</summary>
     public bool IsUnknown => Answer.Refusal is { Code: RefusalCode.Timeout or RefusalCode.LeadershipLost };
+
+    /// <summary>True if the operation was refused for lack of places or of memory.</summary>
+    public bool IsOverloaded => Answer.Refusal is { Code: RefusalCode.Overloaded };
+
+    /// <summary>True if the operation was refused because the replica's queue is full. Only the text travels between nodes.</summary>
+    public bool FoundQueueFull => IsOverloaded && Answer.Refusal!.Detail == Refusal.QueueIsFull.Detail;
+
+    /// <summary>True if the shard has executed the operation, or has said that it runs a large command.</summary>
+    public bool ShowsProgress =>
+        Kind is not (ShardResultKind.Deferred or ShardResultKind.Refused) || Answer.Refusal is { Code: RefusalCode.Busy };
 
     /// <summary>True if the leader has handed a call back, because the client's node must execute it in another way.</summary>
     public bool IsHandedBack =>

@@ -2,6 +2,7 @@ using Gache.Commands;
 using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Batches;
+using Gache.Node.Commands.Admission;
 using Gache.Node.Saves;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
@@ -63,6 +64,9 @@ internal sealed record ApiSettings
 
     /// <summary>A batch or a pipeline waits for its client once it holds values with so many bytes.</summary>
     public int MaxHeldBytes => (int)Math.Min(ManyLimits.MaxBatchBytes, Memory.LargestPartBytes / 5 * 2);
+
+    /// <summary>The limits of the Redis commands that this node has under way at each shard.</summary>
+    public TurnLimits Turns { get => field with { MaxBytes = Math.Clamp(MaxHeldBytes, 1, field.MaxBytes) }; init; } = new();
 
     /// <summary>The size of each budget of the Redis protocol, in bytes.</summary>
     public long RedisBudgetBytes => Math.Min(BodyLimits.MaxRedisBytesOfAll, Memory.LargestPartBytes);

@@ -1,5 +1,7 @@
 using Gache.Node.Batches;
 using Gache.Node.Clients;
+using Gache.Node.Commands.Admission;
+using Gache.Primitives;
 using Gache.Replication;
 
 namespace Gache.Node.Commands;
@@ -14,14 +16,20 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
 #pragma warning restore CA1001
 {
     private long startedAt;
-    private long progressAt; // the latest start that was no renewal
+    private long progressAt; // the latest start that was no renewal, or the end of a wait for a turn
     private long longUntil; // counts in place of the start while long requests run
     private int longRequests;
     private int searches;
     private CallLimit? calls;
 
-    /// <summary>The time in which something may still start. It is a little more than the wait for a leader.</summary>
-    public TimeSpan LeftToStart => Left(settings.RedisTimeout * 13 / 16);
+    /// <summary>The time without progress after which nothing starts any more. It is a little more than the wait for a leader.</summary>
+    public TimeSpan StartTimeout { get; } = settings.RedisTimeout * 13 / 16;
+
+    /// <summary>The time in which something may still start.</summary>
+    public TimeSpan LeftToStart => Left(StartTimeout);
+
+    /// <summary>The turns that the client holds or waits for.</summary>
+    public abstract ClientTurns Turns { get; }
 
     /// <summary>True if a call that begins now ends in time by its own timeout, without <see cref="LimitCalls"/>.</summary>
     public bool IsFresh => Left(settings.RedisTimeout / 32) > TimeSpan.Zero;
@@ -32,11 +40,14 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
     /// <summary>The address of the client, for the log.</summary>
     public abstract string Client { get; }
 
-    /// <summary>True if the client has got an error for the running commands.</summary>
-    protected abstract bool HasAnswered { get; }
+    /// <summary>The memory for replies that the client holds.</summary>
+    public abstract long HeldReplyBytes { get; }
 
     /// <summary>True if the client has gone, or sends nothing any more.</summary>
-    protected abstract bool HasClientLeft { get; }
+    public abstract bool HasClientLeft { get; }
+
+    /// <summary>True if the client has got an error for the running commands.</summary>
+    protected abstract bool HasAnswered { get; }
 
     /// <summary>True while this node works on a search of the client. That has its own limit, <c>--max-command-time</c>.</summary>
     protected bool IsSearching => Volatile.Read(ref searches) > 0;
@@ -52,8 +63,10 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
     /// <summary>True if the client has its error, or its calls were ended. No command may get more time then.</summary>
     private bool HasPassed => HasAnswered || calls is { IsCancellationRequested: true };
 
-    /// <summary>A client that has left may write newer values meanwhile, so its commands do not wait for a stop.</summary>
+    /// <summary>A client that has left may write newer values meanwhile, so its commands get no more time.</summary>
     private bool MayRenew => !HasClientLeft && nowMilliseconds() - progressAt < runner.LongTimeout.TotalMilliseconds;
+
+    private bool HasOutlastedTimeout => nowMilliseconds() - progressAt >= settings.RedisTimeout.TotalMilliseconds;
 
     /// <summary>Returns how long a leader may take for one call. It outlasts <see cref="LimitCalls"/>, but not the deadline.</summary>
     public static TimeSpan CallTimeoutOf(TimeSpan timeout) => timeout * 15 / 16;
@@ -86,6 +99,29 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
         }
     }
 
+    /// <summary>Counts from the last progress of the shard at which commands are under way, within the bounds of a renewal.</summary>
+    public void Follow(long shardProgressAt)
+    {
+        if (IsNews(shardProgressAt) && MayRenew) MoveTo(shardProgressAt);
+    }
+
+    /// <summary>Counts from the last progress of the shard at which commands wait. A turn surely comes, so no bound applies.</summary>
+    public void FollowWhileWaiting(long shardProgressAt)
+    {
+        if (!IsNews(shardProgressAt) || HasClientLeft) return;
+        Volatile.Write(ref progressAt, shardProgressAt);
+        MoveTo(shardProgressAt);
+    }
+
+    /// <summary>Lets no further command start, because one has missed its turn.</summary>
+    public void Expire()
+    {
+        lock (Gate) startedAt = Math.Min(startedAt, nowMilliseconds() - (long)Math.Ceiling(StartTimeout.TotalMilliseconds));
+    }
+
+    /// <summary>Disconnects a stalled client that holds memory for replies. Returns true if clients are reading much of it.</summary>
+    public abstract bool FreeReplyMemory();
+
     /// <summary>Keeps the time from running out until the result is disposed, within the bounds of <see cref="TryRenew"/>.</summary>
     public SearchWork BeginSearch()
     {
@@ -93,9 +129,20 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
         return new SearchWork(this);
     }
 
-    /// <summary>Lets a command that a stopped shard has refused try again, if it may. Returns any other result as it is.</summary>
-    public ShardResult RenewIfBusy(in ShardResult end) =>
-        end.Answer.Refusal is { Code: RefusalCode.Busy } && TryRenew() ? end with { HasNewTimeout = true } : end;
+    /// <summary>Lets a command that a stopped or loaded shard refused try again, if it may. Returns any other result as it is.</summary>
+    public ShardResult RetryIfBusy(in ShardResult end)
+    {
+        bool mayRetry = end.Answer.Refusal?.Code switch
+        {
+            RefusalCode.Busy => TryRenew(),
+            RefusalCode.Overloaded => MayStart() && !Planted.Is(PlantedFault.FullQueueRefusesCommand),
+
+            // The replica's own timeout ignores progress. If the deadline has outlasted it, other commands were answered meanwhile.
+            RefusalCode.DeadlineInQueue or RefusalCode.NoQuorum => MayStart() && HasOutlastedTimeout,
+            _ => false,
+        };
+        return mayRetry ? end with { HasNewTimeout = true } : end;
+    }
 
     /// <summary>Runs a long request with its own timeout. Later commands, or its try at the next leader, get their whole time.</summary>
     public async Task<ShardResult> RunLongAsync(Func<Task<ShardResult>> run)
@@ -118,8 +165,24 @@ internal abstract class CommandDeadline(ApiSettings settings, CommandRunner runn
             bool tookTime = nowMilliseconds() - began >= settings.RedisTimeout.TotalMilliseconds / 8;
             if (end.Kind == ShardResultKind.Replied) Start();
             else if (tookTime) startedAt = nowMilliseconds();
+            if (end.Kind != ShardResultKind.Replied && !MayRenew) Expire(); // the time that is left is only for the answer
             calls?.CancelAfter(LeftForCalls);
-            return tookTime && end.MayGoElsewhere && MayRenew ? end with { HasNewTimeout = true } : RenewIfBusy(end);
+            return tookTime && end.MayGoElsewhere && MayRenew ? end with { HasNewTimeout = true } : RetryIfBusy(end);
+        }
+    }
+
+    /// <summary>Short waits move nothing. With TLS it is costly to ask whether the client has left.</summary>
+    private bool IsNews(long shardProgressAt) =>
+        shardProgressAt > Volatile.Read(ref startedAt) + (long)(settings.RedisTimeout.TotalMilliseconds / 64);
+
+    private void MoveTo(long milliseconds)
+    {
+        lock (Gate)
+        {
+            if (HasPassed) return;
+            startedAt = Math.Max(startedAt, milliseconds);
+            longUntil = Math.Max(longUntil, milliseconds + (long)runner.LongTimeout.TotalMilliseconds);
+            calls?.CancelAfter(LeftForCalls);
         }
     }
 

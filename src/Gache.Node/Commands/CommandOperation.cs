@@ -1,7 +1,9 @@
 using Gache.Commands;
+using Gache.Commands.Indexes;
 using Gache.Commands.Types;
 using Gache.Node.Access;
 using Gache.Node.Batches;
+using Gache.Node.Commands.Admission;
 using Gache.Node.Problems;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -24,6 +26,12 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
 
     /// <summary>The deadline of its session; null if it has no session.</summary>
     public CommandDeadline? Deadline { get; set; }
+
+    /// <summary>The turns of its session; null if it has none, and for a search, whose slices take turns at the replica (P18).</summary>
+    public ClientTurns? Turns => ReferenceEquals(Command.Row, SearchPart.Row) ? null : Deadline?.Turns;
+
+    /// <summary>True if another node has sent the whole result, so that no budget of this node has counted it.</summary>
+    public bool WasForwarded { get; set; }
 
     /// <summary>True if this node's replica has found the call too long for its step. The next try is a long request.</summary>
     public bool MustRunLong { get; set; }
@@ -58,7 +66,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
         }
     }
 
-    /// <summary>Defers the calls that a leader has handed back, and renews the time of those that a busy shard has refused.</summary>
+    /// <summary>Defers the calls that a leader has handed back, and lets those that a busy shard has refused try again.</summary>
     /// <returns>The index of the first call that was handed back, or the number of results if there is none.</returns>
     public static int DeferHandedBack(IReadOnlyList<ShardOperation> operations, Span<ShardResult> ends, out ShardResult reason)
     {
@@ -69,10 +77,21 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
             var operation = (CommandOperation)operations[i];
             operation.MustRunLong = ends[i].Kind == ShardResultKind.MustRunLong;
             if (ends[i].IsHandedBack || ends[i].NeedsCompat) (first, reason, ends[i]) = (i, ends[i], default);
-            else if (operation.Deadline is { } deadline) ends[i] = deadline.RenewIfBusy(ends[i]);
+            else ends[i] = operation.RetryIfBusy(ends[i]);
         }
 
         return first;
+    }
+
+    /// <summary>Does <see cref="CommandDeadline.RetryIfBusy"/>, and notes whether the next try must wait for memory.</summary>
+    public ShardResult RetryIfBusy(in ShardResult end)
+    {
+        ShardResult next = end.HasNewTimeout || Deadline is null ? end : Deadline.RetryIfBusy(end);
+        if (!next.HasNewTimeout || !next.IsOverloaded) return next;
+
+        // A part of a split write cannot give up, because the other parts may have changed keys.
+        (WaitsBecause, LacksMemory) = (Declined.Of(next.Answer.Refusal!), !next.FoundQueueFull && Turns is not null && (IsRead || !IsPart));
+        return next;
     }
 
     /// <summary>Makes this the operation of a single command.</summary>
@@ -163,7 +182,7 @@ internal sealed class CommandOperation() : ShardOperation(null!, null, default)
     {
         Release();
         base.Reopen();
-        (MustRunLong, MayBeHeld) = (false, false);
+        (MustRunLong, MayBeHeld, WasForwarded) = (false, false, false);
     }
 
     /// <summary>Forgets the command and its result, so that the object keeps no memory.</summary>

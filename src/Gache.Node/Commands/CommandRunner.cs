@@ -2,11 +2,11 @@ using Gache.Cluster.Routing;
 using Gache.Cluster.Slots;
 using Gache.Commands;
 using Gache.Node.Batches;
+using Gache.Node.Commands.Admission;
 using Gache.Node.Commands.Blocked;
 using Gache.Node.Commands.Compat;
 using Gache.Node.Requests;
 using Gache.Primitives;
-using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Store.Effects;
@@ -25,21 +25,23 @@ internal readonly record struct RunOptions(Func<bool> MayGoOn)
 
     /// <summary>Ends running operations, perhaps with an unknown outcome. If it is null, their session's deadline does that.</summary>
     public CancellationToken? Until { get; init; }
+
+    /// <summary>The client's memory for replies, which counts them as they arrive. Null if the caller counts them.</summary>
+    public BudgetShare? ReplyMemory { get; init; }
+
+    /// <summary>True if the first operation has found no memory before, and its caller waits for that.</summary>
+    public bool IsRetry { get; init; }
 }
 
 /// <summary>Decides for every Redis command whether it runs here or at a leader, and takes it there, also through a failover.</summary>
 internal sealed class CommandRunner
 {
-    private static readonly ShardResult TooOld = ShardResult.Refused(new(RefusalCode.MemberTooOld, "the shard is below feature level 3"));
-    private static readonly ShardResult NoMemory = ShardResult.Refused(RedisErrors.NoReplyMemory);
     private static readonly TimeSpan LeaderCheckInterval = TimeSpan.FromMilliseconds(50);
 
     private readonly Router router;
-    private readonly TimeSpan timeout;
     private readonly BatchRun batch;
     private readonly ComputedRun computed;
     private readonly SharedRequests shared;
-    private readonly CommandParts parts;
 
     /// <summary>Creates the runner.</summary>
     /// <param name="router">Finds and calls the leaders.</param>
@@ -48,7 +50,7 @@ internal sealed class CommandRunner
     /// <param name="parts">Has the subscribers, and logs faults.</param>
     public CommandRunner(Router router, TimeSpan timeout, ByteBudget replies, CommandParts parts)
     {
-        (this.router, this.timeout, Replies, this.parts) = (router, timeout, replies, parts);
+        (this.router, Timeout, Replies, Parts) = (router, timeout, replies, parts);
         batch = new BatchRun(RunAtLeaderAsync, router, followsLeader: true);
         computed = new ComputedRun(router, timeout, this);
         shared = new SharedRequests(router, timeout, replies);
@@ -61,37 +63,71 @@ internal sealed class CommandRunner
     /// <summary>Limits the memory of replies while they are made.</summary>
     public ByteBudget Replies { get; }
 
+    /// <summary>Has the subscribers, and logs faults.</summary>
+    public CommandParts Parts { get; }
+
+    /// <summary>How long a leader may take.</summary>
+    public TimeSpan Timeout { get; }
+
     /// <summary>How much longer than others a long request may take. It also limits the wait for a shard that such a one stops.</summary>
-    public TimeSpan LongTimeout => parts.Limits?.LongTimeout ?? CommandLimits.TimeoutFor(TimeSpan.Zero);
+    public TimeSpan LongTimeout => Parts.Limits?.LongTimeout ?? CommandLimits.TimeoutFor(TimeSpan.Zero);
 
     /// <summary>Runs the tries and waits of blocked commands.</summary>
     public BlockedCalls Blocking { get; }
 
     /// <summary>Executes the open operations of one connection in their order (P14), here or at their leaders.</summary>
-    /// <remarks>Operations that have not begun stay open. If the first one does, <see cref="RunOptions.MayGoOn"/> has stopped it.</remarks>
+    /// <remarks>Operations that have not begun stay open. If the first one does, it lacks time or memory.</remarks>
     /// <returns>A task that completes on a thread that must not block.</returns>
     public async ValueTask RunAsync(IShard own, List<CommandOperation> open, RunOptions options)
     {
-        foreach (CommandOperation operation in open) operation.MakeCall();
-        await ShardOperation.AuthorizeAsync(open).ConfigureAwait(false);
-        if (open.Exists(static one => one.IsDone)) open = open.FindAll(static one => !one.IsDone);
-        if (open.Count == 0) return;
-
-        bool onlyReads = open.TrueForAll(static one => one.IsRead);
-        ReadLevel? level = options.Level is { } wanted ? router.LevelHere(own, onlyReads, wanted) : null;
-        if (level is not null) await TryOwnReplicaAsync(own, open, level.Value, options.Until ?? default).ConfigureAwait(false);
-        else if (!onlyReads && options.MayGoOn()) await shared.TryAsync(own, open).ConfigureAwait(false);
-
-        // This node's replica stops when the replies are many. The caller sends them, and comes back with the other operations.
-        bool needsLeaders = level is null ? open.Exists(static one => !one.IsDone) : !open[0].IsDone;
-        if (needsLeaders && options.MayGoOn())
+        foreach (CommandOperation operation in open)
         {
-            using CancellationTokenSource? limit = options.Until is null ? open[0].Deadline!.LimitCalls() : null;
-            CancellationToken until = options.Until ?? limit!.Token;
-            bool mayTurnStale = onlyReads && options.IsStaleWithoutLeader && !open.Exists(one => router.IsOfOtherShard(one.Slot));
-            if (mayTurnStale) await ReadAtLeaderOrStaleAsync(own, open, options.MayGoOn, until).ConfigureAwait(false);
-            else await RunAtLeadersAsync(own, open, options.MayGoOn, until).ConfigureAwait(false);
+            operation.MakeCall();
+            operation.LacksMemory = false;
         }
+
+        (CommandOperation head, ClientTurns? turns) = (open[0], open[0].Turns);
+        try
+        {
+            if (turns is not null && turns.Gates.Of(head.Slot) != turns.Gates.Own)
+            {
+                turns.End(turns.Own); // each request to another shard takes a turn there
+            }
+            else if (turns is { Own.Lane: null })
+            {
+                int count = open.Count;
+                ShardGate gate = options.Level == ReadLevel.Stale ? turns.Gates.OfStaleReads : turns.Gates.Own;
+                TurnSize size = turns.SizeOf(gate, open, ref count);
+                if (count < open.Count) open = open.GetRange(0, count);
+                bool hasTurn = turns.TryBegin(turns.Own, size)
+                    || (await turns.BeginAsync(turns.Own, size).ConfigureAwait(false) && options.MayGoOn());
+                if (!hasTurn) return;
+            }
+
+            await ShardOperation.AuthorizeAsync(open).ConfigureAwait(false);
+            if (open.Exists(static one => one.IsDone)) open = open.FindAll(static one => !one.IsDone);
+            if (open.Count == 0) return;
+
+            bool onlyReads = open.TrueForAll(static one => one.IsRead);
+            ReadLevel? level = options.Level is { } wanted ? router.LevelHere(own, onlyReads, wanted) : null;
+            if (level is not null) await TryOwnReplicaAsync(own, open, level.Value, options.Until ?? default).ConfigureAwait(false);
+            else if (!onlyReads && options.MayGoOn()) await shared.TryAsync(own, open).ConfigureAwait(false);
+
+            // This node's replica stops when the replies are many. The caller sends them, and comes back with the other operations.
+            bool needsLeaders = level is null ? open.Exists(static one => !one.IsDone) : !open[0].IsDone;
+            if (needsLeaders && !open.Exists(static one => one.LacksMemory) && options.MayGoOn())
+                await RunInRoundsAsync(own, open, onlyReads, options).ConfigureAwait(false);
+        }
+        finally
+        {
+            turns?.End(turns.Own, head.Result.ShowsProgress);
+        }
+
+        turns?.Costs.Learn(open);
+
+        // A caller that holds replies must send or drop them first. Otherwise clients would wait for each other's memory.
+        if (open[0].LacksMemory && !options.IsRetry && options.ReplyMemory is not { Bytes: > 0 } && !open.Exists(static one => one.IsDone))
+            await RetryForMemoryAsync(own, open[0], options).ConfigureAwait(false);
 
         await ShardOperation.AuthorizeAsync(open).ConfigureAwait(false);
     }
@@ -101,6 +137,14 @@ internal sealed class CommandRunner
     {
         long began = router.Time.GetTimestamp();
         await RunAsync(own, [operation], new(MayGoOn) { Level = level, Until = gone }).ConfigureAwait(false);
+        while (operation is { WasForwarded: true, Result.FoundQueueFull: true } && MayGoOn())
+        {
+            // A leader takes every forwarded command for one of a Redis client, which gets only a part of its queue.
+            await router.Loop.PauseAsync();
+            operation.Reopen();
+            await RunAsync(own, [operation], new(MayGoOn) { Level = level, Until = gone }).ConfigureAwait(false);
+        }
+
         await router.Yield(); // this thread may have run the replica's step
 
         // A running call has its own timeout, which is longer for a long request.
@@ -123,12 +167,35 @@ internal sealed class CommandRunner
         var request = new ShardRequest(calls, share, level, term: 0, isLong, gone)
         {
             Outdated = router.Cluster?.Outdated,
-            Parts = parts,
+            Parts = Parts,
             Deadline = deadline,
+            IsRetried = deadline is not null,
         };
         await request.RunAsync(own, permit).ConfigureAwait(false);
         return request.End();
     }
+
+    private async Task RunInRoundsAsync(IShard own, List<CommandOperation> open, bool onlyReads, RunOptions options)
+    {
+        using CancellationTokenSource? limit = options.Until is null ? open[0].Deadline!.LimitCalls() : null;
+        CancellationToken until = options.Until ?? limit!.Token;
+        bool mayTurnStale = onlyReads && options.IsStaleWithoutLeader && !open.Exists(one => router.IsOfOtherShard(one.Slot));
+        if (mayTurnStale) await ReadAtLeaderOrStaleAsync(own, open, options.MayGoOn, until).ConfigureAwait(false);
+        else await BatchOf(open, options).RunAsync(own, open, options.MayGoOn, waitsForLeaders: true, until).ConfigureAwait(false);
+    }
+
+    /// <summary>A single operation waits for no other, so its caller counts its reply at once.</summary>
+    private BatchRun BatchOf(List<CommandOperation> open, RunOptions options) => open.Count > 1 && options.ReplyMemory is { } memory
+        ? new BatchRun(new HeldReplies(memory, RunAtLeaderAsync).RunAsync, router, followsLeader: true)
+        : batch;
+
+    private Task<bool> RetryForMemoryAsync(IShard own, CommandOperation operation, RunOptions options) =>
+        operation.Turns!.RetryAsync(operation.Turns.Gates.Of(operation.Slot), async () =>
+        {
+            if (!options.MayGoOn()) return true;
+            await RunAsync(own, [operation], options with { IsRetry = true }).ConfigureAwait(false);
+            return operation.IsDone || !operation.LacksMemory;
+        });
 
     /// <summary>Gives operations straight to this node's replica, if its shard has all their slots. It uses no other thread.</summary>
     /// <remarks>If an operation stays open, all later ones do (P14).</remarks>
@@ -182,86 +249,7 @@ internal sealed class CommandRunner
         bool MayForward() => !calls.IsCancellationRequested && !own.Status.IsLeaderless && mayGoOn();
     }
 
-    /// <summary>Runs the first operations, as many as make one request. The others are deferred.</summary>
-    private async Task<ShardResult[]> RunAtLeaderAsync(
-        IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> operations, CancellationToken gone)
-    {
-        var ends = new ShardResult[operations.Count];
-        var head = (CommandOperation)operations[0]; // all are of one session
-        if (SplitCall.ByLeader(router, own, operations[0].Call!) is { } split)
-        {
-            ends[0] = await SplitCall.RunAsync(this, own, operations[0], split, gone).ConfigureAwait(false);
-            return ends;
-        }
-
-        List<CommandCall> calls = [operations[0].Call!];
-        for (long bytes = calls[0].Bytes; calls.Count < Math.Min(operations.Count, ManyLimits.LinesAtOnce);)
-        {
-            CommandCall next = operations[calls.Count].Call!;
-            if ((bytes += next.Bytes) > ManyLimits.BytesAtOnce || SplitCall.ByLeader(router, own, next) is not null) break;
-            if (RequestWire.IsLarge(next)) break;
-            calls.Add(next);
-        }
-
-        bool isKnownOld = computed.IsQuicker(own, peer, calls);
-        ShardResult[] first = head.MustRunLong || RequestWire.IsLarge(calls[0]) ? [new ShardResult(ShardResultKind.MustRunLong)]
-            : isKnownOld ? [TooOld]
-            : await AskAsync(calls, isLong: false).ConfigureAwait(false);
-        int at = CommandOperation.DeferHandedBack(operations, first, out ShardResult reason);
-        Array.Copy(first, ends, at);
-        if (at == first.Length) return ends;
-        ends[at] = reason;
-        var handedBack = (CommandOperation)operations[at];
-        handedBack.MustRunLong = false; // another leader may be quicker
-
-        // All ways from here may take long. A task that ended before it was awaited has left this method on the socket's thread.
-        if (!isKnownOld) await router.Yield();
-        if (ends[at].Kind == ShardResultKind.MustYield)
-            ends[at] = await Blocking.YieldAsync(calls[at], ends[at].Answer.Number, AskAgainAsync, gone).ConfigureAwait(false);
-
-        if (ends[at].Kind == ShardResultKind.MustRunLong)
-            ends[at] = await (head.Deadline?.RunLongAsync(AskLongAsync) ?? AskLongAsync()).ConfigureAwait(false);
-
-        // Two leaders have died while they ran this call. It may have killed them, so a third one must not get it.
-        if (ends[at].MayGoElsewhere && handedBack.LostLeaders?.Count > 1) ends[at] = ShardResult.Error(RedisErrors.EndedLeader);
-        if (ends[at].Kind == ShardResultKind.MustSplit)
-            ends[at] = await SplitCall.RunAsync(this, own, operations[at], SplitCall.BySlot(calls[at]), gone).ConfigureAwait(false);
-        else if (ends[at].NeedsCompat)
-            (await computed.RunAsync(own, [.. operations.Take(at..calls.Count)], ends[at].Kind, gone).ConfigureAwait(false))
-                .CopyTo(ends, at);
-
-        return ends;
-
-        async Task<ShardResult> AskAgainAsync(CommandCall call)
-        {
-            if (head.Deadline?.MayStart() is false) return new ShardResult(ShardResultKind.Deferred);
-            ShardResult end = (await AskAsync([call], isLong: false).ConfigureAwait(false))[0];
-            return head.Deadline?.RenewIfBusy(end) ?? end;
-        }
-
-        async Task<ShardResult> AskLongAsync()
-        {
-            calls[at].Client = head.Deadline?.Client;
-            List<LostLeader> lost = handedBack.LostLeaders ??= [];
-            ShardResult end = (await AskAsync([calls[at]], isLong: true, lost).ConfigureAwait(false))[0];
-            if (end.MayGoElsewhere && lost.Count > 1 && parts.Survival is { } survival)
-                await survival.RemoveSurvivorAsync(lost).ConfigureAwait(false);
-
-            return end;
-        }
-
-        async Task<ShardResult[]> AskAsync(List<CommandCall> asked, bool isLong, List<LostLeader>? lost = null)
-        {
-            // The reply to a write cannot be refused when it has arrived, so it may exceed the budget. Then no further call is sent (P10).
-            if (peer is not null && Replies.Taken > Replies.LimitBytes) return [.. asked.Select(static _ => NoMemory)];
-            TimeSpan limit = isLong ? LongTimeout + timeout : timeout;
-            if (peer is not null)
-                return await RequestHandler.CallAsync(router, own, peer, asked, isLong, limit, gone, lost).ConfigureAwait(false);
-
-            ShardResult[] here =
-                await RunHereAsync(own, head.Permit, [.. asked], ReadLevel.Linearizable, isLong, head.Deadline, gone).ConfigureAwait(false);
-            await router.Yield(); // this thread has run the replica's step, and has other requests to answer
-            return here;
-        }
-    }
+    private Task<ShardResult[]> RunAtLeaderAsync(
+        IShard own, ClusterPeer? peer, IReadOnlyList<ShardOperation> operations, CancellationToken gone) =>
+        new LeaderAttempt(this, own, peer, operations, gone).RunAsync(computed);
 }

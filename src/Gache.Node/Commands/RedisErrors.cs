@@ -32,6 +32,9 @@ internal static class RedisErrors
         new(RefusalCode.Overloaded, "this node is handling too many large values at once; nothing was changed");
 
     public static readonly RespError TooManyValues = new(ErrorKind.NoReplyMemory, $"TRYAGAIN {NoReplyMemory.Detail}");
+    public static readonly RespError TooManyReplies =
+        new(ErrorKind.NoReplyMemory, "TRYAGAIN this node is sending too many large replies at once; nothing was changed");
+
     public static readonly RespError Late = new(ErrorKind.Overloaded, $"TRYAGAIN {LateDetail}");
     public static readonly RespError Starting = new(ErrorKind.Ordinary, "LOADING the node is starting");
 

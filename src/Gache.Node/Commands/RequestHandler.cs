@@ -37,7 +37,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
     private static readonly Refusal Unreadable = new(RefusalCode.MemberTooOld, "the leader runs a version that does not know this command");
 
     /// <summary>The only result of a request whose scripts the leader cannot compile at the moment.</summary>
-    public static ShardResult NotCompiled { get; } = ShardResult.Error(ScriptCache.Busy);
+    private static readonly ShardResult NotCompiled = ShardResult.Refused(new(RefusalCode.Overloaded, ScriptCache.BusyDetail));
 
     /// <summary>Sends calls to a leader. If its answer does not come, the log of its shard tells their outcome.</summary>
     /// <remarks>
@@ -155,7 +155,7 @@ internal sealed class RequestHandler(Func<IShard?> shard, Router router, ByteBud
         var request = new ShardRequest([.. forwarded.Calls], share, ReadLevel.Linearizable, forwarded.Term, forwarded.IsLong, abandoned)
         {
             Outdated = router.Cluster?.Outdated, Receipt = forwarded.Receipt, NoMemory = ShardWork.NoRoom, Parts = parts,
-            TellsKinds = tellsKinds, MayYield = !from.NeverYields, IsForwarded = true,
+            TellsKinds = tellsKinds, MayYield = !from.NeverYields, IsForwarded = true, IsRetried = true,
         };
         await request.RunAsync(own, Grant.Forwarded).ConfigureAwait(false);
         ShardResult[] ends = request.End();

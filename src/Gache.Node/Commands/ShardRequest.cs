@@ -180,7 +180,7 @@ internal sealed class ShardRequest : StoreRequest
             int bytesOfKinds = ends[count].Kinds?.Bytes ?? 0;
             bytesOfReports += bytesOfKinds;
             if (!ends[count].HasChanged) bytesOfReads += ends[count].Value.Length + bytesOfKinds;
-            goesOn = !ends[count].IsHandedBack && !ends[count].MayGoElsewhere; // later calls must not overtake this one
+            goesOn = ends[count] is { IsHandedBack: false, MayGoElsewhere: false, IsOverloaded: false }; // no later call may overtake it
             count++;
         }
 

@@ -86,8 +86,7 @@ internal sealed class SharedRequests(Router router, TimeSpan timeout, ByteBudget
     }
 
     /// <summary>Returns true if the leader has refused the whole request, perhaps for the script or the size of only one part.</summary>
-    private static bool MayPassAlone(ShardResult[] ends) => (ends is [var only] && only == RequestHandler.NotCompiled)
-        || Array.TrueForAll(ends, static end => end.Answer.Refusal is { Code: RefusalCode.Overloaded });
+    private static bool MayPassAlone(ShardResult[] ends) => Array.TrueForAll(ends, static end => end.IsOverloaded);
 
     /// <summary>Copies replies out of a large answer. Otherwise a client that does not read would hold those of all others (P10).</summary>
     private static void Separate(ShardResult[] ends)

@@ -41,6 +41,7 @@ internal static class SplitCall
         CommandCall call = whole.Call!;
         ILookup<ReadOnlyMemory<byte>, WatchedKey> watched = call.Watched.ToLookup(static one => one.Key, ByteKeys.Instance);
         CommandDeadline? deadline = ((CommandOperation)whole).Deadline;
+        ((CommandOperation)whole).WasForwarded = false;
         CommandOperation[] operations = [.. parts.Select(part =>
             new CommandOperation { IsPart = true, Deadline = deadline }.Begin(whole.Permit, PartOf(call, part, watched)))];
         using var share = new BudgetShare(runner.Replies);
@@ -50,6 +51,10 @@ internal static class SplitCall
         await runner.Router.Yield(); // the last answer may have gone to a socket loop, and the others may be large
 
         call.RunMicroseconds = operations.Max(static one => one.Call!.RunMicroseconds);
+
+        // A read gives its memory back, and begins again when there is enough for all parts.
+        if (call.IsReadOnly && (stopped == RedisErrors.TooManyValues || Array.Exists(operations, static one => one.LacksMemory)))
+            return ShardResult.Refused(RedisErrors.NoReplyMemory);
 
         // If there are several errors, the client must get the one that says that the command may have had an effect.
         RespError? error =

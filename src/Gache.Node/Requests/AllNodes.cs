@@ -63,6 +63,9 @@ internal enum NodeQuestion : byte
     /// <summary>Returns how many followers have an entry, if the node leads.</summary>
     CountCopies = 57,
 
+    /// <summary>Returns the times in which the node has lately committed a batch, and confirmed a read.</summary>
+    Latency = 58,
+
     /// <summary>Replies when the node has a revision of the users.</summary>
     AwaitUsers = 72,
 

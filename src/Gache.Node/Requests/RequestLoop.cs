@@ -35,7 +35,7 @@ internal sealed record RequestFailure(Declined Declined, bool IsTransient = fals
 /// <summary>The only loop in which requests wait for a leader and try again. See DESIGN.md, "The request loop".</summary>
 internal sealed class RequestLoop(Router router, Action<Action> handOver)
 {
-    /// <summary>The most requests that wait for a leader at once. Others get their error immediately.</summary>
+    /// <summary>The most requests that wait for a leader at once, beside Redis commands. Others get their error immediately.</summary>
     public const int MaxWaiting = 4_096;
 
     /// <summary>The time between two tries. All waiting requests share one timer.</summary>
@@ -43,6 +43,7 @@ internal sealed class RequestLoop(Router router, Action<Action> handOver)
 
     private readonly Lock gate = new();
     private List<Action> waiting = [];
+    private int limited; // the waiting requests that count towards the limit
     private ITimer? poll;
 
     /// <summary>Executes a request here or at the leader of its slot. No try begins after its right has ended.</summary>
@@ -82,8 +83,10 @@ internal sealed class RequestLoop(Router router, Action<Action> handOver)
     /// <param name="tryOnce">Makes one try.</param>
     /// <param name="gone">Cancelled when the client has gone. No retry begins then, because the client may have gone on.</param>
     /// <param name="first">The first try and the timestamp of its start, if the caller has made it itself.</param>
+    /// <param name="isLimited">False for Redis commands. The limit of connections bounds them, and they must not be refused.</param>
 #pragma warning disable CA1068 // Most callers end with the token.
-    public async ValueTask<T> RunAsync<T>(TryOnce<T> tryOnce, CancellationToken gone, (Attempt<T>, long)? first = null)
+    public async ValueTask<T> RunAsync<T>(
+        TryOnce<T> tryOnce, CancellationToken gone, (Attempt<T>, long)? first = null, bool isLimited = true)
 #pragma warning restore CA1068
     {
         long began = router.Time.GetTimestamp();
@@ -91,16 +94,21 @@ internal sealed class RequestLoop(Router router, Action<Action> handOver)
         for (bool isLast = false; attempt.WantsRetry; attempt = await tryOnce(isLast).ConfigureAwait(false))
         {
             if (attempt.MadeProgress) (began, isLast) = (router.Time.GetTimestamp(), false);
-            if (isLast || Volatile.Read(ref waiting).Count >= MaxWaiting) break;
+            if (isLast || (isLimited && Volatile.Read(ref limited) >= MaxWaiting)) break;
 
             // One more try follows the timeout: a paused leader may have used up the time before it refused, and another one leads since.
             isLast = router.Time.GetElapsedTime(began) >= router.LeaderTimeout;
-            await new HandOver(ResumeAtNextPoll);
+            if (isLimited) Interlocked.Increment(ref limited);
+            await PauseAsync();
+            if (isLimited) Interlocked.Decrement(ref limited);
             if (gone.IsCancellationRequested) break;
         }
 
         return attempt.Result;
     }
+
+    /// <summary>Waits until the next tries are due, for <see cref="PollInterval"/> at most.</summary>
+    public HandOver PauseAsync() => new(ResumeAtNextPoll);
 
     private void ResumeAtNextPoll(Action request)
     {

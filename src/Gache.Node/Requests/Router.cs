@@ -235,7 +235,13 @@ internal sealed class Router
     public HandOver Yield() => new(handOver);
 
     /// <summary>Continues on the socket loop that has received a request. Without one, it does <see cref="Yield"/>.</summary>
-    public HandOver ReturnTo(CallerThread? caller) => new(caller is null ? handOver : caller.HandBack);
+    public HandOver ReturnTo(CallerThread? caller) => new(ResumeOn(caller, isAfterPoll: false));
+
+    /// <summary>Returns the action that continues a waiting request on its socket loop, or else as after <see cref="Yield"/>.</summary>
+    /// <param name="caller">The thread on which the request began to wait; null unless it is a socket loop.</param>
+    /// <param name="isAfterPoll">True if the loop must read its sockets first.</param>
+    public Action<Action> ResumeOn(CallerThread? caller, bool isAfterPoll) =>
+        caller is null ? handOver : isAfterPoll ? caller.Defer : caller.HandBack;
 
     /// <summary>Lets other requests arrive. A socket loop goes on when it has read all its sockets.</summary>
     /// <param name="caller">The calling thread; null unless it is a socket loop.</param>

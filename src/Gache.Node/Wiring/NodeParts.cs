@@ -4,6 +4,7 @@ using Gache.Node.Alarms;
 using Gache.Node.Channels;
 using Gache.Node.Clients;
 using Gache.Node.Commands;
+using Gache.Node.Commands.Admission;
 using Gache.Node.Indexes;
 using Gache.Node.Life;
 using Gache.Node.Operate;
@@ -41,6 +42,7 @@ internal class NodeParts
         AllNodes = new AllNodes(Router, settings.AdvertisedApi);
         Router.OtherShards = new OtherShardWrites(Router, AllNodes, () => Shard);
         ReplicaWaits = new ReplicaWaits(Router, AllNodes, () => Shard);
+        Gates = new ShardGates(settings.Turns, Router, AllNodes, () => Shard, runtime.NowMilliseconds);
         Top = new NodeTop(settings.AdvertisedApi, Router, () => Shard);
         Commands = new CommandParts(settings.Memory, log)
         {
@@ -124,6 +126,9 @@ internal class NodeParts
 
     /// <summary>Asks all living nodes.</summary>
     public AllNodes AllNodes { get; }
+
+    /// <summary>Lets the Redis clients of this node take turns at each shard.</summary>
+    public ShardGates Gates { get; }
 
     /// <summary>Waits for the followers of any shard.</summary>
     public ReplicaWaits ReplicaWaits { get; }

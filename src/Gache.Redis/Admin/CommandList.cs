@@ -30,6 +30,13 @@ internal static class CommandList
         if (error is not null) reply.Error(error);
     }
 
+    /// <summary>Answers a command whose reply may have to wait for memory.</summary>
+    public static Task AnswerAsync(RedisSession session, RespArgs args, RespWriter reply)
+    {
+        Answer(session, args, reply);
+        return Task.CompletedTask;
+    }
+
     private static bool Exists(RedisSession session, RedisCommand command) => !command.NeedsJson || session.Host.HasJson;
 
     private static RespError? Describe(RedisSession session, RespArgs args, RespWriter reply)

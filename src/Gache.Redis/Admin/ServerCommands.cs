@@ -18,7 +18,10 @@ internal static class ServerCommands
     public static IEnumerable<RedisCommand> All =>
     [
         Of("COMMAND", CommandSyntax, -1,
-            "describes commands; without a subcommand, it describes all commands") with { Answer = CommandList.Answer },
+            "describes commands; without a subcommand, it describes all commands") with
+        {
+            Answer = CommandList.Answer, Later = CommandList.AnswerAsync, WaitsIf = static args => args.Count > 2,
+        },
         Of("CONFIG", "GET pattern… \\| SET name value… \\| RESETSTAT", -2,
             "returns settings, or changes them for the whole cluster; SET needs `--admin`, and RESETSTAT needs `--operate`",
             CommandTraits.Admin) with

@@ -3,6 +3,7 @@ using Gache.Commands;
 using Gache.Commands.Indexes;
 using Gache.Node.Access;
 using Gache.Node.Commands;
+using Gache.Node.Commands.Admission;
 using Gache.Node.Problems;
 using Gache.Node.Requests;
 using Gache.Node.Scans;
@@ -74,16 +75,18 @@ internal static class FlushCommands
             : await own.InspectOwnAsync(permit, static (store, _) => store.ServedSlots()).ConfigureAwait(false);
         if (slots.Refusal is { } refusal) return OfError(RedisErrors.Of(Declined.Of(refusal)));
         if (!session.Deadline.MayStart()) return OfError(RedisErrors.Late); // the client may have written new keys
-        if (!await host.Flushes.EnterAsync(0, session.Deadline.LeftToStart, []).ConfigureAwait(false))
-            return OfError(new(ErrorKind.Overloaded, "TRYAGAIN too many flushes are running on this node; nothing was changed"));
-
+        (Turn turn, ShardGate gate) = (session.Turns.NewTurn(), session.Turns.Gates.Own);
         try
         {
+            if (!await session.Turns.BeginAsync(turn, gate, gate.Flushes).ConfigureAwait(false))
+                return OfError(new(ErrorKind.Overloaded, "TRYAGAIN too many flushes are running on this node; nothing was changed"));
+
             session.Deadline.Start(); // the time of the first shard begins here
             await host.Router.Yield(); // a lone member returns pages at once, and other clients need this thread
             var run = new FlushRun(session, permit, host.Work, own);
             CommandOutcome outcome = await run.RunAsync(new(first, last, slots.Seen!)).ConfigureAwait(false);
             if (outcome.Error is not null && outcome.Kind != CommandOutcomeKind.Unknown) return outcome;
+            gate.Flushes.Window.NoteProgress(host.NowMilliseconds);
             Announce(host, isOfAllShards ? default : own.Status.Shard);
             DeletionLog.Write(
                 host.Node.Log, first == last ? $"FLUSHDB of database {first}" : "FLUSHALL", grant.IsOpen ? null : AccessLog.NameOf(grant),
@@ -93,7 +96,7 @@ internal static class FlushCommands
         }
         finally
         {
-            host.Flushes.Leave(0);
+            session.Turns.End(turn);
         }
     }
 

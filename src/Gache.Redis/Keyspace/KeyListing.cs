@@ -181,7 +181,7 @@ internal sealed class KeyListing
             if (!await permit.HoldsAsync().ConfigureAwait(false)) return new((Empty, RedisErrors.Of(Refused.OfEnded(permit))));
             if (stop is null) return new((page.Next.Slot > span.Last ? page with { Next = ScanPosition.End } : page, null));
 
-            ShardResult end = stop.Refusal is null ? default : session.Deadline.RenewIfBusy(ShardResult.Refused(stop.Refusal));
+            ShardResult end = stop.Refusal is null ? default : session.Deadline.RetryIfBusy(ShardResult.Refused(stop.Refusal));
             bool wantsRetry = end.MayGoElsewhere && session.Deadline.MayStart();
             return new((Empty, RedisErrors.Of(stop.Declined)), wantsRetry, MadeProgress: end.HasNewTimeout);
         }, CancellationToken.None).ConfigureAwait(false);

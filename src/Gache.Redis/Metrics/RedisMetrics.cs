@@ -23,6 +23,10 @@ internal static class RedisMetrics
         meter.CreateObservableGauge("gache.redis.blocked_clients", () => host.BlockedClients, null,
             "connections that wait in a blocking command, such as BLPOP");
         meter.CreateObservableGauge(
+            "gache.redis.waiting_clients",
+            () => host.Sessions.Count(static one => one.Value.Turns.IsWaiting || one.Value.Connection.WaitsForMemory),
+            null, "connections whose next command waits for its turn or for memory");
+        meter.CreateObservableGauge(
             "gache.redis.second_password_clients",
             () => host.Sessions.Count(static one => one.Value.Login.Password == PasswordLine.Second),
             null, "connections that logged in with the second password in --requirepass-file");

@@ -38,11 +38,15 @@ internal static class ScriptLookup
         return stored.Error is { IsTemporary: true } || stored.Hash.AsSpan().SequenceEqual(hash) ? stored : Script.Missing;
     }
 
-    /// <summary>Compiles a script, but not on the socket's thread.</summary>
+    /// <summary>Compiles a script, but not on the socket's thread. It waits while other scripts hold the memory for that.</summary>
     public static async Task<Script> CompileAsync(RedisSession session, ReadOnlyMemory<byte> text, bool isLibrary = false)
     {
         await session.Host.Router.Yield();
-        return session.Host.Scripts.Load(text.Span, isLibrary);
+        Script script = null!;
+        if (!TryCompile()) await session.RetryForMemoryAsync(() => new(TryCompile())).ConfigureAwait(false);
+        return script;
+
+        bool TryCompile() => (script = session.Host.Scripts.Load(text.Span, isLibrary)).Error != ScriptCache.Busy;
     }
 
     /// <summary>Executes a command on the stored scripts or libraries. Without a permit it is the node's own.</summary>

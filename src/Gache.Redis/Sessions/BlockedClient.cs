@@ -41,7 +41,6 @@ internal sealed class BlockedClient(Router router) : IDisposable
         if (connection.IsGone) session.IsEnding = true; // nobody would get the item
         if (connection.Stopping.IsCancellationRequested) session.IsEnding = true; // the worker's other connections are closing
         if (session.IsEnding) return;
-        session.Deadline.Start(); // it is not armed, but limits the wait for a stopped shard
         using var client = new BlockedClient(session.Host.Router);
         CancellationToken gone = Planted.Is(PlantedFault.LeftWorkerTakesJob) ? default : connection.RequestAborted;
         ClientTracking? tracking = session.IsTracking ? session.Tracking : null;

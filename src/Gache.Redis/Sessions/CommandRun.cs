@@ -8,6 +8,7 @@ using Gache.Primitives;
 using Gache.Redis.Acl;
 using Gache.Redis.Scripts;
 using Gache.Redis.Transactions;
+using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Reads;
 using Gache.Store;
@@ -15,15 +16,14 @@ using Gache.Store;
 namespace Gache.Redis.Sessions;
 
 /// <summary>The commands on keys that a session executes together, from their checks to their replies. Sessions reuse the object.</summary>
-internal sealed class CommandRun(RedisHost host) : IDisposable
+internal sealed class CommandRun(RedisHost host, RunPool pool) : IDisposable
 {
     private const int LeastShare = 16 * 1024;
-    private const int KeptOperations = 64; // of an idle run
 
     /// <summary>The store copies values up to this size for a plain read. Larger ones stay in its own memory.</summary>
     private const int MaxCopyBytes = 2 * 1024;
 
-    private readonly PlainRun plain = new(host);
+    private readonly PlainRun plain = new(host, pool.KeptCommands);
     private readonly List<PlannedCommand> commands = []; // empty while plain commands need no operations
     private readonly List<CommandOperation> operations = []; // of the commands that are not refused
     private readonly List<CommandOperation> keptOperations = []; // the first ones are in use
@@ -31,26 +31,34 @@ internal sealed class CommandRun(RedisHost host) : IDisposable
     private RedisSession session = null!;
     private int first, end; // the commands among those that have arrived
     private bool isPlain, hasWrites;
-    private bool isDeadlineStarted; // by the search for the first command's script
+    private bool isDeadlineStarted; // by the search for the first command's script, or by the wait for the turn
+    private int droppedBytes; // of a forwarded reply that has found no memory
     private long? blockingTimeout; // if the run is one command that may wait for items
     private Func<bool>? mayGoOn;
     private int waits; // how often the connection had waited for the client when the rights were checked
+
+    /// <summary>Takes the run back when its commands have ended.</summary>
+    public RunPool Pool => pool;
 
     private PlannedCommand NextCommand => commands[session.Next - first];
 
     /// <summary>Takes a session's next commands until one is not on keys, or needs a script that is not at hand.</summary>
     /// <param name="owner">The session.</param>
     /// <param name="foundScript">The script of the first command, if the session has looked for it.</param>
+    /// <param name="hasWaited">True if the commands have waited for their turn. They have missed it if the session holds none.</param>
     /// <returns>False if it has taken none. It takes refused commands, too.</returns>
-    public bool TryPlan(RedisSession owner, Script? foundScript)
+    public bool TryPlan(RedisSession owner, Script? foundScript, bool hasWaited)
     {
-        (session, first, waits, isDeadlineStarted) = (owner, owner.Next, owner.Connection.Waits, foundScript is { Error: null });
+        (session, first, waits) = (owner, owner.Next, owner.Connection.Waits);
+        isDeadlineStarted = hasWaited || foundScript is { Error: null };
+        bool isLate = hasWaited && session.Turns.Own.Lane is null;
         string? unknown = session.Login.Identify(out Grant grant);
-        isPlain = unknown is null && session.RowAt(first) is { IsPlain: true } row
+        isPlain = unknown is null && !isLate && session.RowAt(first) is { IsPlain: true } row
             && plain.CountCandidates(session, row) is > 0 and var count
             && plain.TryTake(session, plain.HasWrites ? count : ReserveCopies(count), grant);
         if (!isPlain) Plan(grant, unknown, foundScript);
         end = first + (isPlain ? plain.Count : commands.Count);
+        if (isLate) operations.ForEach(static one => one.FailAsLate());
         if (host.Monitor.IsOn) ShowToMonitors();
         return end > first;
     }
@@ -73,9 +81,10 @@ internal sealed class CommandRun(RedisHost host) : IDisposable
         commands.Clear();
         plain.Clear();
         ReleaseCopies();
-        (session, hasWrites, blockingTimeout) = (null!, false, null);
-        if (keptOperations.Count > KeptOperations) keptOperations.RemoveRange(KeptOperations, keptOperations.Count - KeptOperations);
-        if (commands.Capacity > KeptOperations) (operations.Capacity, commands.Capacity, keptOperations.Capacity) = (0, 0, KeptOperations);
+        (session, hasWrites, blockingTimeout, droppedBytes) = (null!, false, null, 0);
+        int kept = pool.KeptCommands;
+        if (keptOperations.Count > kept) keptOperations.RemoveRange(kept, keptOperations.Count - kept);
+        if (commands.Capacity > kept) (operations.Capacity, commands.Capacity, keptOperations.Capacity) = (0, 0, kept);
     }
 
     /// <inheritdoc/>
@@ -98,7 +107,7 @@ internal sealed class CommandRun(RedisHost host) : IDisposable
         List<RespArgs> arrived = session.Arrived;
         CallOptions options = session.ReadOptions;
         RedisCommand? command = null;
-        for (int at = first; at < arrived.Count && blockingTimeout is null; at++)
+        for (int at = first; at < session.TurnEnd && blockingTimeout is null; at++)
         {
             RespArgs args = arrived[at];
             if (at == first || !args.Span(0).SequenceEqual(arrived[at - 1].Span(0))) command = session.RowAt(at);
@@ -161,10 +170,14 @@ internal sealed class CommandRun(RedisHost host) : IDisposable
     private async ValueTask RunPlainAsync()
     {
         long began = host.Timer.Now;
-        session.Deadline.Start();
+        if (!isDeadlineStarted) session.Deadline.Start();
+        isDeadlineStarted = false;
         if (plain.HasWrites) session.Written.AddOwn();
         await ArmIfWaiting(plain.RunAsync(copying)).ConfigureAwait(false);
-        bool isUsual = plain.HasGoneWell() && (plain.HasWrites || await plain.Permit.HoldsAsync().ConfigureAwait(false));
+        bool isUsual = plain.HasGoneWell();
+        if (isUsual) session.Turns.End(session.Turns.Own, hasProgress: true);
+        session.Turns.Costs.ForgetReplies();
+        isUsual = isUsual && (plain.HasWrites || await plain.Permit.HoldsAsync().ConfigureAwait(false));
         if (isUsual && (!session.Deadline.IsArmed || session.Deadline.TryDisarm()))
         {
             plain.Reply(session, host.Timer.Now - began);
@@ -176,6 +189,7 @@ internal sealed class CommandRun(RedisHost host) : IDisposable
         ReadLevel? again = plain.LevelForItems;
         plain.End(operations);
         if (!operations[0].IsDone) await ArmIfWaiting(ExecuteAsync(plain.Own, operations, again)).ConfigureAwait(false);
+        session.Turns.End(session.Turns.Own, operations[0].Result.ShowsProgress);
         HoldReplies(operations);
         await RunRoundsAsync(began).ConfigureAwait(false);
     }
@@ -187,6 +201,7 @@ internal sealed class CommandRun(RedisHost host) : IDisposable
         RespWriter reply = session.Reply;
         if (blockingTimeout is { } timeout) // its wait has no deadline, and does not count as slow
         {
+            session.Turns.End(session.Turns.Own); // each try takes its own
             await BlockedClient.RunAsync(session, operations[0], timeout).ConfigureAwait(false);
             HoldReplies(operations);
         }
@@ -209,6 +224,8 @@ internal sealed class CommandRun(RedisHost host) : IDisposable
                 await ArmIfWaiting(ExecuteAsync(own, open, level)).ConfigureAwait(false);
                 HoldReplies(open);
             }
+
+            session.Turns.End(session.Turns.Own); // if nothing has run. No client may hold a turn while the node waits for it
 
             // A right may also end while this thread stands still, and so sees no wait (P13). A blocking command checks its own.
             if (blockingTimeout is null) await ShardOperation.AuthorizeAsync(operations).ConfigureAwait(false);
@@ -262,21 +279,42 @@ internal sealed class CommandRun(RedisHost host) : IDisposable
     private async ValueTask ExecuteAsync(IShard own, List<CommandOperation> open, ReadLevel? level)
     {
         CommandDeadline deadline = session.Deadline;
-        var options = new RunOptions(mayGoOn ??= MayGoOn) { Level = level, IsStaleWithoutLeader = !hasWrites && session.AcceptsStaleReads };
-        await host.Runner.RunAsync(own, open, options).ConfigureAwait(false);
+        var options = new RunOptions(mayGoOn ??= MayGoOn)
+        {
+            Level = level, IsStaleWithoutLeader = !hasWrites && session.AcceptsStaleReads, ReplyMemory = session.ReplyMemory,
+        };
+        long expectedBytes = Math.Max(droppedBytes, ExpectedForwardedBytes(own, open[0]));
+        droppedBytes = 0;
+        if (session.ReserveReply(expectedBytes) is null) await host.Runner.RunAsync(own, open, options).ConfigureAwait(false);
+        else await RunWhenMemoryIsFreeAsync(own, open[0], expectedBytes, options).ConfigureAwait(false);
 
         // The replies of later commands may fill the memory. They cannot be sent before that of the first one.
-        bool hasMemory = open[0].IsDone || session.TryReserve(LeastShare);
-        if (hasMemory && !open[0].IsDone && deadline.MayStart())
+        if (!open[0].IsDone && deadline.MayStart())
+        {
+            if (open[0].LacksMemory) session.ReplyMemory.Become(DropLastReads(open[0], HeldBytes(), keptBytes: 0));
             await host.Runner.RunAsync(own, [open[0]], new(deadline.MayStart) { Level = null }).ConfigureAwait(false);
+        }
 
         // Slots may keep moving, and a leader may stay silent. After the deadline the outcome of the rest would be "unknown".
         if (open[0].IsDone && !deadline.HasEndedCalls) return;
-        foreach (CommandOperation operation in operations.Where(static one => !one.IsDone))
-        {
-            if (hasMemory || operation.WaitsBecause is not null) operation.FailAsLate();
-            else operation.Fail(new(ProblemTable.Overloaded, "this node is forwarding too many large values at once"));
-        }
+        foreach (CommandOperation operation in operations.Where(static one => !one.IsDone)) operation.FailAsLate();
+    }
+
+    /// <summary>Returns the likely size of a reply that another node will send; 0 if this node makes it, within its own budget.</summary>
+    private long ExpectedForwardedBytes(IShard own, CommandOperation operation) =>
+        session.Turns.Costs.ReplyBytes > host.FlushAt && !operation.Key.IsEmpty
+        && (host.Router.IsOfOtherShard(operation.Slot) || (hasWrites && own.Status.Role != ReplicaRole.Leader))
+            ? session.Turns.Costs.ReplyBytes
+            : 0;
+
+    /// <summary>Gives up the turn and the replies behind the operation first. Otherwise clients would wait for each other.</summary>
+    private async ValueTask RunWhenMemoryIsFreeAsync(IShard own, CommandOperation head, long bytes, RunOptions options)
+    {
+        session.Turns.End(session.Turns.Own);
+        session.ReplyMemory.Become(DropLastReads(head, HeldBytes(), keptBytes: 0));
+        bool hasMemory = await session.ReserveReplyAsync(bytes).ConfigureAwait(false);
+        if (hasMemory) await host.Runner.RunAsync(own, [head], options).ConfigureAwait(false);
+        else head.Fail(Declined.Of(RedisErrors.NoReplyMemory));
     }
 
     /// <summary>Returns true if there is time and memory for further operations. Reserves memory for the replies so far (P10).</summary>
@@ -366,15 +404,33 @@ internal sealed class CommandRun(RedisHost host) : IDisposable
         if (session.ReplyMemory.Bytes > held) session.ReplyMemory.Become(held);
         if (held <= host.FlushAt || session.TryReserve(held)) return;
 
-        // The last reads run again when the client has read the replies before them. A read before a write could not (P14).
-        for (int i = open.Count - 1; i > 0 && held > host.FlushAt && (open[i].IsRead || !open[i].IsDone); i--)
+        held = DropLastReads(open[0], held, host.FlushAt);
+
+        // A reply that this node has made had its memory a moment ago. A copy of the shortcut, or a leader's reply, never had any.
+        CommandOperation head = open[0];
+        bool isUncounted = head.WasForwarded || head.Result.Kind == ShardResultKind.Read;
+        bool mayRunAgain = head.IsRead && blockingTimeout is null && !open.Skip(1).Any(static one => one.IsDone);
+        if (isUncounted && mayRunAgain && head.CopiedBytes > host.FlushAt)
         {
-            held -= open[i].CopiedBytes;
-            open[i].Reopen();
+            (held, droppedBytes, isPlain) = (held - head.CopiedBytes, head.WasForwarded ? head.CopiedBytes : 0, false);
+            head.Reopen();
         }
 
-        if (open[0].IsRead && open[0].CopiedBytes > host.FlushAt) open[0].End(ShardResult.Error(RedisErrors.TooManyValues));
-        session.ReplyMemory.Become(HeldBytes());
+        session.ReplyMemory.Become(held);
+    }
+
+    /// <summary>Lets the last reads run again after the given operation. A read before a write could not (P14).</summary>
+    /// <returns>The bytes of the remaining replies.</returns>
+    private long DropLastReads(CommandOperation head, long held, long keptBytes)
+    {
+        for (int i = operations.Count - 1; operations[i] != head && held > keptBytes; i--)
+        {
+            if (operations[i] is { IsRead: false, IsDone: true }) break;
+            held -= operations[i].CopiedBytes;
+            operations[i].Reopen();
+        }
+
+        return held;
     }
 
     private long HeldBytes()

@@ -37,7 +37,9 @@ internal static class NodeAnswer
         if (error is null && session.Queue is null && sent is { } login)
             error = await session.Login.LogInAsync(login.Name, login.Secret).ConfigureAwait(false);
         int? watchedBefore = command.Has(CommandTraits.Watches) && session.Queue is null && !isMoved ? session.Watch.Count : null;
-        if (command.IsSubscription && args.Count > RedisLogin.MaxUnmeteredArguments) error ??= ReserveChannels(session, args.Count);
+        if (command.IsSubscription && args.Count > RedisLogin.MaxUnmeteredArguments)
+            error ??= await ReserveChannelsAsync(session, args.Count).ConfigureAwait(false);
+
         bool isUnknown = false, isQueued = session.Queue is not null && !command.IsNeverQueued;
         if (error is null && isQueued) error = session.Queue!.Add(invocation, reply);
         else if (error is null && command.Blocks is { } block) await block(session, args, reply).ConfigureAwait(false);
@@ -82,12 +84,14 @@ internal static class NodeAnswer
     }
 
     /// <summary>Reserves memory for a subscription with very many channels (P10). Returns the error, or null.</summary>
-    private static RespError? ReserveChannels(RedisSession session, int count)
+    private static async ValueTask<RespError?> ReserveChannelsAsync(RedisSession session, int count)
     {
         int most = session.Host.Settings.MaxReplyBytes / BytesOfChannel;
-        return count > most
-            ? new(ErrorKind.CommandTooLarge, $"ERR too many channels in one command: the limit is {most} {RedisErrors.ByMemory}")
-            : session.ReserveReply((long)count * BytesOfChannel);
+        if (count > most)
+            return new(ErrorKind.CommandTooLarge, $"ERR too many channels in one command: the limit is {most} {RedisErrors.ByMemory}");
+
+        session.Deadline.Start();
+        return await session.ReserveReplyAsync((long)count * BytesOfChannel).ConfigureAwait(false) ? null : RedisErrors.TooManyReplies;
     }
 
     /// <summary>Waits until a starting node knows the rights. Libraries give up if their login or their first commands fail.</summary>
@@ -100,13 +104,47 @@ internal static class NodeAnswer
         session.IsEnding |= connection.Stopping.IsCancellationRequested;
     }
 
+    private static (ByteWriter, RespWriter) NewReply(RespWriter like)
+    {
+        var written = new ByteWriter();
+        return (written, new RespWriter(written) { IsVersion3 = like.IsVersion3 });
+    }
+
+    /// <summary>Reserves the memory of a reply. Returns true if there is none, or if the command has found none before.</summary>
+    private static bool LacksMemory(RedisSession session, ByteWriter written, RespWriter apart) =>
+        written.Written is [(byte)'-', ..]
+            ? apart.LastError!.Kind == ErrorKind.NoReplyMemory
+            : session.ReserveReply(written.Length) is not null;
+
+    /// <summary>Runs a command again until its reply finds memory. It holds none meanwhile, so it cannot wait for one that waits.</summary>
+    private static async Task<(ByteWriter, RespWriter)> RetryForMemoryAsync(RedisSession session, RedisCommand command, RespArgs args)
+    {
+        (ByteWriter written, RespWriter apart) = Forget();
+        if (!await session.RetryForMemoryAsync(TryAsync).ConfigureAwait(false)) apart.Error(RedisErrors.TooManyReplies);
+        return (written, apart);
+
+        async ValueTask<bool> TryAsync()
+        {
+            await command.Later!(session, args, apart).ConfigureAwait(false);
+            if (!LacksMemory(session, written, apart)) return true;
+            (written, apart) = Forget();
+            return false;
+        }
+
+        (ByteWriter, RespWriter) Forget()
+        {
+            session.BeforeReply = null;
+            session.ReplyMemory.Become(0);
+            return NewReply(session.Reply);
+        }
+    }
+
     /// <summary>Answers a command that may wait. Its reply goes to a separate buffer, because the deadline may answer first.</summary>
     /// <returns>True if the client was told that the outcome is unknown.</returns>
     private static async ValueTask<bool> AnswerLaterAsync(RedisSession session, RedisCommand command, RespArgs args, Permit? permit)
     {
         RespWriter reply = session.Reply;
-        var written = new ByteWriter();
-        var apart = new RespWriter(written) { IsVersion3 = reply.IsVersion3 };
+        (ByteWriter written, RespWriter apart) = NewReply(reply);
         bool isTransaction = command.Has(CommandTraits.RunsTransaction), isSubscription = command.IsSubscription;
         Rights needs = !isTransaction ? command.NeedsWith(args)
             : (session.Queue?.Needs ?? Rights.None) | (session.Watch.Count > 0 ? Rights.Read : Rights.None);
@@ -114,6 +152,12 @@ internal static class NodeAnswer
         session.Deadline.Arm(commands: 1);
         long began = session.Host.Timer.ExactClock();
         await command.Later!(session, args, apart).ConfigureAwait(false);
+        if (!command.MayChange && !isSubscription && LacksMemory(session, written, apart))
+        {
+            written.ClearAndTrim(0); // it must not stay in memory during the wait (P10)
+            (written, apart) = await RetryForMemoryAsync(session, command, args).ConfigureAwait(false);
+        }
+
         Func<Task>? beforeReply = session.BeforeReply;
         session.BeforeReply = null;
         if (command.RunsInParts) session.RunMicroseconds = session.Host.Timer.ExactClock() - began;
@@ -134,9 +178,8 @@ internal static class NodeAnswer
                 : Fail(RedisErrors.UnknownBecause("your permissions changed before the reply was sent"), isUnknown: true);
         }
 
-        // A transaction that has changed keys cannot be refused any more.
-        if ((isTransaction || isSubscription) && written.Length > session.Host.FlushAt) session.ReplyMemory.Become(written.Length);
-        if (session.ReserveReply(written.Length) is { } full) return Fail(full, isUnknown: false);
+        // A command that has changed keys or subscriptions cannot be refused any more.
+        if (written.Length > Math.Max(session.Host.FlushAt, session.ReplyMemory.Bytes)) session.ReplyMemory.Become(written.Length);
         if (beforeReply is not null) await beforeReply().ConfigureAwait(false);
         await session.SendAsync(written.WrittenMemory).ConfigureAwait(false);
         return false;

@@ -8,6 +8,7 @@ using Gache.Node.Batches;
 using Gache.Node.Commands;
 using Gache.Primitives;
 using Gache.Redis.Acl;
+using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;
@@ -22,12 +23,11 @@ namespace Gache.Redis.Sessions;
 /// which would cost more than a read does. Its owner can use the object again.
 /// <c>JSON.GET</c> of whole documents takes this way, too.
 /// </remarks>
-internal sealed class PlainRun(RedisHost host)
+internal sealed class PlainRun(RedisHost host, int keptCommands)
 {
-    private const int KeptCommands = 64;
     private const int ReplyHeadBytes = 32;
 
-    private readonly KeyReads reads = new();
+    private readonly KeyReads reads = new() { IsRetried = true, MostKeptKeys = keptCommands };
     private Write[] writes = [];
     private int writeCount;
     private RedisCommand? only; // the row of all commands, if they have the same name
@@ -159,10 +159,11 @@ internal sealed class PlainRun(RedisHost host)
         (Own, Permit) = (null!, null!);
         Forget();
         reads.Clear();
-        if (writes.Length > KeptCommands) writes = [];
+        if (writes.Length > keptCommands) writes = [];
     }
 
-    private static ReadOnlySpan<RespArgs> NextOf(RedisSession session) => CollectionsMarshal.AsSpan(session.Arrived)[session.Next..];
+    private static ReadOnlySpan<RespArgs> NextOf(RedisSession session) =>
+        CollectionsMarshal.AsSpan(session.Arrived)[session.Next..session.TurnEnd];
 
     private RedisCommand RowOf(in RespArgs args) => only ?? host.Rows.Find(args.Span(0))!;
 
@@ -210,7 +211,7 @@ internal sealed class PlainRun(RedisHost host)
             operation.End(new ShardResult(ShardResultKind.Replied, Value: reply.WrittenMemory));
         }
         else if (read.Refusal is not { } refusal) operation.End(read);
-        else if (operation.Deadline!.RenewIfBusy(ShardResult.Refused(refusal)) is { MayGoElsewhere: false } end) operation.End(end);
+        else if (operation.RetryIfBusy(ShardResult.Refused(refusal)) is { MayGoElsewhere: false } end) operation.End(end);
         return operation.IsDone;
     }
 
@@ -218,7 +219,16 @@ internal sealed class PlainRun(RedisHost host)
     {
 #pragma warning disable CA2012 // Each is awaited once, below.
         using (Own.Gather(onlyWrites: true))
-            for (int i = 0; i < writeCount; i++) writes[i].Running = Own.WriteThroughFailoverAsync(Permit, writes[i].Command, this);
+        {
+            // A full queue refuses a write at once. No later one may be queued then, or the refused one could not be retried (P14).
+            WriteAnswer last = default;
+            foreach (ref Write write in writes.AsSpan(0, writeCount))
+            {
+                bool isFull = last.Refusal is { Code: RefusalCode.Overloaded };
+                write.Running = isFull ? new(last) : Own.WriteThroughFailoverAsync(Permit, write.Command, this);
+                if (write.Running.IsCompletedSuccessfully) write.Running = new(last = write.Running.Result);
+            }
+        }
 #pragma warning restore CA2012
 
         // Answers usually come in the order of the log. Then only the last write makes this method wait.
@@ -247,7 +257,7 @@ internal sealed class PlainRun(RedisHost host)
         for (int i = 0; i < ends.Length; i++)
         {
             operations[i].MakeCall(); // an operation without one counts as a read
-            ends[i] = operations[i].Deadline!.RenewIfBusy(ShardResult.Of(writes[i].Answer));
+            ends[i] = operations[i].RetryIfBusy(ShardResult.Of(writes[i].Answer));
         }
 
         BatchRun.Settle(operations, ends, mayGoElsewhere: true);

@@ -1,6 +1,7 @@
 using System.IO.Pipelines;
 using Gache.Commands;
 using Gache.Node.Commands;
+using Gache.Node.Commands.Admission;
 
 namespace Gache.Redis.Sessions;
 
@@ -19,10 +20,23 @@ internal sealed class SessionDeadline(RedisSession session, RedisHost host, ICli
     public override string Client => session.Details.Address;
 
     /// <inheritdoc/>
+    public override ClientTurns Turns => session.Turns;
+
+    /// <inheritdoc/>
+    public override long HeldReplyBytes => session.ReplyMemory.Bytes;
+
+    /// <inheritdoc/>
+    public override bool HasClientLeft => connection.HasLeft;
+
+    /// <inheritdoc/>
     protected override bool HasAnswered => IsArmed && hasAnswered;
 
     /// <inheritdoc/>
-    protected override bool HasClientLeft => connection.IsGone || connection.RequestAborted.IsCancellationRequested;
+    public override bool FreeReplyMemory()
+    {
+        host.FreeReplyMemory();
+        return host.Answers.Taken - Turns.Gates.HeldByRetries > host.Answers.LimitBytes / 4; // the largest reply fits into the rest
+    }
 
     /// <summary>Lets the host's timer answer so many of the next commands if they are late.</summary>
     public void Arm(int commands)
@@ -57,12 +71,13 @@ internal sealed class SessionDeadline(RedisSession session, RedisHost host, ICli
     }
 
     /// <summary>Sends the replies that are ready, and errors for commands that started by the given time. Any thread may call it.</summary>
-    /// <returns>True if commands are running.</returns>
+    /// <returns>True if commands are running, or wait for their turn.</returns>
     public bool Poll(long lateIfStartedBy)
     {
+        bool waitsForTurn = Turns.Poll(RedisHost.PollInterval, session.IsEnding);
         lock (Gate)
         {
-            if (!IsArmed) return false;
+            if (!IsArmed) return waitsForTurn;
             if (host.Shard is { Status.IsStopped: true }) TryRenew(); // the outcome of a write may be behind that command in the log
             if (IsSearching) TryRenew();
             if (hasAnswered || sending is { IsCompleted: false }) return true; // the client has not read the earlier replies yet

@@ -41,6 +41,8 @@ internal sealed class WriteOperation : Operation, IValueTaskSource<WriteAnswer>
 
     public override bool IsWrite => true;
 
+    public override bool IsRetried => Pipeline is not null;
+
     public override int QueuedBytes => queuedBytes;
 
     public static WriteOperation Rent(byte[] command, bool needsSpace)

@@ -13,6 +13,7 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
     private readonly Queue<Batch> batches = new(); // not committed yet, in order; never more than there are proposed writes
     private Queue<WriteOperation> waiting = new();
     private Queue<WriteOperation> held = new(); // they wait for the search indexes, and came before those in waiting
+    private RecentMinimum commitTimes = new(Count: 32);
     private long committedAt; // when the last batch was committed; 0 before the first
 
     /// <summary>The number of writes that wait to be proposed.</summary>
@@ -23,6 +24,9 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
 
     /// <summary>When the first waiting write arrived.</summary>
     public long OldestSince => waitingSince.Oldest;
+
+    /// <inheritdoc cref="ReplicaStatus.CommitTime"/>
+    public TimeSpan CommitTime => commitTimes.Value;
 
     /// <summary>The number of writes that <see cref="Hold"/> has set aside.</summary>
     public int HeldCount => held.Count;
@@ -95,6 +99,7 @@ internal sealed class WriteQueue(StageTimes stages, QueueBound bound)
         {
             batches.Dequeue();
             stages.Replicate.Add(batch.ProposedAt, now);
+            commitTimes.Add(stages.Between(batch.ProposedAt, now));
             answers.AnswerBatch(batch.ArrivedAt);
             writes += batch.Writes;
             bytes += batch.Bytes;

@@ -16,7 +16,6 @@ public sealed class KeyReads
 
     private const int FreeCopiedBytes = 64 * 1024; // they need no budget
     private const int MostKeptBytes = 16 * 1024;
-    private const int MostKeptKeys = 64;
 
     private static readonly Refusal TooManyCopies = new(RefusalCode.Overloaded, "too many values are being read at the same time");
 
@@ -37,11 +36,17 @@ public sealed class KeyReads
     /// <summary>See <see cref="ReadTerms.MaxPackedBytes"/>.</summary>
     public int MaxPackedBytes { get; init; }
 
+    /// <inheritdoc cref="Requests.StoreRequest.IsRetried"/>
+    public bool IsRetried { get; init; }
+
     /// <summary>
     /// Grows with the copies of small values, until <see cref="Begin"/>. If it cannot, the remaining keys are refused (P10). Null needs
     /// no budget.
     /// </summary>
     public BudgetShare? Room { get; set; }
+
+    /// <summary>The most keys whose arrays are kept after <see cref="Clear"/>.</summary>
+    public int MostKeptKeys { get; init; } = 64;
 
     /// <summary>The answer for a JSON document has its text up to this length, whatever <see cref="MaxPackedBytes"/> is.</summary>
     public int MaxDocumentBytes { get; set; }

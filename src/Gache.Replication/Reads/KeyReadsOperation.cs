@@ -10,6 +10,8 @@ internal sealed class KeyReadsOperation(KeyReads reads) : RoundOperation, IValue
     /// <summary>The keys, and later their answers.</summary>
     public KeyReads Reads => reads;
 
+    public override bool IsRetried => reads.IsRetried;
+
     public override int Count => reads.Count;
 
     public override int QueuedBytes => reads.KeyBytes;

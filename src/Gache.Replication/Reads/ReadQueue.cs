@@ -47,6 +47,9 @@ internal sealed class ReadQueue(
     /// <summary>How far this replica is behind its shard.</summary>
     public Freshness Freshness => freshness;
 
+    /// <inheritdoc cref="RoundTimes.Quickest"/>
+    public TimeSpan QuickestRound => rounds.Quickest;
+
     /// <summary>True if a new read need not wake the step: no further round may begin, or the next waits for more reads.</summary>
     public bool AreHeld => (AreRoundsFull && Count > 0) || Gathering.Enough != 0;
 

@@ -20,6 +20,9 @@ internal sealed class RoundTimes(TimeProvider time, TimeSpan spacing)
     /// <summary>The time that the last confirmed round took; the greatest time if there is none.</summary>
     public TimeSpan Last { get; private set; } = TimeSpan.MaxValue;
 
+    /// <summary>The time of the quickest round; zero if there is none.</summary>
+    public TimeSpan Quickest => quickest == TimeSpan.MaxValue ? TimeSpan.Zero : quickest;
+
     /// <summary>Records that a round has begun. Call this before its messages are sent.</summary>
     public void Begin(ulong round) => sent[round % RaftCore.MaxReadRounds] = time.GetTimestamp();
 

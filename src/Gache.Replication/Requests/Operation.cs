@@ -20,6 +20,9 @@ internal abstract class Operation : IAnswered
     /// <summary>True if the request may need a log entry.</summary>
     public virtual bool IsWrite => false;
 
+    /// <summary>True if the caller tries again when the queue is full, as a Redis session does. It gets only a part of the queue.</summary>
+    public virtual bool IsRetried => false;
+
     /// <summary>The number of requests that this stands for, in limits and counters.</summary>
     public virtual int Count => 1;
 

@@ -6,6 +6,9 @@ internal static class OperationPool<T>
 {
     private const int KeptPerThread = 64;
 
+    /// <summary>A socket loop begins the writes of deep pipelines, a few batches at a time.</summary>
+    private const int KeptPerLoop = 4_096;
+
     [ThreadStatic]
     private static Stack<T>? kept;
 
@@ -15,6 +18,6 @@ internal static class OperationPool<T>
     public static void Return(T operation)
     {
         kept ??= new Stack<T>(KeptPerThread);
-        if (kept.Count < KeptPerThread) kept.Push(operation);
+        if (kept.Count < KeptPerThread || (kept.Count < KeptPerLoop && CallerThread.Current is not null)) kept.Push(operation);
     }
 }

@@ -5,11 +5,16 @@ namespace Gache.Replication.Requests;
 /// <summary>Counts the requests on their way through a replica, and refuses more than the limit (P10). Any thread may call it.</summary>
 internal sealed class RequestLimits(ReplicaOptions options)
 {
+    /// <summary>A retried request with up to this many commands may use a part of the queue that longer ones leave free.</summary>
+    private const int FewCommands = 4;
+
     /// <summary>Large requests must not keep out those up to this size, such as the renewal of a lock. Their number limits them.</summary>
     private readonly long smallBytes = 2 * options.MaxBatchBytes / options.LeastQueuedRequests;
 
     private int requests;
     private int writes; // a part of the requests
+    private int retried; // a part of the requests
+    private int retriedWrites; // a part of those
     private long bytes;
 
     /// <summary>The limit on writes, which follows the pace of the disks.</summary>
@@ -33,7 +38,7 @@ internal sealed class RequestLimits(ReplicaOptions options)
         int count = Interlocked.Add(ref requests, operation.Count);
         long total = Interlocked.Add(ref bytes, operation.QueuedBytes);
         bool isSmall = operation.QueuedBytes <= smallBytes;
-        long maxBytes = isSmall ? options.MaxQueuedBytes : options.MaxQueuedBytes / 16 * 15;
+        long maxBytes = options.MaxQueuedBytes / 32 * (!isSmall ? 30 : operation.IsRetried ? 31 : 32);
         bool fits = count - operation.Count < options.MaxQueuedRequests && total <= maxBytes;
         if (operation.IsWrite) // reads do not wait for the disk, so they have wider limits
         {
@@ -41,6 +46,7 @@ internal sealed class RequestLimits(ReplicaOptions options)
             fits &= before < OfWrites.Requests && (isSmall || total - operation.QueuedBytes < OfWrites.Bytes);
         }
 
+        if (operation.IsRetried) fits &= EnterRetried(operation);
         if (!fits) Leave(operation);
         return fits;
     }
@@ -51,6 +57,7 @@ internal sealed class RequestLimits(ReplicaOptions options)
         Interlocked.Add(ref requests, operation.Count);
         Interlocked.Add(ref bytes, operation.QueuedBytes);
         if (operation.IsWrite) Interlocked.Add(ref writes, operation.Count);
+        if (operation.IsRetried) EnterRetried(operation);
     }
 
     /// <summary>Stops counting a request.</summary>
@@ -61,15 +68,32 @@ internal sealed class RequestLimits(ReplicaOptions options)
     {
         if (gone.Writes != 0) Interlocked.Add(ref writes, -gone.Writes); // first, so that the number of reads is never too low
         if (gone.Bytes != 0) Interlocked.Add(ref bytes, -gone.Bytes);
+        if (gone.Retried != 0) Interlocked.Add(ref retried, -gone.Retried);
+        if (gone.RetriedWrites != 0) Interlocked.Add(ref retriedWrites, -gone.RetriedWrites);
         Interlocked.Add(ref requests, -gone.Requests);
+    }
+
+    /// <summary>Counts a request whose caller retries. Returns false if such requests would leave too little space for others.</summary>
+    /// <remarks>Callers that retry would take every free place, and the clients of HTTP would get 429 instead.</remarks>
+    private bool EnterRetried(Operation operation)
+    {
+        int sixteenths = operation.Count <= FewCommands ? 15 : 12;
+        bool fits = Fits(Interlocked.Add(ref retried, operation.Count), options.MaxQueuedRequests);
+        return operation.IsWrite ? Fits(Interlocked.Add(ref retriedWrites, operation.Count), OfWrites.Requests) && fits : fits;
+
+        bool Fits(int count, int limit) => count == operation.Count || count * 16L <= (long)limit * sixteenths;
     }
 }
 
 /// <summary>The amount that some requests count in the limits.</summary>
-internal readonly record struct RequestLoad(int Requests, int Writes, long Bytes)
+internal readonly record struct RequestLoad(int Requests, int Writes, long Bytes, int Retried, int RetriedWrites)
 {
     public int Reads => Requests - Writes;
 
-    public RequestLoad With(Operation operation) =>
-        new(Requests + operation.Count, operation.IsWrite ? Writes + operation.Count : Writes, Bytes + operation.QueuedBytes);
+    public RequestLoad With(Operation operation)
+    {
+        (int count, int writes) = (operation.Count, operation.IsWrite ? operation.Count : 0);
+        (int retried, int retriedWrites) = operation.IsRetried ? (count, writes) : default;
+        return new(Requests + count, Writes + writes, Bytes + operation.QueuedBytes, Retried + retried, RetriedWrites + retriedWrites);
+    }
 }

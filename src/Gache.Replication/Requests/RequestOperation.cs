@@ -18,6 +18,8 @@ internal sealed class RequestOperation(StoreRequest request) : RoundOperation, I
 
     public override bool IsWrite => !request.IsReadOnly;
 
+    public override bool IsRetried => request.IsRetried;
+
     public override int Count => count;
 
     public override int QueuedBytes => bytes;

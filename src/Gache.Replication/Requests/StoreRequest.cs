@@ -18,6 +18,9 @@ public abstract class StoreRequest
     /// <summary>True if the request takes too long for the step. It is rehearsed alone, on another thread, even if it only reads.</summary>
     public bool IsLong { get; protected set; }
 
+    /// <summary>True if the caller tries again when the replica's queue is full. The request then gets only a part of that queue.</summary>
+    public bool IsRetried { get; init; }
+
     /// <summary>How long a long request has stopped its shard.</summary>
     public TimeSpan StoppedFor { get; internal set; }
 

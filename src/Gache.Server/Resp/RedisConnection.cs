@@ -43,6 +43,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <summary>Commands that run together need no budget for this many words.</summary>
     private const int FewWords = SmallBytes / WordBytes;
 
+    private static readonly RespError TooManyArriving =
+        new(ErrorKind.Overloaded, "TRYAGAIN this node is receiving too many large values at once");
+
     [ThreadStatic]
     private static int begun;
 
@@ -60,12 +63,12 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private readonly BudgetShare share;
     private readonly BudgetShare running;
     private readonly PendingClose close;
+    private readonly KeptBytes kept;
+    private readonly MemoryWaits memoryWaits;
     private ReadOnlyMemory<byte> bytes; // from BeginBytes to EndBytes
     private int at; // the first of these bytes that is not read yet
     private int refusedBytes; // of the command after the calls, if it finds no memory to run
     private SlowClients.Sender? sender; // while a large command arrives
-    private byte[] kept = []; // the beginning of a command that is not complete
-    private int keptBytes;
     private bool isSkipping;
     private RespError? errorAfterSkip;
     private bool mayMoreFollow; // the pipeline may have more commands than those in `calls`
@@ -85,8 +88,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         received = new CommandInput(input, listener.Unread, server.FlushAt, server.Settings.MaxCommandBytes, listener.Clients, socket);
         reply = new RespWriter(output) { MayLaterCommandsChange = MayLaterCommandsChange };
         reader = new RespReader(server.Settings.MaxCommandBytes, server.Settings.MaxArguments);
-        share = new BudgetShare(listener.Arriving);
+        share = new BudgetShare(listener.Arriving.Budget);
         running = new BudgetShare(server.Running);
+        kept = new KeptBytes(listener.ReadAheadArrays, server.Settings.MaxCommandBytes);
         close = new PendingClose(input, server.Router.Time);
         ConnectionTrust trust = connection.Features.Get<ConnectionTrust>() ?? new ConnectionTrust(IsEncrypted: false, Pair: null);
         var login = new RedisLogin(server.Logins, trust.HasClusterKey, trust, (connection.RemoteEndPoint as IPEndPoint)?.Address)
@@ -95,6 +99,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         };
         session = new RedisSession(server, this, reply, login, connection.RemoteEndPoint, connection.LocalEndPoint);
         calls = session.Arrived;
+        memoryWaits = new MemoryWaits(session, close);
     }
 
     /// <summary>Executes the commands.</summary>
@@ -104,10 +109,13 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     public bool DropsReplies => dropped is not null;
 
     /// <inheritdoc/>
-    public (int Used, int Free) Arriving => (keptBytes, Math.Max(0, kept.Length - keptBytes));
+    public (int Used, int Free) Arriving => (kept.Length, Math.Max(0, kept.Capacity - kept.Length));
 
     /// <inheritdoc/>
     public int Waits { get; private set; }
+
+    /// <inheritdoc/>
+    public bool WaitsForMemory => memoryWaits.IsWaiting;
 
     /// <inheritdoc/>
     public bool WaitsForClient => Volatile.Read(ref flushingSince) != 0;
@@ -115,6 +123,10 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <inheritdoc/>
     /// <remarks>TLS hides a failed send from its writer, so this also asks the socket.</remarks>
     public bool IsGone => dropped is not null || socket is { Connected: false };
+
+    /// <inheritdoc/>
+    public bool HasLeft =>
+        IsGone || connection.Features.Get<LoopConnection>() is { IsEndComing: true } || RequestAborted.IsCancellationRequested;
 
     /// <inheritdoc/>
     /// <remarks>Only commands that wait ask for it. So other connections need not decrypt ahead of their commands.</remarks>
@@ -135,6 +147,11 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private TlsPipe? Tls => connection.Transport as TlsPipe;
 
     private bool HasQuit => received.HasQuit || session.Details.LastCommand == "QUIT";
+
+    /// <summary>The length that the arriving command has at least.</summary>
+    private int NeededBytes => Math.Max(reader.Needed, kept.Length);
+
+    private bool IsLargeArriving => !isSkipping && NeededBytes > SmallBytes;
 
     private bool GetsMessages => session.Subscriber is { Count: > 0 } || session.Tracking is not null;
 
@@ -195,11 +212,12 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                 Volatile.Write(ref idleSince, long.MaxValue);
                 if (close.IsDue || (read.Buffer.IsEmpty && read.IsCompleted)) break;
                 close.EndPause();
-                if (keptBytes > LargeBytes) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
+                if (kept.Length > LargeBytes) await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding);
                 ReadOnlySequence<byte> arrived = BeginBytes(read);
                 for (RespFound found = RespFound.Command; found != RespFound.Incomplete && !session.IsEnding; EndCalls(found))
                 {
                     found = BeginCalls();
+                    if (MissingToRun() is > 0 and var bytesToRun) await ReserveToRunAsync(bytesToRun).ConfigureAwait(false);
                     if ((begun += calls.Count) >= Replica.MostRequestsInARow || running.Bytes > LargeBytes)
                     {
                         begun = 0;
@@ -227,6 +245,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
                 if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
                 if (session.IsEnding) break;
                 EndBytes();
+                if (MissingToReceive() is > 0 and var bytesToReceive) await ReserveToReceiveAsync(bytesToReceive).ConfigureAwait(false);
+                PrepareNextRead();
                 if (reply.Unflushed > 0) await FlushAsync().ConfigureAwait(false);
                 received.End(arrived);
             }
@@ -259,8 +279,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         session.Dispose();
         sender?.Dispose();
         received.Dispose();
-        share.Dispose();
-        running.Dispose();
+        listener.Arriving.Abandon(share);
+        listener.Running.Release(running);
         close.Dispose();
     }
 
@@ -271,7 +291,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         if (flushing != 0 && flushing < stalledIfWaitingSince && HasQuit && !HasReadSince(stalledIfWaitingSince))
             CutOff(SlowReason.Quit);
 
-        return session.Deadline.Poll(lateIfStartedBy) | (flushing != 0);
+        return session.Deadline.Poll(lateIfStartedBy) | (flushing != 0) | memoryWaits.Poll(lateIfStartedBy, stalledIfWaitingSince);
     }
 
     /// <inheritdoc/>
@@ -291,7 +311,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
         }
     }
 
-    private ValueTask<ReadResult> ReadAsync() => sender is null ? input.ReadAsync() : sender.WaitAsync(input.ReadAsync(), keptBytes);
+    private ValueTask<ReadResult> ReadAsync() => sender is null ? input.ReadAsync() : sender.WaitAsync(input.ReadAsync(), kept.Length);
 
     private async ValueTask<T> SendMessagesUntilAsync<T>(Task<T> reading)
     {
@@ -323,9 +343,9 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <summary>Takes the bytes of a read. Returns those that the pipe still holds.</summary>
     private ReadOnlySequence<byte> BeginBytes(in ReadResult read)
     {
-        int keptBefore = keptBytes;
+        int keptBefore = kept.Length;
         ReadOnlySequence<byte> arrived = ReceiveMore(received.Begin(read));
-        server.Counters.CountIn(keptBytes - keptBefore + arrived.Length);
+        server.Counters.CountIn(kept.Length - keptBefore + arrived.Length);
         reply.BeginPipeline();
         (bytes, at) = (Join(arrived), 0);
         return arrived;
@@ -334,11 +354,12 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <summary>Keeps only the beginning of a command that is not complete. An idle connection holds no buffer.</summary>
     private void EndBytes()
     {
-        keptBytes = 0;
-        if (at == bytes.Length) kept = [];
-        else Keep(new ReadOnlySequence<byte>(bytes[at..]));
+        kept.KeepOnly(bytes.Span[at..]);
         bytes = default;
-        MakeRoom();
+        if (kept.Length == 0) memoryWaits.Reset();
+
+        // A pipeline of large values must not keep its memory from one command to the next while others wait.
+        if (at > 0 && !listener.Arriving.IsEmpty) ShrinkToKept();
     }
 
     /// <summary>Reads the next commands into <see cref="calls"/>. Returns what follows them.</summary>
@@ -346,18 +367,27 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     {
         RespFound found = Gather();
         mayMoreFollow = at < bytes.Length || (calls.Count > 1 && at > PacketBytes);
-        if (calls is not [.., var last]) return found;
+        if (calls.Count == 0) return found;
         if (server.Settings.Renamed is { } renamed)
             for (int i = 0; i < calls.Count; i++) calls[i] = renamed.Translate(calls[i]);
 
         // The client has sent a whole command and waits for its reply, so it is not slow. The memory stays reserved.
         if (sender?.TryEnd() is false) session.IsEnding = true;
         sender = null;
+        if (memoryWaits.IsAbandoned) session.IsEnding = true;
         session.Details.LastAt = Environment.TickCount64;
-        if (last.Count <= FewWords || running.Bytes >= BytesToRun(last)) return found;
-        refusedBytes = last.Length;
-        calls.RemoveAt(calls.Count - 1);
         return found;
+    }
+
+    /// <summary>Returns the memory that the last call still needs in order to run. The calls before it need none or have theirs.</summary>
+    private long MissingToRun() => calls is [.., { Count: > FewWords } last] ? BytesToRun(last) - running.Bytes : 0;
+
+    private async ValueTask ReserveToRunAsync(long missing)
+    {
+        if (listener.Running.TryTake(running, missing)) return;
+        if (await memoryWaits.WaitAsync(listener.Running, running, missing).ConfigureAwait(false)) return;
+        refusedBytes = calls[^1].Length;
+        calls.RemoveAt(calls.Count - 1);
     }
 
     /// <summary>Forgets the calls, and refuses what follows them if that cannot run.</summary>
@@ -369,7 +399,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
             RefuseUnread(RedisErrors.TooManyRunning);
         }
 
-        if (running.Bytes > 0) running.Become(0);
+        listener.Running.Release(running, isStalled: session.IsStalled);
         if (calls.Count + refusedBytes > 0 || found == RespFound.TooLarge) reader.Release();
         refusedBytes = 0;
         calls.Clear();
@@ -436,77 +466,75 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     private bool TryReserve(long needed)
     {
         long missing = needed - running.Bytes;
-        if (missing <= 0 || running.TryGrow(missing + (2 * SmallBytes))) return true;
-        listener.Clients.MakeRoom(server.Running);
-        return false;
+        return missing <= 0 || listener.Running.TryTakeSpare(running, missing + (2 * SmallBytes));
     }
 
     /// <summary>Returns the kept bytes and the new ones in one piece. Most commands arrive in one, and need no copy.</summary>
     private ReadOnlyMemory<byte> Join(in ReadOnlySequence<byte> arrived)
     {
-        if (keptBytes == 0 && arrived.IsSingleSegment) return arrived.First;
-        Keep(arrived);
-        return kept.AsMemory(0, keptBytes);
+        if (kept.Length == 0 && arrived.IsSingleSegment) return arrived.First;
+        kept.Add(arrived);
+        return kept.Bytes;
     }
 
     /// <summary>Takes more of a pipeline while its bytes fill the connection's buffer and there is memory.</summary>
+    /// <remarks>A lone pipeline needs this for large batches. Clients that wait for their turns fill the batches together.</remarks>
     /// <returns>The last bytes that have arrived. Those before them are kept.</returns>
     private ReadOnlySequence<byte> ReceiveMore(ReadOnlySequence<byte> arrived)
     {
-        while (arrived.Length >= server.Settings.BufferBytes && keptBytes + arrived.Length < ManyLimits.BytesAtOnce)
+        while (arrived.Length >= server.Settings.BufferBytes && kept.Length + arrived.Length < ManyLimits.BytesAtOnce)
         {
-            long missing = (2 * (keptBytes + arrived.Length + server.Settings.BufferBytes)) - share.Bytes; // the array grows by doubling
-            if (missing > 0 && !share.TryGrow(missing)) break;
-            Keep(arrived);
+            if (server.Node.Gates.Own.IsContended) break;
+            long missing = (2 * (kept.Length + arrived.Length + server.Settings.BufferBytes)) - share.Bytes; // the array grows by doubling
+            if (missing > 0 && !listener.Arriving.TryTakeSpare(share, missing)) break;
+            kept.Add(arrived, isReadAhead: true);
             arrived = received.Next(arrived);
         }
 
         return arrived;
     }
 
-    private void Keep(in ReadOnlySequence<byte> more)
-    {
-        int length = keptBytes + (int)more.Length;
-        if (kept.Length < length) Array.Resize(ref kept, Math.Max(length, Math.Min(2 * kept.Length, server.Settings.MaxCommandBytes)));
-        more.CopyTo(kept.AsSpan(keptBytes));
-        keptBytes = length;
-    }
+    /// <summary>Returns the memory that the arriving command still needs from the budget.</summary>
+    private long MissingToReceive() =>
+        IsLargeArriving ? Math.Min(NeededBytes + reader.PlacesBytes, listener.Arriving.Budget.LimitBytes) - share.Bytes : 0;
 
-    /// <summary>
-    /// Reserves memory for the command that is arriving, before more of it is read (P10). If the budget is full, the command is refused
-    /// and its bytes are skipped.
-    /// </summary>
-    private void MakeRoom()
+    /// <summary>Waits for the memory of the arriving command, before more of it is read (P10). If that fails, it is skipped.</summary>
+    private async ValueTask ReserveToReceiveAsync(long missing)
     {
-        int needed = Math.Max(reader.Needed, keptBytes);
-        bool isLarge = !isSkipping && needed > SmallBytes;
-        long missing = isLarge ? Math.Min(needed + reader.PlacesBytes, listener.Arriving.LimitBytes) - share.Bytes : 0;
-        if (isLarge && needed > server.Settings.MaxRequestBytes && ErrorOfLogin() is { } unknown)
+        if (NeededBytes > server.Settings.MaxRequestBytes && ErrorOfLogin() is { } unknown)
         {
             Refuse(unknown); // a client without rights must not fill the budget with one command
             RefuseUnread(unknown);
-            isLarge = false;
-        }
-        else if (missing > 0 && !share.TryGrow(missing))
-        {
-            listener.Clients.MakeRoom(listener.Arriving);
-            errorAfterSkip = // its first word depends on what follows
-                new(ErrorKind.Overloaded, "TRYAGAIN this node is receiving too many large values at once");
-            Refuse(errorAfterSkip);
-            isLarge = false;
-        }
-
-        if (isLarge)
-        {
-            sender ??= listener.Clients.Receive(this, socket, listener.Arriving);
-            if (kept.Length < needed) Array.Resize(ref kept, needed);
             return;
         }
 
-        if (kept.Length > 2 * SmallBytes) Array.Resize(ref kept, keptBytes); // a small command must not keep the buffer of a large one
+        if (listener.Arriving.TryTake(share, missing)) return;
+        if (sender?.TryEnd() is false) session.IsEnding = true; // from here on it is not the client that stands still
+        sender = null;
+        if (await memoryWaits.WaitAsync(listener.Arriving, share, missing).ConfigureAwait(false)) return;
+        Refuse(errorAfterSkip = TooManyArriving); // its first word depends on what follows
+    }
+
+    /// <summary>Makes space for a large command that is arriving. Otherwise frees the memory of the last one.</summary>
+    private void PrepareNextRead()
+    {
+        if (IsLargeArriving)
+        {
+            sender ??= listener.Clients.Receive(this, socket, listener.Arriving.Budget);
+            if (kept.Capacity < NeededBytes) kept.Resize(NeededBytes);
+            return;
+        }
+
         sender?.Dispose();
         sender = null;
-        if (share.Bytes > 0) share.Become(0);
+        ShrinkToKept();
+    }
+
+    /// <summary>Frees the memory of earlier commands. The bytes of one read need no budget.</summary>
+    private void ShrinkToKept()
+    {
+        if (kept.Capacity > 2 * SmallBytes) kept.Resize(kept.Length);
+        listener.Arriving.Release(share, kept.Length > server.Settings.BufferBytes ? kept.Length : 0, session.IsStalled);
     }
 
     private string? ErrorOfLogin() =>
@@ -517,10 +545,8 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     {
         reader.Abandon();
         reader.Release();
-        BeginSkip(kept.AsSpan(0, keptBytes), error);
-        int passed = Skip(kept.AsSpan(0, keptBytes));
-        kept.AsSpan(passed, keptBytes - passed).CopyTo(kept);
-        keptBytes -= passed;
+        BeginSkip(kept.Bytes.Span, error);
+        kept.KeepOnly(kept.Bytes.Span[Skip(kept.Bytes.Span)..]);
     }
 
     /// <summary>Begins to skip the rest of a refused command. The transaction that it belongs to will do nothing.</summary>
@@ -575,7 +601,7 @@ internal sealed class RedisConnection : IClientConnection, IHttpRequestLifetimeF
     /// <summary>Returns true if the end of this client would free some of a resource. Any thread may call it.</summary>
     private bool Holds(object resource) =>
         (session.ReplyMemory.Bytes > 0 && SlowClients.Frees(resource, server.Answers))
-        || (share.Bytes > 0 && SlowClients.Frees(resource, listener.Arriving))
+        || (share.Bytes > 0 && SlowClients.Frees(resource, listener.Arriving.Budget))
         || (running.Bytes > 0 && SlowClients.Frees(resource, server.Running))
         || (received.ReservedBytes > 0 && SlowClients.Frees(resource, listener.Unread))
         || (session.Subscriber?.WaitingBytes > server.FlushAt && SlowClients.Frees(resource, server.Channels.MessageMemory))

@@ -1,3 +1,5 @@
+using System.Buffers;
+using Gache.Node.Batches;
 using Gache.Node.Clients;
 using Gache.Primitives;
 using Gache.Redis;
@@ -28,7 +30,14 @@ internal sealed class RedisListener(RedisHost host, SlowClients clients) : IDisp
     public SlowClients Clients => clients;
 
     /// <summary>Limits the memory of commands that are still arriving.</summary>
-    public ByteBudget Arriving { get; } = host.NewBudget();
+    public MemoryQueue Arriving { get; } = new(host.NewBudget(), host.Answers, clients);
+
+    /// <summary>Hands out <see cref="RedisHost.Running"/>.</summary>
+    public MemoryQueue Running { get; } = new(host.Running, host.Answers, clients);
+
+    /// <summary>Has the arrays into which pipelines are read ahead. It keeps about 4 MiB for each 64 MiB of the budget.</summary>
+    public ArrayPool<byte> ReadAheadArrays { get; } = ArrayPool<byte>.Create(
+        2 * ManyLimits.BytesAtOnce, maxArraysPerBucket: (int)Math.Clamp(host.Settings.RedisBudgetBytes >> 26, 1, 4));
 
     /// <summary>Limits the memory of commands that wait until their client reads earlier replies.</summary>
     public ByteBudget Unread { get; } = host.NewBudget();

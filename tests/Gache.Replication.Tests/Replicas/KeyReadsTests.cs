@@ -104,6 +104,33 @@ public sealed class KeyReadsTests
         room.Until("the others are answered", () => waiting.All(one => one.IsCompleted));
     }
 
+    /// <summary>P19: Redis clients retry, so they would take every place that becomes free.</summary>
+    [Fact]
+    public void Requests_that_are_retried_leave_places_for_short_ones_and_for_HTTP()
+    {
+        using Room room = Room.OfVoters(3);
+        foreach (Seat seat in room.Seats.ToArray())
+        {
+            seat.Kill();
+            seat.Options = Room.ReplicaSizes with { MaxQueuedRequests = 64, LeastQueuedRequests = 64 };
+            seat.Start();
+        }
+
+        room.Until("one leads", () => room.Seats.Exists(seat => seat.Leads && seat.Core.HasCommittedInTerm));
+        Seat leader = room.Leader;
+        room.Loses = (from, _, _) => from != leader; // so no read is confirmed
+        Assert.Equal(6, CountQueued(keys: 8, isRetried: true));
+        Assert.Equal(12, CountQueued(keys: 1, isRetried: true));
+        Assert.Equal(4, CountQueued(keys: 1, isRetried: false));
+
+        int CountQueued(int keys, bool isRetried) => Enumerable.Range(0, 64).Count(_ =>
+        {
+            var reads = new KeyReads { IsRetried = isRetried };
+            for (int i = 0; i < keys; i++) Add(reads, $"k{i}");
+            return !leader.Replica.ReadAsync(reads, ReadLevel.Linearizable).AsTask().IsCompleted;
+        });
+    }
+
     /// <summary>A command can have 20,000 keys, which are read in groups. The caller needs the values of one group at a time.</summary>
     [Fact]
     public void Values_that_nobody_needs_any_more_keep_no_memory()

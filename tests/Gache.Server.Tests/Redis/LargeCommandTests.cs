@@ -72,5 +72,6 @@ public sealed class LargeCommandTests
     }
 
     /// <summary>Makes room as a client does that finds none, until some other client is slow.</summary>
-    private static Task MakeRoomAsync(PipedServer server) => UntilAsync(() => server.Listener.Clients.MakeRoom(server.Listener.Arriving));
+    private static Task MakeRoomAsync(PipedServer server) =>
+        UntilAsync(() => server.Listener.Clients.MakeRoom(server.Listener.Arriving.Budget));
 }

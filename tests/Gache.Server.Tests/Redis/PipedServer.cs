@@ -23,6 +23,11 @@ internal sealed class PipedServer : IDisposable
     /// <param name="unread">The number of bytes from which on the server waits for the client to read.</param>
     public PipedClient Connect(int unread = 64 * 1024) => new(Listener, unread);
 
+    /// <summary>True while a command waits for the memory of its reply.</summary>
+    public bool IsAReplyWaiting => !Server.Node.Gates.Own.Retries.IsIdle;
+
+    public Task UntilAReplyWaitsAsync() => Polling.UntilAsync(() => IsAReplyWaiting);
+
     public void Dispose() => Listener.Dispose();
 }
 

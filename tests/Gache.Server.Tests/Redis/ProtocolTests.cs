@@ -150,7 +150,6 @@ public sealed class ProtocolTests
     [InlineData(RefusalCode.LeadershipLost, "-ERR outcome unknown: read the key before you retry")]
     [InlineData(RefusalCode.NoLeader, "-CLUSTERDOWN ")]
     [InlineData(RefusalCode.NoQuorum, "-TRYAGAIN ")]
-    [InlineData(RefusalCode.Overloaded, "-TRYAGAIN ")]
     [InlineData(RefusalCode.MemoryFull, "-OOM command not allowed when used memory > 'maxmemory'")]
     [InlineData(RefusalCode.DiskFull, "-MISCONF ")]
     public async Task An_error_says_whether_the_command_may_have_had_an_effect(RefusalCode code, string beginning)

@@ -279,7 +279,7 @@ public sealed class RedisBoundsTests
         var silent = new List<TcpClient>();
         try
         {
-            var beginnings = new List<char>();
+            long mostTaken = 0;
             for (int i = 0; i < 24; i++)
             {
                 silent.Add(new TcpClient());
@@ -287,19 +287,14 @@ public sealed class RedisBoundsTests
                 byte[] first = RespClient.Encode(command);
                 await silent[^1].GetStream().WriteAsync(first, TestContext.Current.CancellationToken);
                 await silent[^1].GetStream().ReadExactlyAsync(first.AsMemory(0, 1), TestContext.Current.CancellationToken);
-                beginnings.Add((char)first[0]);
+                Assert.NotEqual('-', (char)first[0]);
+                mostTaken = Math.Max(mostTaken, node.Host.Settings.Memory.Taken);
             }
 
-            Assert.NotEqual('-', beginnings[0]);
-            Assert.Contains('-', beginnings);
-            string reply = "-TRYAGAIN";
-            for (int tries = 0; tries < 500 && reply.StartsWith("-TRYAGAIN", StringComparison.Ordinal); tries++)
-            {
-                await Task.Delay(20, TestContext.Current.CancellationToken);
-                reply = Short(await client.AskAsync(command));
-            }
-
-            Assert.NotEqual('-', reply[0]);
+            // The replies have more than the budget together. So the last ones have waited until the first clients were disconnected.
+            long limit = node.Host.Settings.RedisBudgetBytes;
+            Assert.InRange(mostTaken, limit / 2, limit + HashBytes);
+            Assert.NotEqual('-', Short(await client.AskAsync(command))[0]);
         }
         finally
         {
@@ -321,17 +316,21 @@ public sealed class RedisBoundsTests
         Primitives.ByteBudget answers = server.Server.Answers;
         answers.Take(answers.LimitBytes - (3 * Half));
         List<PipedClient> clients = [];
-        string reply = "";
-        while (clients.Count < 8 && !reply.StartsWith('-'))
+        Task<string> reply = Task.FromResult("");
+        while (clients.Count < 8 && reply.IsCompleted)
         {
             clients.Add(server.Connect());
             await clients[^1].SendAsync(lines.SelectMany(static line => RespClient.Encode(line.Split(' '))).ToArray());
-            foreach (string _ in lines) reply = await clients[^1].ReadLineAsync();
+            foreach (string _ in lines[1..]) await clients[^1].ReadLineAsync();
+            reply = clients[^1].ReadLineAsync();
+            await Polling.UntilAsync(() => reply.IsCompleted || server.IsAReplyWaiting);
         }
 
-        long takenBytes = answers.Taken;
-        foreach (PipedClient client in clients) await client.DisposeAsync();
-        Assert.StartsWith("-TRYAGAIN", reply, StringComparison.Ordinal);
+        (long takenBytes, bool waits) = (answers.Taken, !reply.IsCompleted);
+        foreach (PipedClient client in clients[..^1]) await client.DisposeAsync();
+        Assert.Equal(lines.Length == 1 ? $"${Half}" : "*1", await reply);
+        await clients[^1].DisposeAsync();
+        Assert.True(waits);
         Assert.InRange(takenBytes, answers.LimitBytes - (2 * Half), answers.LimitBytes + Half);
     }
 

@@ -7,7 +7,7 @@ namespace Gache.Server.Tests.Redis;
 /// <summary>The first word of an error must not lead a client library to a wrong conclusion.</summary>
 public sealed class RepeatTests
 {
-    private static readonly Refusal Full = new(RefusalCode.Overloaded, "full");
+    private static readonly Refusal Full = new(RefusalCode.NoQuorum, "full");
 
     /// <summary>go-redis sends a whole pipeline again if its first reply tells it to repeat.</summary>
     [Theory]
@@ -36,23 +36,6 @@ public sealed class RepeatTests
         Assert.Equal(0, node.Shard.Writes);
     }
 
-    [Theory]
-    [InlineData(":1", "INCR", "n")]
-    [InlineData("-BAD luck", "EVAL", "redis.call('INCR', KEYS[1]) return redis.error_reply('BAD luck')", "1", "n")]
-    public async Task The_first_reply_does_not_tell_to_repeat_if_the_leader_refuses_only_its_command(string reply, params string[] write)
-    {
-        await using TestNode node = await TestNode.StartAsync();
-        using var server = new PipedServer(node);
-        await using PipedClient client = server.Connect();
-        await client.SendAsync(RespClient.Encode("SET", "k", new string('x', 100_000)));
-        Assert.Equal("+OK", await client.ReadAsync());
-        server.Server.Answers.Take(server.Server.Answers.LimitBytes);
-        await client.SendAsync((byte[])[.. RespClient.Encode("GETDEL", "k"), .. RespClient.Encode(write)]);
-        Assert.StartsWith("-NOTAPPLIED TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);
-        Assert.Equal(reply, await client.ReadAsync());
-        Assert.NotNull(node.Shard.Stored("k"u8));
-    }
-
     /// <summary>Clients of a cluster repeat these one by one.</summary>
     [Fact]
     public async Task Later_replies_tell_to_repeat()
@@ -73,21 +56,6 @@ public sealed class RepeatTests
         await client.SendAsync((byte[])[.. Enumerable.Repeat(RespClient.Encode("GET", "bad"), 1 + reads).SelectMany(static one => one),
             .. rest.Select(static one => (byte)one)]);
         Assert.Equal("-NOTAPPLIED TRYAGAIN full", await client.ReadAsync());
-    }
-
-    [Theory]
-    [InlineData(false, "-TRYAGAIN")]
-    [InlineData(true, "-NOTAPPLIED TRYAGAIN")]
-    public async Task A_large_command_that_finds_no_memory_is_to_be_repeated_only_if_nothing_follows(bool isFollowed, string reply)
-    {
-        await using TestNode node = await TestNode.StartAsync();
-        using var server = new PipedServer(node);
-        await using PipedClient client = server.Connect();
-        server.Listener.Arriving.Take(long.MaxValue / 2);
-        byte[] large = RespClient.Encode("SET", "k", new string('x', 100_000));
-        await client.SendAsync(large.AsMemory(0, 1_000));
-        await client.SendAsync((byte[])[.. large[1_000..], .. isFollowed ? RespClient.Encode("INCR", "n") : []]);
-        Assert.StartsWith(reply, await client.ReadAsync(), StringComparison.Ordinal);
     }
 
     /// <summary>phpredis returns false for ERR, and also if another client was first.</summary>

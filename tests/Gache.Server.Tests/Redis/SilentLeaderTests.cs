@@ -63,11 +63,11 @@ public sealed class SilentLeaderTests
         Assert.Equal("\"ba\"", await second.AskLineAsync("GET k"));
     }
 
-    /// <summary>A leader of an earlier version refuses the first call, and sends about a mebibyte in each answer.</summary>
+    /// <summary>A leader below level 3 refuses the first call, and sends about a mebibyte in each answer. No client waits.</summary>
     [Theory]
-    [InlineData(false, 1)]
-    [InlineData(true, 2)]
-    public async Task A_command_whose_values_find_no_memory_stops_reading(bool isOld, int expectedCalls)
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task A_command_whose_values_find_no_memory_stops_reading(bool isOld)
     {
         const int Values = 10;
         using var leader = new MemoryShard { IsOld = isOld };
@@ -81,7 +81,16 @@ public sealed class SilentLeaderTests
         server.Server.Answers.Take(BodyLimits.MaxRedisBytesOfAll - (256 * 1024));
         int before = calls.Count;
         await client.SendAsync(RespClient.Encode(["MGET", .. Enumerable.Repeat("k", Values), "of another slot"]));
-        Assert.StartsWith("-TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);
-        Assert.Equal(before + expectedCalls, calls.Count);
+        if (isOld)
+        {
+            Assert.StartsWith("-TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);
+            Assert.Equal(before + 2, calls.Count);
+            return;
+        }
+
+        await server.UntilAReplyWaitsAsync();
+        Assert.Equal(BodyLimits.MaxRedisBytesOfAll - (256 * 1024), server.Server.Answers.Taken);
+        server.Server.Answers.Return(BodyLimits.MaxRedisBytesOfAll - (256 * 1024));
+        Assert.Equal($"*{Values + 1}", await client.ReadAsync());
     }
 }

@@ -116,6 +116,8 @@ public sealed class SteadyReaderTests
         await client.SendAsync(Enumerable.Repeat(RespClient.Encode("GETEX", "small"), Gets).SelectMany(static one => one).ToArray());
         for (int i = 0; i < Gets; i++) Assert.Equal("$1500", await client.ReadAsync());
         await client.SendAsync(RespClient.Encode(["MGET", .. Enumerable.Repeat("small", Gets)]));
-        Assert.StartsWith("-TRYAGAIN", await client.ReadAsync(), StringComparison.Ordinal);
+        await server.UntilAReplyWaitsAsync();
+        server.Server.Answers.Return(BodyLimits.MaxRedisBytesOfAll);
+        Assert.Equal($"*{Gets}", await client.ReadAsync());
     }
 }

@@ -198,6 +198,7 @@ internal sealed class SimulatedNode : INodeThreads
             MaxValueBytes = RedisProcess.Options.MaxValueBytes,
             UpgradedValueBytes = RedisProcess.Options.MaxValueBytes,
             Memory = new(64 << 20),
+            Turns = world.HasTinyTurns ? Floods.TinyTurns : new(),
             Time = Time,
             LeaderTimeout = Router.LeaderTimeoutFor(world.ReplicaOptions.RequestTimeout),
             Live = world.Starts.SettingsOf(Machine),

@@ -50,6 +50,8 @@ internal static class RedisCounts
     public const string Coups = "leaders deposed with a lease";
     public const string Interruptions = "workers that left or were unblocked";
     public const string SlowReads = "pipelines that were read slowly";
+    public const string Floods = "floods of pipelines";
+    public const string Bystanders = "single commands beside a flood";
     public const string LostLeaders = "lost leaders";
     public const string ThroughFailover = "requests through a failover";
 }

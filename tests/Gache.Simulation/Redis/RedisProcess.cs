@@ -29,6 +29,9 @@ internal sealed class RedisProcess(SimulatedNode node, NodeParts parts)
     public long ReservedBytes =>
         Host.Queued.Taken + Host.Running.Taken + Host.Answers.Taken + Host.Tracking.QueueBudget.Taken + node.Forwarded!.Taken;
 
+    /// <summary>True if a client holds a turn at any shard.</summary>
+    public bool HoldsTurns => parts.Gates.All.Any(static gate => gate.Lanes.Any(static lane => !lane.IsIdle));
+
     /// <summary>Returns true if another process is this one, or if this one includes it when it asks all nodes.</summary>
     public bool Knows(RedisProcess other) =>
         other == this || Host.AllNodes.Others().Any(peer => peer.Node == other.Host.Shard?.Status.Node);

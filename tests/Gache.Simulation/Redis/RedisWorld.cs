@@ -53,6 +53,8 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (world.Has(Features.Search)) workloads.Add(new Searches(this, random.Fork()) { HasLongCuts = plot == RedisPlot.LongCuts });
         if (world.Has(Features.Search) && plot != RedisPlot.LongCuts) workloads.Add(new Balances(this, random.Fork()));
         if (world.Has(Features.Search)) Keys = [.. Keys, "{catalog}", "{06S}"]; // the catalog moves, and so does a copy in slot 0
+        if (plot == RedisPlot.Floods) workloads.Add(new Floods(this, random.Fork()) { IsStrict = true });
+        else if (world.HasTinyTurns && !world.Has(Features.Eviction)) workloads.Add(new Floods(this, random.Fork()));
         if (plot == RedisPlot.Patches) workloads.Add(new DocumentPatches(this, random.Fork()));
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
         if (plot == RedisPlot.Backlog) workloads.Add(new Backlogs(this, random.Fork()));
@@ -101,7 +103,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     public bool TakesLargeCommands => HasLevel(FeatureLevels.Fourth);
 
     /// <summary>True if only the workload disturbs the world.</summary>
-    private bool IsScripted => plot is RedisPlot.LastItems or RedisPlot.Outages or RedisPlot.LongCuts;
+    private bool IsScripted => plot is RedisPlot.LastItems or RedisPlot.Outages or RedisPlot.LongCuts or RedisPlot.Floods;
 
     /// <inheritdoc/>
     public void Begin() => World.Scheduler.After(random.Between(TimeSpan.Zero, MostGap), () =>
@@ -233,6 +235,9 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (World.Machines.Find(static one => one is { IsUp: true, Run.Redis.ReservedBytes: not 0 })?.Run!.Redis is { } leaking)
             World.Fail(new("commands keep memory", $"{leaking.Process.Name} has {leaking.ReservedBytes} bytes reserved"));
 
+        if (World.Machines.Find(static one => one is { IsUp: true, Run.Redis.HoldsTurns: true })?.Run!.Redis is { } holding)
+            World.Fail(new("commands keep a turn", holding.Process.Name));
+
         IsIdle = true;
     }
 }
@@ -272,4 +277,7 @@ internal enum RedisPlot
 
     /// <summary>A member is cut off for so long that it needs a snapshot, and nothing else fails.</summary>
     LongCuts,
+
+    /// <summary>Nothing fails. Deep pipelines overfill the nodes' gates and the leader's queue.</summary>
+    Floods,
 }

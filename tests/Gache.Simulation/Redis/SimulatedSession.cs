@@ -63,6 +63,10 @@ internal sealed class SimulatedSession : IClientConnection
 
     (int Used, int Free) IClientConnection.Arriving => default;
 
+    bool IClientConnection.HasLeft => IsGone || inputEnded.IsCancellationRequested;
+
+    bool IClientConnection.WaitsForMemory => false;
+
     bool IClientConnection.WaitsForClient => false;
 
     /// <inheritdoc/>

@@ -66,7 +66,7 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
         return Math.Max(now, last + 1);
     }
 
-    /// <summary>Runs a try when the node has a place for it. If none is free in time, the try ends with a temporary error.</summary>
+    /// <summary>Runs a try when the node has a place for it. If its shard makes no progress, it ends with a temporary error.</summary>
     /// <param name="own">This node's shard.</param>
     /// <param name="operation">The open operation.</param>
     /// <param name="mayGoOn">Returns false if the try must not be sent again.</param>
@@ -78,15 +78,24 @@ internal sealed class BlockedCalls(CommandRunner runner, Router router, CommandP
     {
         ShardId shard = router.Cluster?.Map.OwnerOf(operation.Slot).Shard ?? default;
         bool hasPlace = await tries.EnterAsync(shard, most, ends).ConfigureAwait(false);
+        while (!hasPlace && !IsCalledOff() && mayGoOn() && HasProgress())
+            hasPlace = await tries.EnterAsync(shard, most, ends).ConfigureAwait(false);
+
         try
         {
-            if (!hasPlace || Array.Exists(ends, static end => end.IsCancellationRequested)) operation.Fail(NoTurn);
+            operation.Deadline?.Start(); // it is not armed, but limits the wait for a stopped or loaded shard
+            if (!hasPlace || IsCalledOff()) operation.Fail(NoTurn);
             else await runner.RunAsync(own, [operation], new(mayGoOn) { Until = late }).ConfigureAwait(false);
+            if (!operation.IsDone && operation.Deadline?.MayStart() is false) operation.FailAsLate(); // a null would say "no items"
         }
         finally
         {
             if (hasPlace) tries.Leave(shard);
         }
+
+        bool IsCalledOff() => Array.Exists(ends, static end => end.IsCancellationRequested);
+
+        bool HasProgress() => operation.Turns?.Gates.HasProgressed(operation.Slot, operation.Command.Row.IsWrite, most / 2) is true;
     }
 
     /// <summary>Waits at the leader, and returns whether the command is woken. If it cannot wait there, it only pauses.</summary>

@@ -53,6 +53,9 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     /// <summary>Called when the connection waits for its client. Its result is disposed when that wait ends.</summary>
     public Func<LoopConnection, IDisposable>? BeginWait { get; set; }
 
+    /// <inheritdoc cref="SocketInput.IsEndComing"/>
+    public bool IsEndComing => input.IsEndComing;
+
     /// <inheritdoc/>
     public PipeReader Input => input;
 

@@ -39,6 +39,9 @@ internal sealed class SocketInput(Socket socket, int bufferBytes) : PipeReader, 
     /// <summary>True if no further byte will come. No read waits then.</summary>
     public bool HasEnded => Volatile.Read(ref hasEnded);
 
+    /// <summary>True if the client has ended its bytes or has gone. The kernel may still have some of them.</summary>
+    public bool IsEndComing => Volatile.Read(ref isEndComing);
+
     private bool HasResult => bytes.Unexamined > 0 || isCancelled || hasEnded;
 
     private Exception? Failure => fault ?? (bytes.Unexamined > 0 || isCancelled ? null : reset);

@@ -1,0 +1,45 @@
+using System.Diagnostics.CodeAnalysis;
+using System.Runtime.InteropServices;
+using Gache.Commands;
+using Gache.Node.Commands.Admission;
+using Gache.Replication.Reads;
+using Gache.Store;
+
+namespace Gache.Redis.Sessions;
+
+/// <summary>Chooses the commands of a session's next turn at this node's shard. The runner takes all other turns.</summary>
+internal static class NextTurn
+{
+    /// <summary>Returns true if the next command goes to this node's shard at once.</summary>
+    /// <param name="session">The session.</param>
+    /// <param name="row">The row of its next command; null if there is none.</param>
+    /// <param name="hasScript">True if the session has looked for the command's script.</param>
+    public static bool IsAtOwnShard(RedisSession session, [NotNullWhen(true)] RedisCommand? row, bool hasScript)
+    {
+        if (row is not { IsOnKeys: true, Blocking: null } || session.Queue is not null) return false;
+        if (row.Script == ScriptArgument.Function && !hasScript) return false;
+        if (session.Host.Router.Cluster is null) return true;
+        RespArgs args = session.Arrived[session.Next];
+        ShardGates gates = session.Turns.Gates;
+        return row.Takes(args.Count) && row.Keys.In(args) is { Count: > 0 } keys
+            && gates.Of(Databases.SlotOf(session.Database, args[keys.First])) == gates.Own;
+    }
+
+    /// <summary>Returns the size of the turn that begins with the next command, and the index at which it ends.</summary>
+    public static TurnSize Measure(RedisSession session, RedisCommand first, out int end)
+    {
+        bool isStale = session.IsReadOnly && !first.IsWrite
+            && session.Host.Shard is { } own && session.LevelOfReads(own) == ReadLevel.Stale;
+        var size = new TurnSize(isStale ? session.Turns.Gates.OfStaleReads : session.Turns.Gates.Own, first.IsWrite);
+        ReadOnlySpan<RespArgs> arrived = CollectionsMarshal.AsSpan(session.Arrived);
+        (RedisCommand? row, CommandCosts costs) = (first, session.Turns.Costs);
+        for (end = session.Next; end < arrived.Length && !size.IsFull; end++)
+        {
+            if (end > session.Next && !arrived[end].Span(0).SequenceEqual(arrived[end - 1].Span(0))) row = session.RowAt(end);
+            if (row is { IsOnKeys: false }) break;
+            if (row is not null) costs.AddTo(ref size, row, arrived[end]);
+        }
+
+        return size;
+    }
+}
