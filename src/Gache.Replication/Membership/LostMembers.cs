@@ -12,7 +12,8 @@ namespace Gache.Replication.Membership;
 /// <param name="transport">Sends the notices.</param>
 /// <param name="identity">This node.</param>
 /// <param name="pace">Says when notices are due.</param>
-/// <param name="connect">Connects to a node that must be told something.</param>
+/// <param name="connect">Updates the nodes that the transport dials. A node is dialled only while it must be told something: a new
+/// cluster at its address waits as long as the dials go on.</param>
 internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdentity identity, NoticePace pace, Action connect)
 {
     private const long NoticeForTicks = 6_000; // how long a removed member is told that it was removed
@@ -40,9 +41,11 @@ internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdent
     /// <summary>Forgets all, because another leader decides, or because this node begins to lead.</summary>
     public void Clear()
     {
+        if (lost.Count == 0 && removed.Count == 0) return;
         lost.Clear();
         declared.Clear();
         removed.Clear();
+        connect();
     }
 
     /// <summary>Returns true if a message may reach the core (P7).</summary>
@@ -145,6 +148,7 @@ internal sealed class LostMembers(RaftCore core, ITransport transport, PeerIdent
                 lost.Remove(member);
                 declared.Remove(member);
                 removed.Remove(member);
+                connect();
                 continue;
             }
 

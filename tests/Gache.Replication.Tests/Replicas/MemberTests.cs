@@ -67,6 +67,25 @@ public sealed class MemberTests
         room.Write("goes on");
     }
 
+    /// <summary>A new cluster at that member's address waits while the dials go on.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void Nobody_dials_a_removed_member_after_its_notices_have_ended(bool leaderChanges)
+    {
+        using Room room = Room.OfVoters(3);
+        Seat leader = room.Leader, gone = Followers(room)[0];
+        gone.Kill();
+        Assert.True(room.Answered(leader.Replica.RemoveMemberAsync(gone.Node)).IsDone);
+        Assert.True(DialsIt(leader));
+
+        if (leaderChanges) Assert.True(room.Answered(leader.Replica.TransferLeadershipAsync()).IsDone);
+
+        room.Until("nobody dials it", () => !room.Seats.Exists(DialsIt), withinTicks: leaderChanges ? ElectionTicks : 6_500);
+
+        bool DialsIt(Seat seat) => seat.Dials.Any(peer => peer.RaftAddress == gone.RaftAddress);
+    }
+
     /// <summary>An old copy runs beside the shard. It has the shard's id and a term of its own.</summary>
     [Fact]
     public void No_node_ends_or_sets_data_aside_because_a_non_member_says_so()
