@@ -22,6 +22,7 @@ public sealed class SlowReadersTests : IDisposable
     private readonly KeptLog log = new();
     private readonly SlowClients clients;
     private readonly ClientSweep sweep;
+    private readonly List<IDisposable> attached = [];
     private volatile bool isShort;
 
     public SlowReadersTests()
@@ -34,6 +35,7 @@ public sealed class SlowReadersTests : IDisposable
 
     public void Dispose()
     {
+        foreach (IDisposable one in attached) one.Dispose();
         transport.Dispose();
         log.Dispose();
     }
@@ -93,6 +95,61 @@ public sealed class SlowReadersTests : IDisposable
         toFull.Abort();
     }
 
+    [Fact]
+    public async Task A_client_whose_machine_is_gone_is_disconnected_although_its_buffer_has_space()
+    {
+        await using TestNode node = await TestNode.StartAsync();
+        node.Host.Parts.Connections.Sweep = new ClientSweep(clients, clock, static _ => false) { LongestSilence = TimeSpan.FromSeconds(1) };
+        using var client = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await client.ConnectAsync(node.EndPoint, Cancel);
+        DropAllPackets(client);
+
+        await client.SendAsync("PING\r\n"u8.ToArray(), Cancel);
+
+        await Polling.UntilAsync(() => log.Of(Disconnected).Length > 0);
+        Assert.Contains("its machine", Assert.Single(log.Of(Disconnected)), StringComparison.Ordinal);
+    }
+
+    [Fact]
+    public async Task An_idle_client_outlasts_the_limit_of_silence()
+    {
+        using var idle = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await using LoopConnection connection = await ConnectAsync(idle, new IPEndPoint(IPAddress.Loopback, 0));
+        using IDisposable polled = sweep.Add(connection, TimeSpan.Zero);
+        DropAllPackets(idle);
+        connection.Socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveInterval, 1);
+        connection.Socket.SetSocketOption(SocketOptionLevel.Tcp, SocketOptionName.TcpKeepAliveTime, 1);
+
+        await Polling.UntilAsync(() => TcpState.Of(connection.Socket) is null or { Probes: > 3 });
+
+        Assert.Empty(log.Of(Disconnected));
+    }
+
+    /// <summary>The kernel's own pause takes minutes to grow, so the test reads the limit.</summary>
+    [Fact]
+    public async Task A_client_that_reads_nothing_gets_three_probes_within_the_limit_of_a_stream()
+    {
+        const int RtoMax = 44;
+        using var full = new Socket(SocketType.Stream, ProtocolType.Tcp);
+        await using LoopConnection connection = await ConnectAsync(full, new IPEndPoint(IPAddress.Loopback, 0));
+        connection.Output.Write(new byte[16 << 20]);
+        await connection.Output.CompleteAsync();
+        await Polling.UntilAsync(() => TcpState.Of(connection.Socket) is { IsReceiverFull: true });
+
+        if (Environment.OSVersion.Version >= new Version(6, 15))
+            await Polling.UntilAsync(() => 3 * LongestPause() < ClientSweep.LongestSilenceOfStream);
+
+        Assert.False(connection.ConnectionClosed.IsCancellationRequested);
+        connection.Abort();
+
+        TimeSpan LongestPause()
+        {
+            byte[] milliseconds = new byte[sizeof(int)];
+            connection.Socket.GetRawSocketOption((int)SocketOptionLevel.Tcp, RtoMax, milliseconds);
+            return TimeSpan.FromMilliseconds(BitConverter.ToInt32(milliseconds));
+        }
+    }
+
     [Theory]
     [InlineData("disk space")]
     [InlineData("memory")]
@@ -102,7 +159,6 @@ public sealed class SlowReadersTests : IDisposable
         using var client = new Socket(SocketType.Stream, ProtocolType.Tcp);
         await using LoopConnection connection = await ConnectAsync(client, new IPEndPoint(IPAddress.Loopback, 0));
         var aborted = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
-        using IDisposable polled = sweep.Add(connection, ClientSweep.LongestSilence);
         using IDisposable backup = clients.Begin(aborted.SetResult, socket: null, resource => resource == held);
         clock.Pass(held.LongestStandstill);
         int polls = clock.Timers;
@@ -175,7 +231,7 @@ public sealed class SlowReadersTests : IDisposable
         await using IConnectionListener listener = await transport.BindAsync(address, Cancel);
         await client.ConnectAsync(listener.EndPoint, Cancel);
         var connection = (LoopConnection)(await listener.AcceptAsync(Cancel))!;
-        sweep.Attach(connection);
+        attached.Add(sweep.Attach(connection));
         return connection;
     }
 

@@ -85,9 +85,10 @@ internal static class ApiListeners
             listen.Protocols = HttpProtocols.Http1; // clients use HTTP/2 only over TLS, and its many requests on one connection would evade the limits
             listen.Use(next => async connection =>
             {
+                using IDisposable? polled = connection is LoopConnection own ? clients.Sweep?.Attach(own) : null;
+
                 // An idle Redis client outlasts a short outage of the network. A loop's sockets inherit this from their listener.
-                if (connection is LoopConnection own) clients.Sweep?.Attach(own);
-                else Keepalive.Set(connection, Keepalive.ManyProbes);
+                if (connection is not LoopConnection) Keepalive.Set(connection, Keepalive.ManyProbes);
                 counters.ConnectionOpened();
                 try
                 {

@@ -14,6 +14,10 @@ internal static class Keepalive
     /// <summary>Ends a connection after 259 s of silence. Linux allows no more.</summary>
     public const int ManyProbes = 127;
 
+    /// <summary>Linux's own longest pause between two retransmissions, or two probes to a full receiver.</summary>
+    public static readonly TimeSpan DefaultLongestPause = TimeSpan.FromMinutes(2);
+
+    private const int RtoMaxOption = 44; // linux/tcp.h, TCP_RTO_MAX_MS
     private const int AfterSeconds = 5;
     private const int EverySeconds = 2;
 
@@ -39,6 +43,19 @@ internal static class Keepalive
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             // The connection is closed already.
+        }
+    }
+
+    /// <summary>Sets the longest pause between two retransmissions or probes to a full receiver. Does nothing before Linux 6.15.</summary>
+    public static void SetLongestPause(Socket socket, TimeSpan pause)
+    {
+        try
+        {
+            socket.SetRawSocketOption((int)SocketOptionLevel.Tcp, RtoMaxOption, BitConverter.GetBytes((int)pause.TotalMilliseconds));
+        }
+        catch (Exception e) when (e is SocketException or ObjectDisposedException)
+        {
+            // The kernel lacks the option, or the connection is closed already.
         }
     }
 }

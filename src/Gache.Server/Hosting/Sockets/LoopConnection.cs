@@ -26,6 +26,7 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     private readonly Task ended;
     private SocketLoop loop;
     private Exception? closedBecause;
+    private bool hasShortPause;
 
     /// <summary>Begins to receive and send.</summary>
     /// <param name="id">The name of the connection in logs.</param>
@@ -104,6 +105,17 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         if ((events & (SocketEvents.Writable | SocketEvents.Ended)) != 0) output.Continue();
     }
 
+    /// <summary>Limits the kernel's pause between two probes to a full receiver, until this node closes the connection.</summary>
+    public void LimitProbePause(TimeSpan pause)
+    {
+        lock (gate)
+        {
+            if (hasShortPause || closedBecause is not null) return;
+            hasShortPause = true;
+            Keepalive.SetLongestPause(Socket, pause);
+        }
+    }
+
     /// <summary>Ends the sending side, and drops the client's bytes until it closes, too. No other read may be under way.</summary>
     /// <remarks>The kernel resets a socket that is closed with unread bytes. That destroys the replies that are on their way.</remarks>
     public async Task LingerAsync()
@@ -171,7 +183,14 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
         output.SendFlushed(); // it may tell the client why
         Exception reason = fault ?? new ConnectionAbortedException("this node has closed the connection");
         if (Interlocked.CompareExchange(ref closedBecause, reason, null) is not null) return;
-        lock (gate) loop.Remove(file);
+        lock (gate)
+        {
+            loop.Remove(file);
+
+            // The kernel drops the last bytes of a closed socket once its pause has grown to the limit. A slow reader needs more time.
+            if (hasShortPause) Keepalive.SetLongestPause(Socket, Keepalive.DefaultLongestPause);
+        }
+
         try
         {
             if (fault is not null) Socket.LingerState = new LingerOption(enable: true, seconds: 0);

@@ -16,30 +16,46 @@ internal readonly record struct TcpState(int Retransmits, int Probes, TimeSpan S
     private const int TcpInfo = 11;
     private const int RetransmitsAt = 2;
     private const int ProbesAt = 3;
+    private const int UnacknowledgedAt = 24;
     private const int LastDataSentAt = 44;
     private const int LastAckReceivedAt = 56;
+    private const int NotSentAt = 144;
 
-    /// <summary>Probes to a full receiver are up to two minutes apart. So one lost packet must not count as silence.</summary>
+    /// <summary>Probes to a full receiver may be two minutes apart. So one lost packet must not count as silence.</summary>
     private const int LeastUnanswered = 3;
 
     /// <summary>True while the other machine owes the answer to a probe or to repeated data.</summary>
     public bool IsUnanswered => Retransmits > 0 || Probes > 0;
 
+    /// <summary>True while sent data waits for its acknowledgement.</summary>
+    public bool HasDataInFlight { get; private init; }
+
+    /// <summary>True while the kernel holds data that it has not sent yet.</summary>
+    public bool HasUnsentData { get; private init; }
+
+    /// <summary>True while the receiver has no space for the data that waits.</summary>
+    public bool IsReceiverFull => HasUnsentData && !HasDataInFlight;
+
     /// <summary>Returns the state of a socket. Returns null if it is closed or not of TCP, and on other systems than Linux.</summary>
     public static TcpState? Of(Socket? socket)
     {
         if (!OperatingSystem.IsLinux() || socket is null || socket.AddressFamily == AddressFamily.Unix) return null;
-        Span<byte> info = stackalloc byte[LastAckReceivedAt + sizeof(uint)];
+        Span<byte> info = stackalloc byte[NotSentAt + sizeof(uint)];
+        info.Clear(); // an old kernel fills only the start
         try
         {
-            if (socket.GetRawSocketOption(TcpLevel, TcpInfo, info) < info.Length) return null;
+            if (socket.GetRawSocketOption(TcpLevel, TcpInfo, info) < LastAckReceivedAt + sizeof(uint)) return null;
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
             return null; // the connection is closed, and its reader learns that
         }
 
-        return new TcpState(info[RetransmitsAt], info[ProbesAt], TimeAt(info[LastDataSentAt..]), TimeAt(info[LastAckReceivedAt..]));
+        return new TcpState(info[RetransmitsAt], info[ProbesAt], TimeAt(info[LastDataSentAt..]), TimeAt(info[LastAckReceivedAt..]))
+        {
+            HasDataInFlight = MemoryMarshal.Read<uint>(info[UnacknowledgedAt..]) > 0,
+            HasUnsentData = MemoryMarshal.Read<uint>(info[NotSentAt..]) > 0,
+        };
 
         static TimeSpan TimeAt(ReadOnlySpan<byte> field) => TimeSpan.FromMilliseconds(MemoryMarshal.Read<uint>(field));
     }
@@ -60,5 +76,7 @@ internal readonly record struct TcpState(int Retransmits, int Probes, TimeSpan S
     }
 
     /// <summary>Returns true if the other machine has answered nothing for this long, although it was asked several times.</summary>
-    public bool IsSilentFor(TimeSpan time) => SinceAcknowledged >= time && Math.Max(Retransmits, Probes) >= LeastUnanswered;
+    /// <remarks>Returns false if no data waits for that machine. <see cref="Keepalive"/> ends an idle connection.</remarks>
+    public bool IsSilentFor(TimeSpan time) =>
+        (HasDataInFlight || HasUnsentData) && SinceAcknowledged >= time && Math.Max(Retransmits, Probes) >= LeastUnanswered;
 }
