@@ -46,7 +46,7 @@ internal sealed class Silences(RaftCore core)
         long passed = Math.Min(tick - countedTick, 2 * core.MaxElectionTicks); // if this process stood still, it knows nothing of that time
         countedTick = tick;
         if (core.Role == Role.Leader) latest = (core.Term, TakeAttendance());
-        if (!core.IsLeaderHeard || Attendance.ConfigurationIndex != core.ConfigurationIndex) return;
+        if (!core.IsLeaderHeard || !IsOwnConfiguration(Attendance.ConfigurationIndex)) return;
         ulong heard = Attendance.Heard;
         foreach (Member member in core.Configuration.Members)
         {
@@ -55,6 +55,11 @@ internal sealed class Silences(RaftCore core)
             heard >>= 1;
         }
     }
+
+    /// <summary>Returns true if the configuration that the leader has at this index is this member's.</summary>
+    /// <remarks>After a start from a snapshot, a member knows only the snapshot's index. So the two indexes may differ.</remarks>
+    private bool IsOwnConfiguration(ulong index) => index == core.ConfigurationIndex
+        || (index > core.ConfigurationIndex ? index <= core.CommitIndex : index != 0 && core.ConfigurationIndex <= core.SnapshotIndex);
 
     private Attendance TakeAttendance()
     {

@@ -19,6 +19,33 @@ public sealed class MissingMemberTests
         Assert.DoesNotContain(followers[1].Replica.Status.Members, one => one.IsReachable is false);
     }
 
+    /// <summary>A member that starts from a snapshot takes the snapshot's index for that of its configuration.</summary>
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void A_follower_knows_of_a_dead_member_after_a_start_from_a_snapshot(bool isLeaderRestarted)
+    {
+        using Room room = Room.OfVoters(3);
+        foreach (Seat seat in room.Seats) room.WriteUntilSnapshotAt(seat, room.Leader.Core.ConfigurationIndex + 1);
+        Seat restarted = room.Seats.First(seat => !seat.Leads);
+        restarted.Kill();
+        restarted.Start();
+        room.Tick(100);
+        while (isLeaderRestarted && !restarted.Leads)
+        {
+            Seat leader = room.Leader;
+            room.Loses = (from, to, _) => from == leader || to == leader;
+            room.Tick(300);
+            room.Loses = static (_, _, _) => false;
+            room.Tick(300);
+        }
+
+        Seat[] followers = [.. room.Seats.Where(seat => !seat.Leads).OrderBy(seat => seat == restarted)];
+        followers[0].Kill();
+        room.Tick(300);
+        Assert.Equal(followers[0].Node, Assert.Single(followers[1].Replica.Status.Members, one => one.IsReachable is false).Node);
+    }
+
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
