@@ -1,5 +1,8 @@
+using System.Globalization;
 using Gache.EndToEnd.Harness;
+using Gache.Node.Commands.Admission;
 using Gache.Primitives;
+using Gache.Tests;
 using Xunit;
 using static Gache.Server.Tests.Polling;
 
@@ -9,6 +12,7 @@ namespace Gache.Server.Tests.Redis;
 public sealed class MemoryWaitTests
 {
     private static readonly string Value = new('x', 1_000_000);
+    private static readonly TimeSpan Deadline = TimeSpan.FromSeconds(1.5);
 
     /// <summary>An <c>MSET</c> shows its size only value by value, so all that hold memory need more.</summary>
     [Theory]
@@ -56,6 +60,41 @@ public sealed class MemoryWaitTests
         await client.SendAsync(RespClient.Encode("SET", "k", Value));
         Assert.Equal("+OK", await client.ReadAsync());
     }
+
+    /// <summary>A close arrives only with the last bytes of such an upload. Its client may have written a newer value by then.</summary>
+    [Fact]
+    public Task Uploads_whose_clients_have_left_during_a_long_wait_do_not_run() => StallMeter.RoundAsync(Deadline / 2, async () =>
+    {
+        await using TestNode node = await TestNode.StartAsync(usual => TestNode.WithMemory(6)(usual) with { RedisTimeout = Deadline });
+        var disk = new TaskCompletionSource(TaskCreationOptions.RunContinuationsAsynchronously);
+        node.Shard.WriteGate = disk.Task;
+        ShardGate gate = node.Host.Parts.Gates.Own;
+        await using var progress = new Timer(_ => gate.NoteProgress(isWrite: true, Environment.TickCount64), null, 0, 20);
+        using RespClient observer = await RespClient.OpenAsync(node.EndPoint);
+        RespClient[] holders = await Task.WhenAll(Enumerable.Range(0, 8).Select(_ => RespClient.OpenAsync(node.EndPoint)));
+        Task held = Task.WhenAll(holders.Select(static async one => await one.SendAsync(RespClient.Encode("SET", "held", Value))));
+        await UntilAsync(async () => await WaitingAsync() > 0);
+        for (int i = 0; i < 20; i++)
+        {
+            using RespClient leaving = await RespClient.OpenAsync(node.EndPoint);
+            await leaving.SendAsync(RespClient.Encode("SET", "old", Value[..500_000]));
+            leaving.EndSending();
+        }
+
+        await UntilAsync(async () => await WaitingAsync() > 20);
+        await Task.Delay(2 * Deadline, TestContext.Current.CancellationToken);
+        disk.SetResult();
+        await held;
+        foreach (RespClient one in holders) Assert.Equal("OK", await one.ReadAsync());
+        await UntilAsync(async () => (await observer.AskLineAsync("CLIENT LIST")).Count('\n') <= holders.Length + 1);
+        Assert.Equal(":0", await observer.AskLineAsync("EXISTS old"));
+        foreach (RespClient one in holders) one.Dispose();
+
+        async Task<int> WaitingAsync() => int.Parse(
+            (await node.AskAsync("GET", "/metrics")).Text.Split('\n')
+                .First(static line => line.StartsWith("gache_redis_waiting_clients", StringComparison.Ordinal)).Split(' ')[^1],
+            CultureInfo.InvariantCulture);
+    });
 
     /// <summary>Each stalled upload that gets memory is found only after two seconds.</summary>
     [Fact]

@@ -55,7 +55,8 @@ internal sealed class LoopConnection : DefaultConnectionContext, IConnectionSock
     public Func<LoopConnection, IDisposable>? BeginWait { get; set; }
 
     /// <inheritdoc cref="SocketInput.IsEndComing"/>
-    public bool IsEndComing => input.IsEndComing;
+    /// <remarks>The end may have come with the bytes that were just read, and before its event. So this also asks the kernel.</remarks>
+    public bool IsEndComing => input.IsEndComing || TcpState.Of(Socket) is { IsClosing: true };
 
     /// <inheritdoc/>
     public PipeReader Input => input;

@@ -14,6 +14,8 @@ internal readonly record struct TcpState(int Retransmits, int Probes, TimeSpan S
     // From Linux's struct tcp_info. .NET has no names for these.
     private const int TcpLevel = 6;
     private const int TcpInfo = 11;
+    private const int StateAt = 0;
+    private const int Established = 1;
     private const int RetransmitsAt = 2;
     private const int ProbesAt = 3;
     private const int UnacknowledgedAt = 24;
@@ -26,6 +28,9 @@ internal readonly record struct TcpState(int Retransmits, int Probes, TimeSpan S
 
     /// <summary>True while the other machine owes the answer to a probe or to repeated data.</summary>
     public bool IsUnanswered => Retransmits > 0 || Probes > 0;
+
+    /// <summary>True if the connection is closing, although bytes before the close may still be unread.</summary>
+    public bool IsClosing { get; private init; }
 
     /// <summary>True while sent data waits for its acknowledgement.</summary>
     public bool HasDataInFlight { get; private init; }
@@ -53,6 +58,7 @@ internal readonly record struct TcpState(int Retransmits, int Probes, TimeSpan S
 
         return new TcpState(info[RetransmitsAt], info[ProbesAt], TimeAt(info[LastDataSentAt..]), TimeAt(info[LastAckReceivedAt..]))
         {
+            IsClosing = info[StateAt] != Established,
             HasDataInFlight = MemoryMarshal.Read<uint>(info[UnacknowledgedAt..]) > 0,
             HasUnsentData = MemoryMarshal.Read<uint>(info[NotSentAt..]) > 0,
         };
