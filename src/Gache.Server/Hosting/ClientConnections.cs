@@ -40,7 +40,8 @@ internal sealed partial class ClientConnections : IDisposable
     private static readonly TimeSpan LongestAdmission = TimeSpan.FromMilliseconds(200);
 
     /// <summary>How long new clients may wait like that in a row. Health checks stand behind them.</summary>
-    private static readonly TimeSpan LongestTurnover = TimeSpan.FromSeconds(1);
+    /// <remarks>The received commands of the leaving clients may run for four seconds.</remarks>
+    private static readonly TimeSpan LongestTurnover = TimeSpan.FromSeconds(5);
 
     private static readonly TimeSpan AdmissionPollInterval = TimeSpan.FromMilliseconds(1);
 
@@ -179,6 +180,7 @@ internal sealed partial class ClientConnections : IDisposable
             isAdmitted = TryAdmit();
         }
 
+        if (!isAdmitted) fullSince = 0; // nobody is leaving, so the next clients need not wait
         lastFull = Stopwatch.GetTimestamp();
         return isAdmitted;
     }
