@@ -82,7 +82,7 @@ public sealed class MemoryWaitTests
         }
 
         await UntilAsync(async () => await WaitingAsync() > 20);
-        await Task.Delay(2 * Deadline, TestContext.Current.CancellationToken);
+        await Task.Delay(2 * Deadline, TestContext.Current.CancellationToken); // the length of the wait is what is tested
         disk.SetResult();
         await held;
         foreach (RespClient one in holders) Assert.Equal("OK", await one.ReadAsync());
