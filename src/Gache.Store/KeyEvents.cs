@@ -59,3 +59,23 @@ public static class KeyEventSets
     public static bool AreOn(this KeyEvents events) =>
         (events & Channels) != 0 && (events & ~(Channels | KeyEvents.Misses)) != 0;
 }
+
+/// <summary>Reads and writes <see cref="KeyEvents"/> as the letters that Redis has for them.</summary>
+public static class KeyEventLetters
+{
+    private const string Classes = "g$lshzxetd";
+    private const string Letters = Classes + "nKEm"; // one for each bit of KeyEvents
+
+    /// <summary>Reads the letters of <c>notify-keyspace-events</c>. Returns null if one is unknown.</summary>
+    public static KeyEvents? Parse(string letters)
+    {
+        letters = letters.Replace("A", Classes, StringComparison.Ordinal);
+        return letters.All(Letters.Contains)
+            ? (KeyEvents)letters.Aggregate(0, static (all, letter) => all | (1 << Letters.IndexOf(letter, StringComparison.Ordinal)))
+            : null;
+    }
+
+    /// <summary>Returns the letters, in the order in which Redis shows them.</summary>
+    public static string Of(KeyEvents events) =>
+        string.Concat(Letters.Where((_, bit) => ((int)events & (1 << bit)) != 0)).Replace(Classes, "A", StringComparison.Ordinal);
+}

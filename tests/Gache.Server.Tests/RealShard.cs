@@ -1,4 +1,5 @@
 using System.Text;
+using Gache.Commands.Indexes;
 using Gache.Log;
 using Gache.Node.Clients;
 using Gache.Node.Life;
@@ -41,6 +42,7 @@ internal sealed class RealShard : IAsyncDisposable
             Transport = static (_, _) => new NoPeers(),
             JoinClient = null!,
             Loggers = NullLoggerFactory.Instance,
+            AttachIndexes = new IndexOptions().AttachTo,
         });
         Node.Start();
         ticker = new Timer(_ => Node.Replica?.Tick(), null, TimeSpan.Zero, ReplicaOptions.Tick);

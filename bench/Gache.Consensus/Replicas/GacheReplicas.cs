@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
+using Gache.Commands.Indexes;
 using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Replication;
@@ -42,6 +43,7 @@ internal sealed class GacheReplicas : IReplicas
                 },
                 JoinClient = joins,
                 Loggers = NullLoggerFactory.Instance,
+                AttachIndexes = new IndexOptions().AttachTo,
             }));
             nodes[number].Start();
             await UntilAsync(() => nodes[number].Status.MayServe).ConfigureAwait(false);

@@ -1,5 +1,6 @@
 using Gache.Cli.Backups.Restores;
 using Gache.Log.Files;
+using Gache.Node.Access;
 using Gache.Node.Life;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;
@@ -55,6 +56,7 @@ internal static class RestoreRun
         var restore = new ClusterRestore(shards, TimeProvider.System.GetUtcNow(), Random.Shared)
         {
             CarryAccess = users.Carry,
+            AccessCloses = AccessDocument.Closes,
             CountsDowntime = countsDowntime,
             Scratch = new ScratchSpace(RealFileSystem.Instance, root) { ResultBytes = stream.CanSeek ? stream.Length / shards : 0 },
         };

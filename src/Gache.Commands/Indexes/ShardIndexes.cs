@@ -23,6 +23,9 @@ public sealed record IndexOptions
 
     /// <summary>Gets the exception of a bug for which an index was given up.</summary>
     public Action<Exception> Failed { get; init; } = static _ => { };
+
+    /// <summary>Gives a store its indexes with these limits, and reports their bugs to <paramref name="failed"/>.</summary>
+    public void AttachTo(KeyValueStore store, Action<Exception> failed) => ShardIndexes.AttachTo(store, this with { Failed = failed });
 }
 
 /// <summary>Derives the search indexes of one replica from its store. See DESIGN.md.</summary>

@@ -10,7 +10,7 @@ namespace Gache.Node.Access;
 internal sealed partial class SavedAccess(DataFolder folder, ILogger log) : ISavedAccess
 {
     /// <summary>The name of the file.</summary>
-    public const string Name = "access";
+    public const string Name = DataFolder.AccessName;
 
     private bool isFailing; // retries add no lines to the log
 

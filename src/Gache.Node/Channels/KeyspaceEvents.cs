@@ -6,25 +6,9 @@ using Gache.Store.Changes;
 
 namespace Gache.Node.Channels;
 
-/// <summary>The forms that keyspace notifications have in Redis: the letters of their setting, and their messages.</summary>
+/// <summary>The messages of keyspace notifications, in the form that they have in Redis.</summary>
 internal static class KeyspaceEvents
 {
-    private const string Classes = "g$lshzxetd";
-    private const string Letters = Classes + "nKEm"; // one for each bit of KeyEvents
-
-    /// <summary>Reads the letters of <c>notify-keyspace-events</c>. Returns null if one is unknown.</summary>
-    public static KeyEvents? Parse(string letters)
-    {
-        letters = letters.Replace("A", Classes, StringComparison.Ordinal);
-        return letters.All(Letters.Contains)
-            ? (KeyEvents)letters.Aggregate(0, static (all, letter) => all | (1 << Letters.IndexOf(letter, StringComparison.Ordinal)))
-            : null;
-    }
-
-    /// <summary>Returns the letters, in the order in which Redis shows them.</summary>
-    public static string LettersOf(KeyEvents events) =>
-        string.Concat(Letters.Where((_, bit) => ((int)events & (1 << bit)) != 0)).Replace(Classes, "A", StringComparison.Ordinal);
-
     /// <summary>Returns true if notifications can reach a topic.</summary>
     public static bool MayReach(byte[] topic)
     {

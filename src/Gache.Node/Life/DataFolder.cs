@@ -40,6 +40,9 @@ public sealed class DataFolder
 
     private const string SumWord = "sum "; // starts the last line of a small file
 
+    /// <summary>The name of the file with the node's copy of the permissions.</summary>
+    internal const string AccessName = "access";
+
     /// <summary>The first line of each small file.</summary>
     internal const string Format = "gache 1";
 

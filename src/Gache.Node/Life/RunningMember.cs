@@ -1,4 +1,3 @@
-using Gache.Commands.Indexes;
 using Gache.Log.Files;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;
@@ -35,7 +34,7 @@ internal sealed class RunningMember : IDisposable
         start.Core.RememberCommitted(committed, committedTerm);
         if (recoveries.ReadConflict(node) is { } conflict) start.Core.RememberConflict(conflict.Leader, conflict.Index);
         if (start.Recovered.Cut is { } cut) logger.TailCut(cut.File, cut.Offset, cut.Bytes);
-        ShardIndexes.AttachTo(start.Store, options.Indexes with { Failed = logger.IndexFailed });
+        options.AttachIndexes(start.Store, logger.IndexFailed);
         Threads = options.Threads.CreateForMember(Who, start, options);
         Replica = new Replica(new ReplicaParts
         {

@@ -1,4 +1,3 @@
-using Gache.Commands.Indexes;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Life.Bootstrap;
@@ -9,6 +8,7 @@ using Gache.Replication.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Replication.Node.Recovery;
 using Gache.Replication.Transport;
+using Gache.Store;
 using Gache.Store.Commands;
 using Gache.Store.Slots;
 using Microsoft.Extensions.Logging;
@@ -157,8 +157,8 @@ public sealed record ShardNodeOptions
     /// <summary>See <see cref="ReplicaParts.Changed"/>.</summary>
     public Action Changed { get; init; } = static () => { };
 
-    /// <summary>The limits of the search indexes.</summary>
-    public IndexOptions Indexes { get; init; } = new();
+    /// <summary>Gives a loaded store its search indexes. The second argument logs a bug for which an index was given up.</summary>
+    public Action<KeyValueStore, Action<Exception>> AttachIndexes { get; init; } = static (_, _) => { };
 
     /// <summary>The limits and times of the replica.</summary>
     public ReplicaOptions Replica { get; init; } = new();

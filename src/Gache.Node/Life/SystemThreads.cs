@@ -1,6 +1,5 @@
 using Gache.Cluster;
 using Gache.Log;
-using Gache.Node.Requests;
 using Gache.Replication;
 using Gache.Replication.Node;
 using Gache.Replication.Proposals;
@@ -17,7 +16,7 @@ internal sealed class SystemThreads : INodeThreads
     public TaskScheduler Scheduler => TaskScheduler.Default;
 
     /// <inheritdoc/>
-    public void Run(Action work) => Router.ToThreadPool(work);
+    public void Run(Action work) => ThreadPool.UnsafeQueueUserWorkItem(static run => run(), work, preferLocal: false);
 
     /// <inheritdoc/>
     public IDisposable StartClusterTicks(string name, Action<int> tick, Func<int> quiet, out Action hurry)

@@ -1,6 +1,5 @@
 using System.Globalization;
 using System.Text;
-using Gache.Node.Channels;
 using Gache.Primitives;
 using Gache.Replication.Transport;
 using Gache.Store;
@@ -58,7 +57,7 @@ internal static class OptionTexts
         string text = option.Id switch
         {
             SettingId.EvictOption when values.Evict is null => "not set",
-            SettingId.NotifyOption => values.Events.AreOn() ? KeyspaceEvents.LettersOf(values.Events) : "off",
+            SettingId.NotifyOption => values.Events.AreOn() ? KeyEventLetters.Of(values.Events) : "off",
             _ => option.Write(values),
         };
         yield return (option.Name, text);

@@ -1,6 +1,6 @@
 using System.Globalization;
-using Gache.Node.Channels;
 using Gache.Primitives;
+using Gache.Store;
 using Gache.Store.Eviction;
 using Gache.Store.Settings;
 
@@ -27,7 +27,7 @@ internal static class SettingTable
         new(SettingId.SubscriberBuffer, ["client-output-buffer-limit"],
             values => $"normal 0 0 0 slave 0 0 0 pubsub {values.SubscriberBuffer}", ParseBuffers)
         { FileNames = [] },
-        new(SettingId.Events, ["notify-keyspace-events"], values => KeyspaceEvents.LettersOf(values.Events), ParseEvents),
+        new(SettingId.Events, ["notify-keyspace-events"], values => KeyEventLetters.Of(values.Events), ParseEvents),
         Number(SettingId.SlowLogMicroseconds, ["slowlog-log-slower-than"], values => values.SlowLogMicroseconds)
             with { FileNames = ["slowlog-log-slower-than", "commandlog-execution-slower-than"] },
         Number(SettingId.SlowLogLength, ["slowlog-max-len"], values => values.SlowLogLength)
@@ -73,7 +73,9 @@ internal static class SettingTable
         new(Text: CacheKeys.ParseOverflow(text is "" ? "none" : text, out string? error)?.ToString() ?? "none", Error: error);
 
     private static ParsedSetting ParseEvents(string text) =>
-        KeyspaceEvents.Parse(text) is { } events ? new((long)events) : new(Error: "Invalid event class character. Use 'Ag$lshzxeKEtdn'.");
+        KeyEventLetters.Parse(text) is { } events
+            ? new((long)events)
+            : new(Error: "Invalid event class character. Use 'Ag$lshzxeKEtdn'.");
 
     /// <summary>Reads groups of a class of clients, two sizes and seconds. Returns the limits of subscribers, if they are there.</summary>
     private static ParsedSetting ParseBuffers(string text)

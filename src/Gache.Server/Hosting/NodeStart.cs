@@ -38,7 +38,7 @@ internal static class NodeStart
             JoinAddresses = options.Plan?.OwnShard ?? [.. options.RaftJoin.Select(address => address.ToString())],
             RoutesOnly = RoutesOnly(options),
             Slots = options.ClusterSlots,
-            Indexes = indexes,
+            AttachIndexes = indexes.AttachTo,
             Replica = memory.Replica with
             {
                 RequestTimeout = options.RequestTimeout,

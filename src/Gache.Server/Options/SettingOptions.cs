@@ -1,4 +1,3 @@
-using Gache.Node.Channels;
 using Gache.Primitives;
 using Gache.Redis.Admin;
 using Gache.Store;
@@ -63,7 +62,7 @@ internal static class SettingOptions
     }
 
     private static string? GiveEvents(OptionsDraft draft, string text) => text.Equals("none", StringComparison.OrdinalIgnoreCase) ? null
-        : KeyspaceEvents.Parse(text) is { } events && events.AreOn() ? draft.Use(draft.Defaults with { Events = events })
+        : KeyEventLetters.Parse(text) is { } events && events.AreOn() ? draft.Use(draft.Defaults with { Events = events })
         : "use K or E, plus A or letters from g$lshzxetn, for example KEA; the letters are case-sensitive";
 
     private static string? GiveIdleTimeout(OptionsDraft draft, string text) => WholeSeconds(text) is { } seconds

@@ -1,3 +1,4 @@
+using Gache.Node.Access;
 using Gache.Node.Life;
 using Gache.Node.Life.Recovery;
 using Gache.Primitives;
@@ -160,7 +161,7 @@ internal sealed class MachineOperator(World world, SeededRandom random, Action w
         owesRestore = false;
         world.Trace?.Add("operator", "all disks are lost");
         BackupReader backup = Backup(leader);
-        var restore = new ClusterRestore(shards: 1, leader.Clock.UtcNow, random.Fork());
+        var restore = new ClusterRestore(shards: 1, leader.Clock.UtcNow, random.Fork()) { AccessCloses = AccessDocument.Closes };
         SimulatedShard shard = world.Renew(lost, restore.Shards[0].Who.Shard);
         Machine[] voters = [.. shard.Machines.Take(3)];
         foreach (Machine machine in voters) machine.IsSpare = false;

@@ -1,4 +1,5 @@
 using Gache.Cluster;
+using Gache.Commands.Indexes;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Access;
@@ -259,7 +260,7 @@ internal sealed class SimulatedNode : INodeThreads
         BootstrapLevel = Machine.FoundsAt,
         BootstrapsWithJson = true,
         Replica = world.ReplicaOptions,
-        Indexes = new() { MaxMarkBytes = 300 }, // a batch of four documents overflows
+        AttachIndexes = new IndexOptions { MaxMarkBytes = 300 }.AttachTo, // a batch of four documents overflows
         Shared = OptionTexts.Of(Settings!.Own.Given),
         Log = NodeSizes.Log,
         Raft = CreateRaftOptions(),

@@ -1,6 +1,5 @@
 using Gache.Log;
 using Gache.Log.Files;
-using Gache.Node.Access;
 using Gache.Primitives;
 using Gache.Raft.Log;
 using Gache.Raft.Membership;
@@ -66,6 +65,9 @@ public sealed class ClusterRestore
     /// <summary>Returns the value of <see cref="ReservedKeys.Access"/> for the new cluster. It is called if the backup has one.</summary>
     public Func<byte[], byte[]> CarryAccess { get; init; } = static access => access;
 
+    /// <summary>Returns true if a node that cannot use this value must admit nobody. Each folder then gets a copy of it.</summary>
+    public Func<ReadOnlyMemory<byte>, bool> AccessCloses { get; init; } = static _ => true;
+
     /// <summary>True if the time since the backup began counts against each time to live.</summary>
     public bool CountsDowntime { get; init; }
 
@@ -106,7 +108,7 @@ public sealed class ClusterRestore
         {
             byte[]? users = await LoadAsync(backup, [.. targets.Select(static one => one.Shard)], stores, values, read, cancel)
                 .ConfigureAwait(false);
-            byte[]? copy = users is not null && AccessDocument.Closes(users) ? users : null;
+            byte[]? copy = users is not null && AccessCloses(users) ? users : null;
             for (int i = 0; i < stores.Length; i++) Write(files, targets[i].Folder, targets[i].Shard.Who, stores[i], copy);
             return [.. stores.Select(store => store.UserKeyCount)];
         }
@@ -191,7 +193,7 @@ public sealed class ClusterRestore
     {
         folder.CreateNodeFolders(who.Node);
         MemberSeed.Write(files, folder, who, new Member(who.Node, "", ""), FirstTerm, store, new LogOptions());
-        if (users is not null) folder.Replace(SavedAccess.Name, users); // without it, a node that has no password would start open
+        if (users is not null) folder.Replace(DataFolder.AccessName, users); // without it, a node that has no password would start open
         folder.WriteIdentity(who);
     }
 
