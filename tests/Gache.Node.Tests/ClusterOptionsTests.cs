@@ -1,5 +1,6 @@
 using Gache.Cluster.Gossip;
 using Gache.Cluster.Gossip.Records;
+using Gache.Lifecycle;
 using Gache.Node.Settings;
 using Gache.Primitives;
 using Gache.Replication;

@@ -20,8 +20,9 @@ public sealed class RoomsTests
         ["Gache.Json"] = [],
         ["Gache.Search"] = ["Gache.Json"],
         ["Gache.Commands"] = ["Gache.Primitives", "Gache.Store", "Gache.Lua", "Gache.Rdb", "Gache.Json", "Gache.Search"],
+        ["Gache.Lifecycle"] = ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Replication", "Gache.Cluster"],
         ["Gache.Node"] =
-            ["Gache.Primitives", "Gache.Raft", "Gache.Log", "Gache.Store", "Gache.Commands", "Gache.Replication", "Gache.Cluster"],
+            ["Gache.Primitives", "Gache.Log", "Gache.Store", "Gache.Commands", "Gache.Replication", "Gache.Cluster", "Gache.Lifecycle"],
         ["Gache.Redis"] = ["Gache.Node"],
         ["Gache.Server"] =
         [
@@ -134,6 +135,11 @@ public sealed class RoomsTests
             folders.Where(folder => folder.EndsWith("/Compat", StringComparison.Ordinal)),
             folder => Assert.Contains("may go when", Repository.Read(folder, "README.md"), StringComparison.Ordinal));
     }
+
+    /// <summary>The compiler would allow it, because a project also sees the references of its references.</summary>
+    [Fact]
+    public void The_node_does_not_name_the_consensus_core() => Assert.DoesNotContain(
+        Repository.Files("*.cs", "src/Gache.Node"), file => Regex.IsMatch(Repository.Read(file), @"Gache\.Raft"));
 
     [Fact]
     public void The_consensus_core_uses_nothing_but_the_class_library() =>

@@ -1,8 +1,8 @@
 using System.Text;
 using Gache.Commands.Indexes;
+using Gache.Lifecycle;
 using Gache.Log;
 using Gache.Node.Clients;
-using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Node;

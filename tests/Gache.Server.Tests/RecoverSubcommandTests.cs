@@ -1,8 +1,8 @@
 using System.Security.Cryptography;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Recovery;
 using Gache.Log;
 using Gache.Log.Files;
-using Gache.Node.Life;
-using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Raft.Membership;
 using Xunit;

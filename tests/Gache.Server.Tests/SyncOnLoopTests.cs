@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Tests;
 using Gache.Log.Files;
-using Gache.Node.Life;
-using Gache.Node.Tests;
 using Gache.Replication;
 using Gache.Replication.Proposals;
 using Gache.Replication.Reads;

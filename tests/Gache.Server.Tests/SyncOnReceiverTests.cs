@@ -1,7 +1,7 @@
 using System.Collections.Concurrent;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Tests;
 using Gache.Log.Files;
-using Gache.Node.Life;
-using Gache.Node.Tests;
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Log;

@@ -1,4 +1,4 @@
-using Gache.Node.Life;
+using Gache.Lifecycle;
 using Xunit;
 
 namespace Gache.Simulation.Tests;

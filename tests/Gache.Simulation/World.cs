@@ -1,5 +1,5 @@
-using Gache.Node.Life;
-using Gache.Node.Life.Recovery;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Recovery;
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Log;

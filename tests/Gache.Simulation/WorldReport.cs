@@ -1,4 +1,4 @@
-using Gache.Node.Life;
+using Gache.Lifecycle;
 using Gache.Simulation.Checker;
 using Gache.Simulation.Faults;
 

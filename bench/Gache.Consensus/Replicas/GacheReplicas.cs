@@ -1,7 +1,7 @@
 using System.Globalization;
 using System.Runtime.CompilerServices;
 using Gache.Commands.Indexes;
-using Gache.Node.Life;
+using Gache.Lifecycle;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Membership;

@@ -1,5 +1,5 @@
 using Gache.Cli.Terminals;
-using Gache.Node.Settings;
+using Gache.Lifecycle;
 using Gache.Store.Eviction;
 using Gache.Store.Settings;
 

@@ -1,8 +1,8 @@
 using Gache.Cli.Backups.Restores;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Recovery;
 using Gache.Log.Files;
 using Gache.Node.Access;
-using Gache.Node.Life;
-using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Replication.Overflow;
 using Gache.Server.Hosting;

@@ -1,8 +1,8 @@
 using Gache.Cli.Backups;
+using Gache.Lifecycle;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Log.Snapshots;
-using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Replication.Past;
 using Gache.Server.Hosting;

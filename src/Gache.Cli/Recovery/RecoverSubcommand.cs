@@ -1,19 +1,19 @@
 using System.CommandLine;
 using System.Globalization;
-using Command = System.CommandLine.Command;
 using Gache.Cli.CommandLine;
 using Gache.Cli.Terminals;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Recovery;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Access;
-using Gache.Node.Life;
-using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Primitives.Keys;
 using Gache.Raft.Membership;
 using Gache.Replication.Node.Founding;
 using Gache.Server.Hosting;
 using Gache.Server.Http.Cluster;
+using Command = System.CommandLine.Command;
 
 namespace Gache.Cli.Recovery;
 

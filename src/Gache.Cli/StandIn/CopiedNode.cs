@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Text;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Recovery;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Access;
-using Gache.Node.Life;
-using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Primitives.Files;
 using Gache.Rdb;

@@ -1,5 +1,5 @@
+using Gache.Lifecycle;
 using Gache.Log.Files;
-using Gache.Node.Life;
 using Microsoft.Extensions.Logging;
 
 namespace Gache.Node.Access;

@@ -1,6 +1,7 @@
 using Gache.Cluster;
 using Gache.Cluster.Gossip;
 using Gache.Cluster.Gossip.Records;
+using Gache.Lifecycle;
 using Gache.Node.Requests;
 using Gache.Primitives;
 using Gache.Replication;

@@ -2,7 +2,7 @@ using Gache.Cluster;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Routing;
 using Gache.Cluster.Watches;
-using Gache.Node.Life;
+using Gache.Lifecycle;
 using Gache.Primitives;
 using Gache.Replication;
 

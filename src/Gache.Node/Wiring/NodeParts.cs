@@ -1,4 +1,5 @@
 using Gache.Cluster.Watches;
+using Gache.Lifecycle;
 using Gache.Node.Access;
 using Gache.Node.Alarms;
 using Gache.Node.Channels;
@@ -6,7 +7,6 @@ using Gache.Node.Clients;
 using Gache.Node.Commands;
 using Gache.Node.Commands.Admission;
 using Gache.Node.Indexes;
-using Gache.Node.Life;
 using Gache.Node.Operate;
 using Gache.Node.Requests;
 using Gache.Node.Settings;

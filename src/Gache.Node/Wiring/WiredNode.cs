@@ -3,8 +3,8 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Gossip.Records;
 using Gache.Cluster.Moves;
 using Gache.Cluster.Watches;
+using Gache.Lifecycle;
 using Gache.Node.Access;
-using Gache.Node.Life;
 using Gache.Primitives;
 using Microsoft.Extensions.Logging;
 

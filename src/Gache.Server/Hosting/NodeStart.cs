@@ -1,8 +1,7 @@
 using Gache.Commands.Indexes;
+using Gache.Lifecycle;
 using Gache.Log;
 using Gache.Log.Files;
-using Gache.Node.Life;
-using Gache.Node.Settings;
 using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Primitives.Keys;

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Net;
 using System.Net.Sockets;
+using Gache.Lifecycle.Bootstrap;
 using Gache.Node.Clients;
-using Gache.Node.Life.Bootstrap;
 using Gache.Primitives;
 using Gache.Server.Http;
 using Gache.Store.Settings;

@@ -1,5 +1,5 @@
+using Gache.Lifecycle.Bootstrap;
 using Gache.Node.Clients;
-using Gache.Node.Life.Bootstrap;
 using Gache.Primitives;
 using Gache.Store.Settings;
 

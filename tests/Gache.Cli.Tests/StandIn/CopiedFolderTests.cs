@@ -1,7 +1,7 @@
 using Gache.Cli.StandIn;
+using Gache.Lifecycle;
 using Gache.Log;
 using Gache.Log.Files;
-using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Raft.Membership;
 using Gache.Rdb;

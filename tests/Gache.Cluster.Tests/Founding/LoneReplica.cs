@@ -1,5 +1,5 @@
+using Gache.Lifecycle;
 using Gache.Log;
-using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Membership;

@@ -2,7 +2,7 @@ using Gache.Cluster.Calls;
 using Gache.Cluster.Moves;
 using Gache.Cluster.Slots;
 using Gache.Cluster.Tests.Founding;
-using Gache.Node.Life.Recovery;
+using Gache.Lifecycle.Recovery;
 using Gache.Primitives;
 using Gache.Replication.Node.Recovery;
 using Gache.Store;

@@ -9,12 +9,12 @@ using System.Text.Json;
 using Gache.Cluster.Calls;
 using Gache.Cluster.Calls.Wire;
 using Gache.EndToEnd.Harness;
+using Gache.Lifecycle;
 using Gache.Log.Files;
 using Gache.Primitives;
 using Gache.Raft.Messages;
 using Gache.Replication.Transport;
 using Gache.Replication.Transport.Wire;
-using product::Gache.Node.Life;
 
 namespace Gache.EndToEnd.Scenarios;
 

@@ -1,8 +1,8 @@
 using System.Globalization;
 using System.Text;
 using CsCheck;
+using Gache.Lifecycle;
 using Gache.Log.Files;
-using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Replication.History;
 using Gache.Simulation.Files;

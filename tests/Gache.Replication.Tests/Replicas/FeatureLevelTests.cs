@@ -1,10 +1,10 @@
 using System.Globalization;
 using System.Security.Cryptography;
 using System.Text;
+using Gache.Lifecycle;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Log.Snapshots;
-using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Replication.Membership;
 using Gache.Replication.Proposals;

@@ -1,7 +1,7 @@
 using Gache.Commands.Indexes;
+using Gache.Lifecycle;
 using Gache.Log;
 using Gache.Log.Snapshots;
-using Gache.Node.Life;
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Raft.Membership;

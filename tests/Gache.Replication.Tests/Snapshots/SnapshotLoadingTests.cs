@@ -1,9 +1,9 @@
 using System.Text;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Recovery;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Log.Snapshots;
-using Gache.Node.Life;
-using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Raft.Membership;
 using Gache.Replication.Snapshots;

@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Text;
 using System.Text.Json;
+using Gache.Lifecycle;
 using Gache.Node.Access;
 using Gache.Node.Clients;
-using Gache.Node.Life;
 using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Redis;

@@ -1,7 +1,7 @@
 using Gache.Cluster.Calls;
 using Gache.EndToEnd.Harness;
+using Gache.Lifecycle;
 using Gache.Node.Channels;
-using Gache.Node.Life;
 using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Replication;

@@ -1,4 +1,4 @@
-using Gache.Node.Life;
+using Gache.Lifecycle;
 using Gache.Primitives;
 using Gache.Replication;
 using Gache.Replication.Membership;

@@ -1,6 +1,6 @@
+using Gache.Lifecycle;
+using Gache.Lifecycle.Recovery;
 using Gache.Node.Access;
-using Gache.Node.Life;
-using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Raft;
 using Gache.Simulation.Nodes;

@@ -1,5 +1,6 @@
+using System.Text;
 using Gache.Cluster.Routing;
-using Gache.Node.Life;
+using Gache.Lifecycle;
 using Gache.Raft;
 using Gache.Replication;
 using Gache.Replication.Proposals;
@@ -13,7 +14,6 @@ using Gache.Simulation.Workload;
 using Gache.Store.Commands;
 using Gache.Store.Scans;
 using Gache.Store.Slots;
-using System.Text;
 
 namespace Gache.Simulation.Nodes;
 

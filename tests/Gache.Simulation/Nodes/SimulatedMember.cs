@@ -1,5 +1,5 @@
+using Gache.Lifecycle;
 using Gache.Log;
-using Gache.Node.Life;
 using Gache.Raft;
 using Gache.Replication;
 using Gache.Replication.Proposals;

@@ -1,12 +1,11 @@
 using Gache.Cluster;
 using Gache.Commands.Indexes;
+using Gache.Lifecycle;
 using Gache.Log;
 using Gache.Log.Files;
 using Gache.Node.Access;
 using Gache.Node.Clients;
-using Gache.Node.Life;
 using Gache.Node.Requests;
-using Gache.Node.Settings;
 using Gache.Node.Wiring;
 using Gache.Primitives;
 using Gache.Primitives.Keys;

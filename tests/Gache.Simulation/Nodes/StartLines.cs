@@ -1,5 +1,5 @@
-using Gache.Node.Life;
-using Gache.Node.Life.Bootstrap;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Bootstrap;
 using Gache.Replication;
 using Gache.Store;
 using Gache.Store.Eviction;

@@ -1,7 +1,7 @@
 using System.Text;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Recovery;
 using Gache.Log.Files;
-using Gache.Node.Life;
-using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Simulation.Checker;
 using Gache.Simulation.Nodes;

@@ -1,4 +1,4 @@
-using Gache.Node.Life.Bootstrap;
+using Gache.Lifecycle.Bootstrap;
 using Gache.Simulation.Nodes;
 
 namespace Gache.Simulation.Shards;

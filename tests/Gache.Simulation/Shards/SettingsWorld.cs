@@ -1,3 +1,4 @@
+using Gache.Lifecycle;
 using Gache.Node.Settings;
 using Gache.Simulation.Nodes;
 using Gache.Store.Commands;

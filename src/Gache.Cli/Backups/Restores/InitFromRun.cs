@@ -1,10 +1,10 @@
 using System.Globalization;
 using Gache.Cli.Operate.Api;
 using Gache.Cli.Transfer.Files;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Recovery;
 using Gache.Log.Files;
 using Gache.Node.Access;
-using Gache.Node.Life;
-using Gache.Node.Life.Recovery;
 using Gache.Primitives;
 using Gache.Replication.Archives;
 using Gache.Replication.Overflow;

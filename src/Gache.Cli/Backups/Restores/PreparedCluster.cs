@@ -1,5 +1,5 @@
+using Gache.Lifecycle.Recovery;
 using Gache.Log.Files;
-using Gache.Node.Life.Recovery;
 using Gache.Server.Hosting;
 using Gache.Store.Backups;
 

@@ -1,4 +1,4 @@
-using Gache.Node.Life.Recovery;
+using Gache.Lifecycle.Recovery;
 using Gache.Store.Slots;
 
 namespace Gache.Cli.Backups.Restores;

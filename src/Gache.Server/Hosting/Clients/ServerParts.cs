@@ -1,5 +1,5 @@
+using Gache.Lifecycle;
 using Gache.Node.Clients;
-using Gache.Node.Life;
 using Gache.Node.Wiring;
 using Gache.Replication;
 

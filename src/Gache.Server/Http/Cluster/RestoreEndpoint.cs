@@ -1,9 +1,9 @@
 using System.Buffers;
 using System.Text;
+using Gache.Lifecycle;
+using Gache.Lifecycle.Recovery;
 using Gache.Node.Clients;
 using Gache.Node.Json;
-using Gache.Node.Life;
-using Gache.Node.Life.Recovery;
 using Gache.Node.Problems;
 using Gache.Primitives;
 using Gache.Replication.Node;

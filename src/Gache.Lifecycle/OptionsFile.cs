@@ -1,0 +1,95 @@
+using Gache.Log.Files;
+using Gache.Replication;
+using Gache.Store.Settings;
+
+namespace Gache.Lifecycle;
+
+/// <summary>
+/// Keeps the cluster's options in the data folder, so that a node has them before it has read its log. The file also names the options
+/// that the node shared with the cluster by its own command line. See the DESIGN.md of Gache.Node, "Options of the cluster".
+/// </summary>
+internal sealed class OptionsFile
+{
+    private const string Name = "options";
+    private const string TakerName = "takes-options"; // only its existence counts
+
+    private readonly DataFolder folder;
+    private readonly LiveSettings live;
+    private readonly Lock disk = new();
+    private string[] written;
+
+    private OptionsFile(DataFolder folder, LiveSettings live)
+    {
+        (this.folder, this.live) = (folder, live);
+        written = folder.ReadLinesIfWhole(Name) is { Length: >= 2 } lines ? lines : [DataFolder.Format, ClusterSettings.None.ToBase64()];
+    }
+
+    /// <summary>Reads the file into the settings, and keeps it up to date from then on.</summary>
+    /// <exception cref="FileFailedException">The folder cannot be used.</exception>
+    public static OptionsFile Open(DataFolder folder, LiveSettings live, INodeThreads threads)
+    {
+        var file = new OptionsFile(folder, live);
+        if (live.Own.Taken.Count > 0 && folder.Read(TakerName) is null)
+        {
+            // The command line of a node that an earlier version has set up must keep its meaning. One that only routes has just its peers.
+            if (folder.IsEmpty && folder.Read(ClusterLink.PeersFile) is null) folder.WriteLines(TakerName, [DataFolder.Format]);
+            else live.Own = live.Own with { Taken = [] };
+        }
+
+        if (!folder.IsEmpty) file.Restore(); // an empty folder may have looked for another cluster before
+        live.Follow(_ =>
+        {
+            if (!file.Describe().SequenceEqual(Volatile.Read(ref file.written))) threads.Run(file.Write);
+        });
+        return file;
+    }
+
+    /// <summary>Makes this node's options those of the cluster, durably. Call this only while it is the cluster's only node.</summary>
+    public void Publish(DateTimeOffset now)
+    {
+        live.Publish(ClusterOption.All, now);
+        Write();
+    }
+
+    /// <summary>Returns the line that names an option. A released version does not recognize the line of a newer value.</summary>
+    /// <remarks>A rollback must remove such a value from the command line. That must not count as a wish for the default.</remarks>
+    private static string LineOf(ClusterOption option, ClusterSettings cluster) =>
+        option.FindIn(cluster) == cluster.TextOf(option.Id) ? option.Name : $"{option.Name} {option.FindIn(cluster)}";
+
+    private void Restore()
+    {
+        var known = ClusterSettings.FromBase64(written[1]);
+        ClusterOption[] revoked = [.. ClusterOption.All.Where(one => written.Contains(LineOf(one, known)) && !IsGiven(one, known))];
+        ClusterOption[] taken = [.. live.Own.Taken.Except(revoked)]; // the operator has removed the others, and means their defaults
+        live.Own = live.Own with { Taken = taken, Revoked = known.Only(id => revoked.Any(option => option.IsStoredIn(id))) };
+        live.Merge(known);
+    }
+
+    private bool IsGiven(ClusterOption option, ClusterSettings cluster) => option.Write(live.Own.Given) == option.ValueIn(cluster);
+
+    private string[] Describe()
+    {
+        ClusterSettings known = live.Known.Cluster.Only(static id => id == SettingId.Json || ClusterOption.IsOption(id));
+        IEnumerable<ClusterOption> own = ClusterOption.All.Where(option => IsGiven(option, known) || live.IsRevoked(option));
+        IEnumerable<string> names = own.Where(one => one.ValueIn(known) != one.Default).Select(one => LineOf(one, known));
+        return [DataFolder.Format, known.ToBase64(), .. names];
+    }
+
+    private void Write()
+    {
+        lock (disk)
+        {
+            string[] lines = Describe();
+            if (lines.SequenceEqual(written)) return;
+            try
+            {
+                folder.WriteLines(Name, lines);
+                Volatile.Write(ref written, lines);
+            }
+            catch (FileFailedException)
+            {
+                // The log has the options, too. The next start gets them a moment later.
+            }
+        }
+    }
+}

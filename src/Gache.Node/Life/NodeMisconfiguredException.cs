@@ -1,4 +1,0 @@
-namespace Gache.Node.Life;
-
-/// <summary>The options do not fit the data folder. The message says which ones are missing.</summary>
-public sealed class NodeMisconfiguredException(string message) : Exception(message);
