@@ -137,8 +137,14 @@ internal sealed class CallDialler(CallClientOptions options, ByteBudget budget, 
             PipeReader.Create(stream, new StreamPipeReaderOptions(bufferSize: BufferBytes, leaveOpen: true)),
             PipeWriter.Create(stream, new StreamPipeWriterOptions(minimumBufferSize: WriteBytes, leaveOpen: true)));
         CallDialled introduced = await IntroduceAsync(address, transport, stream.Dispose, own, expected, cancel).ConfigureAwait(false);
-        if (introduced.Connection is { } connection) (connection.IsOneOfMany, connection.Pair, connection.Since) = (isOneOfMany, pair, options.Time.GetTimestamp());
-        else await stream.DisposeAsync().ConfigureAwait(false);
+        if (introduced.Connection is not { } connection)
+        {
+            await stream.DisposeAsync().ConfigureAwait(false);
+            return introduced;
+        }
+
+        (connection.IsOneOfMany, connection.Pair, connection.Since) = (isOneOfMany, pair, options.Time.GetTimestamp());
+        connection.Drops = new DropWatch(socket, options.Time, connection.End);
         return introduced;
     }
 

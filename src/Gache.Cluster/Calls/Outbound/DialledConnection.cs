@@ -3,6 +3,7 @@ using System.IO.Pipelines;
 using Gache.Cluster.Calls.Wire;
 using Gache.Primitives;
 using Gache.Replication.Requests;
+using Gache.Replication.Transport;
 
 namespace Gache.Cluster.Calls.Outbound;
 
@@ -15,6 +16,7 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
     private ulong lastId;
     private long carriedBytes;
     private string? end;
+    private int cutCalls; // under way at the end
     private bool isRetired;
 
     /// <summary>The identity that this node told the peer.</summary>
@@ -37,6 +39,9 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
 
     /// <summary>True if other nodes have the same name. The connection is then closed sooner, so that the others are met as well.</summary>
     public bool IsOneOfMany { get; set; }
+
+    /// <summary>Closes the connection if the network drops its packets; null if it has no socket.</summary>
+    public DropWatch? Drops { get; set; }
 
     /// <summary>The side to which requests are written. Only one writer may use it.</summary>
     public PipeWriter Output => transport.Output;
@@ -98,22 +103,20 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
     }
 
     /// <summary>Closes the connection. Calls under way end as unknown. Only the first reason counts.</summary>
-    /// <returns>The number of calls that were under way, or -1 if the connection was closed already.</returns>
-    public int End(string reason)
+    public void End(string reason)
     {
         PendingCall[] cut;
         lock (gate)
         {
-            if (end is not null) return -1;
-            end = reason;
+            if (end is not null) return;
             cut = [.. pending.Values];
+            (end, cutCalls) = (reason, cut.Length);
             pending.Clear();
         }
 
         close();
         foreach (PendingCall call in cut)
             call.TryEndSent(new CallResult(CallOutcome.Unknown, default, $"the request was sent, but no answer came: {reason}"));
-        return cut.Length;
     }
 
     /// <summary>Receives until the connection ends. Returns why it ended, and how many calls were under way then.</summary>
@@ -121,9 +124,9 @@ internal sealed class DialledConnection(IDuplexPipe transport, Action close, Clu
     {
         string reason = await ReceiveFramesAsync().ConfigureAwait(false);
         assembler.Drop();
-        int calls = End(reason);
+        End(reason);
         await transport.Input.CompleteAsync().ConfigureAwait(false);
-        return (reason, calls);
+        lock (gate) return (end!, cutCalls);
     }
 
     private async Task<string> ReceiveFramesAsync()

@@ -239,6 +239,7 @@ internal sealed class Lane(string address, LaneKind kind, CallClientOptions opti
             }
 
             options.Counters.CallSent(call.Kind);
+            if (!call.Kind.IsGossip()) connection.Drops?.Sent(); // an idle node must not wake up for the watch
             var head = new FrameHead(FrameType.Request, call.Kind, id, (uint)call.Timeout.TotalMilliseconds, call.BodyLength, 0);
             if (!await writer.WriteAsync(head, call.Body, call.BodySum).ConfigureAwait(false)) break;
             options.Counters.FrameWritten(FrameHead.Length + call.BodyLength);

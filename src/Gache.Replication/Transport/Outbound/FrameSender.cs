@@ -26,6 +26,12 @@ internal sealed class FrameSender(PeerConnection connection, SendBounds bounds, 
     private readonly Queue<PeerMessage> queue = new();
     private readonly ByteWriter frames = new(64 * 1024);
     private readonly ByteWriter? ciphertext = connection.Wire.Ciphertext; // null without TLS
+
+    // A control connection needs no watch, because its other end closes it after a silence.
+    private readonly DropWatch? drops = connection.Kind == ConnectionKind.Control
+        ? null
+        : new DropWatch(connection.Wire.Socket, environment.Time, connection.Close);
+
     private long queuedBytes;
     private int sentBytes; // how many bytes of `Outgoing` the socket has accepted
     private bool isSending; // true while `Outgoing` belongs to the connection's thread
@@ -170,6 +176,7 @@ internal sealed class FrameSender(PeerConnection connection, SendBounds bounds, 
                 sentBytes += count;
                 environment.Counters.Sent(frameCount, count);
                 lastSent = environment.Time.GetTimestamp();
+                drops?.Sent();
             }
             else if (error != SocketError.WouldBlock)
             {
