@@ -256,6 +256,9 @@ public sealed class ShardNode : IShard, ITransportEvents, IAsyncDisposable
     public ReceiptWait? ExpectReceipt(ulong term, int parts) => Replica?.ExpectReceipt(term, parts);
 
     /// <inheritdoc/>
+    public Task<ulong> CloseRequestAsync(TermTicket ticket) => Replica?.CloseRequestAsync(ticket) ?? Task.FromResult(0UL);
+
+    /// <inheritdoc/>
     public Receipt FindReceipt(in ForeignRequest request, out Task? later)
     {
         later = null;

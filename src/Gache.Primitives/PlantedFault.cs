@@ -280,6 +280,12 @@ public enum PlantedFault
     /// <summary>A member forgets the applied writes of a request if the term ends before the other ones (breaks P11).</summary>
     PartOfRequestForgotten,
 
+    /// <summary>A leader proposes a request that arrives after its sender has closed it (breaks P11).</summary>
+    ClosedRequestProposed,
+
+    /// <summary>A member takes a closed request for not executed before it has applied the leader's last index (breaks P11).</summary>
+    ClosedRequestEndsEarly,
+
     /// <summary>Clients get their turns in the order of their arrival, however little they ask (breaks P19).</summary>
     TurnsInOrderOfArrival,
 

@@ -183,7 +183,8 @@ public sealed class Replica : ITransportEvents
         turns = new ProposalTurns(state, rehearser, writes, proposer, expiry, parts.Pacer);
         stoppedRequests = new StoppedRequests(state, incoming, writes, rehearser, reads, answers);
         receipts = new Receipts(
-            parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, state.AppliedIndex, parts.Options.MaxReceiptBytes, answers.AfterStep);
+            parts.Identity.Nonce ^ (ulong)parts.Identity.Node.Value, store, state.AppliedIndex, parts.Options.MaxReceiptBytes, Post,
+            answers.AfterStep);
         applier = new Applier(
             state, writes, proposer, rehearser, receipts, answers, Stages, snapshots, comparison, space, loan, past, parts.RememberAdopted);
         indexes = new IndexUpkeep(state, space, loan, answers, parts.HandOver);
@@ -326,6 +327,14 @@ public sealed class Replica : ITransportEvents
 
     /// <inheritdoc cref="Receipts.Find"/>
     public Receipt FindReceipt(in ForeignRequest request, out Task? later) => receipts.Find(request, out later);
+
+    /// <summary>Refuses a forwarded request for the rest of its term, because its sender has lost the connection (P11).</summary>
+    /// <returns>
+    /// The last index at which the request may be in the log; 0 unless this replica leads in that term.
+    /// The task is one of <see cref="InspectAsync"/>, so a long request has its entries by then, or is queued again.
+    /// </returns>
+    public Task<ulong> CloseRequestAsync(TermTicket ticket) =>
+        InspectAsync(_ => state.IsLeader && core.Term == ticket.Term && state.Closed.TryClose(ticket.Id, ticket.Term) ? core.LastIndex : 0);
 
     /// <summary>Writes as <see cref="WriteAsync(byte[])"/> does, once the command's condition holds. Writes that wait for the same key go in order of
     /// arrival.</summary>

@@ -47,6 +47,9 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
 
     public ReplicaCounters Counters { get; } = new();
 
+    /// <summary>The forwarded requests that this leader must refuse.</summary>
+    public Proposals.ClosedRequests Closed { get; } = new();
+
     public StoreClock Clock { get; } = new(parts.Time, parts.Store);
 
     /// <summary>The number of ticks since the process began. Any thread may read it.</summary>

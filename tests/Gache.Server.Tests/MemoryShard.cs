@@ -163,6 +163,8 @@ internal sealed class MemoryShard : IShard, IDisposable
 
     public ReceiptWait? ExpectReceipt(ulong term, int parts) => null;
 
+    public Task<ulong> CloseRequestAsync(TermTicket ticket) => Task.FromResult(0UL);
+
     public Receipt FindReceipt(in ForeignRequest request, out Task? later)
     {
         later = null;

@@ -149,6 +149,15 @@ public class RedisSeedsTests
         reports.HaveEach(5, RedisCounts.Batches);
     }
 
+    [Theory]
+    [InlineData(Features.None)]
+    [InlineData(Features.Shards)]
+    public void No_client_sees_a_broken_connection_to_its_leader(Features layout) =>
+        PlayedSeeds.Play(OfBrokenConnections(layout), 2).HaveEach(5, RedisCounts.BrokenConnections, RedisCounts.Batches);
+
+    internal static WorldOptions OfBrokenConnections(Features layout) =>
+        OfBatches(layout | Features.Workers) with { Plot = RedisPlot.BrokenConnections };
+
     /// <summary>Returns a world of the latest feature level, whose only faults are lost leaders.</summary>
     internal static WorldOptions OfBatches(Features layout) => MixedWorld.Of(Features.Tallies | layout, seconds: 70) with
     {

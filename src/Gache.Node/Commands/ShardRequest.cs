@@ -81,9 +81,6 @@ internal sealed class ShardRequest : StoreRequest
     /// <summary>Slots that the shard must not serve, although its log says so (P9); null for none.</summary>
     public SlotSet? Outdated { get; init; }
 
-    /// <summary>The id under which the member that forwarded the request looks for its outcome; null if none does.</summary>
-    public ReceiptId? Receipt { get; init; }
-
     /// <summary>The refusal of a call whose reply finds no memory.</summary>
     public Refusal NoMemory { get; init; } = RedisErrors.NoReplyMemory;
 

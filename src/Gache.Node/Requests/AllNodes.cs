@@ -51,6 +51,9 @@ internal enum NodeQuestion : byte
     /// <summary>Returns the outcome of a request that the asking node has sent to the leader of the node's shard.</summary>
     FindReceipt = 45,
 
+    /// <summary>Refuses a forwarded request for the rest of its term, and returns the last index of the log, if the node leads.</summary>
+    CloseRequest = 46,
+
     /// <summary>Returns the node's uptime in milliseconds, as soon as no long request holds its store.</summary>
     AwaitStore = 47,
 

@@ -65,17 +65,22 @@ internal sealed class OtherShardWrites
 
         ulong number = Interlocked.Increment(ref lastNumber) | (time.Wait > TimeSpan.Zero ? ForeignRequest.WaitsFlag : 0);
         var id = new ReceiptId(router.Cluster!.Identity.ProcessNonce, number);
-        ShardResult[] ends = await send(new TermTicket(id, term), gone).ConfigureAwait(false);
+        var ticket = new TermTicket(id, term);
+        ShardResult[] ends = await send(ticket, gone).ConfigureAwait(false);
         if (Array.Exists(ends, static end => end.IsUnknown || end.Answer.Refusal?.Code == RefusalCode.Superseded)) Forget(peer, asking);
         if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);
 
-        ReadOnlyMemory<byte> question = EncodeQuestion(owner, new ForeignRequest(id, term, index, (ushort)parts));
+        ulong? lastIndex = null; // until the leader has replied
         TimeSpan lostAfter = router.Time.GetElapsedTime(began);
         return (ends, await router.Loop.RunAsync<Receipt>(TryAsync, gone).ConfigureAwait(false));
 
         async ValueTask<Attempt<Receipt>> TryAsync(bool _)
         {
-            Receipt? told = await AskMembersAsync(owner, question).ConfigureAwait(false);
+            if (!time.WaitsForTerm && router.Closer is { } closer)
+                lastIndex ??= await closer.TryCloseAsync(peer, ticket).ConfigureAwait(false);
+
+            var request = new ForeignRequest(id, term, index, (ushort)parts, lastIndex ?? 0);
+            Receipt? told = await AskMembersAsync(owner, EncodeQuestion(owner, request)).ConfigureAwait(false);
             bool hasTime = router.Time.GetElapsedTime(began) < lostAfter + time.LeftAfter(lostAfter);
             return new(told ?? default, WantsRetry: told is null && hasTime, MadeProgress: true);
         }
@@ -105,7 +110,8 @@ internal sealed class OtherShardWrites
         foreach (ulong number in (ulong[])[request.Id.Process, request.Id.Number, request.Term, request.AfterIndex])
             writer.WriteUInt64(number);
 
-        if (request.Parts != 1) writer.WriteUInt16(request.Parts); // only from feature level 7 on
+        writer.WriteUInt16(request.Parts); // earlier versions ignore the numbers that they do not know
+        writer.WriteUInt64(request.LastIndex);
         return writer.WrittenMemory;
     }
 
@@ -115,6 +121,7 @@ internal sealed class OtherShardWrites
         var owner = new ShardId(reader.ReadUInt128());
         var request = new ForeignRequest(new ReceiptId(reader.ReadUInt64(), reader.ReadUInt64()), reader.ReadUInt64(), reader.ReadUInt64());
         if (reader.Remaining > 0) request = request with { Parts = reader.ReadUInt16() };
+        if (reader.Remaining > 0) request = request with { LastIndex = reader.ReadUInt64() };
         return reader.IsValid ? (owner, request) : null;
     }
 

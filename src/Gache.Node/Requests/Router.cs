@@ -29,6 +29,9 @@ internal readonly record struct SlotLeader(ClusterPeer? Peer = null, Declined? N
 /// <param name="Wait">The time that a write may wait at the leader for its condition. Only the part that it has used counts.</param>
 internal readonly record struct WriteTime(TimeSpan Timeout, TimeSpan Wait = default)
 {
+    /// <summary>True if the request does not carry the id of its ticket. No leader can close it, so only the end of the term counts.</summary>
+    public bool WaitsForTerm { get; init; }
+
     /// <summary>Returns the time that is left for the log, if the answer was lost after this time.</summary>
     public TimeSpan LeftAfter(TimeSpan elapsed) =>
         TimeSpan.FromTicks(Math.Clamp((Timeout + Wait - elapsed).Ticks, 0, Timeout.Ticks));
@@ -70,6 +73,9 @@ internal sealed class Router
 
     /// <summary>Sends writes to the leaders of other shards; null in a node that asks no questions.</summary>
     public OtherShardWrites? OtherShards { get; set; }
+
+    /// <summary>Closes requests whose answers are lost; null in a node that asks no questions.</summary>
+    public RequestCloser? Closer { get; set; }
 
     /// <summary>The node's clock.</summary>
     public TimeProvider Time { get; }
@@ -296,6 +302,7 @@ internal sealed class Router
         ShardResult[] ends = await send(new TermTicket(wait.Id, wait.Term), ending.Token).ConfigureAwait(false);
         if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);
 
+        if (peer is not null && !time.WaitsForTerm) _ = Closer?.CloseAsync(peer, wait);
         TimeSpan left = time.LeftAfter(Time.GetElapsedTime(began));
         do
         {

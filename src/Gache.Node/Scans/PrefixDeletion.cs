@@ -114,18 +114,25 @@ internal sealed class PrefixDeletion(
     private async Task<ShardResult> RunAsync(ClusterPeer? peer, ShardOperation slice, CancellationToken gone)
     {
         if (!hidesFailovers) return (await SendAsync(null, gone).ConfigureAwait(false))[0];
+        var time = new WriteTime(CallLimits.MaxTimeout);
+        if (peer is not null && router.TagsWrites(own, peer))
+            return (await router.WritePlainAsync(own, peer, [true], SendTaggedAsync, time, gone).ConfigureAwait(false))[0];
+
         (ShardResult[] ends, Receipt logged) =
-            await router.WriteInTermAsync(own, peer, SendAsync, new(CallLimits.MaxTimeout), parts: 1, gone).ConfigureAwait(false);
+            await router.WriteInTermAsync(own, peer, SendAsync, time with { WaitsForTerm = true }, parts: 1, gone).ConfigureAwait(false);
         if (ends is [{ NeedsCompat: true }] && slice.Ticket.Term != 0) ends = await SendAsync(null, gone).ConfigureAwait(false);
 
-        // A slice leaves no receipt. So the log tells only that an entry of a later term is applied.
+        // This slice leaves no receipt. So the log tells only that an entry of a later term is applied.
         if (logged.Kind != ReceiptKind.NotExecuted) return ends[0];
         HasLostSlice |= ends is [{ IsUnknown: true }];
         return RequestWire.NoEffect;
 
-        Task<ShardResult[]> SendAsync(TermTicket? ticket, CancellationToken until)
+        Task<ShardResult[]> SendAsync(TermTicket? ticket, CancellationToken until) =>
+            SendTaggedAsync(new TermTicket(Id: default, ticket?.Term ?? 0), until);
+
+        Task<ShardResult[]> SendTaggedAsync(TermTicket? ticket, CancellationToken until)
         {
-            slice.Ticket = new TermTicket(Id: default, ticket?.Term ?? 0);
+            slice.Ticket = ticket ?? default;
             return work.RunAsync(own, peer, [slice], until);
         }
     }

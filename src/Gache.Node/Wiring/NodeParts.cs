@@ -40,6 +40,7 @@ internal class NodeParts
         };
         settings.Levels.Map = () => Router.Cluster?.Map;
         AllNodes = new AllNodes(Router, settings.AdvertisedApi);
+        Router.Closer = new RequestCloser(Router, AllNodes, () => Shard);
         Router.OtherShards = new OtherShardWrites(Router, AllNodes, () => Shard);
         ReplicaWaits = new ReplicaWaits(Router, AllNodes, () => Shard);
         Gates = new ShardGates(settings.Turns, Router, AllNodes, () => Shard, runtime.NowMilliseconds);

@@ -72,6 +72,9 @@ public interface IShard
     /// <summary>Looks for the outcome of a request that a node of another shard has sent; see <see cref="Replica.FindReceipt"/>.</summary>
     Receipt FindReceipt(in ForeignRequest request, out Task? later);
 
+    /// <inheritdoc cref="Replica.CloseRequestAsync"/>
+    Task<ulong> CloseRequestAsync(TermTicket ticket);
+
     /// <summary>Reads a key at a level. Dispose the answer after its value has been sent.</summary>
     ValueTask<ReadAnswer> ReadAsync(Permit permit, ReadOnlyMemory<byte> key, ReadLevel level);
 

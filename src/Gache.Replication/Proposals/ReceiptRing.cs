@@ -8,7 +8,8 @@ namespace Gache.Replication.Proposals;
 /// <param name="Term">The only term in which it may be executed.</param>
 /// <param name="AfterIndex">An index that was committed before the request was sent. Its entry can only come later.</param>
 /// <param name="Parts">The number of parts of its whole receipt.</param>
-public readonly record struct ForeignRequest(ReceiptId Id, ulong Term, ulong AfterIndex, ushort Parts = 1)
+/// <param name="LastIndex">The leader's last index when it closed the request; 0 if it has not.</param>
+public readonly record struct ForeignRequest(ReceiptId Id, ulong Term, ulong AfterIndex, ushort Parts = 1, ulong LastIndex = 0)
 {
     /// <summary>Marks the number of a receipt that all members keep, because its sender has no log of this shard.</summary>
     public const ulong KeptFlag = 1UL << 63;

@@ -10,23 +10,27 @@ namespace Gache.Replication.Proposals;
 /// <remarks>
 /// It waits for the receipts of this member's own requests, and keeps those for nodes of other shards until they ask.
 /// Redis commands have their whole receipt in their entry. Plain writes have an entry each, so their receipt comes in parts.
-/// A part that is missing when the term is over will never come.
+/// A part that is missing when the term is over will never come. Nor will it after the index at which the leader has closed the request.
 /// </remarks>
 /// <param name="process">Differs between all processes, and between the members that one process is in turn.</param>
+/// <param name="store">Has the values that receipts name.</param>
 /// <param name="applied">The index that is applied when the replica starts.</param>
 /// <param name="maxKeptBytes">The most bytes of the receipts that are kept for other nodes. Writes that wait get a quarter more.</param>
+/// <param name="inStep">Runs an action in the step.</param>
 /// <param name="afterStep">Runs an action after the step.</param>
-internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, Action<Action> afterStep)
+internal sealed class Receipts(
+    ulong process, KeyValueStore store, ulong applied, long maxKeptBytes, Action<Action> inStep, Action<Action> afterStep)
 {
     private readonly Lock gate = new();
     private readonly SortedDictionary<ulong, ReceiptWait> waits = []; // one for each call under way, so the bound on calls limits them
+    private readonly PriorityQueue<ulong, ulong> closed = new(); // numbers of waits, by the last index that may have a part
     private readonly ReceiptRing kept = new(maxKeptBytes, applied);
 
     // A ring cannot tell about a request once it has dropped a later one of its sender. So writes that wait have a ring of their own.
     private readonly ReceiptRing keptOfWaits = new(maxKeptBytes / 4, applied);
     private TaskCompletionSource? nextTerm; // only while somebody waits
     private ulong lastNumber;
-    private ulong lastIndex = applied;
+    private ulong lastIndex = applied; // set after the entry's parts were added
     private ulong lastTerm;
 
     /// <summary>Begins to look for the receipt of a request, before it is sent. Any thread may call this.</summary>
@@ -37,7 +41,7 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
     {
         lock (gate)
         {
-            var wait = new ReceiptWait(new ReceiptId(process, ++lastNumber), term, parts, Forget);
+            var wait = new ReceiptWait(new ReceiptId(process, ++lastNumber), term, parts, this);
             if (lastTerm > term) wait.EndTerm();
             else waits.Add(lastNumber, wait);
             return wait;
@@ -46,7 +50,7 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
 
     /// <summary>Looks for the outcome of a request of a node of another shard. Any thread may call this.</summary>
     /// <param name="request">The request.</param>
-    /// <param name="later">Null if the result is final. Otherwise it completes when this member applies an entry of a new term.</param>
+    /// <param name="later">Null if the result is final. Otherwise it completes when it is worth asking again.</param>
     public Receipt Find(in ForeignRequest request, out Task? later)
     {
         later = null;
@@ -56,8 +60,9 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
             ReceiptParts found = ring.Find(request);
             if (found.IsWhole) return found.Final;
             if (!ring.Covers(request) || lastTerm == ulong.MaxValue) return default;
-            if (lastTerm > request.Term) return found.Final;
-            later = (nextTerm ??= new TaskCompletionSource()).Task;
+            bool isClosed = request.LastIndex != 0;
+            if (lastTerm > request.Term || (isClosed && Volatile.Read(ref lastIndex) >= request.LastIndex)) return found.Final;
+            later = isClosed ? Task.CompletedTask : (nextTerm ??= new TaskCompletionSource()).Task;
             return default;
         }
     }
@@ -66,7 +71,6 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
     public void Applied(in Entry entry, in ApplyResult result, ulong before)
     {
         bool hasGap = before != lastIndex; // a snapshot was loaded, and may hide any receipt
-        lastIndex = entry.Index;
         if (hasGap)
         {
             using Lock.Scope locked = gate.EnterScope();
@@ -75,17 +79,22 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
         }
 
         if (hasGap || entry.Term != lastTerm) EndWaits(entry.Term, hasGap);
-        if (entry.Kind != EntryKind.Command) return;
-        if (EffectsEntry.TryOpen(entry.Payload.Span, out EffectsEntry effects))
-        {
-            while (effects.TryReadReceipt(out ReceiptId id, out ReadOnlySpan<byte> content))
-                if (IsWanted(id)) AddPart(entry, id, position: 0, content);
-        }
-        else if (WriteTag.Of(entry.Payload.Span) is { } tag && IsWanted(tag.Request))
-        {
-            bool waitsOn = tag.IsTry && result.Status == ApplyStatus.ConditionFailed;
-            if (!waitsOn) AddPart(entry, tag.Request, tag.Position, WriteResults.Encode(tag.Position, result));
-        }
+        if (entry.Kind == EntryKind.Command) AddParts(entry, result);
+        Volatile.Write(ref lastIndex, entry.Index);
+        if (closed.Count > 0) EndClosedWaits();
+    }
+
+    /// <inheritdoc cref="ReceiptWait.EndAt"/>
+    public void EndAt(ReceiptWait wait, ulong index) => inStep(() =>
+    {
+        closed.Enqueue(wait.Id.Number, index);
+        EndClosedWaits();
+    });
+
+    /// <summary>Stops looking for a receipt. Any thread may call this.</summary>
+    public void Forget(ReceiptWait wait)
+    {
+        lock (gate) waits.Remove(wait.Id.Number);
     }
 
     /// <summary>Ends all waits, because the replica has ended. Called in the step.</summary>
@@ -95,7 +104,44 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
 
     private ReceiptRing RingOf(ReceiptId id) => (id.Number & ForeignRequest.WaitsFlag) == 0 ? kept : keptOfWaits;
 
-    private bool IsWanted(ReceiptId id) => IsKept(id) || id.Process == process;
+    private bool IsWanted(ReceiptId id) => IsKept(id) || (id.Process == process && WaitFor(id.Number) is not null);
+
+    private ReceiptWait? WaitFor(ulong number)
+    {
+        lock (gate) return waits.GetValueOrDefault(number);
+    }
+
+    /// <summary>Makes the outcome of a request unknown, because its receipt cannot be read.</summary>
+    private void Lose(ReceiptId id, ulong index)
+    {
+        if (IsKept(id))
+        {
+            lock (gate) RingOf(id).NoteGap(index);
+        }
+        else if (WaitFor(id.Number) is { } wait && wait.TryDecide(default))
+        {
+            afterStep(wait.Complete);
+        }
+    }
+
+    private void AddParts(in Entry entry, in ApplyResult result)
+    {
+        if (EffectsEntry.TryOpen(entry.Payload.Span, out EffectsEntry effects))
+        {
+            while (effects.TryReadReceipt(out ReceiptId logged, out ReadOnlySpan<byte> content))
+            {
+                ReceiptId id = NamedValues.PlainIdOf(logged);
+                if (!IsWanted(id)) continue;
+                if (NamedValues.TryRestore(store, logged, ref content)) AddPart(entry, id, position: 0, content);
+                else Lose(id, entry.Index);
+            }
+        }
+        else if (WriteTag.Of(entry.Payload.Span) is { } tag && IsWanted(tag.Request))
+        {
+            bool waitsOn = tag.IsTry && result.Status == ApplyStatus.ConditionFailed;
+            if (!waitsOn) AddPart(entry, tag.Request, tag.Position, WriteResults.Encode(tag.Position, result));
+        }
+    }
 
     private void AddPart(in Entry entry, ReceiptId id, int position, ReadOnlySpan<byte> part)
     {
@@ -105,9 +151,7 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
             return;
         }
 
-        ReceiptWait? wait;
-        lock (gate) wait = waits.GetValueOrDefault(id.Number);
-        if (wait?.Term != entry.Term) return;
+        if (WaitFor(id.Number) is not { } wait || wait.Term != entry.Term) return;
         wait.Parts.Add(part);
         if (wait.Parts.IsWhole && wait.TryDecide(wait.Parts.Final)) afterStep(wait.Complete);
     }
@@ -128,9 +172,14 @@ internal sealed class Receipts(ulong process, ulong applied, long maxKeptBytes, 
         }
     }
 
-    private void Forget(ReceiptWait wait)
+    private void EndClosedWaits()
     {
-        lock (gate) waits.Remove(wait.Id.Number);
+        bool isEarly = Planted.Is(PlantedFault.ClosedRequestEndsEarly);
+        while (closed.TryPeek(out ulong number, out ulong index) && (index <= lastIndex || isEarly))
+        {
+            closed.Dequeue();
+            if (WaitFor(number) is { } wait && wait.TryDecide(wait.Parts.Final)) afterStep(wait.Complete);
+        }
     }
 }
 
@@ -143,11 +192,12 @@ public sealed class ReceiptWait : IDisposable
 #pragma warning disable CA2213 // The step may cancel it after the end. A source without a timer holds nothing that must be disposed.
     private readonly CancellationTokenSource termOver = new();
 #pragma warning restore CA2213
-    private readonly Action<ReceiptWait> forget;
+    private readonly Receipts owner;
     private Receipt? decided;
+    private volatile bool isDisposed;
 
-    internal ReceiptWait(ReceiptId id, ulong term, int parts, Action<ReceiptWait> forget) =>
-        (Id, Term, Parts, this.forget) = (id, term, new ReceiptParts(parts), forget);
+    internal ReceiptWait(ReceiptId id, ulong term, int parts, Receipts owner) =>
+        (Id, Term, Parts, this.owner) = (id, term, new ReceiptParts(parts), owner);
 
     /// <summary>The id that the request must carry.</summary>
     public ReceiptId Id { get; }
@@ -161,11 +211,22 @@ public sealed class ReceiptWait : IDisposable
     /// <summary>Cancelled when an entry of a later term is applied. The old leader's answer is not needed any more.</summary>
     public CancellationToken TermOver => termOver.Token;
 
+    /// <summary>True while the outcome is unknown and somebody waits for it.</summary>
+    public bool IsPending => !isDisposed && !outcome.Task.IsCompleted;
+
     /// <summary>The parts that were applied so far. Owned by the step.</summary>
     internal ReceiptParts Parts { get; }
 
+    /// <summary>Makes the outcome final once an index is applied. Any thread may call this.</summary>
+    /// <param name="index">The leader's last index when it closed the request.</param>
+    public void EndAt(ulong index) => owner.EndAt(this, index);
+
     /// <inheritdoc/>
-    public void Dispose() => forget(this);
+    public void Dispose()
+    {
+        isDisposed = true;
+        owner.Forget(this);
+    }
 
     /// <summary>Sets the outcome, unless there is one. Called in the step.</summary>
     internal bool TryDecide(Receipt receipt)
@@ -216,6 +277,6 @@ public enum ReceiptKind
     /// <summary>The request was applied, or some of its plain writes were. The others never will be.</summary>
     Executed,
 
-    /// <summary>The request has changed nothing, and never will: its term is over.</summary>
+    /// <summary>The request has changed nothing, and never will: its term is over, or its leader has closed it.</summary>
     NotExecuted,
 }

@@ -382,6 +382,7 @@ internal sealed class Rehearser(StepState state, Answers answers, ReadQueue read
     private Refusal? RefusalOf(StoreRequest request)
     {
         if (request.Abandoned.IsCancellationRequested) return Refusals.DeadlineInQueue;
+        if (request.Receipt is { } id && state.Closed.Contains(id, request.Term)) return Refusals.Closed;
         bool isOtherTerm = request.Term != 0 && request.Term != core.Term && !Planted.Is(PlantedFault.RequestRunInLaterTerm);
         return isOtherTerm ? Refusals.OtherTerm : state.NoWrites ?? levels.RefusalOf(AnyEffects, 0);
     }

@@ -173,6 +173,7 @@ internal sealed class WriteProposer(StepState state, WriteQueue writes, Answers 
         if (write.Abandoned.IsCancellationRequested) return Refusals.DeadlineInQueue;
         bool isOtherTerm = write.Ticket.Term != 0 && write.Ticket.Term != core.Term;
         if (isOtherTerm && !Planted.Is(PlantedFault.WriteProposedInLaterTerm)) return Refusals.OtherTerm;
+        if (state.Closed.Contains(write.Ticket.Id, write.Ticket.Term)) return Refusals.Closed;
         if (write.Waiting is { IsLost: true } or WaitingWrite { Permit.Ended.IsCancellationRequested: true }) return Refusals.ClientGone;
         Refusal? noSpace = !write.NeedsSpace ? null
             : backlog is { } limits ? space.Backlog.RefusalOf(write.Command, limits)

@@ -37,6 +37,8 @@ internal static class Refusals
 
     public static readonly Refusal OtherTerm = new(RefusalCode.Superseded, "leadership changed, and the request had no effect. Try again");
 
+    public static readonly Refusal Closed = new(RefusalCode.Superseded, "a connection broke, and the request had no effect. Try again");
+
     public static readonly Refusal Truncated = new(RefusalCode.Superseded, "planted: truncated from the own log");
 
     public static readonly Refusal Loading = new(

@@ -33,6 +33,9 @@ public abstract class StoreRequest
     /// <summary>The only term in which the request may be rehearsed; 0 for any.</summary>
     public ulong Term { get; protected set; }
 
+    /// <summary>The id under which the node that forwarded the request looks for its outcome; null if none does.</summary>
+    public ReceiptId? Receipt { get; init; }
+
     /// <summary>Cancelled when the request must not begin any more, because its client may have gone on.</summary>
     public CancellationToken Abandoned { get; protected set; }
 

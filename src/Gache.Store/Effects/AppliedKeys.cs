@@ -104,6 +104,9 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     /// <summary>True if only time and memory limit the present command.</summary>
     public bool IsLarge => IsLong && TakesLargeCommands;
 
+    /// <summary>Is told the large values that commands find, while their replies may go into a receipt; else null.</summary>
+    internal NamedValues? Found { get; private protected set; }
+
     /// <summary>The slot that chose this shard for the present command.</summary>
     protected int FirstSlot { get; private set; }
 
@@ -291,7 +294,11 @@ public class AppliedKeys(KeyValueStore store) : Keyspace
     }
 
     /// <summary>Counts the reply of a command that has ended, as work of the series.</summary>
-    public void CountReply(int bytes) => work += bytes;
+    public void CountReply(int bytes)
+    {
+        work += bytes;
+        Found?.EndCommand(bytes);
+    }
 
     /// <summary>Notes that a collection is about to change. Returns false if the command is refused.</summary>
     internal virtual bool TryChange(Collection collection)

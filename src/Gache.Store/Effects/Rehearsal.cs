@@ -35,6 +35,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     private readonly UndoLog undo = new(store.Table, store.Ledger);
     private readonly ByteWriter effects = new();
     private readonly ByteWriter receipts = new();
+    private readonly NamedValues namedValues = new();
     private readonly ByteWriter encodedSplice = new();
     private readonly ByteWriter messages = new(); // of the present command
     private readonly Dictionary<ReadOnlyMemory<byte>, ChangedKey> changed = new(ByteKeys.Instance); // by the present command
@@ -99,16 +100,25 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         Events = Store.Events;
         ForgetChangedSlots();
         (followsTimeEntry, needsEntry, IndexedGrowthBytes) = (false, false, 0);
-        (table.IsRehearsing, reservedBytes, changes, HasMessages) = (true, 0, 0, false);
+        (table.IsRehearsing, reservedBytes, changes, HasMessages, Found) = (true, 0, 0, false, null);
     }
 
     /// <summary>Keeps space in the entry for a receipt of this many bytes, until the next call.</summary>
-    public void ReserveReceipt(int bytes) => reservedBytes = bytes == 0 ? 0 : EffectsEntry.ReceiptHeadBytes + bytes;
+    public void ReserveReceipt(int bytes)
+    {
+        reservedBytes = bytes == 0 ? 0 : EffectsEntry.ReceiptHeadBytes + bytes;
+        Found = bytes > 0 && Store.FeatureLevel >= FeatureLevels.Tenth ? namedValues : null;
+        Found?.BeginRequest();
+    }
 
     /// <summary>Adds the outcome of a forwarded request to the entry.</summary>
     /// <param name="id">The request.</param>
-    /// <param name="content">At most <see cref="ReceiptCapacity"/> bytes. The store does not read them.</param>
-    public void AddReceipt(ReceiptId id, ReadOnlySpan<byte> content) => EffectsEntry.Write(receipts, id, content);
+    /// <param name="content">At most <see cref="ReceiptCapacity"/> bytes. The entry has them as <see cref="NamedValues"/> says.</param>
+    public void AddReceipt(ReceiptId id, ReadOnlySpan<byte> content)
+    {
+        EffectsEntry.Write(receipts, id, content);
+        if (id.Process != ReceiptId.OfDroppedIndex) namedValues.EndRequest(id);
+    }
 
     /// <inheritdoc/>
     public override void BeginCommand(int slot, SlotSet? outdated)
@@ -232,6 +242,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
     /// <returns>The entries that must be proposed before any other: none, one, or a group.</returns>
     public byte[][] End()
     {
+        namedValues.Replace(receipts, table.Blocks);
         undo.UndoTo(0, willBeApplied: true);
         (table.Capture, capture, table.Backups, backups) = (capture, null, backups, []);
         table.IsRehearsing = false;
@@ -251,6 +262,7 @@ public sealed partial class Rehearsal(KeyValueStore store, int maxEntryBytes) : 
         if (open.Count > 0 && open.TryGetValue(key, out Collection? collection)) Save(collection);
         if (!table.Blocks.TryFind(slot, key.Span, out record)) return false;
         Store.Reads?.Note(key.Span, Store.Revision);
+        if (record.IsLarge) Found?.Note(slot, record);
         bool isOver = record.Expires && Store.Remaining(slot, record.Due, Now) == 0;
         if (record.IsHead && !isOver) isOver = MeetFields(slot, FieldDues.Of(record));
         hasMetExpired |= isOver;

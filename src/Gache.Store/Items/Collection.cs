@@ -143,6 +143,7 @@ public sealed partial class Collection
     {
         bool isFound = TryFind(key, out BlockRecord record);
         value = isFound ? record.Value : default;
+        if (isFound && record.IsLarge) keys.Found?.Note(Tree, record);
         return isFound;
     }
 

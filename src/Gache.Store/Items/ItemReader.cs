@@ -59,6 +59,7 @@ public ref struct ItemReader
         version = table.Version;
         BlockRecord record = cursor.Record;
         Current = new Item(record, rank);
+        if (record.IsLarge) keys.Found?.Note(collection.Tree, cursor.Record);
         keys.Spend(WorkOfItem + (record.IsLarge ? cursor.Record.LengthWithKey + (Current.Bytes.Length / BytesOfWork) : record.Length));
         return true;
     }

@@ -226,8 +226,6 @@ public sealed class EntryGroupTests
 
         public Expiry Expiry { get; init; }
 
-        public ReceiptId? Receipt { get; init; }
-
         public CommandEnd End { get; private set; }
 
         public override int Count => 1;

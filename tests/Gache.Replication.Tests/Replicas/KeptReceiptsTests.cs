@@ -13,7 +13,9 @@ public sealed class KeptReceiptsTests
 {
     private const ulong Sender = 7;
 
-    private readonly Receipts receipts = new(process: 1, applied: 10, maxKeptBytes: 1_000, afterStep: static next => next());
+    private readonly Receipts receipts = new( // only receipts that name values need a store
+        process: 1, store: null!, applied: 10, maxKeptBytes: 1_000, inStep: static next => next(), afterStep: static next => next());
+
     private ulong index = 10;
 
     [Fact]

@@ -438,9 +438,7 @@ public sealed class RehearserTests
     /// <summary>Makes the key's value one byte longer. Its receipt is the length that it found.</summary>
     private sealed class Grow : StoreRequest
     {
-        private readonly ReceiptId? receipt;
-
-        public Grow(ReceiptWait? wait = null, bool isLong = false) => (receipt, Term, IsLong) = (wait?.Id, wait?.Term ?? 0, isLong);
+        public Grow(ReceiptWait? wait = null, bool isLong = false) => (Receipt, Term, IsLong) = (wait?.Id, wait?.Term ?? 0, isLong);
 
         public bool Publishes { get; init; }
 
@@ -463,7 +461,7 @@ public sealed class RehearserTests
             if (Changes) keys.Put(Target, [.. keys.Find(Target).Value, 0], Expiry);
             if (Publishes) keys.Publish("c"u8, "hello"u8);
             if (keys.EndCommand(out _) == CommandEnd.EntryFull) return false;
-            if (receipt is { } id) ((Rehearsal)keys).AddReceipt(id, [(byte)Seen]);
+            if (Receipt is { } id) ((Rehearsal)keys).AddReceipt(id, [(byte)Seen]);
             return true;
         }
     }

@@ -15,6 +15,7 @@ internal sealed class SimulatedCalls : ICalls
     private static readonly TimeSpan ConnectTimeout = TimeSpan.FromSeconds(1);
     private static readonly TimeSpan MostStuck = TimeSpan.FromSeconds(12);
     private static readonly TimeSpan MostBehind = TimeSpan.FromMilliseconds(30);
+    private static readonly TimeSpan UntilDropIsNoticed = TimeSpan.FromSeconds(1);
     private const double HasConnection = 0.5;
     private const double FreedByNext = 0.8;
 
@@ -31,6 +32,8 @@ internal sealed class SimulatedCalls : ICalls
     private readonly Dictionary<string, SimulatedCalls> connected = []; // only a new connection looks its name up
     private Func<ClusterIdentity> identity = static () => default;
     private ICallHandler? handler;
+    private TimeSpan breaksUntil; // the next connection that brings a write before this time breaks
+    private BrokenConnection? broken;
 
     internal SimulatedCalls(SimulatedNetwork network, string line, SimulatedProcess process) =>
         (this.network, this.line, this.process) = (network, line, process);
@@ -48,6 +51,9 @@ internal sealed class SimulatedCalls : ICalls
 
     /// <summary>Starts to serve. Until then, every dialler is refused.</summary>
     public void Serve(Func<ClusterIdentity> own, ICallHandler takes) => (identity, handler) = (own, takes);
+
+    /// <summary>Breaks the next connection that brings a client's request within a second. All other connections work.</summary>
+    public void BreakNextConnection() => breaksUntil = network.Scheduler.Now + UntilDropIsNoticed;
 
     /// <inheritdoc/>
     public void Call(
@@ -97,17 +103,44 @@ internal sealed class SimulatedCalls : ICalls
 
         ClusterIdentity own = identity();
         byte[] sent = body.ToArray();
+        if (there.UntilNoticed(this, kind) is { } noticed)
+        {
+            // The request is lost, or it arrives at any time. It may even pass the calls on the caller's next connection.
+            call.EndAfter(noticed, CallOutcome.Unknown, "the connection broke");
+            TimeSpan arrival = network.Random.Chance(0.5) ? Way() : noticed + network.Random.Between(TimeSpan.Zero, MostBehind);
+            if (isConnected && network.Random.Chance(0.7))
+                there.process.After(arrival, () => there.Take(this, address, call: null, own, expectedReceiver, kind, sent));
+
+            return;
+        }
+
         if (!Carry(there, kind, () => there.Take(this, address, call, own, expectedReceiver, kind, sent)) && network.Random.Chance(0.5))
             call.EndAfter(
                 network.Random.Between(TimeSpan.Zero, network.Conditions.MostUnnoticedCut), CallOutcome.Unknown, "the connection broke");
     }
 
+    /// <summary>Returns the time until a caller notices that the connection of its call is broken; null if it works.</summary>
+    private TimeSpan? UntilNoticed(SimulatedCalls caller, CallKind kind)
+    {
+        TimeSpan now = network.Scheduler.Now;
+        if (now < breaksUntil && kind is CallKind.Commands or CallKind.LongCommands or CallKind.TaggedSteps or CallKind.Forward)
+        {
+            bool isDropped = network.Random.Chance(0.25);
+            (breaksUntil, broken) = (default, new BrokenConnection(caller, kind, now + (isDropped ? UntilDropIsNoticed : Way() + Way())));
+            network.BrokenConnections++;
+            network.Trace?.Invoke($"the connection of {caller.process.Name} to {process.Name} is {(isDropped ? "dropped" : "reset")}");
+        }
+
+        return broken is { } one && (one.Caller, one.Kind) == (caller, kind) && now < one.NoticedAt ? one.NoticedAt - now : null;
+    }
+
+    /// <summary>Handles a request. The call is null if no answer can reach it.</summary>
     private void Take(
-        SimulatedCalls caller, string address, PendingCall call, ClusterIdentity dialler, NodeId expected, CallKind kind, byte[] body)
+        SimulatedCalls caller, string address, PendingCall? call, ClusterIdentity dialler, NodeId expected, CallKind kind, byte[] body)
     {
         if (handler is null || identity().Node.IsNone)
         {
-            Carry(caller, kind, () => call.End(CallOutcome.NotSent, "nobody serves there yet"));
+            Carry(caller, kind, () => call?.End(CallOutcome.NotSent, "nobody serves there yet"));
             return;
         }
 
@@ -116,26 +149,26 @@ internal sealed class SimulatedCalls : ICalls
         if ((own.MismatchWith(dialler, expected) ?? dialler.MismatchAt(address, own, expected)) is { } why)
         {
             caller.connected.Remove(address);
-            Carry(caller, kind, () => call.End(CallOutcome.Refused, why, met: own.Cluster));
+            Carry(caller, kind, () => call?.End(CallOutcome.Refused, why, met: own.Cluster));
             return;
         }
 
         if (kind is CallKind.ImportBegin or CallKind.ImportBundle) FreeStuck();
 
         // A caller learns at once that the process died, if the news can reach it.
-        Action broken = () =>
+        Action reset = () =>
         {
-            if (network.Lines.IsOpen(line, caller.line)) call.EndAfter(Way(), CallOutcome.Unknown, "the connection was reset");
+            if (network.Lines.IsOpen(line, caller.line)) call?.EndAfter(Way(), CallOutcome.Unknown, "the connection was reset");
         };
-        process.Killed += broken;
+        process.Killed += reset;
         bool isAnswered = false;
         handler.Handle(new Caller(dialler.Node, dialler.Cluster, dialler.ProcessNonce), kind, body, answer =>
         {
             Invariant.Holds(!isAnswered, $"a call of kind {kind} was answered twice");
             isAnswered = true;
-            process.Killed -= broken;
+            process.Killed -= reset;
             byte[] answered = answer.ToArray();
-            Carry(caller, kind, () => call.End(CallOutcome.Answered, "", answered));
+            Carry(caller, kind, () => call?.End(CallOutcome.Answered, "", answered));
         }, CancellationToken.None);
     }
 
@@ -175,6 +208,8 @@ internal sealed class SimulatedCalls : ICalls
     }
 
     private TimeSpan Way() => network.Conditions.DrawLatency(network.Random);
+
+    private sealed record BrokenConnection(SimulatedCalls Caller, CallKind Kind, TimeSpan NoticedAt);
 
     /// <summary>A call that waits for its result. The caller gets one result, inside its process.</summary>
     private sealed class PendingCall

@@ -50,7 +50,7 @@ public enum FaultKind
     /// <summary>Messages are lost, doubled, delayed and reordered.</summary>
     BadNetwork,
 
-    /// <summary>A machine's connections are reset.</summary>
+    /// <summary>One connection for calls to a machine is reset or dropped. Its connections for Raft may be reset, too.</summary>
     Reset,
 
     /// <summary>A process is asked to stop (SIGTERM), and started again.</summary>

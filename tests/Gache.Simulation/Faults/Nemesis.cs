@@ -287,7 +287,8 @@ internal sealed class Nemesis
                     Short(MostCut), () => world.Network.Conditions = isStopped ? NetworkConditions.Healed : NetworkConditions.Calm);
                 return true;
             case FaultKind.Reset:
-                world.Network.ResetConnections(victim.RaftAddress);
+                if (random.Chance(0.5)) world.Network.ResetConnections(victim.RaftAddress);
+                world.Network.CallsAt(victim.RaftAddress)?.BreakNextConnection();
                 return true;
             default:
                 return false; // not possible at the moment

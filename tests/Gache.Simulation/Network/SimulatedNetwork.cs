@@ -42,6 +42,9 @@ public sealed class SimulatedNetwork
     /// <summary>The number of calls between cluster ports.</summary>
     public long CallCount { get; internal set; }
 
+    /// <summary>The number of single connections for calls that were reset or dropped.</summary>
+    public int BrokenConnections { get; internal set; }
+
     /// <summary>Called with everything that a trace should show; null without a trace.</summary>
     public Action<string>? Trace { get; set; }
 

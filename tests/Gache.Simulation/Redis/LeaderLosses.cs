@@ -5,6 +5,7 @@ using Gache.Store.Commands;
 namespace Gache.Simulation.Redis;
 
 /// <summary>Kills and pauses leaders, one at a time, and checks that clients at the other members see no failover.</summary>
+/// <remarks>It can also break single connections to them. Then no client may notice.</remarks>
 internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
 {
     private static readonly TimeSpan MostWait = TimeSpan.FromSeconds(1.5);
@@ -15,6 +16,9 @@ internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
     private TimeSpan judgedSince = TimeSpan.MaxValue;
     private TimeSpan lostAt;
     private Machine? absent;
+
+    /// <summary>True if leaders stay, and only one of the connections to them breaks.</summary>
+    public bool BreaksConnections { get; init; }
 
     /// <summary>The world's time at which a leader came back from its pause for the last time.</summary>
     public TimeSpan ResumedAt { get; private set; }
@@ -30,6 +34,12 @@ internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
         if (world.Machines.Exists(static machine => machine.KnownLevel < FeatureLevels.Latest)) return;
         if (judgedSince == TimeSpan.MaxValue) (judgedSince, world.Network.Conditions) = (redis.Now, NetworkConditions.Healed);
         Machine leader = absent = (world.IsCluster ? random.Pick(world.Shards) : world.Shards[0]).Leader!;
+        if (BreaksConnections)
+        {
+            BreakConnectionTo(leader);
+            return;
+        }
+
         backSince[leader] = TimeSpan.MaxValue;
         world.Scheduler.After(delay, () =>
         {
@@ -59,6 +69,18 @@ internal sealed class LeaderLosses(RedisWorld redis, SeededRandom random)
         // The manual names this limit. An entry has 8 KiB here, and the strings of CommandSamples grow to 20 kB.
         bool MayExceedReceipt(RedisReply reply) => reply.IsError && reply.Wire.Contains("reply was lost", StringComparison.Ordinal)
             && Array.Exists(commands, static command => command.Split(' ').Any(ReturnStrings.Contains));
+    }
+
+    private void BreakConnectionTo(Machine leader)
+    {
+        World world = redis.World;
+        int before = world.Network.BrokenConnections;
+        world.Network.CallsAt(leader.RaftAddress)!.BreakNextConnection();
+        world.Scheduler.After(MostWait + MostWait, () =>
+        {
+            absent = null; // a client that meets two of them may wait longer
+            if (world.Network.BrokenConnections > before) redis.Count(RedisCounts.BrokenConnections);
+        });
     }
 
     private void BringBack(Machine lost)

@@ -53,5 +53,8 @@ internal static class RedisCounts
     public const string Floods = "floods of pipelines";
     public const string Bystanders = "single commands beside a flood";
     public const string LostLeaders = "lost leaders";
+
+    /// <summary>A connection to a healthy leader was reset or dropped under a request.</summary>
+    public const string BrokenConnections = "broken connections";
     public const string ThroughFailover = "requests through a failover";
 }

@@ -35,7 +35,9 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     public RedisWorld(World world, SeededRandom random, RedisPlot plot)
     {
         (World, this.random, this.plot) = (world, random, plot);
-        losses = plot == RedisPlot.LostLeaders ? new LeaderLosses(this, random.Fork()) : null;
+        losses = plot is RedisPlot.LostLeaders or RedisPlot.BrokenConnections
+            ? new LeaderLosses(this, random.Fork()) { BreaksConnections = plot == RedisPlot.BrokenConnections }
+            : null;
         if (world.Has(Features.Tallies)) workloads.AddRange(Enumerable.Repeat(new Tallies(this, random.Fork()), 2));
         if (world.Has(Features.Workers)) workloads.Add(new Queues(this, random.Fork()));
         if (world.Has(Features.Workers) && !world.Has(Features.Eviction)) slowReader = new SlowReader(this, random.Fork());
@@ -56,6 +58,7 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
         if (plot == RedisPlot.Floods) workloads.Add(new Floods(this, random.Fork()) { IsStrict = true });
         else if (world.HasTinyTurns && !world.Has(Features.Eviction)) workloads.Add(new Floods(this, random.Fork()));
         if (plot == RedisPlot.Patches) workloads.Add(new DocumentPatches(this, random.Fork()));
+        if (plot == RedisPlot.BrokenConnections) workloads.Add(new SlidingSessions(this, random.Fork()));
         if (plot == RedisPlot.LastItems) workloads.Add(new LastItems(this, random.Fork()));
         if (plot == RedisPlot.Backlog) workloads.Add(new Backlogs(this, random.Fork()));
         if (world.Has(Features.ColdValues)) workloads.Add(new ColdJobs(this, random.Fork()));
@@ -202,7 +205,8 @@ internal sealed class RedisWorld : IWorldPart, IDisposable
     private void Burst()
     {
         (IRedisWorkload common, int focus) = (random.Pick(workloads), random.Next());
-        (bool meetsFault, TimeSpan delay) = (random.Chance(MeetsFault), random.Between(TimeSpan.Zero, MostUntilFault));
+        bool meetsFault = random.Chance(MeetsFault) || plot == RedisPlot.BrokenConnections;
+        TimeSpan delay = random.Between(TimeSpan.Zero, MostUntilFault);
         if (!meetsFault && !IsScripted && random.Chance(MeetsTransfer)) World.Scheduler.After(delay, World.Nemesis.TransferLeadership);
         else if (meetsFault && losses is null) World.Scheduler.After(delay, World.Nemesis.CauseFault);
         else if (meetsFault) losses!.LoseLeaderAfter(delay);
@@ -250,6 +254,9 @@ internal enum RedisPlot
 
     /// <summary>Shards without other faults lose leaders. Clients must not notice.</summary>
     LostLeaders,
+
+    /// <summary>Single connections to healthy leaders are reset or dropped. Clients must not notice.</summary>
+    BrokenConnections,
 
     /// <summary>Only slots move and leaders change. Workers must be woken in time, and caches must rarely be dropped.</summary>
     Calm,
