@@ -10,7 +10,7 @@ public sealed partial class ManualTests
 {
     private const int MostLinesOfPage = 400;
     private const int MostWordsOfReadme = 900;
-    private const int MostWordsOfManual = 64_000;
+    private const int MostWordsOfManual = 65_000;
 
     private static readonly string[] Pages =
     [

@@ -29,7 +29,7 @@ internal readonly record struct SlotLeader(ClusterPeer? Peer = null, Declined? N
 /// <param name="Wait">The time that a write may wait at the leader for its condition. Only the part that it has used counts.</param>
 internal readonly record struct WriteTime(TimeSpan Timeout, TimeSpan Wait = default)
 {
-    /// <summary>True if the request does not carry the id of its ticket. No leader can close it, so only the end of the term counts.</summary>
+    /// <summary>True if the request lacks the id of its ticket. No leader can close it, so only the end of the term counts.</summary>
     public bool WaitsForTerm { get; init; }
 
     /// <summary>Returns the time that is left for the log, if the answer was lost after this time.</summary>

@@ -36,7 +36,7 @@ internal sealed class DropWatch(Socket socket, TimeProvider time, Action<string>
         Stuck,
     }
 
-    /// <summary>Records that bytes were given to the socket. The watch runs only until all are acknowledged. Any thread may call this.</summary>
+    /// <summary>Records that bytes were given to the socket. The watch runs until all are acknowledged. Any thread may call this.</summary>
     public void Sent()
     {
         if (OperatingSystem.IsLinux() && !Volatile.Read(ref isWatching) && !Interlocked.Exchange(ref isWatching, true)) _ = WatchAsync();

@@ -23,7 +23,7 @@ public sealed class NamedValues
     /// <summary>A value is looked up by this many of its first bytes, so that no search is quadratic.</summary>
     private const int SearchedBytes = 16;
 
-    /// <summary>The start of an item is left in the receipt. Its type may keep bytes there that no reply has, such as a field's name.</summary>
+    /// <summary>The start of an item stays in the receipt. Its type may keep bytes there that no reply has.</summary>
     private const int BytesOfItemHead = 128;
 
     /// <summary>A script may return only some of the values that it has read. Each of the others costs a pass over the receipt.</summary>
