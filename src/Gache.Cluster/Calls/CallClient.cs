@@ -52,12 +52,7 @@ public sealed class CallClient : ICalls, IAsyncDisposable
         Invariant.Holds(body.Length <= kind.MaxBodyBytes(), $"a {kind} call of {body.Length} bytes is too large");
         if (timeout > CallLimits.MaxTimeout) timeout = CallLimits.MaxTimeout;
         if (timeout < TimeSpan.FromMilliseconds(1)) timeout = TimeSpan.FromMilliseconds(1);
-        LaneKind way = kind == CallKind.ForwardWait ? LaneKind.Waiting
-            : kind == CallKind.AwaitItems ? LaneKind.Blocked
-            : kind == CallKind.Commands ? LaneKind.Commands
-            : kind == CallKind.LongCommands ? LaneKind.Long
-            : kind.IsBulk() || body.Length > CallLimits.SmallBodyBytes ? LaneKind.Bulk
-            : LaneKind.Control;
+        LaneKind way = kind.Lane() == LaneKind.Control && body.Length > CallLimits.SmallBodyBytes ? LaneKind.Bulk : kind.Lane();
         while (true)
         {
             if (Find(address, way, out CallResult refusal) is not { } lane)

@@ -117,35 +117,3 @@ public enum CallKind : byte
     /// <summary>Tells a leader which of the blocking commands that it has woken have read their items at the caller.</summary>
     EndTurns = 38,
 }
-
-/// <summary>Properties of call kinds.</summary>
-public static class CallKinds
-{
-    /// <summary>Returns true if this version knows the kind.</summary>
-    public static bool IsKnown(this CallKind kind) => kind is >= CallKind.GossipDigest and <= CallKind.EndTurns;
-
-    /// <summary>Returns the most bytes in the body of a request of this kind, and of its answer.</summary>
-    public static int MaxBodyBytes(this CallKind kind) =>
-        kind == CallKind.LongCommands ? (int)CallLimits.MaxBytesOfAllConnections : CallLimits.MaxBodyBytes;
-
-    /// <summary>Returns true if gossip makes such calls. Its thread has nothing more urgent to do than to send them.</summary>
-    public static bool IsGossip(this CallKind kind) => kind is CallKind.GossipDigest or CallKind.GossipDelta;
-
-    /// <summary>Returns true if the clients' socket loops send, run and answer such calls themselves, unless they are large.</summary>
-    public static bool StaysOnLoop(this CallKind kind) => kind is CallKind.Commands or CallKind.AwaitItems;
-
-    /// <summary>
-    /// Returns true if the receiver must stop working on a call when nobody waits for its answer any more: the call may wait long, or makes one change
-    /// after another. The caller may have gone on, and a change that came later would overwrite a newer one.
-    /// </summary>
-    public static bool EndsWithCaller(this CallKind kind) =>
-        kind is CallKind.ForwardWait or CallKind.Steps or CallKind.StepsOfLevel3 or CallKind.Commands or CallKind.AwaitItems
-            or CallKind.StepsInTerm or CallKind.StepsOfLevel4 or CallKind.LongCommands or CallKind.TaggedSteps;
-
-    /// <summary>Returns true if the bodies may be large. Such calls go over a connection of their own.</summary>
-    public static bool IsBulk(this CallKind kind) =>
-        kind is CallKind.Forward or CallKind.ScanKeys or CallKind.ScanOwnKeys or CallKind.Steps or CallKind.JoinedReads
-            or CallKind.Subscribers or CallKind.WatchRead or CallKind.StepsOfLevel3 or CallKind.ScanWithTypes
-            or CallKind.ImportBegin or CallKind.ImportChunk or CallKind.ImportOwn or CallKind.ImportDrop or CallKind.ScanInOrder
-            or CallKind.StepsOfLevel4 or CallKind.Question or CallKind.ImportBundle or CallKind.ImportLinks or CallKind.TaggedSteps;
-}
