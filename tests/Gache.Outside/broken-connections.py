@@ -92,6 +92,9 @@ reply = redis(leader, "INCR", "orders")
 print(f"drop of the leader's entries: {reply} after {time.monotonic() - began:.2f} s", flush=True)
 assert reply == f"{count + 1}"
 
+# A node probes the peer's port with a connection that sends nothing.
+assert not re.search(r"^gache_clear_text_total\S*port=.(cluster|raft)\S* [1-9]", ask(leader, "/metrics"), re.M)
+
 # Requests that were stuck in a dropped connection may arrive now. They must have no effect.
 run("nft", "flush chain ip wall input")
 until(lambda: not run("ss", "-Htn", "state", "fin-wait-1"))

@@ -64,9 +64,8 @@ public sealed class CallServer : IDisposable
 
         using var deadline = new CancellationTokenSource(CallTimes.Preamble, options.Time);
         var handshake = new PeerHandshake(keys.Current);
-        (TlsPipe? secure, string? fault) = await SecureAsync(connection, handshake, deadline.Token).ConfigureAwait(false);
-        if (secure is null && fault is null) keys.Handshakes.CountClear(SecurePort.Cluster);
-        else keys.Handshakes.Count(SecurePort.Cluster, fault is null);
+        (TlsPipe? secure, string? fault) = await SecureAsync(connection, handshake, keys, deadline.Token).ConfigureAwait(false);
+        if (secure is not null || fault is not null) keys.Handshakes.Count(SecurePort.Cluster, fault is null);
         using CancellationTokenRegistration dropping = secure is null ? default : keys.WhenDropped(handshake.Pair!).Register(abort);
         using (secure)
         {
@@ -85,13 +84,14 @@ public sealed class CallServer : IDisposable
 
     /// <summary>Returns the connection with TLS, or why there is none. Both are null for clear text; nothing was consumed then.</summary>
     private static async Task<(TlsPipe? Pipe, string? Fault)> SecureAsync(
-        IDuplexPipe connection, PeerHandshake handshake, CancellationToken deadline)
+        IDuplexPipe connection, PeerHandshake handshake, ClusterKeys keys, CancellationToken deadline)
     {
         bool isTls = false;
         try
         {
             ReadResult first = await connection.Input.ReadAsync(deadline).ConfigureAwait(false);
             isTls = TlsGreeting.Is(first.Buffer.FirstSpan);
+            if (!isTls && !first.Buffer.IsEmpty) keys.Handshakes.CountClear(SecurePort.Cluster); // a probe of the port sends nothing
             connection.Input.AdvanceTo(first.Buffer.Start);
             if (!isTls) return (null, null);
             return (await TlsPipe.AcceptAsync(connection, handshake.ForAcceptor, PipeScheduler.ThreadPool, deadline)

@@ -70,17 +70,25 @@ internal sealed class OtherShardWrites
         if (Array.Exists(ends, static end => end.IsUnknown || end.Answer.Refusal?.Code == RefusalCode.Superseded)) Forget(peer, asking);
         if (!Array.Exists(ends, static end => end.IsUnknown)) return (ends, default);
 
-        ulong? lastIndex = null; // until the leader has replied
+        RequestCloser? closer = time.WaitsForTerm ? null : router.Closer;
+        Task<ulong?>? closing = null; // the question that is under way, or that the leader has replied to
         TimeSpan lostAfter = router.Time.GetElapsedTime(began);
         return (ends, await router.Loop.RunAsync<Receipt>(TryAsync, gone).ConfigureAwait(false));
 
         async ValueTask<Attempt<Receipt>> TryAsync(bool _)
         {
-            if (!time.WaitsForTerm && router.Closer is { } closer)
-                lastIndex ??= await closer.TryCloseAsync(peer, ticket).ConfigureAwait(false);
-
+            // The members are asked at once, because they may have the receipt while the leader cannot be reached.
+            ulong? lastIndex = closing is { IsCompleted: true } ? await closing.ConfigureAwait(false) : null;
+            if (lastIndex is null && closing is not { IsCompleted: false }) closing = closer?.TryCloseAsync(peer, ticket);
             var request = new ForeignRequest(id, term, index, (ushort)parts, lastIndex ?? 0);
-            Receipt? told = await AskMembersAsync(owner, EncodeQuestion(owner, request)).ConfigureAwait(false);
+            Task<Receipt?> finding = AskMembersAsync(owner, EncodeQuestion(owner, request));
+            if (lastIndex is null && closing is not null)
+            {
+                await Task.WhenAny(finding, closing).ConfigureAwait(false);
+                if (!finding.IsCompleted && await closing.ConfigureAwait(false) > 0) return await TryAsync(_).ConfigureAwait(false);
+            }
+
+            Receipt? told = await finding.ConfigureAwait(false);
             bool hasTime = router.Time.GetElapsedTime(began) < lostAfter + time.LeftAfter(lostAfter);
             return new(told ?? default, WantsRetry: told is null && hasTime, MadeProgress: true);
         }

@@ -29,6 +29,9 @@ internal sealed class Applier(
     // An entry that changes more records is applied on another thread (P10). These take up to 30 ms.
     private const int MaxChangesInStep = 20_000;
 
+    // A slice ends after this many bytes of receipts. A small entry may name large values, which take about 2 ms to copy.
+    private const int MaxRestoredBytes = 4 << 20;
+
     private readonly RaftCore core = state.Core;
     private readonly KeyValueStore store = state.Store;
     private readonly Backlog backlog = new(state.Log);
@@ -56,6 +59,7 @@ internal sealed class Applier(
         {
             long began = writes.NoteCommitted(Math.Min(limit, state.AppliedIndex + MaxPerStep), answers);
             long lastChange = store.RecordChanges + MaxChangesInStep; // time entries delete many records, too
+            long lastRestored = receipts.RestoredBytes + MaxRestoredBytes;
             int lastAnswer = answers.Count + Answers.Many;
             for (int left = MaxPerStep; state.AppliedIndex < limit && left > 0;)
             {
@@ -83,7 +87,7 @@ internal sealed class Applier(
                 if (next.Entries.Length > 1) store.Expect(next.Keys, areWritten: true);
                 foreach (Entry entry in next.Entries) Apply(entry);
                 next.Clear();
-                if (store.RecordChanges >= lastChange || answers.Count >= lastAnswer) break;
+                if (store.RecordChanges >= lastChange || answers.Count >= lastAnswer || receipts.RestoredBytes >= lastRestored) break;
             }
 
             long ended = stages.Now();

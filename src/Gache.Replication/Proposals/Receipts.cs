@@ -28,10 +28,14 @@ internal sealed class Receipts(
 
     // A ring cannot tell about a request once it has dropped a later one of its sender. So writes that wait have a ring of their own.
     private readonly ReceiptRing keptOfWaits = new(maxKeptBytes / 4, applied);
-    private TaskCompletionSource? nextTerm; // only while somebody waits
+    private TaskCompletionSource? progress; // only while a node of another shard waits for a new term, or for the awaited index
+    private ulong awaitedIndex = ulong.MaxValue;
     private ulong lastNumber;
     private ulong lastIndex = applied; // set after the entry's parts were added
     private ulong lastTerm;
+
+    /// <summary>The bytes of all receipts that were taken from entries with effects. They may be far more than the log has.</summary>
+    public long RestoredBytes { get; private set; }
 
     /// <summary>Begins to look for the receipt of a request, before it is sent. Any thread may call this.</summary>
     /// <param name="term">The only term in which the leader may execute the request.</param>
@@ -62,7 +66,8 @@ internal sealed class Receipts(
             if (!ring.Covers(request) || lastTerm == ulong.MaxValue) return default;
             bool isClosed = request.LastIndex != 0;
             if (lastTerm > request.Term || (isClosed && Volatile.Read(ref lastIndex) >= request.LastIndex)) return found.Final;
-            later = isClosed ? Task.CompletedTask : (nextTerm ??= new TaskCompletionSource()).Task;
+            if (isClosed) awaitedIndex = Math.Min(awaitedIndex, request.LastIndex);
+            later = (progress ??= new TaskCompletionSource()).Task;
             return default;
         }
     }
@@ -82,6 +87,8 @@ internal sealed class Receipts(
         if (entry.Kind == EntryKind.Command) AddParts(entry, result);
         Volatile.Write(ref lastIndex, entry.Index);
         if (closed.Count > 0) EndClosedWaits();
+        if (entry.Index < Volatile.Read(ref awaitedIndex)) return;
+        lock (gate) ReportProgress();
     }
 
     /// <inheritdoc cref="ReceiptWait.EndAt"/>
@@ -134,6 +141,7 @@ internal sealed class Receipts(
                 if (!IsWanted(id)) continue;
                 if (NamedValues.TryRestore(store, logged, ref content)) AddPart(entry, id, position: 0, content);
                 else Lose(id, entry.Index);
+                RestoredBytes += content.Length;
             }
         }
         else if (WriteTag.Of(entry.Payload.Span) is { } tag && IsWanted(tag.Request))
@@ -161,8 +169,7 @@ internal sealed class Receipts(
         lock (gate)
         {
             lastTerm = Math.Max(lastTerm, term);
-            if (nextTerm is not null) afterStep(nextTerm.SetResult);
-            nextTerm = null;
+            ReportProgress();
             foreach (ReceiptWait wait in waits.Values)
             {
                 bool isOver = wait.Term < term;
@@ -170,6 +177,12 @@ internal sealed class Receipts(
                 if (isOver) afterStep(wait.EndTerm);
             }
         }
+    }
+
+    private void ReportProgress()
+    {
+        if (progress is not null) afterStep(progress.SetResult);
+        (progress, awaitedIndex) = (null, ulong.MaxValue);
     }
 
     private void EndClosedWaits()

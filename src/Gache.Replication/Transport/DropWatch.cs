@@ -8,16 +8,13 @@ namespace Gache.Replication.Transport;
 /// <remarks>
 /// A firewall that has lost its state does that. The kernel would give up only after <see cref="TransportTimes.Unacknowledged"/>.
 /// The watch asks the kernel for the retransmissions, so a peer that is busy or does not read never counts. It needs Linux.
-/// A connection stays if a new one fails, too. Its calls may still be answered when the network is back.
+/// It closes the connection only if a retransmission is lost between two new connections that succeed. So a short outage closes none.
 /// </remarks>
 /// <param name="socket">A connected socket.</param>
 /// <param name="time">The source of delays.</param>
 /// <param name="close">Closes the connection for a reason.</param>
 internal sealed class DropWatch(Socket socket, TimeProvider time, Action<string> close)
 {
-    /// <summary>The kernel doubles its timeout, from 200 ms or more. Two timeouts in a row take at least 600 ms.</summary>
-    private const int TimeoutsOfDropped = 2;
-
     // linux/tcp.h: TCP_INFO, and the offsets in its struct tcp_info.
     private const int TcpInfoOption = 11;
     private const int RetransmitsAt = 2;
@@ -29,13 +26,6 @@ internal sealed class DropWatch(Socket socket, TimeProvider time, Action<string>
 
     private bool isWatching;
 
-    private enum Delivery
-    {
-        Done,
-        Pending,
-        Stuck,
-    }
-
     /// <summary>Records that bytes were given to the socket. The watch runs until all are acknowledged. Any thread may call this.</summary>
     public void Sent()
     {
@@ -44,18 +34,23 @@ internal sealed class DropWatch(Socket socket, TimeProvider time, Action<string>
 
     private async Task WatchAsync()
     {
+        int? timeoutsWhenReached = null; // when the peer was first reached, if it has been reached ever since
         do
         {
             await Task.Delay(CheckEvery, time).ConfigureAwait(false);
-            if (Check() == Delivery.Stuck && await CanConnectAsync().ConfigureAwait(false) && Check() == Delivery.Stuck)
+            int? before = CountTimeouts();
+            int? after = before > 0 && await CanConnectAsync().ConfigureAwait(false) ? CountTimeouts() : null;
+            if (after > 0 && before > timeoutsWhenReached)
                 close("the network drops the packets of this connection, but lets a new one through");
 
+            timeoutsWhenReached = after > 0 ? timeoutsWhenReached ?? after : null;
             Interlocked.Exchange(ref isWatching, false); // before the check, so that a later send starts a new watch
         }
-        while (Check() != Delivery.Done && !Interlocked.Exchange(ref isWatching, true));
+        while (CountTimeouts() is not null && !Interlocked.Exchange(ref isWatching, true));
     }
 
-    private Delivery Check()
+    /// <summary>Returns the kernel's timeouts since the peer has last acknowledged anything; null if no byte waits for that.</summary>
+    private int? CountTimeouts()
     {
         Span<byte> info = stackalloc byte[NotSentBytesAt + sizeof(uint)];
         try
@@ -64,14 +59,13 @@ internal sealed class DropWatch(Socket socket, TimeProvider time, Action<string>
         }
         catch (Exception e) when (e is SocketException or ObjectDisposedException)
         {
-            return Delivery.Done;
+            return null;
         }
 
         // If this machine's own firewall drops a packet, the kernel counts it as not sent, and counts probes.
         uint waiting = BinaryPrimitives.ReadUInt32LittleEndian(info[UnackedAt..])
             | BinaryPrimitives.ReadUInt32LittleEndian(info[NotSentBytesAt..]);
-        if (waiting == 0) return Delivery.Done;
-        return Math.Max(info[RetransmitsAt], info[ProbesAt]) >= TimeoutsOfDropped ? Delivery.Stuck : Delivery.Pending;
+        return waiting == 0 ? null : Math.Max(info[RetransmitsAt], info[ProbesAt]);
     }
 
     private async Task<bool> CanConnectAsync()
