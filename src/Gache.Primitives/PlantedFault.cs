@@ -286,6 +286,12 @@ public enum PlantedFault
     /// <summary>A member takes a closed request for not executed before it has applied the leader's last index (breaks P11).</summary>
     ClosedRequestEndsEarly,
 
+    /// <summary>After a snapshot, a cold value is read from the new file at its offset in the old one.</summary>
+    StalePlaceAfterSnapshot,
+
+    /// <summary>The file of a snapshot is closed when the next snapshot begins, although cold values are still in it.</summary>
+    ValueFileClosedEarly,
+
     /// <summary>Clients get their turns in the order of their arrival, however little they ask (breaks P19).</summary>
     TurnsInOrderOfArrival,
 

@@ -107,6 +107,7 @@ public class PlantedFaultsTests
         >= SubscriberMissesWake and <= SettingNotAwaited => NodeCommandSeedsTests.Calm,
         LateHeartbeatTrusted => RedisSeedsTests.OfOutages,
         TurnsInOrderOfArrival or FullQueueRefusesCommand => RedisSeedsTests.OfFloods(),
+        StalePlaceAfterSnapshot or ValueFileClosedEarly => MixedWorld.Of(Features.ColdValues, seconds: 30) with { Faults = [] },
         DueItemsRemoved => RedisSeedsTests.OfLastItems,
         MovedSlotNotIndexed or SlotSearchedTwice or SearchSeesLaterWrite => RedisSeedsTests.OfSearches with { Faults = [] },
         IndexOutlivesSnapshot => RedisSeedsTests.OfSearchesAndSnapshots,

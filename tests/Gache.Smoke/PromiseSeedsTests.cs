@@ -1,5 +1,6 @@
 using Gache.Simulation;
 using Gache.Simulation.Faults;
+using Gache.Simulation.Redis;
 using static Gache.Simulation.Faults.FaultKind;
 
 namespace Gache.Smoke;
@@ -22,6 +23,10 @@ public sealed class PromiseSeedsTests(ITestOutputHelper output)
         Play(OneShard(Split, Isolate, OneWayCut, BadNetwork, Pause, Clock));
 
     [Fact]
+    public void P6_Reads_under_leases_are_linearizable() =>
+        Assert.Contains(RedisCounts.FollowerLeaseReads, Play(MixedWorld.Of(Features.Leases | Features.FollowerLeases, seconds: 10)).Counts);
+
+    [Fact]
     public void P7_P8_A_node_that_lost_its_data_neither_votes_nor_creates_a_second_shard() => Play(OneShard(Wipe, Join, Kill, Reset));
 
     [Fact]
@@ -30,6 +35,10 @@ public sealed class PromiseSeedsTests(ITestOutputHelper output)
 
     [Fact]
     public void P10_A_full_cache_stays_within_its_memory() => Play(MixedWorld.Of(Features.Eviction | Features.Tallies));
+
+    [Fact]
+    public void P10_Jobs_that_have_left_memory_are_read_as_they_were_written() =>
+        Assert.Contains(RedisCounts.ColdJobs, Play(MixedWorld.Of(Features.ColdValues, seconds: 10)).Counts);
 
     [Fact]
     public void P13_Nobody_uses_a_key_without_the_permission() => Play(MixedWorld.Of(Features.Users));
@@ -54,6 +63,10 @@ public sealed class PromiseSeedsTests(ITestOutputHelper output)
 
     [Fact]
     public void Searches_find_what_plain_reads_find() => Play(MixedWorld.Of(Features.Search, seconds: 20));
+
+    [Fact]
+    public void Commands_that_a_node_answers_miss_no_key_and_no_message() =>
+        Assert.Contains(RedisCounts.Scans, Play(MixedWorld.Of(Features.NodeCommands | Features.Password, seconds: 10)).Counts);
 
     [Fact]
     public void P19_Commands_that_wait_for_their_turns_keep_their_order() =>

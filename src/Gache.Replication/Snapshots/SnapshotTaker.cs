@@ -71,6 +71,7 @@ internal sealed class SnapshotTaker(SnapshotFolder folder, IBackground backgroun
         isFinishing = false;
         bytesATick = Math.Max(LeastBytesATick, expectedBytes / MostTicks);
         allowed = 0;
+        if (Planted.Is(PlantedFault.ValueFileClosedEarly)) values?.Release();
         values = store.Cold.IsOn ? new SnapshotValues() : null;
         SnapshotCapture begun = capture = store.BeginSnapshot(MaxPreimageBytes, values);
         var head = new SnapshotFileHead(folder.Shard, at, begun.Head.FeatureLevel, begun.Head.Checksum, begun.Head.StoreTimeMilliseconds);

@@ -1,3 +1,5 @@
+using Gache.Primitives;
+
 namespace Gache.Store.Overflow;
 
 /// <summary>Knows the place of each stub, and holds a file while a stub points into it.</summary>
@@ -75,6 +77,7 @@ internal sealed unsafe class StubFiles
     {
         if (stub->NextFile != 0 && stub->NextFile != pending?.Id)
         {
+            if (Planted.Is(PlantedFault.StalePlaceAfterSnapshot) && stub->File != 0) stub->NextOffset = stub->Offset;
             if (byId.ContainsKey(stub->NextFile)) (stub->File, stub->Offset) = (stub->NextFile, stub->NextOffset);
             stub->NextFile = 0;
         }

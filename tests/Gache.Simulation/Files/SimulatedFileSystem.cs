@@ -203,6 +203,7 @@ public sealed class SimulatedFileSystem(Random dice) : IFileSystem
         lock (gate)
         {
             Check(FileOperation.Read, file.Path, file.Incarnation);
+            ObjectDisposedException.ThrowIf(file.IsClosed, file);
             if (Faults.UnreadablePaths.Contains(file.Path)) throw Failed(FileOperation.Read, file.Path, ErrorNumbers.InputOutput, "sector");
             int count = file.Content.Read(offset, into);
             if (count > 0 && Faults.FlippedBitProbability > 0 && dice.NextDouble() < Faults.FlippedBitProbability)
@@ -275,7 +276,7 @@ public sealed class SimulatedFileSystem(Random dice) : IFileSystem
 
     private sealed class SimulatedFile(SimulatedFileSystem system, string path, SimulatedContent content, int incarnation) : IFile
     {
-        private bool isClosed;
+        public bool IsClosed { get; private set; }
 
         public string Path => path;
 
@@ -312,8 +313,8 @@ public sealed class SimulatedFileSystem(Random dice) : IFileSystem
 
         public void Dispose()
         {
-            if (!isClosed) system.Close(this);
-            isClosed = true;
+            if (!IsClosed) system.Close(this);
+            IsClosed = true;
         }
     }
 }
