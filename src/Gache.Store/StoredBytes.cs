@@ -30,6 +30,9 @@ public readonly ref struct StoredBytes
     /// <exception cref="Overflow.ColdValueException">The value is on disk, and cannot be read.</exception>
     public ReadOnlySpan<byte> Span => stub.Address == 0 ? bytes : stub.Bytes;
 
+    /// <summary>The first four bytes of an item that <see cref="IsCold"/>, little-endian.</summary>
+    internal unsafe int ColdStart => stub.Stub->Start;
+
     /// <summary>Returns true if these are the given bytes. A cold value is read only if its length and its checksum match.</summary>
     public bool Is(ReadOnlySpan<byte> other) => stub.Address == 0
         ? bytes.SequenceEqual(other)

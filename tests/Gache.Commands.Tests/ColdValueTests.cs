@@ -43,6 +43,16 @@ public sealed class ColdValueTests : IDisposable
     [InlineData("HSET {q}hash attempts 1")]
     [InlineData("HLEN {q}hash")]
     [InlineData("HEXISTS {q}hash data")]
+    [InlineData("HKEYS {q}hash")]
+    [InlineData("HSCAN {q}hash 0 MATCH d* NOVALUES")]
+    [InlineData("HSCAN {q}hash 0 MATCH other*")]
+    [InlineData("HRANDFIELD {q}hash")]
+    [InlineData("HRANDFIELD {q}hash -5")]
+    [InlineData("HSTRLEN {q}hash data")]
+    [InlineData("HSET {q}hash data other")]
+    [InlineData("HEXPIRE {q}hash 100 FIELDS 1 data")]
+    [InlineData("HTTL {q}hash FIELDS 1 data")]
+    [InlineData("HDEL {q}hash data")]
     [InlineData("LREM {q}list 0 x")]
     [InlineData("LPOS {q}list x")]
     [InlineData("XADD {q}stream MAXLEN 2 * job x")]
@@ -54,6 +64,27 @@ public sealed class ColdValueTests : IDisposable
         Fill();
         Assert.DoesNotMatch("^-", keys.Ask(command));
         Assert.Equal(0, disk.Reads);
+    }
+
+    [Theory]
+    [InlineData(FeatureLevels.Fourth)] // its numbers have eight bytes
+    [InlineData(FeatureLevels.Latest)]
+    public void Fields_on_disk_keep_their_order_and_lengths_and_only_a_long_name_is_read(uint level)
+    {
+        using var hash = new TestKeys(level);
+        hash.Store.Cold.SpillTo(disk, memoryBytes: 0);
+        string longName = new('n', 300);
+        List<string> fields = [.. Enumerable.Range(0, 200).Select(static number => $"f{number}")];
+        foreach (string field in fields) hash.Ask($"HSET jobs {field} {Job(1)}");
+        hash.Ask($"HSET jobs f7 {Job(2)}x");
+        hash.Ask("HDEL jobs f3");
+        fields.Remove("f3");
+        hash.Play($"HKEYS jobs => *199 {string.Join(' ', fields)} | HSTRLEN jobs f7 => :5001 | HSTRLEN jobs f199 => :5000");
+        Assert.Equal(0, disk.Reads);
+
+        hash.Ask($"HSET jobs {longName} {Job(3)}");
+        hash.Play($"HKEYS jobs => *200 {string.Join(' ', fields)} {longName} | HSTRLEN jobs {longName} => :5000");
+        Assert.Equal(1, disk.Reads);
     }
 
     [Theory]

@@ -147,6 +147,14 @@ public sealed partial class Collection
         return isFound;
     }
 
+    /// <summary>Finds an item, and reads no cold value. The collection must not be compact. The item has no rank.</summary>
+    public bool TryGetItem(scoped ReadOnlySpan<byte> key, out Item item)
+    {
+        bool isFound = TryFind(key, out BlockRecord record);
+        item = isFound ? new Item(record, rank: -1) : default;
+        return isFound;
+    }
+
     /// <summary>Returns true if there is an item with this key. It reads no cold value.</summary>
     public bool Contains(ReadOnlySpan<byte> key) => TryFind(key, out _);
 

@@ -11,6 +11,9 @@ namespace Gache.Store.Items;
 /// </remarks>
 public readonly ref struct HashItem
 {
+    /// <summary>A number below this ends within the four bytes that a cold value leaves in memory, in both of its forms.</summary>
+    private const ulong ColdNumbers = 1 << 28;
+
     private readonly ReadOnlySpan<byte> written;
     private readonly ReadOnlySpan<byte> rest;
 
@@ -49,6 +52,22 @@ public readonly ref struct HashItem
     /// <summary>The field's value.</summary>
     public ReadOnlySpan<byte> Value { get; }
 
+    /// <summary>Returns the number that the next new field of a hash gets. It is the state of its head: 8 bytes, little-endian.</summary>
+    public static ulong NextNumberOf(Collection hash) => BinaryPrimitives.ReadUInt64LittleEndian(hash.State);
+
+    /// <summary>Returns <see cref="Field"/>. Only a long field needs a cold value.</summary>
+    public static ReadOnlySpan<byte> FieldOf(Collection hash, Item item) =>
+        IsColdWithShortField(item) ? item.Key[ItemName.ScatterBytes..] : new HashItem(hash, item).Field;
+
+    /// <summary>Returns <see cref="Number"/>, usually without reading a cold value.</summary>
+    public static ulong NumberOf(Collection hash, Item item) =>
+        item.Bytes.IsCold && ColdNumberOf(hash, item) is { } known ? known.Number : new HashItem(hash, item).Number;
+
+    /// <summary>Returns the length of <see cref="Value"/>, usually without reading a cold value.</summary>
+    public static int ValueLengthOf(Collection hash, Item item) => IsColdWithShortField(item) && ColdNumberOf(hash, item) is { } known
+        ? item.Bytes.Length - known.Bytes
+        : new HashItem(hash, item).Value.Length;
+
     /// <summary>Writes the value of an item for a hash.</summary>
     public static void Write(ByteWriter writer, Collection hash, ulong number, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value)
     {
@@ -56,5 +75,18 @@ public readonly ref struct HashItem
         else writer.WriteUInt64(number);
         if (ItemName.RestOf(field) is { IsEmpty: false } rest) writer.WriteBlob(rest);
         writer.WriteBytes(value);
+    }
+
+    private static bool IsColdWithShortField(Item item) => item.Bytes.IsCold && !ItemName.HasRest(item.Key[ItemName.ScatterBytes..]);
+
+    /// <summary>Returns the number of a cold item, and the bytes that it takes. Returns null if the hash has larger numbers.</summary>
+    private static (ulong Number, int Bytes)? ColdNumberOf(Collection hash, Item item)
+    {
+        if (NextNumberOf(hash) > ColdNumbers) return null;
+        if (!hash.HasShortNumbers) return ((ulong)item.Bytes.ColdStart, sizeof(ulong));
+        Span<byte> start = stackalloc byte[sizeof(int)];
+        BinaryPrimitives.WriteInt32LittleEndian(start, item.Bytes.ColdStart);
+        var reader = new ByteReader(start);
+        return (reader.ReadVarUInt64(), start.Length - reader.Remaining);
     }
 }

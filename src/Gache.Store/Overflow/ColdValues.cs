@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using System.IO.Hashing;
 using System.Runtime.InteropServices;
 using Gache.Primitives;
@@ -142,7 +143,8 @@ public sealed unsafe class ColdValues
         LargeBytes value = body.AllocateStub(ledger);
         ValueStub* stub = value.Stub;
         (stub->Owner, stub->Body) = (handle, body.Address);
-        if (Trees.IsOfKeys(body.Tree) && Items.CollectionSize.Of(new PackedValue(body.Bytes)) is { } size)
+        if (Trees.IsOfItems(body.Tree)) stub->Start = BinaryPrimitives.ReadInt32LittleEndian(body.Bytes);
+        else if (Items.CollectionSize.Of(new PackedValue(body.Bytes)) is { } size)
             (stub->Kind, stub->Count) = (size.Kind, (int)size.Count);
 
         if (place is { } known) files.Place(stub, known);

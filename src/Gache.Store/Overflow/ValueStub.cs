@@ -28,6 +28,7 @@ internal unsafe struct ValueStub
     public int File, NextFile;
 
     /// <summary>The type and the elements of a <see cref="PackedValue"/>, so that a listing needs no bytes.</summary>
+    /// <remarks>An item has no such size. Its stub keeps the value's first four bytes in the count: see <see cref="Start"/>.</remarks>
     public int Count;
     public ValueKind Kind;
 
@@ -38,6 +39,13 @@ internal unsafe struct ValueStub
     public byte MarkedEpoch;
 
     public readonly CollectionSize Size => new(Kind, Count);
+
+    /// <summary>The first four bytes of an item's value, little-endian. They have the number of a <see cref="HashItem"/>.</summary>
+    public int Start
+    {
+        readonly get => Count;
+        set => Count = value;
+    }
 
     /// <summary>True if the bytes do not count against the store's limit.</summary>
     public readonly bool IsListed => State is StubState.Recent or StubState.Kept or StubState.Cold;

@@ -53,6 +53,10 @@ internal readonly ref struct Hash
     public bool Contains(scoped ReadOnlySpan<byte> field) =>
         items is { Compact: null } ? HashItems.ExpiryOf(items, field) is not null : TryGet(field, out _);
 
+    /// <summary>Returns the length of a field's value; 0 if there is no such field. It reads no cold item.</summary>
+    public int LengthOf(scoped ReadOnlySpan<byte> field) =>
+        items is { Compact: null } ? HashItems.LengthOf(items, field) : TryGet(field, out ReadOnlySpan<byte> value) ? value.Length : 0;
+
     /// <summary>Sets the fields and values that follow a command's key. If one is too large, writes the error and returns false.</summary>
     public bool TrySet(in RespArgs args, out int added, bool keepsExpiry = false)
     {
@@ -163,18 +167,23 @@ internal readonly ref struct Hash
             {
                 PackedValue rest = packed with { Position = positions[ranks[i]] };
                 Reply(rest.Next(), rest.Next(), parts);
-                continue;
             }
-
-            var item = new HashItem(items, byRank.At(ranks[i]));
-            Reply(parts == HashParts.Values ? default : item.Field, item.Value, parts);
+            else if (parts == HashParts.Fields)
+            {
+                context.Reply.Bulk(HashItem.FieldOf(items, byRank.At(ranks[i])));
+            }
+            else
+            {
+                var item = new HashItem(items, byRank.At(ranks[i]));
+                Reply(parts == HashParts.Values ? default : item.Field, item.Value, parts);
+            }
         }
     }
 
     /// <summary>Does what <see cref="ItemScan.Page"/> does. A packed hash comes in one page.</summary>
     public List<long> Page(ItemScan scan)
     {
-        if (items is { } hash) return scan.Page(hash, prefix: default, item => new HashItem(hash, item).Field);
+        if (items is { } hash) return scan.Page(hash, prefix: default, item => HashItem.FieldOf(hash, item));
         List<long> ranks = [];
         PackedValue rest = packed;
         for (int rank = 0; !rest.IsAtEnd; rank++, rest.Next())

@@ -96,7 +96,7 @@ internal static class HashCommands
     private static void Length(CommandContext context, in RespArgs args)
     {
         if (!Hash.TryOpen(context, args[1], out Hash hash)) return;
-        context.Reply.Number(hash.TryGet(args.Span(2), out ReadOnlySpan<byte> value) ? value.Length : 0);
+        context.Reply.Number(hash.LengthOf(args.Span(2)));
     }
 
     private static void GetRandom(CommandContext context, in RespArgs args)

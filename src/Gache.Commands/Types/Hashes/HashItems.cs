@@ -40,6 +40,10 @@ internal static class HashItems
         return exists;
     }
 
+    /// <summary>Returns the length of a field's value; 0 if there is no such field. The hash must not be compact.</summary>
+    public static int LengthOf(Collection hash, scoped ReadOnlySpan<byte> field) =>
+        hash.TryGetItem(KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]), out Item item) ? HashItem.ValueLengthOf(hash, item) : 0;
+
     /// <summary>Sets a field. Returns true if it is new; if not, it keeps its place in the order.</summary>
     [SkipLocalsInit]
     public static bool Set(Collection hash, ReadOnlySpan<byte> field, ReadOnlySpan<byte> value, bool keepsExpiry = false)
@@ -57,8 +61,8 @@ internal static class HashItems
         }
 
         Span<byte> key = KeyOf(field, stackalloc byte[ItemName.MaxScatteredBytes]);
-        bool exists = hash.TryGet(key, out ReadOnlySpan<byte> old);
-        ulong number = exists ? new HashItem(key, old, hash.HasShortNumbers).Number : NextNumberOf(hash);
+        bool exists = hash.TryGetItem(key, out Item old);
+        ulong number = exists ? HashItem.NumberOf(hash, old) : HashItem.NextNumberOf(hash);
         if (!exists) SetNextNumber(hash, number + 1);
         Expiry? expiry = keepsExpiry && hash.MayExpire ? hash.ExpiryOf(key) : null;
         Put(hash, key, number, field, value);
@@ -125,16 +129,16 @@ internal static class HashItems
     public static long[] RanksByAge(CommandContext context, Collection hash)
     {
         context.Keys.Spend(hash.Items * WorkOfField);
-        if (hash.Compact is not null || (hash.Exists && hash.LiveCount == hash.Items && NextNumberOf(hash) == (ulong)hash.Items))
+        if (hash.Compact is not null || (hash.Exists && hash.LiveCount == hash.Items && HashItem.NextNumberOf(hash) == (ulong)hash.Items))
         {
             long[] placed = context.Stored.NewArray<long>(hash.Items); // no number is unused, so each is the field's place
-            foreach (Item item in hash.Read()) placed[new HashItem(hash, item).Number] = item.Rank;
+            foreach (Item item in hash.Read()) placed[HashItem.NumberOf(hash, item)] = item.Rank;
             return context.Keys.IsRefused ? [] : placed;
         }
 
         Weighed[] fields = context.Stored.NewArray<Weighed>(hash.LiveCount);
         int count = 0;
-        foreach (Item item in hash.Read()) fields[count++] = new Weighed(new HashItem(hash, item).Number, (int)item.Rank);
+        foreach (Item item in hash.Read()) fields[count++] = new Weighed(HashItem.NumberOf(hash, item), (int)item.Rank);
         fields = MergeSort.Sort(context.Stored, fields);
         long[] ranks = context.Stored.NewArray<long>(fields.Length);
         for (int i = 0; i < ranks.Length; i++) ranks[i] = fields[i].Index;
@@ -168,8 +172,6 @@ internal static class HashItems
         if (hash.Put(key, item.Written)) hash.Count++;
         item.ClearAndTrim(KeptBytes);
     }
-
-    private static ulong NextNumberOf(Collection hash) => BinaryPrimitives.ReadUInt64LittleEndian(hash.State);
 
     private static Span<byte> KeyOf(ReadOnlySpan<byte> field, Span<byte> buffer) => buffer[..ItemName.WriteScattered(field, buffer)];
 }
