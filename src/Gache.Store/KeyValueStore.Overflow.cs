@@ -102,6 +102,23 @@ public sealed partial class KeyValueStore
         return null;
     }
 
+    /// <summary>Reads the value of <see cref="ColdValues.Failure"/> again, if one of these slots still has it.</summary>
+    /// <returns>The failure if it still cannot be read; else null.</returns>
+    public ColdValueException? RetryFailedValue(SlotSet slots)
+    {
+        ArgumentNullException.ThrowIfNull(slots);
+        if (Cold.Failure is not { } failure || !slots.Contains(failure.Tree % Slot.Count) || KeyOf(failure) is null) return null;
+        try
+        {
+            if (table.Blocks.TryFind(failure.Tree, failure.Key, out BlockRecord record)) _ = record.Value;
+            return null;
+        }
+        catch (ColdValueException again)
+        {
+            return again;
+        }
+    }
+
     /// <summary>All replicas go by the list in the log, so the leader admits nothing that a follower cannot hold.</summary>
     /// <remarks>A shard that has ever had a list may still have more values than memory. So they keep their places on disk.</remarks>
     private void FollowOverflow(uint level, ClusterSettings settings)

@@ -288,6 +288,22 @@ public sealed class ColdValueTests : IDisposable
         Assert.Throws<ColdValueException>(() => keys.Ask("LRANGE {q}list 0 -1"));
     }
 
+    [Fact]
+    public void A_value_that_has_failed_stops_a_backup_at_its_start_only_while_it_is_still_unreadable()
+    {
+        Fill();
+        disk.Bytes[0] ^= 1;
+        Assert.Throws<ColdValueException>(() => keys.Store.BeginSnapshot().Fill(new byte[SnapshotCapture.ChunkBytes]));
+        Assert.NotNull(keys.Store.RetryFailedValue(SlotSet.All));
+        Assert.Null(keys.Store.RetryFailedValue(SlotSet.Of(0, 0)));
+
+        disk.Bytes[0] ^= 1;
+        Assert.Null(keys.Store.RetryFailedValue(SlotSet.All));
+        disk.Bytes[0] ^= 1;
+        keys.Ask("DEL {q}text");
+        Assert.Null(keys.Store.RetryFailedValue(SlotSet.All));
+    }
+
     /// <inheritdoc/>
     public void Dispose() => keys.Dispose();
 

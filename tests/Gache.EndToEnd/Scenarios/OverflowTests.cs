@@ -64,6 +64,27 @@ public sealed class OverflowTests
     }
 
     [Fact]
+    public async Task A_backup_that_meets_a_damaged_job_says_so()
+    {
+        await using Shard shard = await Shard.StartAsync(1, [.. Small, "--overflow", "queue:"]);
+        await FillAsync(shard.First);
+        string segment = Directory.GetFiles(shard.Folder.Path, "*01.log", SearchOption.AllDirectories).Single();
+        using (var file = new FileStream(segment, FileMode.Open, FileAccess.ReadWrite, FileShare.ReadWrite))
+        {
+            byte[] bytes = new byte[file.Length];
+            file.ReadExactly(bytes);
+            file.Position = bytes.AsSpan().IndexOf(Encoding.ASCII.GetBytes(BatchAt(Jobs / 2).Last()));
+            file.WriteByte((byte)'x');
+        }
+
+        string[] arguments = ["backup", "saved", "--at", shard.First.Api];
+        await using var tool = new ChildProcess("backup", ServerBinary.Path, arguments, shard.Folder.Path);
+        Assert.NotEqual(0, await tool.ExitAsync(2 * Wait.Deadline));
+        string lastLine = tool.Log.ToString().TrimEnd().Split('\n')[^1];
+        Assert.Contains($"cannot be read from {segment}", lastLine, StringComparison.Ordinal);
+    }
+
+    [Fact]
     public async Task Workers_that_stop_reading_their_jobs_take_no_memory_from_sessions()
     {
         const int Workers = 40, JobsOfWorker = 30;

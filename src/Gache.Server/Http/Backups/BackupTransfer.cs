@@ -1,6 +1,7 @@
 using System.Buffers;
 using System.IO.Pipelines;
 using Gache.Log.Files;
+using Gache.Node.Problems;
 using Gache.Node.Saves;
 using Gache.Replication;
 using Gache.Replication.Node;
@@ -32,6 +33,7 @@ internal sealed class BackupTransfer
     private readonly HttpContext context;
     private readonly Permit permit;
     private readonly IShard shard;
+    private readonly SlotSet slots;
     private readonly BackupSpool spool;
     private readonly SlowClients clients;
     private readonly SlotCopier copier;
@@ -45,6 +47,7 @@ internal sealed class BackupTransfer
     public BackupTransfer(HttpContext context, Permit permit, IShard shard, SlotSet slots, BackupSpool spool, SlowClients clients)
     {
         (this.context, this.permit, this.shard, this.spool, this.clients) = (context, permit, shard, spool, clients);
+        this.slots = slots;
         ReplicaStatus status = shard.Status;
         copier = new SlotCopier(slots, status.Shard, Math.Min(status.MaxStoreBytes / 16, SnapshotCapture.DefaultPreimageBytesMax));
         backup = new BackupWriter(status.Cluster, TimeProvider.System.GetUtcNow()) { DefersColdValues = true };
@@ -93,6 +96,10 @@ internal sealed class BackupTransfer
 
             context.Abort();
         }
+        catch (ColdValueException failure) when (!context.Response.HasStarted)
+        {
+            await ProblemAnswer.SendAsync(context, ProblemTable.NotServing, failure.Message).ConfigureAwait(false);
+        }
         catch (IOException failure) when (failure is FileFailedException or ColdValueException)
         {
             context.Abort(); // the client asks another member, and the next write to the log reports the disk
@@ -111,9 +118,16 @@ internal sealed class BackupTransfer
     /// <summary>Copies the next page. Returns false if it ended the answer instead.</summary>
     private async Task<bool> CopyPageAsync()
     {
-        Inspected<(CopyState State, ulong Revision)> page = await shard
-            .InspectOwnAsync(permit, (store, now) => (copier.CopyNext(store, now, backup), store.Revision)).ConfigureAwait(false);
+        bool isFirst = !context.Response.HasStarted;
+        ColdValueException? unreadable = null;
+        Inspected<(CopyState State, ulong Revision)> page = await shard.InspectOwnAsync(permit, (store, now) =>
+        {
+            // An answer that is cut off cannot say why. Its client asks again, and gets the reason now.
+            if (isFirst) unreadable = store.RetryFailedValue(slots);
+            return (unreadable is null ? copier.CopyNext(store, now, backup) : CopyState.Failed, store.Revision);
+        }).ConfigureAwait(false);
         await Task.CompletedTask.ConfigureAwait(ConfigureAwaitOptions.ForceYielding); // the thread that ran the step has other work
+        if (unreadable is not null) throw unreadable;
         backup.ReadColdValues();
         if (page.Refusal is { } refusal && !context.Response.HasStarted)
         {
