@@ -128,6 +128,12 @@ public sealed class SnapshotFolder
         Files.SyncFolder(folder);
     }
 
+    /// <summary>Returns the paths of the snapshots that were set aside.</summary>
+    /// <exception cref="FileFailedException">The disk failed.</exception>
+    public IEnumerable<string> ListSetAside() => Files.List(folder)
+        .Where(static name => name.EndsWith(DamagedExtension, StringComparison.Ordinal))
+        .Select(name => Path.Combine(folder, name));
+
     /// <summary>Deletes damaged snapshots, and old ones that the log does not need. Among the snapshots up to <paramref name="markedIndex"/>, the
     /// newest stay.</summary>
     /// <param name="markedIndex">The index of the snapshot whose mark the log has in stable storage. A start needs this snapshot, however many later files there are.</param>
@@ -138,7 +144,7 @@ public sealed class SnapshotFolder
         string[] old =
         [
             .. List().Where(snapshot => snapshot.Index <= markedIndex).Skip(keep).Select(snapshot => snapshot.Path),
-            .. Files.List(folder).Where(name => name.EndsWith(DamagedExtension, StringComparison.Ordinal)).Select(name => Path.Combine(folder, name)),
+            .. ListSetAside(),
         ];
         foreach (string path in old)
         {

@@ -75,10 +75,11 @@ internal sealed class KeptFiles(
     /// <param name="latest">The index of the latest snapshot.</param>
     public void LookForSnapshot(ulong latest)
     {
-        if (latest == 0) return;
+        if (latest == 0 || WantsSnapshot) return; // known damage has its own alarm, and the same repair
         try
         {
             if (snapshots.List().Any(snapshot => snapshot.Index + 1 >= log.FirstIndex)) return;
+            if (snapshots.ListSetAside().Any()) return; // the report of that damage is on its way from the background thread
         }
         catch (FileFailedException)
         {

@@ -266,6 +266,8 @@ public sealed class DamagedFilesTests
         seat.Start();
         room.Until("it leads", () => seat.Leads && seat.Core.HasCommittedInTerm);
         WriteUntilSnapshots(room, seat, 2);
+        room.Tick(100); // a further snapshot may be due, and would delete the older one
+        room.Write("last");
         ulong newest = seat.Core.SnapshotIndex;
         if (isInLog) CorruptEntry(seat, seat.Core.LastIndex);
         else seat.Disk.Corrupt(seat.Snapshots[^1].Path, offset: 2_000, Mask);
@@ -275,6 +277,25 @@ public sealed class DamagedFilesTests
         seat.Kill();
         seat.Start();
         room.Until("it leads again", () => seat.Leads && seat.Core.HasCommittedInTerm);
+    }
+
+    [Fact]
+    public void The_only_snapshot_does_not_count_as_deleted_when_it_is_damaged()
+    {
+        using Room room = Room.OfVoters(1);
+        Seat seat = room.Leader;
+        seat.Kill();
+        seat.Options = Room.ReplicaSizes with { CheckFilesEvery = TimeSpan.FromMinutes(1) };
+        seat.Start();
+        room.Until("it leads", () => seat.Leads && seat.Core.HasCommittedInTerm);
+        WriteUntilSnapshots(room, seat, 1);
+        string damaged = Assert.Single(seat.Snapshots).Path;
+        seat.Disk.Corrupt(damaged, offset: 2_000, Mask);
+        seat.HoldsBackground = () => seat.Snapshots.Count == 0; // the new snapshot takes its time
+        room.Until("it is found", () => seat.Replica.Status.DamagedFiles > 0, withinTicks: 20_000);
+        room.Tick(200);
+
+        Assert.Equal(damaged, Assert.Single(seat.Replica.Status.Alarms).Subject);
     }
 
     /// <summary>A nearly full disk keeps only one snapshot, and no log before it. This must not be the unreadable one.</summary>
