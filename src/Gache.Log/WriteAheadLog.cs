@@ -207,6 +207,9 @@ public sealed class WriteAheadLog : IDisposable
         chain.Release(Math.Min(before, (Volatile.Read(ref syncedMark)?.Index ?? 0) + 1), default);
     }
 
+    /// <summary>Returns the disk space that <see cref="ReleaseBefore"/> frees with this index, or will soon free, in bytes.</summary>
+    public long BytesBefore(ulong before) => chain.BytesBefore(before);
+
     /// <summary>Does work that a write would otherwise wait for: zeroing, creating the next segment, deleting old ones. One thread at a time may call it.</summary>
     /// <exception cref="LogFailedException">The disk failed, now or before.</exception>
     public void PrepareAhead()

@@ -58,6 +58,9 @@ internal sealed class StepState(ReplicaParts parts, Action<Action> post, Action<
     /// <summary>The index of the last entry that was applied to the store.</summary>
     public ulong AppliedIndex { get; set; } = parts.Store.AppliedIndex;
 
+    /// <summary>The index of the last applied entry that began a flush or a deletion by prefix; 0 for none.</summary>
+    public ulong MassDeletionIndex { get; set; }
+
     /// <summary>True while a snapshot replaces the store. Do not read from the store then.</summary>
     public bool IsLoading { get; set; }
 

@@ -103,6 +103,12 @@ internal sealed class SegmentChain(SegmentFolder folder, EntryIndex index, IEnum
         }
     }
 
+    /// <summary>Returns the size of the segments that have no entry from this index on. The last segment never counts.</summary>
+    public long BytesBefore(ulong before)
+    {
+        lock (gate) return chain.SkipLast(1).TakeWhile(segment => index.FirstBehind(segment.Number) <= before).Sum(static one => one.Size);
+    }
+
     /// <summary>Borrows a segment for reading. Returns null if it is gone.</summary>
     public Segment? BeginReading(ulong number)
     {

@@ -37,7 +37,7 @@ internal sealed class PastKeeper(StepState state, SnapshotFolder snapshots, Spac
     public void Check()
     {
         if (state.Options.Past is not { } retention || state.IsLoading) return;
-        folder.IsKeeping = IsWanted && state.Store.FeatureLevel >= FeatureLevels.Fifth && !space.IsOwnLow;
+        folder.IsKeeping = IsWanted && state.Store.FeatureLevel >= FeatureLevels.Fifth && !space.NeedsOldFiles;
         ulong date = oldest is null ? 0 : oldest.Calendar.IsSet ? oldest.Date : state.Store.Calendar.FirstDate;
         EarliestDate = date == 0 ? 0 : PastMoment.FirstAfter(date);
 
@@ -61,6 +61,7 @@ internal sealed class PastKeeper(StepState state, SnapshotFolder snapshots, Spac
     public void Applied(in Entry entry)
     {
         if (entry.Kind != EntryKind.Command || deletions.BegunBy(entry.Payload.Span) is not { } deletion) return;
+        state.MassDeletionIndex = entry.Index;
         if (entry.Index <= lastAtStart || !state.Store.Calendar.IsSet) return; // a restart must not look like another flush
         string date = PastMoment.NameDate(state.Store.Calendar.DateOf(state.Store.StoreTimeMilliseconds));
         string place = PastMoment.NamePlace(state.Identity.Shard, entry.Index - 1);

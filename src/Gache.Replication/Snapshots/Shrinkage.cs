@@ -3,24 +3,22 @@ namespace Gache.Replication.Snapshots;
 /// <summary>Notices that most of the state was deleted. The files keep its space until two more snapshots are taken.</summary>
 internal sealed class Shrinkage(StepState state)
 {
-    private const long LeastBytes = 32 << 20;
-
     /// <summary>A leader waits so long before each snapshot. By then its followers wait for the same fixed index.</summary>
     private const long LeaderWaitTicks = 300;
 
     private long peakBytes = state.Store.DataBytes;
-    private int snapshots; // since the state is small
+    private long? firstBytes; // of the first snapshot since the state is small
     private long sinceTick;
 
     /// <summary>True after the first small snapshot. The second needs another fixed index, even if no entry has come since.</summary>
-    public bool NeedsSecond => snapshots > 0;
+    public bool NeedsSecond => firstBytes is not null;
 
     /// <summary>Returns true if a snapshot is due.</summary>
     public bool WantsSnapshot(long stateBytes)
     {
         peakBytes = Math.Max(peakBytes, stateBytes);
         if (IsSmall(stateBytes)) return !state.IsLeader || state.Since(sinceTick) >= LeaderWaitTicks;
-        (snapshots, sinceTick) = (0, state.NowTick);
+        (firstBytes, sinceTick) = (null, state.NowTick);
         return false;
     }
 
@@ -28,11 +26,22 @@ internal sealed class Shrinkage(StepState state)
     public bool EndsWith(long stateBytes)
     {
         sinceTick = state.NowTick;
-        if (!IsSmall(stateBytes) || ++snapshots < 2) return false;
-        (snapshots, peakBytes) = (0, 0);
+        if (!IsSmall(stateBytes)) return false;
+        if (firstBytes is not { } first)
+        {
+            firstBytes = stateBytes;
+            return false;
+        }
+
+        // A drain may have gone on meanwhile. These two snapshots are then too large again.
+        (firstBytes, peakBytes) = (null, Math.Max(first, stateBytes));
         return true;
     }
 
-    /// <summary>A replica that keeps its past leaves the old files alone: the deletion may have been a mistake.</summary>
-    private bool IsSmall(long stateBytes) => state.Options.Past?.KeepFor == TimeSpan.Zero && (2 * stateBytes) + LeastBytes < peakBytes;
+    /// <summary>True if the old files may go early. Otherwise the past should keep them, because a deletion may be a mistake.</summary>
+    /// <remarks>A backlog is meant to shrink, unless a flush removes it.</remarks>
+    private bool MayFreeFiles => state.Options.Past?.KeepFor == TimeSpan.Zero
+        || (state.Store.Cold.Keys is not null && state.MassDeletionIndex <= state.Core.SnapshotIndex);
+
+    private bool IsSmall(long stateBytes) => MayFreeFiles && (2 * stateBytes) + (state.Options.SnapshotAfterBytes / 2) < peakBytes;
 }

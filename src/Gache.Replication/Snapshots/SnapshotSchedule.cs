@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using Gache.Log;
-using Gache.Log.Files;
 using Gache.Log.Snapshots;
 using Gache.Raft;
 using Gache.Raft.Log;
@@ -26,7 +25,6 @@ internal sealed class SnapshotSchedule
     private const int DerivedBytesPerLogByte = 8;
 
     private readonly StepState state;
-    private readonly SnapshotFolder snapshots;
     private readonly SnapshotTaker taker;
     private readonly KeptFiles files;
     private readonly SpaceWatch space;
@@ -37,31 +35,32 @@ internal sealed class SnapshotSchedule
     private readonly ReplicaOptions options;
     private readonly KeptEntries kept;
     private readonly Shrinkage shrinkage;
-    private bool isShrunk; // until the files from before a large deletion are gone
+    private readonly OldFiles old;
     private bool isDue;
     private bool isFixedIndexDue; // other members may be waiting for one
     private (long Tick, long StoreBytes, long BytesSince) lastFixed; // the last fixed index
+    private long shrunkTick; // of the last fixed index at which the state was much smaller than at the one before
+    private long replacedBytes; // the size of the snapshot before the one that began last
     private long derivedBeforeSnapshot;
     private long derivedBeforeEntry;
     private ulong givenUpIndex; // of the last snapshot that was given up
     private (long Free, long Content) begunWith; // free disk space and size of the state when the last snapshot began
     private (long Free, long Content)? givenUpForRoom;
     private (long Tick, long PauseTicks) lastFailure; // of the disk, since the last snapshot was taken
-    private bool isOldToDelete = true; // older snapshots may exist, at first those of an earlier run
     private (ulong Write, ulong Index) pendingMark;
-    private ulong durableMark; // the snapshot that a start would load
     private ulong releaseBefore; // once the latest snapshot's mark is durable, the log is needed from this index on
 
     public SnapshotSchedule(StepState state, SnapshotFolder snapshots, SnapshotTaker taker, KeptFiles files, SpaceWatch space, StateComparison comparison)
     {
-        (this.state, this.snapshots, this.taker, this.files, this.space, this.comparison) = (state, snapshots, taker, files, space, comparison);
+        (this.state, this.taker, this.files, this.space, this.comparison) = (state, taker, files, space, comparison);
         (core, log, store, options) = (state.Core, state.Log, state.Store, state.Options);
         kept = new KeptEntries(options.KeptSampleEvery);
         shrinkage = new Shrinkage(state);
-        durableMark = Math.Min(core.SnapshotIndex, state.AppliedIndex); // if the newest snapshot is damaged, an earlier one was loaded, and that one counts
+        old = new OldFiles(state, snapshots);
+        space.MeasureOldFiles = () => old.Bytes;
         taker.Taken = Taken;
         taker.GivenUp = GivenUp;
-        files.Lost = Lost;
+        files.Lost = old.Lost;
     }
 
     /// <summary>Called when a new snapshot is whole and synced.</summary>
@@ -87,6 +86,7 @@ internal sealed class SnapshotSchedule
     /// <summary>Records that everything up to a fixed index is applied, and begins a snapshot there if one is due.</summary>
     public void AtFixedIndex(ulong index)
     {
+        if (HasShrunkSinceFixedIndex) shrunkTick = state.NowTick;
         lastFixed = (state.NowTick, StateBytes, 0);
         isFixedIndexDue = false;
         isDue |= store.Cold.WantsSnapshot && MayTry; // the leader comes here once after a new list, perhaps before the next look
@@ -97,19 +97,7 @@ internal sealed class SnapshotSchedule
     /// <param name="isNeededNow">True if followers need one at any index, and nothing leads to a fixed one.</param>
     public void Look(bool isNeededNow)
     {
-        if (isOldToDelete && space.IsOwnLow && durableMark == core.SnapshotIndex)
-        {
-            isOldToDelete = false;
-            DeleteAllButTheNewest();
-            core.ForgetUpTo(core.SnapshotIndex); // only the older snapshot needed this part of the log
-            log.ReleaseBefore(core.SnapshotIndex + 1);
-        }
-
-        if (isShrunk && durableMark == core.SnapshotIndex)
-        {
-            isShrunk = false;
-            DeleteOld(SnapshotFolder.Kept);
-        }
+        if (space.NeedsOldFiles) old.DeleteAll();
 
         // The way to a fixed index fills the log. A read-only replica gains nothing by it, and its log may have no next segment.
         bool isWritable = state.ReadOnlyBecause is null;
@@ -122,6 +110,7 @@ internal sealed class SnapshotSchedule
 
         // On a nearly full disk a snapshot makes room, if the log is long enough or the state became smaller.
         bool makesRoom = space.IsOwnLow && (log.BytesSinceSnapshot > WorthwhileLogBytes || space.ExpectedSnapshotBytes < taker.LastSizeBytes / 8 * 7);
+        makesRoom |= space.IsOwnBacklogDiskShort && HasMuchDeadData;
         makesRoom |= shrinkage.WantsSnapshot(store.DataBytes);
         isDue = MayTry && (IsWanted || makesRoom || BytesToReplay > AfterBytes());
         if (isNeededNow)
@@ -155,14 +144,15 @@ internal sealed class SnapshotSchedule
     public void WritesCompleted()
     {
         if (pendingMark.Write == 0 || core.DurableWrite < pendingMark.Write) return;
-        (durableMark, pendingMark) = (pendingMark.Index, default);
+        old.Marked(pendingMark.Index);
+        pendingMark = default;
         log.ReleaseBefore(releaseBefore);
     }
 
     /// <summary>Records that a leader's snapshot has replaced the state.</summary>
     public void Loaded(ulong index, long bytes)
     {
-        isOldToDelete = true;
+        old.Replaced(taker.LastSizeBytes);
         files.SnapshotTaken(index);
         kept.Restart();
         derivedBeforeSnapshot = store.DerivedBytes;
@@ -170,23 +160,7 @@ internal sealed class SnapshotSchedule
     }
 
     /// <summary>Deletes older snapshots. Keeps the one that a start would load, and later ones.</summary>
-    public void DeleteAllButTheNewest() => DeleteOld(keep: 1);
-
-    private void DeleteOld(int keep)
-    {
-        ulong marked = durableMark;
-        state.Background.Run(() =>
-        {
-            try
-            {
-                snapshots.DeleteOld(marked, keep);
-            }
-            catch (FileFailedException)
-            {
-                // the file stays; the next snapshot tries again
-            }
-        });
-    }
+    public void DeleteAllButTheNewest() => old.DeleteSnapshots(keep: 1);
 
     /// <summary>Returns true if a snapshot was given up on a nearly full disk, and since then neither more space became free nor the state shrank by
     /// an eighth.</summary>
@@ -198,20 +172,28 @@ internal sealed class SnapshotSchedule
     private bool OthersMayWaitForFixedIndex()
     {
         if (core.Configuration.Members.Length == 1 || state.IsLoading) return false;
-        return (space.IsLow && OthersMayWaitForRoom()) || lastFixed.BytesSince > LeastAfterBytes / LengthParts;
+        return (space.IsAnyDiskShort && OthersMayWaitForRoom()) || lastFixed.BytesSince > LeastAfterBytes / LengthParts;
     }
 
-    /// <summary>Returns true if members with a nearly full disk may be waiting for a fixed index. Puts, which would lead to one, are refused then.
-    /// The first comes after a second. Another comes when the state shrank by an eighth, because deletes free disk space only with the next snapshot.
-    /// Another comes when as much time has passed again, because a member may have been busy at the last one. They do not come more often, because
-    /// the entries that lead there take space, too.</summary>
+    /// <summary>Returns true if members with a short disk may be waiting for a fixed index. Refused writes do not lead to one.</summary>
+    /// <remarks>
+    /// The first comes after a second. Another comes when the state shrank by an eighth, because deletes free disk space only with the next
+    /// snapshot. A member may be busy at that moment, so further ones follow after pauses that double. They do not come more often, because
+    /// the entries that lead there take space, too.
+    /// </remarks>
     private bool OthersMayWaitForRoom()
     {
-        long lowForTicks = state.Since(space.LowSinceTick);
-        if (lowForTicks < LowForTicks) return false;
-        return lastFixed.Tick - space.LowSinceTick < lowForTicks / 2
-            || StateBytes < lastFixed.StoreBytes - (lastFixed.StoreBytes / LengthParts);
+        if (state.Since(space.ShortSinceTick) < LowForTicks) return false;
+        long sinceTick = Math.Max(space.ShortSinceTick, shrunkTick);
+        long waitedTicks = state.Since(sinceTick);
+        return HasShrunkSinceFixedIndex || (waitedTicks >= LowForTicks && lastFixed.Tick - sinceTick < waitedTicks / 2);
     }
+
+    private bool HasShrunkSinceFixedIndex => StateBytes < lastFixed.StoreBytes - (lastFixed.StoreBytes / LengthParts);
+
+    /// <summary>True if the newest snapshot and the log after it are far larger than the next snapshot will be.</summary>
+    private bool HasMuchDeadData =>
+        taker.LastSizeBytes + log.BytesSinceSnapshot > (space.ExpectedSnapshotBytes / 8 * 9) + (options.SnapshotAfterBytes / LengthParts);
 
     private long StateBytes => store.Bytes + store.Cold.ListedBytes;
 
@@ -254,10 +236,11 @@ internal sealed class SnapshotSchedule
         if (!isDue || taker.IsBusy || index <= core.SnapshotIndex || core.TermAt(index) is not { } term) return;
         isDue = false;
         begunWith = (space.FreeBytes, store.DataBytes);
+        replacedBytes = taker.LastSizeBytes;
 
         // A snapshot hurries because old records take memory. Cold values take none, and a backlog of gigabytes would saturate the disk.
         long pacedBytes = store.Cold.Bytes > 0 ? StateBytes - store.Cold.Bytes : Math.Max(StateBytes, taker.LastSizeBytes);
-        taker.Begin(store, new SnapshotMark(index, term, core.ConfigurationAt(index)), durableMark, pacedBytes);
+        taker.Begin(store, new SnapshotMark(index, term, core.ConfigurationAt(index)), old.DurableMark, pacedBytes);
     }
 
     private void Taken(SnapshotMark mark, long bytes)
@@ -268,12 +251,12 @@ internal sealed class SnapshotSchedule
         (givenUpForRoom, lastFailure) = (null, default);
         state.Logger.SnapshotTaken(mark.Index, store.UserKeyCount, bytes);
         files.SnapshotTaken(mark.Index);
-        isOldToDelete = true;
-        isShrunk = shrinkage.EndsWith(begunWith.Content);
+        old.Replaced(replacedBytes);
+        bool isShrunk = shrinkage.EndsWith(begunWith.Content);
 
         // The log reaches back to the previous snapshot, which is kept in case this one cannot be read. Without the log in between it would be useless.
         ulong forFollowers = Math.Max(kept.KeepFrom(isShrunk ? 0 : KeptBeforeBytes, FirstNeeded(), MostKeptBytes()), core.FirstIndex);
-        releaseBefore = space.IsOwnLow ? mark.Index + 1 : Math.Min(forFollowers, Math.Min(durableMark, mark.Index) + 1);
+        releaseBefore = space.NeedsOldFiles ? mark.Index + 1 : Math.Min(forFollowers, Math.Min(old.DurableMark, mark.Index) + 1);
         core.SnapshotTaken(mark, releaseBefore);
         NowTaken();
     }
@@ -284,12 +267,5 @@ internal sealed class SnapshotSchedule
         if (space.IsOwnLow) givenUpForRoom = begunWith;
         else if (hasDiskFailed) lastFailure = (state.NowTick, Math.Clamp(2 * lastFailure.PauseTicks, FirstPauseTicks, LongestPauseTicks));
         state.Logger.SnapshotGivenUp(index, why);
-    }
-
-    /// <summary>Handles the loss of a snapshot file. A start would now load an older one, and needs the log after it. Both must stay until there is a
-    /// new snapshot.</summary>
-    private void Lost(SnapshotFile file)
-    {
-        if (file.Index == durableMark) durableMark = 0;
     }
 }

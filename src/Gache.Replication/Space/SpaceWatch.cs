@@ -66,6 +66,12 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>The size of the files that only the past needs. They go when space is short, so they never refuse a write.</summary>
     public long PastBytes { get; set; }
 
+    /// <summary>Returns the size of the <see cref="OldFiles"/>. They count as free space, too.</summary>
+    public Func<long> MeasureOldFiles { private get; set; } = static () => 0;
+
+    /// <summary>True if the next snapshot or the log's reserve needs the space of the <see cref="OldFiles"/>.</summary>
+    public bool NeedsOldFiles { get; private set; }
+
     /// <summary>The disk space that the past must leave free, in bytes. It is ample, because deleting takes a moment.</summary>
     public long BytesBesidePast => (4 * options.ReservedDiskBytes) + NextSnapshotBytes + taker.LastSizeBytes;
 
@@ -75,8 +81,11 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     /// <summary>True if this node's disk is nearly full.</summary>
     public bool IsOwnLow { get; private set; }
 
-    /// <summary>The tick at which some disk became nearly full.</summary>
-    public long LowSinceTick { get; private set; }
+    /// <summary>True if the disk of some voter is nearly full, or too short for a larger backlog.</summary>
+    public bool IsAnyDiskShort => IsLow || IsBacklogDiskShort;
+
+    /// <summary>The last tick at which some disk became nearly full, or too short for a larger backlog.</summary>
+    public long ShortSinceTick { get; private set; }
 
     /// <summary>True if so much was written that the free disk space must be checked again, or a member has a new limit.</summary>
     public bool IsLookDue => bytesSinceLook > LookBytes || hasNewLimit;
@@ -211,13 +220,17 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
     {
         bytesSinceTrim += bytesSinceLook;
         (bytesSinceLook, hasNewLimit) = (0, false);
+        bool wasBacklogDiskShort = IsBacklogDiskShort;
+        long oldBytes = MeasureOldFiles(); // first, so that a file that is deleted meanwhile is not missing in both numbers
         FreeBytes = freeDiskBytes();
         SpareBytes = FreeBytes - options.ReservedDiskBytes - NextSnapshotBytes;
-        IsOwnLow = SpareBytes + PastBytes < 0;
+        NeedsOldFiles = SpareBytes + PastBytes < 0;
+        long availableBytes = SpareBytes + PastBytes + oldBytes;
+        IsOwnLow = availableBytes < 0;
 
         // A drain may log each job once more, as when it moves to another list. Other keys get a second reserve of the log meanwhile.
         long drainBytes = (state.IsLoading ? 0 : store.SnapshotBytes) + options.ReservedDiskBytes;
-        IsBacklogDiskShort = IsOwnBacklogDiskShort = Backlog.Keys is not null && SpareBytes + PastBytes < drainBytes;
+        IsBacklogDiskShort = IsOwnBacklogDiskShort = Backlog.Keys is not null && availableBytes < drainBytes;
 
         // A group is in the log, and then in a snapshot. It may take a quarter of the reserve, so that a removal can free a full disk.
         long ofReserve = Math.Min(FreeBytes, options.ReservedDiskBytes) - (options.ReservedDiskBytes / 4 * 3);
@@ -236,7 +249,7 @@ internal sealed class SpaceWatch(StepState state, SnapshotTaker taker, ChangeHis
             IsBacklogDiskShort |= report.IsBacklogDiskShort && follower.SilentTicks < RecentTicks;
         }
 
-        if (isLow && !IsLow) LowSinceTick = state.NowTick;
+        if ((isLow && !IsLow) || (IsBacklogDiskShort && !wasBacklogDiskShort)) ShortSinceTick = state.NowTick;
         (MemoryBoundBytes, IsLow) = (bound, isLow);
         if (!state.IsLoading && IsMemoryNeeded) store.ReleaseBackupRecords();
         if (!state.IsLoading) HasOwnMemoryForData = HoldsData(OwnLimitBytes);

@@ -174,6 +174,7 @@ internal sealed class Seat(Room room, string name) : IBackground
     /// </summary>
     public void Tick()
     {
+        if (!HoldsLog && Log.NeedsPreparing) Log.PrepareAhead(); // an idle writer deletes released segments, too
         if (isHurried) ticksAsleep = Replica.QuietTicks;
         if (Replica.IsHurried) ticksAsleep = 1;
         isHurried = false;
